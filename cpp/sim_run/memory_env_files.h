@@ -69,21 +69,24 @@ class MemoryRandomAccessFile final : public rocksdb::RandomAccessFile {
 class MemoryWritableFile final : public rocksdb::WritableFile {
  public:
   MemoryWritableFile(MemoryFiles& files, MemoryFiles::FilePtr file)
-      : files_(files), file_(std::move(file)) {}
+      : files_(files), file_(std::move(file)), end_(files_.size(*file_)) {}
 
   using rocksdb::WritableFile::Append;
   rocksdb::Status Append(const rocksdb::Slice& data) override {
-    return written(files_.append(*file_, {data.data(), data.size()}));
+    const std::size_t at = std::exchange(end_, end_ + data.size());
+    return written(files_.write(*file_, at, {data.data(), data.size()}));
   }
   rocksdb::Status Close() override { return rocksdb::Status::OK(); }
   rocksdb::Status Flush() override { return rocksdb::Status::OK(); }
   rocksdb::Status Sync() override { return sync_file(files_, file_); }
   bool IsSyncThreadSafe() const override { return true; }
-  std::uint64_t GetFileSize() override { return files_.size(*file_); }
+  std::uint64_t GetFileSize() override { return end_; }
 
  private:
   MemoryFiles& files_;
   MemoryFiles::FilePtr file_;
+  /// Others may write behind it.
+  std::size_t end_;
 };
 
 class MemoryRandomRWFile final : public rocksdb::RandomRWFile {
@@ -92,7 +95,7 @@ class MemoryRandomRWFile final : public rocksdb::RandomRWFile {
       : files_(files), file_(std::move(file)) {}
 
   rocksdb::Status Write(std::uint64_t offset, const rocksdb::Slice& data) override {
-    return written(files_.overwrite(*file_, offset, {data.data(), data.size()}));
+    return written(files_.write(*file_, offset, {data.data(), data.size()}));
   }
   rocksdb::Status Read(std::uint64_t offset, std::size_t count, rocksdb::Slice* result,
                        char* scratch) const override {

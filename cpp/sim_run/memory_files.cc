@@ -9,6 +9,8 @@ namespace {
 constexpr std::size_t kOverwritesMax = 32;
 /// One torn tail in this many has a hole.
 constexpr std::uint64_t kHoleOneIn = 4;
+/// A disk writes such a piece wholly or not at all.
+constexpr std::size_t kSectorBytes = 512;
 
 }  // namespace
 
@@ -25,6 +27,26 @@ struct MemoryFiles::File {
       const auto& [offset, before] = overwritten.back();
       data.replace(offset, before.size(), before);
     }
+  }
+  /// Some sectors may be as they were before one of the writes in place, while others have it. True
+  /// when there are both.
+  bool tear_overwrites(Random& random) {
+    const std::size_t kept = random.below(overwritten.size() + 1);
+    if (kept == overwritten.size()) return false;
+    File earlier = *this;
+    earlier.undo_overwrites(kept);
+    std::size_t first = data.size() / kSectorBytes;
+    std::size_t last = 0;
+    for (std::size_t i = earlier.overwritten.size(); i < overwritten.size(); ++i) {
+      const auto& [offset, before] = overwritten[i];
+      first = std::min(first, offset / kSectorBytes);
+      last = std::max(last, (offset + before.size() - 1) / kSectorBytes);
+    }
+    const std::size_t from = first + random.below(last - first + 1);
+    const std::size_t to = from + random.below(last - from + 1);
+    const std::size_t bytes = (to - from + 1) * kSectorBytes;
+    data.replace(from * kSectorBytes, bytes, earlier.data, from * kSectorBytes, bytes);
+    return from > first || to < last;
   }
   void settle() {
     synced = data.size();
@@ -105,28 +127,22 @@ std::size_t MemoryFiles::take_room(std::size_t bytes) {
   return taken;
 }
 
-bool MemoryFiles::append(File& file, BytesView data) {
+bool MemoryFiles::write(File& file, std::size_t offset, BytesView data) {
   const std::lock_guard lock(mutex_);
   if (is_frozen_) return true;
-  const std::size_t taken = take_room(data.size());
-  file.data.append(data.substr(0, taken));
-  return taken == data.size();
-}
-
-bool MemoryFiles::overwrite(File& file, std::size_t offset, BytesView data) {
-  const std::lock_guard lock(mutex_);
-  if (is_frozen_) return true;
+  const std::size_t size = file.data.size();
   const std::size_t end = offset + data.size();
-  if (end > file.data.size()) {
-    const std::size_t more = end - file.data.size();
-    const std::size_t taken = take_room(more);
-    file.data.resize(file.data.size() + taken);
-    if (taken < more) return false;
+  if (end > size) file.data.resize(size + take_room(end - size));
+  // What is new there is not durable in any case.
+  if (offset < size && !data.empty()) {
+    file.overwritten.emplace_back(offset, file.data.substr(offset, std::min(end, size) - offset));
+    if (file.overwritten.size() > kOverwritesMax) file.overwritten.pop_front();
   }
-  file.overwritten.emplace_back(offset, file.data.substr(offset, data.size()));
-  if (file.overwritten.size() > kOverwritesMax) file.overwritten.pop_front();
-  file.data.replace(offset, data.size(), data);
-  return true;
+  if (offset < file.data.size()) {
+    const BytesView fits = data.substr(0, file.data.size() - offset);
+    file.data.replace(offset, fits.size(), fits);
+  }
+  return end <= file.data.size();
 }
 
 Bytes MemoryFiles::read(const File& file, std::size_t offset, std::size_t count) const {
@@ -181,7 +197,10 @@ void MemoryFiles::thaw(Random& random) {
   const std::lock_guard lock(mutex_);
   is_frozen_ = next_sync_fails_ = false;
   for (const FilePtr& file : std::exchange(lost_, {})) {
-    if (random.chance(1, 2)) file->data.resize(file->synced);
+    if (random.chance(1, 2)) {
+      file->undo_overwrites(0);
+      file->data.resize(file->synced);
+    }
   }
 }
 
@@ -202,6 +221,7 @@ bool MemoryFiles::lose_power(Random& random) {
   bool was_torn = false;
   for (const auto& [path, file] : names_) {
     file->undo_overwrites(random.below(file->overwritten.size() + 1));
+    was_torn = file->tear_overwrites(random) || was_torn;
     const std::size_t unsynced = file->data.size() - file->synced;
     const std::size_t kept = random.below(unsynced + 1);
     was_torn = was_torn || (kept > 0 && kept < unsynced);

@@ -3,11 +3,11 @@
 //
 // Written bytes are the operating system's: they survive the end of the process. A loss of power
 // keeps what was synced, and of the rest a part that is drawn for each file: the first bytes of
-// what was appended (a torn tail), sometimes with a hole where a block did not make it before later
-// ones did, and the first of the writes in place. Names are files too: creations, removals and
+// what was appended (a torn tail), and the first of the writes in place; sometimes with a hole,
+// where blocks did not make it before later ones did. Names are files too: creations, removals and
 // renames are durable once the directory was synced, and of later ones the first few survive.
 //
-// Room can be limited: an append that finds none for all of it leaves its first bytes behind, as
+// Room can be limited: a write that finds none for all of it leaves its first bytes behind, as
 // write(2) does.
 //
 // Source: Pillai et al., All File Systems Are Not Created Equal (2014); INVARIANTS §3.1.
@@ -49,10 +49,9 @@ class MemoryFiles {
   std::vector<std::string> names_in(const std::string& directory) const;
   void sync_names();
 
-  /// False when there was no room for all of it: what found room is there.
-  bool append(File& file, BytesView data);
-  /// The same; bytes that are there already need no room.
-  bool overwrite(File& file, std::size_t offset, BytesView data);
+  /// Bytes that are there already need no room. False when there was none for all of the others:
+  /// what found room is there.
+  bool write(File& file, std::size_t offset, BytesView data);
   Bytes read(const File& file, std::size_t offset, std::size_t count) const;
   std::size_t size(const File& file) const;
   /// False when the sync failed: its pages are clean now, and may be gone with the process.

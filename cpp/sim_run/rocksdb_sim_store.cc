@@ -15,6 +15,8 @@ namespace {
 constexpr char kDirectory[] = "/db";
 /// Never full: the smallest of them, a sixteenth, holds more than is written between two flushes.
 constexpr std::size_t kMemtableBytes = std::size_t{16} << 20;
+/// Of every second disk; the others' logs grow with each step, as all do where steps are large.
+constexpr std::size_t kLogZeroBytes = std::size_t{8} << 10;
 constexpr std::size_t kEverything = std::size_t{1} << 30;
 constexpr std::uint64_t kReserveBytes = std::uint64_t{1} << 20;
 constexpr std::uint64_t kPlentyBytes = std::uint64_t{1} << 40;
@@ -88,6 +90,7 @@ class RocksDbSimStore final : public SimStore {
     options.block_cache_bytes = 0;  // memory would hide damage
     options.memtable_bytes = kMemtableBytes;
     options.reserve_bytes = kReserveBytes;
+    options.log_zero_bytes = log_zero_bytes_;
     options.env = &env_;
     auto opened = RocksDbStore::open(std::move(options));
     env_.wait_until_quiet();
@@ -159,6 +162,7 @@ class RocksDbSimStore final : public SimStore {
   void draw_flush() { flush_at_ += static_cast<std::size_t>(random_.between(4 << 10, 256 << 10)); }
 
   Random random_;
+  const std::size_t log_zero_bytes_ = random_.stream("log").chance(1, 2) ? kLogZeroBytes : 0;
   MemoryFiles files_;
   MemoryEnv env_;
   std::unique_ptr<RocksDbStore> store_;

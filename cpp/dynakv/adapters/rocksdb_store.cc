@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "dynakv/adapters/rocksdb_health.h"
+#include "dynakv/adapters/rocksdb_log_env.h"
 #include "dynakv/adapters/rocksdb_manifest.h"
 #include "dynakv/adapters/rocksdb_mark.h"
 #include "dynakv/adapters/rocksdb_pace.h"
@@ -49,6 +50,7 @@ struct RocksDbStore::Parts {
   void note_tables();
 
   RocksDbOptions options;
+  RocksDbLogEnv log_env{env(), options.log_zero_bytes};
   std::unique_ptr<RocksDbMark> mark;
   std::shared_ptr<RocksDbHealth> health;
   std::shared_ptr<rocksdb::Cache> block_cache;
@@ -96,6 +98,7 @@ Status RocksDbStore::Parts::open_database() {
     return checked;
   }
   rocksdb::DBOptions setup = database_options(options);
+  setup.env = &log_env;
   if (options.compaction_rate_max > 0) {
     pace = std::make_shared<RocksDbPace>(options.compaction_rate_max);
     setup.rate_limiter = pace;

@@ -54,6 +54,9 @@ struct RocksDbOptions {
   /// for them (RocksDbPace); 0: as fast as they can.
   std::int64_t compaction_rate_max = 0;
 
+  /// So many zeros at a time are written ahead of the log (RocksDbLogEnv).
+  std::size_t log_zero_bytes = std::size_t{256} << 10;
+
   /// Free bytes below which the disk counts as full, so that deletes, repair and flushes still have
   /// room (I22). Nothing: the smaller of 1 GiB and 5 % of the file system. 0: never. A reserve
   /// smaller than a memtable means that a memtable may not find room to be flushed.

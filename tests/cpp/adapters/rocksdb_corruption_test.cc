@@ -249,29 +249,37 @@ TEST_F(RocksDbCorruption, ADamagedLogIsNoticedWhileTheMachineRuns) {
 
 TEST_F(RocksDbCorruption, AfterALossOfPowerTheTailIsCutButNotWhatWasSynced) {
   constexpr int kSynced = kKeys / 2;
-  std::size_t synced_size = 0;
+  std::size_t synced = 0;
+  std::size_t written = 0;
   {
     const auto store = open_or_die(options());
+    const std::string log = file("", ".log");
+    // Zeros follow (RocksDbLogEnv).
+    const auto end = [&] { return read_file(log).find_last_not_of('\0') + 1; };
     write_keys(*store, 0, kSynced);
     ASSERT_TRUE(store->sync());
-    synced_size = std::filesystem::file_size(file("", ".log"));
+    synced = end();
     write_keys(*store, kSynced, kKeys);
+    written = end();
+    keep();
   }
-  keep();
+  restore();
   const std::string log = file("", ".log");
-  const std::size_t size = std::filesystem::file_size(log);
-  ASSERT_LT(synced_size, size);
-  for (int round = 0; round < 90; ++round) {
-    const bool in_tail = round % 3 != 0;
+  ASSERT_LT(synced, written);
+  ASSERT_LT(written, std::filesystem::file_size(log));
+  for (int round = 0; round < 120; ++round) {
+    const bool in_tail = round % 4 != 0;
     const std::size_t at =
-        in_tail ? synced_size + random_.below(size - synced_size) : random_.below(synced_size);
+        in_tail ? synced + random_.below(written - synced) : random_.below(synced);
     change(log, [&](Bytes& bytes) {
-      if (round % 2 == 0) bytes.resize(at);
+      if (round % 3 == 0) bytes.resize(at);
       // Later blocks arrived, this one did not.
-      if (round % 2 == 1) bytes.replace(at, 1, 1, static_cast<char>(~bytes[at]));
+      if (round % 3 == 1) bytes.replace(at, 1, 1, static_cast<char>(~bytes[at]));
+      // The file was as large before, and nothing from here on arrived.
+      if (round % 3 == 2) bytes.replace(at, bytes.size() - at, bytes.size() - at, '\0');
     });
     EXPECT_EQ(noticed(kSynced, "boot 2"), !in_tail);
-    ASSERT_FALSE(HasFailure()) << "byte " << at << " of " << size << ", round " << round;
+    ASSERT_FALSE(HasFailure()) << "byte " << at << " of " << written << ", round " << round;
     restore();
   }
 }

@@ -152,6 +152,7 @@ TEST(RocksDbMemoryDisk, TheStoreRunsOnAnInMemoryFileSystem) {
   const std::unique_ptr<rocksdb::Env> memory(rocksdb::NewMemEnv(rocksdb::Env::Default()));
   RocksDbOptions options = small_options("/memory");
   options.env = memory.get();
+  options.log_zero_bytes = 0;  // its files only grow at their ends
   for (int start = 0; start < 3; ++start) {
     const auto store = open_or_die(options);
     ASSERT_NE(store, nullptr);
