@@ -140,6 +140,10 @@ void AsioTransport::flush() {
     if (!connection->awaits_writable) parts_->write(connection);
   }
   parts_->dirty.clear();
+  for (const ConnectionPtr& connection : parts_->unread) {
+    if (connection->open) parts_->read(connection);
+  }
+  parts_->unread.clear();
 }
 
 const TransportCounters& AsioTransport::counters() const { return parts_->counters; }

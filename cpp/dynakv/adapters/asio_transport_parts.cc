@@ -194,7 +194,7 @@ void AsioTransport::Parts::handle_read(const ConnectionPtr& connection, asio::er
     if (!deliver(connection, size)) return;
     total += size;
   }
-  read(connection);
+  unread.push_back(connection);
 }
 
 void AsioTransport::Parts::watch(const ConnectionPtr& connection) {

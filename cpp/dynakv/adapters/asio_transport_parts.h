@@ -103,6 +103,9 @@ struct AsioTransport::Parts {
   /// What waits to be sent on all connections.
   std::size_t output_bytes = 0;
   std::vector<Ptr> dirty;
+  /// The next flush() goes on to read them: Asio tries at once, mostly in vain, and the answers
+  /// would wait for that.
+  std::vector<Ptr> unread;
   bool paused = false;
   TransportCounters counters;
 };

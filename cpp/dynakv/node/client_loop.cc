@@ -64,16 +64,22 @@ void ClientLoop::turn() {
 }
 
 void ClientLoop::make_way(std::unique_lock<std::mutex>& turns) {
-  std::uint64_t seen = 0;
-  do {
-    seen = help_count_;
-    turns_changed_.wait_for(turns, kHelpPause, [this] { return must_run_.load(); });
-  } while (!must_run_.load() && help_count_ != seen);
+  // This thread does not even wait for the turns: each help() would wake it as it ends.
+  turns.unlock();
+  {
+    std::unique_lock lock(way_mutex_);
+    std::uint64_t seen = 0;
+    do {
+      seen = helps_.load();
+      way_changed_.wait_for(lock, kHelpPause, [this] { return must_run_.load(); });
+    } while (!must_run_.load() && (helps_.load() != seen || seen % 2 != 0));
+  }
+  turns.lock();
 }
 
 void ClientLoop::take_over_soon() {
   must_run_.store(true);
-  turns_changed_.notify_one();
+  way_changed_.notify_one();
 }
 
 void ClientLoop::help(const Batch::Parts& batch, Duration timeout) {
@@ -83,6 +89,7 @@ void ClientLoop::help(const Batch::Parts& batch, Duration timeout) {
     return take_over_soon();
   }
   if (has_ended_) return;
+  helps_.fetch_add(1);
   const Instant end = system_now().steady + timeout;
   try {
     while (!batch.done.load() && !end_requested_.load() && !has_failed_) {
@@ -94,7 +101,7 @@ void ClientLoop::help(const Batch::Parts& batch, Duration timeout) {
   } catch (const std::exception&) {
     has_failed_ = true;
   }
-  ++help_count_;
+  helps_.fetch_add(1);
   if (in_flight_.load() != 0 || end_requested_.load() || has_failed_) take_over_soon();
 }
 

@@ -122,10 +122,13 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
 
   /// Held by the thread that takes the turns.
   std::mutex turns_mutex_;
-  std::condition_variable turns_changed_;
-  std::uint64_t help_count_ = 0;
   bool has_failed_ = false;
   bool has_ended_ = false;
+  /// What run() waits for while it makes way.
+  std::mutex way_mutex_;
+  std::condition_variable way_changed_;
+  /// Counts the beginnings and the ends of help(): odd while a thread helps.
+  std::atomic<std::uint64_t> helps_{0};
   /// A thread waited for a batch while run() took the turns.
   std::atomic<bool> was_waited_for_{false};
   std::atomic<bool> must_run_{false};

@@ -13,7 +13,7 @@ namespace {
 // clang-format off
 constexpr MetricRow kRows[] = {
     // Requests, as coordinator and as replica.
-    {"gets", "dynakv_coordinated_gets_total", "Gets that this node coordinated."},
+    {"gets", "dynakv_coordinated_gets_total", "Gets that this node answered."},
     {"writes", "dynakv_coordinated_writes_total", "Puts and deletes that this node coordinated."},
     {"scans", "dynakv_scan_pages_total", "Pages of keys that this node put together."},
     {"forwarded", "dynakv_forwarded_total", "Requests passed on to an owner of their key."},

@@ -77,6 +77,7 @@ void ClientSession::Parts::begin(Now now, ClientFlight flight, const OperationOp
   ClientFlight& kept = flights.emplace(flight.operation, std::move(flight)).first->second;
   deadlines.add(kept.deadline, as_request(kept.operation), out);
   budget.note_request();
+  crowd.note(flights.size());
   arm_silence_timer(now, out);
   attempt(now, kept, out);
 }
@@ -141,6 +142,7 @@ ClientFlight* ClientSession::Parts::flight_of(RequestId request) {
 void ClientSession::Parts::finish(ClientFlight& flight, decltype(Reply::outcome) outcome,
                                   Outbox& out) {
   if (!flight.target.is_nil()) requests.erase(to_number(flight.request));
+  if (open_read_of(flight) != nullptr) owner_reads.erase(flight.request);
   deadlines.remove(flight.deadline, as_request(flight.operation));
   if (flight.retry_at) retries.remove(*flight.retry_at, as_request(flight.operation));
   out.reply({flight.operation, std::move(outcome)});
@@ -149,7 +151,8 @@ void ClientSession::Parts::finish(ClientFlight& flight, decltype(Reply::outcome)
 
 void ClientSession::Parts::finish_at_deadline(ClientFlight& flight, Outbox& out) {
   const bool is_write = std::holds_alternative<WriteOperation>(flight.what);
-  const bool is_out = !flight.target.is_nil();
+  const OwnerRead* read = open_read_of(flight);
+  const bool is_out = !flight.target.is_nil() || read != nullptr;
   sometimes(Sometimes::client_timed_out, is_out);
   ErrorReply error;
   if (!is_out && flight.last_error) {
@@ -171,7 +174,11 @@ void ClientSession::Parts::finish_at_deadline(ClientFlight& flight, Outbox& out)
   }
   error.node_errors.insert(error.node_errors.end(), flight.node_errors.begin(),
                            flight.node_errors.end());
-  if (is_out) error.node_errors.push_back({flight.target, ErrorCode::timeout});
+  if (!flight.target.is_nil()) error.node_errors.push_back({flight.target, ErrorCode::timeout});
+  if (read != nullptr) {
+    for (const NodeId& node : read->awaited)
+      error.node_errors.push_back({node, ErrorCode::timeout});
+  }
   finish(flight, std::move(error), out);
 }
 

@@ -42,6 +42,7 @@ inline constexpr std::size_t kBusyBytes = 1u << 20;
 inline constexpr std::size_t kAnswerBytesFirst = 256u << 10;
 /// However much a node refuses, this much may be out there: four small requests.
 inline constexpr std::size_t kWindowBytesMin = 4 * kRequestOverheadBytes;
+inline constexpr std::size_t kSmallAnswerBytes = 4u << 10;
 /// A node that owes fewer answers is as good as idle.
 inline constexpr std::size_t kFewAnswers = 4;
 /// An answer that has not come this long after its operation's deadline was lost.
@@ -55,6 +56,8 @@ class ClientPacer {
 
   /// Room for a part of one more at least: so a large request waits no longer than a small one.
   bool has_room(const NodeId& node) const;
+  /// Recent objects had a few KiB at the most.
+  bool expects_small_answers() const { return expected_answer_bytes_ <= kSmallAnswerBytes; }
   /// What is out there explains that its answers take long.
   bool is_busy(const NodeId& node) const;
   /// Of these, in the order in which they are preferred: the first one, or if it owes more than a

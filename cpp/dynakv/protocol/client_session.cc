@@ -207,6 +207,7 @@ void ClientSession::handle_peer_down(Now now, const NodeId& node, Outbox& out) {
   p.silence.forget(node);
   p.arm_layout_timer(now, out);
   const std::vector<OperationId> line = p.pacer.forget(node);
+  p.forget_awaited(now, node, out);
   for (auto at = p.flights.begin(); at != p.flights.end();) {
     ClientFlight& flight = (at++)->second;
     if (flight.target == node) p.handle_lost_target(now, flight, out);
@@ -237,7 +238,11 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message message,
     p.pacer.note_answered(from, message.id,
                           got != nullptr ? std::optional(got->object.size()) : std::nullopt);
   }
-  p.handle_answer(now, from, std::move(message), out);
+  if (p.owner_reads.contains(message.id)) {
+    p.handle_owner_answer(now, from, std::move(message), out);
+  } else {
+    p.handle_answer(now, from, std::move(message), out);
+  }
   p.send_waiting(now, from, out);
 }
 

@@ -1,6 +1,7 @@
 // What a ClientSession is made of. Only its own sources include this.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -53,6 +54,8 @@ struct ClientFlight {
   std::optional<ErrorReply> last_error;
   std::optional<Instant> retry_at;
   std::uint64_t write_id = 0;
+  /// A get whose owners were asked: what comes after that goes to a coordinator.
+  bool has_asked_owners = false;
   /// A write that an earlier try may have applied.
   bool maybe_applied = false;
   /// A read that returned less than its flow has seen asks all owners.
@@ -71,6 +74,37 @@ struct ClientFlight {
     return std::holds_alternative<GetOperation>(what) ||
            std::holds_alternative<ScanOperation>(what);
   }
+};
+
+/// A get for which the client has asked the owners itself (client_owner_reads.cc).
+struct OwnerRead {
+  OperationId operation{};
+  Instant asked_at;
+  std::size_t required = 0;
+  /// An owner that lacks something is to be repaired.
+  bool repairs = false;
+  /// As a coordinator would be asked.
+  GetRequest question;
+  std::vector<NodeId> awaited;
+  /// These have the object that is in the reply.
+  std::vector<NodeId> agreed;
+  GetReply reply;
+  /// The operation has ended. Owners that answer later are only compared.
+  bool is_answered = false;
+};
+
+/// How many operations a client has under way at the most, of late. It begins and ends many at
+/// once: how many there are at one moment says little.
+class Crowd {
+ public:
+  /// One has begun, and there are so many now.
+  void note(std::size_t count) { parts_ = std::max(count * kParts, parts_ - parts_ / kParts); }
+  std::size_t size() const { return parts_ / kParts; }
+
+ private:
+  /// After so many more, a third of what was there is left.
+  static constexpr std::size_t kParts = 256;
+  std::size_t parts_ = 0;
 };
 
 inline RequestId as_request(OperationId id) { return static_cast<RequestId>(to_number(id)); }
@@ -97,6 +131,22 @@ struct ClientSession::Parts {
   void begin(Now now, ClientFlight flight, const OperationOptions& operation, Outbox& out);
   void attempt(Now now, ClientFlight& flight, Outbox& out);
   void send_request(Now now, ClientFlight& flight, Outbox& out);
+  /// Asks all owners of a get at once. False, and nothing is sent, when a coordinator does better.
+  bool ask_owners(Now now, ClientFlight& flight, Outbox& out);
+  /// REQUIRES: owner_reads has the message's id.
+  void handle_owner_answer(Now now, const NodeId& from, Message&& message, Outbox& out);
+  /// Null when the flight waits for no owners that were asked at once.
+  const OwnerRead* open_read_of(const ClientFlight& flight) const {
+    const auto at = owner_reads.find(flight.request);
+    return at == owner_reads.end() || at->second.is_answered ? nullptr : &at->second;
+  }
+  void leave_to_coordinator(Now now, ClientFlight& flight, Outbox& out);
+  /// The node will answer no more.
+  void forget_awaited(Now now, const NodeId& node, Outbox& out);
+  /// Connected, not silent, and not behind with its layout.
+  bool is_answering(Instant now, const NodeId& node) const {
+    return view.is_up(node) && !silence.is_silent(now, node) && !has_old_layout(now, node);
+  }
   /// Sends what waited for room at the node, as far as there is some.
   void send_waiting(Now now, const NodeId& node, Outbox& out);
   /// Looks for a node anew for operations that waited for one.
@@ -155,6 +205,8 @@ struct ClientSession::Parts {
   Flights flights;
   std::unordered_map<std::uint64_t, OperationId> requests;  // lookup only
   std::uint64_t request_count = 0;
+  std::map<RequestId, OwnerRead> owner_reads;
+  Crowd crowd;
   NodeSilence silence;
   ClientPacer pacer;
   RetryBudget budget;

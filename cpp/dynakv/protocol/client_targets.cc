@@ -9,6 +9,7 @@
 namespace dynakv {
 
 void ClientSession::Parts::attempt(Now now, ClientFlight& flight, Outbox& out) {
+  if (ask_owners(now, flight, out)) return;
   flight.target = choose_target(now, flight);
   sometimes(Sometimes::client_found_nobody, flight.target.is_nil());
   if (flight.target.is_nil()) {
@@ -75,8 +76,7 @@ NodeId ClientSession::Parts::choose_target(Now now, const ClientFlight& flight) 
     return at == nodes.end() ? NodeId{} : *at;
   };
   const auto is_good = [&](const NodeId& node) {
-    return view.is_up(node) && !has_failed(node) && !silence.is_silent(now.steady, node) &&
-           !has_old_layout(now.steady, node);
+    return !has_failed(node) && is_answering(now.steady, node);
   };
   if (is_good(preferred)) return preferred;
   if (!std::holds_alternative<ScanOperation>(flight.what)) {
@@ -111,11 +111,14 @@ void ClientSession::Parts::look_for_silence(Now now, Outbox& out) {
   for (const NodeId& node : silence.to_be_probed(now.steady)) {
     if (view.is_up(node)) out.send(node, RequestId{}, StatusRequest{});
   }
+  const auto is_overdue = [&](Instant since) { return now.steady - since >= options.silent_after; };
+  std::erase_if(owner_reads, [&](const auto& each) {
+    return each.second.is_answered && is_overdue(each.second.asked_at);
+  });
   for (auto& [operation, flight] : flights) {
-    if (!flight.is_read() || flight.target.is_nil() ||
-        now.steady - flight.sent_at < options.silent_after) {
-      continue;
-    }
+    const OwnerRead* read = open_read_of(flight);
+    if (read != nullptr && is_overdue(read->asked_at)) leave_to_coordinator(now, flight, out);
+    if (!flight.is_read() || flight.target.is_nil() || !is_overdue(flight.sent_at)) continue;
     if (!may_try_again(flight) || view.up().size() < 2) continue;
     // A node that speaks, and owes much, is busy with this client's own burst (B48).
     if (pacer.is_busy(flight.target) && !silence.is_silent(now.steady, flight.target)) continue;

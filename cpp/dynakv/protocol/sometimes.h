@@ -116,6 +116,9 @@ namespace dynakv {
   X(overload_refused,             "a node refused a request for the number in flight")            \
   /* client sessions */                                                                           \
   X(client_found_nobody,          "an operation had to wait for any connection")                  \
+  X(client_asked_owners,          "a client's get met R without a coordinator")                   \
+  X(owners_left_to_coordinator,   "the owners that a client asked differed, or failed")           \
+  X(owner_differed_later,         "an owner answered a client late, and was repaired")            \
   X(client_learned_layout,        "a client was told the layout by a node")                       \
   X(client_tried_second_owner,    "an operation was tried at a second node")                      \
   X(slow_read_tried_elsewhere,    "a read that was out for too long was tried at another node")   \
