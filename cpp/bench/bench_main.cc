@@ -26,7 +26,7 @@ using dynakv::bench::Report;
                "usage: dynakv_bench [--quick] [--rounds N] [--only NAME] [--json] [--keep FILE]\n"
                "  --quick        a tenth of the operations, and keeps rounds that others disturb\n"
                "  --rounds N     rounds of each row, at least 1 (5)\n"
-               "  --only NAME    rows whose names contain NAME\n"
+               "  --only NAME    rows whose names contain NAME, or just those of a list: put,get\n"
                "  --json         one object with all rows, instead of text\n"
                "  --keep FILE    writes that object there as well\n",
                why.c_str());

@@ -135,7 +135,9 @@ std::string machine() {
 Report::Report(BenchOptions options) : options_(std::move(options)) {}
 
 bool Report::wants(const std::string& name) const {
-  return options_.only.empty() || name.find(options_.only) != std::string::npos;
+  const std::string& only = options_.only;
+  if (only.find(',') == std::string::npos) return name.find(only) != std::string::npos;
+  return ("," + only + ",").find("," + name + ",") != std::string::npos;
 }
 
 bool Report::wants_any(const std::vector<std::string>& names) const {
