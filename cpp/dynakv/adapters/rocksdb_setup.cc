@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <cstdarg>
 
+#include "dynakv/adapters/rocksdb_memtable.h"
+
 namespace dynakv {
 namespace {
 
@@ -51,7 +53,7 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t memtable_bytes,
   options.max_write_buffer_number = 3;
   // Absent keys, the common case of a first put, cost 0.6 instead of 5.9 µs (PERFORMANCE §1).
   options.memtable_whole_key_filtering = true;
-  options.memtable_prefix_bloom_size_ratio = 0.05;
+  options.memtable_prefix_bloom_size_ratio = 0.015;  // some 25 bits for an object of 100 bytes
   options.compression_per_level = compression_by_level();
   options.level_compaction_dynamic_level_bytes = true;
   return options;
@@ -95,7 +97,9 @@ void start_background_threads(rocksdb::Env& env) {
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const RocksDbOptions& options, const std::shared_ptr<rocksdb::Cache>& block_cache) {
   const std::size_t bytes = options.memtable_bytes;
-  return {{"objects", family_options(bytes, block_cache)},
+  rocksdb::ColumnFamilyOptions objects = family_options(bytes, block_cache);
+  objects.memtable_factory = new_slot_memtable_factory();
+  return {{"objects", objects},
           {"hints", family_options(bytes / 4, block_cache)},
           {"node_state", family_options(bytes / 16, block_cache)},
           {rocksdb::kDefaultColumnFamilyName, family_options(0, block_cache)}};

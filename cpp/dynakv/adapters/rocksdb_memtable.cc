@@ -1,0 +1,117 @@
+#include "dynakv/adapters/rocksdb_memtable.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "dynakv/adapters/rocksdb_slot_lists.h"
+
+namespace dynakv {
+namespace {
+
+/// RocksDB ends an iterator with `delete`, or only calls its destructor where it has offered an
+/// arena. Its public headers have no way to allocate there. So an iterator owns its memory, in its
+/// first base, which is the last to end.
+class CursorMemory {
+ public:
+  /// Null: the memory is somebody else's.
+  explicit CursorMemory(std::byte* own) : own_(own) {}
+  CursorMemory(const CursorMemory&) = delete;
+  ~CursorMemory() { delete[] own_; }
+
+ private:
+  /// No std::unique_ptr, which would write here after the memory is gone.
+  std::byte* const own_;
+};
+
+class SlotCursor final : private CursorMemory, public rocksdb::MemTableRep::Iterator {
+ public:
+  SlotCursor(const SlotLists& lists, std::byte* memory) : CursorMemory(memory), lists_(lists) {}
+  static void operator delete(void*) {}
+
+  bool Valid() const override { return entry_ != nullptr; }
+  const char* key() const override { return entry_; }
+  void Next() override { entry_ = lists_.after(entry_); }
+  void Prev() override { entry_ = lists_.last_before(EntryKey::of_entry(entry_)); }
+  void Seek(const rocksdb::Slice& tagged, const char* entry) override {
+    entry_ = lists_.first_not_before(key_of(tagged, entry));
+  }
+  void SeekForPrev(const rocksdb::Slice& tagged, const char* entry) override {
+    const EntryKey wanted = key_of(tagged, entry);
+    entry_ = lists_.first_not_before(wanted);
+    if (!Valid() || wanted < EntryKey::of_entry(entry_)) entry_ = lists_.last_before(wanted);
+  }
+  void SeekToFirst() override { entry_ = lists_.first(); }
+  void SeekToLast() override { entry_ = lists_.last(); }
+
+ private:
+  static EntryKey key_of(const rocksdb::Slice& tagged, const char* entry) {
+    return entry != nullptr ? EntryKey::of_entry(entry)
+                            : EntryKey::of_tagged({tagged.data(), tagged.size()});
+  }
+
+  const SlotLists& lists_;
+  const char* entry_ = nullptr;
+};
+
+class SlotMemtable final : public rocksdb::MemTableRep {
+ public:
+  using MemTableRep::MemTableRep;
+
+  rocksdb::KeyHandle Allocate(std::size_t bytes, char** entry) override {
+    const std::size_t height = lists_.draw_height();
+    char* memory = nullptr;
+    MemTableRep::Allocate(SlotLists::overhead_of(height) + bytes, &memory);
+    return *entry = SlotLists::place_in(memory, height);
+  }
+  void Insert(rocksdb::KeyHandle entry) override { lists_.insert(static_cast<char*>(entry)); }
+
+  bool Contains(const char* entry) const override {
+    const EntryKey wanted = EntryKey::of_entry(entry);
+    const char* found = lists_.first_not_before(wanted);
+    return found != nullptr && !(wanted < EntryKey::of_entry(found));
+  }
+
+  /// Only RocksDB's own Get() can read a LookupKey. It asks for an iterator, which it never ends:
+  /// that one lives on this stack.
+  void Get(const rocksdb::LookupKey& key, void* state, bool (*visit)(void*, const char*)) override {
+    alignas(SlotCursor) std::byte room[sizeof(SlotCursor)];
+    room_for_get_ = room;
+    MemTableRep::Get(key, state, visit);
+    room_for_get_ = nullptr;
+  }
+  Iterator* GetIterator(rocksdb::Arena*) override {
+    if (std::byte* room = std::exchange(room_for_get_, nullptr)) {
+      return ::new (room) SlotCursor(lists_, nullptr);
+    }
+    auto* memory = new std::byte[sizeof(SlotCursor)];
+    return ::new (memory) SlotCursor(lists_, memory);
+  }
+
+  /// The heads of the lists, 1 MiB at the most, do not count: they would fill a small memtable.
+  std::size_t ApproximateMemoryUsage() override { return 0; }
+
+ private:
+  static inline thread_local std::byte* room_for_get_ = nullptr;
+  SlotLists lists_;
+};
+
+class SlotMemtableFactory final : public rocksdb::MemTableRepFactory {
+ public:
+  const char* Name() const override { return "SlotMemtableFactory"; }
+
+  using MemTableRepFactory::CreateMemTableRep;
+  rocksdb::MemTableRep* CreateMemTableRep(const rocksdb::MemTableRep::KeyComparator&,
+                                          rocksdb::Allocator* allocator,
+                                          const rocksdb::SliceTransform*,
+                                          rocksdb::Logger*) override {
+    return new SlotMemtable(allocator);
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::MemTableRepFactory> new_slot_memtable_factory() {
+  return std::make_shared<SlotMemtableFactory>();
+}
+
+}  // namespace dynakv

@@ -1,0 +1,16 @@
+// RocksDB's memtables for objects, with a skip list for each slot (rocksdb_slot_lists.h).
+//
+// Only the order in memory is ours: logs and tables are as with any other memtable, so releases
+// with and without it open each other's directories.
+#pragma once
+
+#include <rocksdb/memtablerep.h>
+
+#include <memory>
+
+namespace dynakv {
+
+/// REQUIRES: the column family orders its keys by their bytes, and one thread writes at a time.
+std::shared_ptr<rocksdb::MemTableRepFactory> new_slot_memtable_factory();
+
+}  // namespace dynakv
