@@ -5,7 +5,8 @@
 // goes over zeros does not grow. Here such a sync took half the time. PostgreSQL and etcd prepare
 // their logs for the same reason.
 //
-// After a crash the log ends in zeros. RocksDB passes over them (db/log_reader.cc, kZeroType).
+// After a crash the log ends in zeros. RocksDB passes over them (db/log_reader.cc, kZeroType),
+// also where steps are missing there: see rocksdb_log_gaps.h.
 #pragma once
 
 #include <rocksdb/env.h>

@@ -13,6 +13,7 @@
 
 #include "dynakv/adapters/rocksdb_health.h"
 #include "dynakv/adapters/rocksdb_log_env.h"
+#include "dynakv/adapters/rocksdb_log_gaps.h"
 #include "dynakv/adapters/rocksdb_manifest.h"
 #include "dynakv/adapters/rocksdb_mark.h"
 #include "dynakv/adapters/rocksdb_pace.h"
@@ -51,6 +52,7 @@ struct RocksDbStore::Parts {
 
   RocksDbOptions options;
   RocksDbLogEnv log_env{env(), options.log_zero_bytes};
+  RocksDbLogGaps log_gaps;
   std::unique_ptr<RocksDbMark> mark;
   std::shared_ptr<RocksDbHealth> health;
   std::shared_ptr<rocksdb::Cache> block_cache;
@@ -99,6 +101,7 @@ Status RocksDbStore::Parts::open_database() {
   }
   rocksdb::DBOptions setup = database_options(options);
   setup.env = &log_env;
+  setup.wal_filter = &log_gaps;
   if (options.compaction_rate_max > 0) {
     pace = std::make_shared<RocksDbPace>(options.compaction_rate_max);
     setup.rate_limiter = pace;

@@ -247,6 +247,49 @@ TEST_F(RocksDbCorruption, ADamagedLogIsNoticedWhileTheMachineRuns) {
   EXPECT_TRUE(noticed());
 }
 
+// B6: RocksDB passes over zeros to the end of their block, and goes on where a record begins there.
+TEST_F(RocksDbCorruption, NoStepIsReplayedBehindOnesThatAreZeros) {
+  constexpr std::size_t kBlockBytes = 32 << 10;
+  constexpr int kBefore = 10;
+  for (const bool is_synced : {false, true}) {
+    const TempDirectory home;
+    RocksDbOptions setup = small_options(home.path());
+    setup.memtable_bytes = 16 << 20;  // one log for all
+    auto store = open_or_die(setup);
+    const std::string log = find_file(home.path(), "", ".log");
+    const auto end = [&] { return read_file(log).find_last_not_of('\0') + 1; };
+    const auto write_filling = [&](std::size_t bytes) {
+      store->put(Space::objects, "filling", Bytes(bytes, 'f'));
+      ASSERT_TRUE(store->write_step());
+    };
+    write_keys(*store, 0, kBefore);
+    ASSERT_TRUE(store->sync());
+    const std::size_t hole = end();
+    write_filling(16'000);
+    const std::size_t overhead = end() - hole - 16'000;
+    write_keys(*store, kBefore, 2 * kBefore);
+    write_filling(kBlockBytes - end() - overhead);
+    ASSERT_EQ(end(), kBlockBytes);
+    write_keys(*store, 2 * kBefore, kKeys);
+    ASSERT_TRUE(!is_synced || store->sync());
+    store.reset();
+    change(log, [&](Bytes& bytes) { std::fill(&bytes[hole], &bytes[kBlockBytes], '\0'); });
+
+    setup.boot_id = "boot 2";
+    auto opened = RocksDbStore::open(setup);
+    ASSERT_EQ(opened.has_value(), !is_synced);
+    if (is_synced) {
+      EXPECT_EQ(opened.error().code, ErrorCode::corruption);
+      continue;
+    }
+    EXPECT_EQ(refused(**opened, kBefore), 0);
+    // What is written from here on is not taken to be behind that hole.
+    write_keys(**opened, kBefore, kKeys);
+    opened->reset();
+    EXPECT_EQ(refused(*open_or_die(setup), kKeys), 0);
+  }
+}
+
 TEST_F(RocksDbCorruption, AfterALossOfPowerTheTailIsCutButNotWhatWasSynced) {
   constexpr int kSynced = kKeys / 2;
   std::size_t synced = 0;
