@@ -159,8 +159,13 @@ class Shrinker {
     std::set<int> used;
     for (const auto& operation : best_.plan.operations) used.insert(operation.key);
     if (used.size() > 1 || !used.contains(0)) {
-      if (!try_plan(with_keys_joined(best_.plan, used, 0))) {
-        for (const int key : used) try_plan(with_keys_joined(best_.plan, {key}, *used.begin()));
+      if (!used.empty() && !try_plan(with_keys_joined(best_.plan, used, 0))) {
+        // The last operation is often the one that fails, and needs the owners of its key.
+        const int last = best_.plan.operations.back().key;
+        for (const int key : used) {
+          if (key != last && try_plan(with_keys_joined(best_.plan, {key}, last))) continue;
+          try_plan(with_keys_joined(best_.plan, {key}, *used.begin()));
+        }
       }
     }
     Plan plan = best_.plan;

@@ -47,7 +47,7 @@ Plan plan_with_crashes(std::uint64_t seed) {
 TEST(RocksDbSeeds, AreCleanAndSomeRecoverATornLog) {
   std::uint64_t torn = 0;
   std::uint64_t acked = 0;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 2 * kSeeds; ++seed) {  // about one in three tears a log
     const RunResult result = run_plan(plan_with_crashes(seed));
     expect_clean(result, seed);
     torn += result.points[place_of(SimSometimes::torn_log_recovered)];
