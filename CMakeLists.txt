@@ -27,6 +27,7 @@ include(cmake/targets.cmake)
 # Who may use what. tests/py/test_tidy.py holds the same table for includes, because with one
 # include root the compiler would not notice an include that points upwards.
 dynakv_add_layer(base THIRD_PARTY dynakv_abseil dynakv_expected dynakv_xxhash)
+dynakv_wrap_new()
 dynakv_add_layer(domain USES base)
 dynakv_add_layer(protocol USES base domain)
 dynakv_add_layer(adapters USES base domain protocol

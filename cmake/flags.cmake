@@ -17,6 +17,9 @@ add_compile_options(
   -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wextra-semi -Wcast-align
   # Designated initialisers are how we name arguments: what is left out has its default.
   -Wno-missing-field-initializers)
+# Nobody replaces our functions as a library is loaded. Unless it is told so, GCC inlines none that
+# other files can call into position-independent code.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
 if(DYNAKV_WERROR)
   add_compile_options(-Werror)
 endif()

@@ -71,6 +71,16 @@ function(dynakv_add_layer_library layer)
   endif()
 endfunction()
 
+# Whatever links the base layer allocates through base/spare_blocks.h. Not under sanitizers, which
+# must see each block end; and Clang before 19 does not tell the size of what it frees.
+function(dynakv_wrap_new)
+  if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU"
+     AND CMAKE_SIZEOF_VOID_P EQUAL 8 AND NOT DYNAKV_SANITIZE)
+    target_compile_definitions(dynakv_base PUBLIC DYNAKV_WRAPS_NEW)
+    target_link_options(dynakv_base INTERFACE LINKER:--wrap=_Znwm,--wrap=_ZdlPvm)
+  endif()
+endfunction()
+
 function(dynakv_add_mains)
   foreach(layer IN LISTS ARGN)
     file(GLOB mains CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/${layer}/*_main.cc)

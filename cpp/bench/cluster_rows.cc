@@ -60,6 +60,17 @@ struct Pair {
     store.fill(0, kClusterKeys);
   }
 
+  /// Rows that write new keys push these out of memory, and gets of them would not be hot.
+  void read_all() const {
+    LoadOptions all;
+    all.kind = FloorKind::kGet;
+    all.keys = kClusterKeys;
+    all.operations = 2 * kClusterKeys;
+    all.distribution = FloorDistribution::kSequential;
+    (void)run_floor(floor, all);
+    (void)store.run({.load = all});
+  }
+
   TempDirectory directory;
   FloorCluster floor;
   Store store;
@@ -127,6 +138,7 @@ void run_rate_rows(Report& report, Pair& pair) {
   RowPlan get = against_floor(
       pair, "get", "get of the 100,000 keys, uniform; N=3 R=2; the floor reads RocksDB", get_load);
   get.goal = kHotGetGoal;
+  if (report.wants(get.name)) pair.read_all();
   report.run(get);
 }
 
@@ -146,7 +158,10 @@ void run_three_clients_row(Report& report, Pair& pair, FloorKind kind, std::uint
                         ", but DynaKV through 3 clients, 64 in flight each",
                     load);
   if (!report.wants(plan.name)) return;
-  if (kind == FloorKind::kGet) plan.goal = kHotGetGoal;
+  if (kind == FloorKind::kGet) {
+    plan.goal = kHotGetGoal;
+    pair.read_all();
+  }
   std::vector<std::unique_ptr<Client>> clients;
   std::vector<Client*> pointers;
   for (int i = 0; i < kConnections; ++i) {

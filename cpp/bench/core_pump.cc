@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/base/spare_blocks.h"
 #include "dynakv/domain/object_format.h"
 #include "bench/measure.h"
 
@@ -152,6 +153,8 @@ void CorePump::handle_reply(Message& message) {
 }
 
 void CorePump::run(std::uint64_t count, bool puts) {
+  SpareBlocks spare;  // as the loop of a real node has
+  const SpareBlocks::Use use(spare);
   const std::uint64_t end = answered_ + count;
   const std::uint64_t window = kWindow * nodes_.size();
   while (answered_ < end) {

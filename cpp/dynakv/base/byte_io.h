@@ -69,20 +69,8 @@ class ByteReader {
 
   /// Refuses a form longer than needed, so that equal values have equal bytes.
   std::uint64_t varint() {
-    std::uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      if (in_.empty()) return bad<std::uint64_t>();
-      const auto byte = static_cast<unsigned char>(in_.front());
-      in_.remove_prefix(1);
-      const std::uint64_t group = byte & 0x7f;
-      if (shift == 63 && group > 1) return bad<std::uint64_t>();
-      value |= group << shift;
-      if (byte < 0x80) {
-        if (byte == 0 && shift > 0) return bad<std::uint64_t>();
-        return value;
-      }
-    }
-    return bad<std::uint64_t>();
+    const bool is_short = !in_.empty() && static_cast<unsigned char>(in_.front()) < 0x80;
+    return is_short ? fixed<std::uint8_t>() : long_varint();
   }
 
   /// So many bytes, as a view into the input; valid as long as the input is.
@@ -108,6 +96,23 @@ class ByteReader {
   void refuse() { bad<int>(); }
 
  private:
+  [[gnu::noinline]] std::uint64_t long_varint() {
+    std::uint64_t value = 0;
+    for (unsigned shift = 0; shift < 64; shift += 7) {
+      if (in_.empty()) return bad<std::uint64_t>();
+      const auto byte = static_cast<unsigned char>(in_.front());
+      in_.remove_prefix(1);
+      const std::uint64_t group = byte & 0x7f;
+      if (shift == 63 && group > 1) return bad<std::uint64_t>();
+      value |= group << shift;
+      if (byte < 0x80) {
+        if (byte == 0 && shift > 0) return bad<std::uint64_t>();
+        return value;
+      }
+    }
+    return bad<std::uint64_t>();
+  }
+
   template <typename T>
   T bad() {
     ok_ = false;

@@ -26,6 +26,10 @@ struct NodeId {
   std::uint64_t low = 0;
 
   auto operator<=>(const NodeId&) const = default;
+  /// The same order; GCC 12 makes twice the instructions of <=>, and each message looks ids up.
+  bool operator<(const NodeId& other) const {
+    return high != other.high ? high < other.high : low < other.low;
+  }
   bool is_nil() const { return high == 0 && low == 0; }
 };
 

@@ -30,11 +30,6 @@ bool Context::covers(const DotRun& run) const {
   return before.actor == run.actor && before.last >= run.last;
 }
 
-void Context::advance(const Dot& dot) {
-  vector_.advance(dot);
-  if (!isolated_.empty()) normalize();
-}
-
 void Context::add_isolated(const DotRun& run) {
   if (run.first == 0 || run.last < run.first || covers(run)) return;
   const auto at = std::lower_bound(isolated_.begin(), isolated_.end(), run);

@@ -38,7 +38,10 @@ std::string to_string(const DotRun& run);
 
 class Context {
  public:
-  bool covers(const Dot& dot) const { return covers(DotRun{dot.actor, dot.counter, dot.counter}); }
+  bool covers(const Dot& dot) const {
+    if (isolated_.empty()) return vector_.covers(dot);
+    return covers(DotRun{dot.actor, dot.counter, dot.counter});
+  }
 
   /// Makes room in the vector for so many actors at once.
   void reserve(std::size_t actor_count) { vector_.reserve(actor_count); }
@@ -46,7 +49,10 @@ class Context {
   /// Adds every event of the dot's actor up to the dot. That is true only because an actor is
   /// continuous: the replica that calls this has seen all of the actor's earlier events (DESIGN §4,
   /// Identity).
-  void advance(const Dot& dot);
+  void advance(const Dot& dot) {
+    vector_.advance(dot);
+    if (!isolated_.empty()) normalize();
+  }
 
   /// Adds these events; an empty run, and the counter 0, add nothing.
   void add_isolated(const DotRun& run);

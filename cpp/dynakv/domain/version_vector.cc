@@ -18,17 +18,12 @@ std::string to_string(const Dot& dot) {
   return text;
 }
 
-std::uint64_t VersionVector::counter_of(ActorId actor) const {
+std::uint64_t VersionVector::search(ActorId actor) const {
   const auto at = std::lower_bound(entries_.begin(), entries_.end(), actor, actor_less);
   return at != entries_.end() && at->actor == actor ? at->counter : 0;
 }
 
-void VersionVector::advance(const Dot& dot) {
-  if (dot.counter == 0) return;
-  if (entries_.empty() || entries_.back().actor < dot.actor) {
-    entries_.push_back(dot);
-    return;
-  }
+void VersionVector::advance_within(const Dot& dot) {
   const auto at = std::lower_bound(entries_.begin(), entries_.end(), dot.actor, actor_less);
   if (at->actor != dot.actor) {
     entries_.insert(at, dot);
@@ -38,7 +33,7 @@ void VersionVector::advance(const Dot& dot) {
 }
 
 void VersionVector::join(const VersionVector& other) {
-  if (other.entries_.empty()) return;
+  if (other.entries_.empty() || entries_ == other.entries_) return;
   if (entries_.empty()) {
     entries_ = other.entries_;
     return;

@@ -18,7 +18,13 @@ namespace dynakv {
 class VersionVector {
  public:
   /// The highest counter known of `actor`; 0 when it is unknown.
-  std::uint64_t counter_of(ActorId actor) const;
+  std::uint64_t counter_of(ActorId actor) const {
+    if (entries_.size() > kFewEntries) return search(actor);
+    for (const Dot& entry : entries_) {
+      if (entry.actor == actor) return entry.counter;
+    }
+    return 0;
+  }
 
   bool covers(const Dot& dot) const { return counter_of(dot.actor) >= dot.counter; }
 
@@ -26,7 +32,11 @@ class VersionVector {
   void reserve(std::size_t count) { entries_.reserve(count); }
 
   /// Raises the actor's entry to the dot's counter; a lower one changes nothing.
-  void advance(const Dot& dot);
+  void advance(const Dot& dot) {
+    if (dot.counter == 0) return;
+    const bool is_last = entries_.empty() || entries_.back().actor < dot.actor;
+    is_last ? entries_.push_back(dot) : advance_within(dot);
+  }
 
   /// The least vector that descends both.
   void join(const VersionVector& other);
@@ -40,6 +50,12 @@ class VersionVector {
   bool operator==(const VersionVector&) const = default;
 
  private:
+  /// So many are looked through sooner than they are searched.
+  static constexpr std::size_t kFewEntries = 8;
+  std::uint64_t search(ActorId actor) const;
+  /// REQUIRES: the dot's actor does not come after all others.
+  void advance_within(const Dot& dot);
+
   ShortList<Dot> entries_;
 };
 

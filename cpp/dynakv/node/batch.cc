@@ -31,7 +31,8 @@ std::vector<Reply> Batch::take_results() {
 }
 
 void Batch::cancel() {
-  if (!done()) parts_->request_cancel();
+  if (done()) return;
+  if (const auto client = parts_->client.lock()) client->cancel(shared_from_this());
 }
 
 std::size_t Batch::operation_count() const { return parts_->operation_count; }

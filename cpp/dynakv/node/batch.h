@@ -3,7 +3,6 @@
 
 #include <atomic>
 #include <condition_variable>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -28,15 +27,13 @@ struct Batch::Parts {
   /// The client's thread takes them when it starts them.
   std::vector<Operation> operations;
   std::vector<Reply> results;
-  /// Names of the started operations, for cancel().
-  std::vector<OperationId> started;
+  /// Of the first operation, once they are started; those of the others follow.
+  std::uint64_t first_id = 0;
   std::size_t waiting;
   const std::size_t operation_count;
   const std::uint64_t tag;
   const bool tagged;
-  /// Asks the client's thread to cancel; set before the submission.
-  std::function<void()> request_cancel;
-  /// Set with it; gone when the client is.
+  /// Set before the submission; gone when the client is.
   std::weak_ptr<ClientLoop> client;
 
   std::atomic<bool> done{false};

@@ -107,13 +107,6 @@ std::shared_ptr<Batch> Client::Parts::submit(const std::shared_ptr<Parts>& self,
                                              std::unique_ptr<Batch::Parts> batch_parts) {
   auto batch = std::make_shared<Batch>(std::move(batch_parts));
   batch->parts_->client = std::shared_ptr<ClientLoop>(self, &self->loop);
-  // Both may be gone when a caller cancels.
-  batch->parts_->request_cancel = [client = std::weak_ptr<Parts>(self),
-                                   weak = std::weak_ptr<Batch>(batch)] {
-    const auto parts = client.lock();
-    auto locked = weak.lock();
-    if (parts != nullptr && locked != nullptr) parts->loop.cancel(std::move(locked));
-  };
   self->loop.submit(batch);
   return batch;
 }

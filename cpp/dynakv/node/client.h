@@ -30,7 +30,7 @@ namespace dynakv {
 using Operation = AnyOperation;
 
 /// Operations that were submitted together.
-class Batch {
+class Batch : public std::enable_shared_from_this<Batch> {
  public:
   ~Batch();
   Batch(const Batch&) = delete;

@@ -58,6 +58,7 @@ void ClientLoop::run() {
 }
 
 void ClientLoop::turn() {
+  const SpareBlocks::Use use(spare_);
   now_.reset();
   reactor_.run_turn();
   end_turn();
@@ -210,11 +211,10 @@ void ClientLoop::start(const std::shared_ptr<Batch>& batch) {
     parts.finish();
     if (parts.tagged) finished_.push_back(batch);
   }
-  parts.started.resize(parts.operations.size());
+  parts.first_id = operation_count_ + 1;
   counters_.operations_started += parts.operations.size();
   for (std::size_t i = 0; i < parts.operations.size(); ++i) {
     const OperationId id{++operation_count_};
-    parts.started[i] = id;
     places_.emplace(to_number(id), Place{batch, i});
     std::visit([&](auto& operation) { session_.start(link_now(), id, std::move(operation), out_); },
                parts.operations[i]);
@@ -222,15 +222,13 @@ void ClientLoop::start(const std::shared_ptr<Batch>& batch) {
 }
 
 void ClientLoop::cancel_started(const std::shared_ptr<Batch>& batch) {
-  Batch::Parts& parts = *batch->parts_;
-  // A copy: the batch may end, and its owner move it away, with the last of them.
-  const std::vector<OperationId> started = parts.started;
-  for (std::size_t i = 0; i < started.size(); ++i) {
-    if (!places_.contains(to_number(started[i]))) continue;
-    const bool in_doubt = session_.cancel(started[i]);
-    end_operation(
-        {started[i], ErrorReply{.error = {ErrorCode::closed, "the operation was cancelled"},
-                                .in_doubt = in_doubt}});
+  const Batch::Parts& parts = *batch->parts_;
+  for (std::size_t i = 0; i < parts.operation_count; ++i) {
+    const OperationId id{parts.first_id + i};
+    if (!places_.contains(to_number(id))) continue;
+    const bool in_doubt = session_.cancel(id);
+    end_operation({id, ErrorReply{.error = {ErrorCode::closed, "the operation was cancelled"},
+                                  .in_doubt = in_doubt}});
   }
 }
 
@@ -264,7 +262,7 @@ void ClientLoop::send(Send& effect) {
   }
 }
 
-void ClientLoop::end_operation(Reply reply) {
+void ClientLoop::end_operation(Reply&& reply) {
   const auto found = places_.find(to_number(reply.operation));
   if (found == places_.end()) return;
   const Place place = std::move(found->second);
@@ -272,7 +270,7 @@ void ClientLoop::end_operation(Reply reply) {
   finish_place(place, std::move(reply));
 }
 
-void ClientLoop::finish_place(const Place& place, Reply reply) {
+void ClientLoop::finish_place(const Place& place, Reply&& reply) {
   ++counters_.operations_ended;
   in_flight_.fetch_sub(1, std::memory_order_relaxed);
   Batch::Parts& parts = *place.batch->parts_;

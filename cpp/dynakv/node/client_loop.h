@@ -20,6 +20,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/batch.h"
 #include "dynakv/node/completion_queue.h"
 #include "dynakv/node/links.h"
@@ -92,12 +93,11 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void run_timers();
   void post(Mailbox::Task task);
   void start(const std::shared_ptr<Batch>& batch);
-  void start_one(const std::shared_ptr<Batch>& batch, std::size_t index);
   void cancel_started(const std::shared_ptr<Batch>& batch);
   void perform_effects();
   void send(Send& effect);
-  void end_operation(Reply reply);
-  void finish_place(const Place& place, Reply reply);
+  void end_operation(Reply&& reply);
+  void finish_place(const Place& place, Reply&& reply);
   /// Dials the members of a layout that the session has learned, and the contact points while none
   /// of them answers.
   void follow_layout();
@@ -122,6 +122,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
 
   /// Held by the thread that takes the turns.
   std::mutex turns_mutex_;
+  SpareBlocks spare_;
   bool has_failed_ = false;
   bool has_ended_ = false;
   /// What run() waits for while it makes way.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "dynakv/adapters/system_clock.h"
+#include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/slow_requests.h"
 #include "dynakv/protocol/admission.h"
 #include "dynakv/protocol/request_error.h"
@@ -97,6 +98,8 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
 }
 
 void NodeLoop::run() {
+  SpareBlocks spare;
+  const SpareBlocks::Use use(spare);
   Status end_status;
   try {
     log_.write(LogLevel::info, "listens on " + address_);

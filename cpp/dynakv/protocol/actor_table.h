@@ -23,6 +23,7 @@
 #include <memory>
 #include <vector>
 
+#include "dynakv/base/prefetch.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/result.h"
 #include "dynakv/base/types.h"
@@ -47,6 +48,9 @@ class ActorTable {
 
   /// The slot's actor; zero while none is minted.
   ActorId actor_of(Slot slot) const { return row_of(slot).actor; }
+
+  /// The slot will soon be asked for; the processor fetches its row meanwhile.
+  void expect(Slot slot) const { prefetch(&row_of(slot)); }
 
   /// Retires the slot's actor: no more writes use it.
   void retire(Slot slot);

@@ -52,7 +52,7 @@ KeyRef key_of(const ClientFlight& flight) {
   return {write.bucket, write.key, flight.token};
 }
 
-void ClientSession::Parts::begin(Now now, ClientFlight flight, const OperationOptions& operation,
+void ClientSession::Parts::begin(Now now, ClientFlight&& flight, const OperationOptions& operation,
                                  Outbox& out) {
   const Duration timeout = operation.timeout > Duration{} ? operation.timeout : options.timeout;
   if (timeout < kTimeoutMin) {
@@ -74,7 +74,8 @@ void ClientSession::Parts::begin(Now now, ClientFlight flight, const OperationOp
                                                 "the client has too many operations in flight; "
                                                 "wait for some, or raise max_in_flight")});
   }
-  ClientFlight& kept = flights.emplace(flight.operation, std::move(flight)).first->second;
+  ClientFlight& kept =
+      flights.emplace_hint(flights.end(), flight.operation, std::move(flight))->second;
   deadlines.add(kept.deadline, as_request(kept.operation), out);
   budget.note_request();
   crowd.note(flights.size());
@@ -139,8 +140,7 @@ ClientFlight* ClientSession::Parts::flight_of(RequestId request) {
   return &flights.at(operation);
 }
 
-void ClientSession::Parts::finish(ClientFlight& flight, decltype(Reply::outcome) outcome,
-                                  Outbox& out) {
+void ClientSession::Parts::finish(ClientFlight& flight, Reply::Outcome&& outcome, Outbox& out) {
   if (!flight.target.is_nil()) requests.erase(to_number(flight.request));
   if (open_read_of(flight) != nullptr) owner_reads.erase(flight.request);
   deadlines.remove(flight.deadline, as_request(flight.operation));
@@ -246,7 +246,7 @@ bool ClientSession::Parts::remembers(const ClientFlight& flight, FlowId flow) co
   return flow != FlowId{} && view.layout().properties_of(bucket).kind == ObjectKind::siblings;
 }
 
-void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetReply reply,
+void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetReply&& reply,
                                             Outbox& out) {
   const GetOperation& get = std::get<GetOperation>(flight.what);
   const FlowId flow = get.options.flow;
@@ -275,7 +275,8 @@ void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetRe
   finish(flight, std::move(reply), out);
 }
 
-void ClientSession::Parts::handle_write_reply(ClientFlight& flight, WriteReply reply, Outbox& out) {
+void ClientSession::Parts::handle_write_reply(ClientFlight& flight, WriteReply&& reply,
+                                              Outbox& out) {
   const auto& write = std::get<WriteOperation>(flight.what);
   const FlowId flow = write.options.flow;
   if (remembers(flight, flow)) {

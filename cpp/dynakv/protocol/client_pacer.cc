@@ -6,7 +6,7 @@
 namespace dynakv {
 
 void ClientPacer::Lane::add(RequestId request, const Sent& sent) {
-  out.emplace(request, sent);
+  out.emplace_hint(out.end(), request, sent);
   read_count += sent.kind == Kind::read ? 1 : 0;
   written_bytes += sent.bytes;
 }

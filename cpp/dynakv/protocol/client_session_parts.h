@@ -128,7 +128,7 @@ struct ClientSession::Parts {
 
   using Flights = std::map<OperationId, ClientFlight>;
 
-  void begin(Now now, ClientFlight flight, const OperationOptions& operation, Outbox& out);
+  void begin(Now now, ClientFlight&& flight, const OperationOptions& operation, Outbox& out);
   void attempt(Now now, ClientFlight& flight, Outbox& out);
   void send_request(Now now, ClientFlight& flight, Outbox& out);
   /// Asks all owners of a get at once. False, and nothing is sent, when a coordinator does better.
@@ -170,8 +170,8 @@ struct ClientSession::Parts {
   void handle_answer(Now now, const NodeId& from, Message&& message, Outbox& out);
   void handle_failure(Now now, ClientFlight& flight, ErrorReply error, Outbox& out);
   void handle_lost_target(Now now, ClientFlight& flight, Outbox& out);
-  void handle_get_reply(Now now, ClientFlight& flight, GetReply reply, Outbox& out);
-  void handle_write_reply(ClientFlight& flight, WriteReply reply, Outbox& out);
+  void handle_get_reply(Now now, ClientFlight& flight, GetReply&& reply, Outbox& out);
+  void handle_write_reply(ClientFlight& flight, WriteReply&& reply, Outbox& out);
   /// Asks everybody who is connected, and again after a pause, while there is no layout; and one of
   /// them after another while a member is missing.
   void ask_for_layout(Now now, Outbox& out);
@@ -180,7 +180,7 @@ struct ClientSession::Parts {
   bool misses_member() const;
   void arm_layout_timer(Now now, Outbox& out);
   bool remembers(const ClientFlight& flight, FlowId flow) const;
-  void finish(ClientFlight& flight, decltype(Reply::outcome) outcome, Outbox& out);
+  void finish(ClientFlight& flight, Reply::Outcome&& outcome, Outbox& out);
   void finish_at_deadline(ClientFlight& flight, Outbox& out);
   ClientFlight* flight_of(RequestId request);
 

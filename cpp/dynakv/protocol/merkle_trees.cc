@@ -1,4 +1,5 @@
 #include "dynakv/protocol/merkle_trees.h"
+#include "dynakv/base/prefetch.h"
 
 #include <algorithm>
 #include <limits>
@@ -114,6 +115,12 @@ Hash128 MerkleTrees::entry_of(const KeyRef& key, const Hash128& object) {
   const std::uint64_t name = to_number(key.token) ^ hash64(key.bucket);
   const std::uint64_t high = hash64_of_pair(name, object.high);
   return {high, object.low + high};
+}
+
+void MerkleTrees::expect(Slot slot) const {
+  for (const auto& [n, pages] : pages_) {
+    if (const SlotTree* tree = find(pages, slot)) prefetch(tree, sizeof(SlotTree));
+  }
 }
 
 void MerkleTrees::note_change(const KeyRef& key, const Hash128& before, const Hash128& after) {

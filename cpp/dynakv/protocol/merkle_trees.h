@@ -78,6 +78,8 @@ class MerkleTrees {
   bool follows(Slot slot, BytesView store_key) const;
   /// What an object of this digest (digest_of_object()) adds to its slot's tree; zero for none.
   static Hash128 entry_of(const KeyRef& key, const Hash128& object);
+  /// A change in the slot will soon be noted; the processor fetches its trees meanwhile.
+  void expect(Slot slot) const;
   /// An object was stored or erased: its entries before and after.
   void note_change(const KeyRef& key, const Hash128& before, const Hash128& after);
 

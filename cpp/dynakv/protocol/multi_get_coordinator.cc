@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "dynakv/base/prefetch.h"
 #include "dynakv/protocol/get_coordinator.h"
 #include "dynakv/protocol/sometimes.h"
 
@@ -53,6 +54,7 @@ bool MultiGetCoordinator::add(Flight& flight, SingleGet& get) {
   const auto usable = static_cast<std::size_t>(view_.usable_count(route.owners, self));
   if (!is_settled || !route.is_owner(self) || usable != flight.owner_count) return false;
   if (!object->is_plain(route.bucket.kind)) return false;
+  prefetch(object->encoded().data(), object->encoded().size());  // for the reply
 
   std::size_t to_ask = (flight.repairs ? flight.owner_count : flight.required) - 1;
   const auto place = static_cast<std::uint32_t>(flight.gets.size());
@@ -160,10 +162,15 @@ void MultiGetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
   const auto has_quorum = [&](const Get& get) {
     return get.stage == Stage::reading && get.answered.size() >= flight.required;
   };
-  const auto count = std::count_if(flight.gets.begin(), flight.gets.end(), has_quorum);
-  if (count == 0) return;
+  std::vector<BytesView> keys;
+  keys.reserve(flight.gets.size());
+  for (const Get& get : flight.gets) {
+    if (has_quorum(get)) keys.push_back(get.request.key);
+  }
+  if (keys.empty()) return;
+  objects_.expect(flight.terms.head.bucket, keys);
   MultiGetReply replies;
-  replies.replies.reserve(static_cast<std::size_t>(count));
+  replies.replies.reserve(keys.size());
   for (Get& get : flight.gets) {
     if (!has_quorum(get)) continue;
     const KeyRef key(flight.terms.head.bucket, get.request.key);

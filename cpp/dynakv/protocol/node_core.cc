@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/base/prefetch.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/node_core_parts.h"
 #include "dynakv/protocol/sometimes.h"
@@ -222,6 +223,12 @@ std::optional<ReadAhead> NodeCore::reads_of(Now now, const NodeId& from,
 bool NodeCore::needs_object(const Message& message, Bytes& store_key) const {
   const auto key = object_read_by(message.body);
   if (!key) return false;
+  if (parts_->view.has_layout()) prefetch(parts_->view.ring().walk(key->slot()).data());
+  if (std::holds_alternative<WriteRequest>(message.body) ||
+      std::holds_alternative<ReplicaPut>(message.body)) {
+    parts_->actors.expect(key->slot());
+    parts_->trees.expect(key->slot());
+  }
   write_object_key(*key, store_key);
   return !parts_->objects.has_in_memory(store_key);
 }
@@ -299,7 +306,9 @@ std::vector<Message> NodeCore::take_cold(MultiGet& request) {
   parts_->objects.expect(bucket, keys);
   std::vector<Message> cold;
   std::erase_if(request.gets, [&](SingleGet& get) {
-    if (parts_->objects.at_hand({bucket, get.key}) != nullptr) return false;
+    const KeyRef key(bucket, get.key);
+    if (parts_->view.has_layout()) prefetch(parts_->view.ring().walk(key.slot()).data());
+    if (parts_->objects.at_hand(key) != nullptr) return false;
     cold.push_back(alone(request, std::move(get)));
     return true;
   });

@@ -51,6 +51,6 @@ void Outbox::set_timer(TimerId timer, Instant at) { effects_.emplace_back(SetTim
 
 void Outbox::cancel_timer(TimerId timer) { effects_.emplace_back(CancelTimer{timer}); }
 
-void Outbox::reply(Reply reply) { effects_.emplace_back(std::move(reply)); }
+void Outbox::reply(Reply&& reply) { effects_.emplace_back(std::move(reply)); }
 
 }  // namespace dynakv

@@ -17,7 +17,7 @@ namespace dynakv {
 
 /// The same message to each of `to`; a peer that is not connected does not get it.
 struct Send {
-  Send(ShortList<NodeId> nodes, RequestId id, Body&& body)
+  Send(ShortList<NodeId>&& nodes, RequestId id, Body&& body)
       : to(std::move(nodes)), message{id, std::move(body)} {}
 
   ShortList<NodeId> to;
@@ -74,7 +74,7 @@ class Outbox {
   void answer(const Origin& origin, Body&& body);
   void set_timer(TimerId timer, Instant at);
   void cancel_timer(TimerId timer);
-  void reply(Reply reply);
+  void reply(Reply&& reply);
   /// The step's batch must survive a loss of power before anything else is done, also where effects
   /// do not wait for syncs (DESIGN §8, `os`).
   void sync() { must_sync_ = true; }

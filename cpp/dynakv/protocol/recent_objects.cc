@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/base/prefetch.h"
 #include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
@@ -16,6 +17,8 @@ namespace {
 /// two places in the list of all.
 constexpr std::size_t kOverheadBytes = 16 + 6 * sizeof(void*);
 constexpr std::size_t kBucketCountMin = 64;
+/// Of a block: what is known of the object, a usual key, and the beginning of the context.
+constexpr std::size_t kLookedAtBytes = 128;
 /// The next version of an object is often a little larger: another writer has its place in the
 /// context.
 constexpr std::size_t room_for(std::size_t size) { return size + size / 8 + 16; }
@@ -59,6 +62,7 @@ RecentObject* RecentObjects::find(BytesView store_key) const {
   if (buckets_.empty()) return nullptr;
   const std::uint64_t hash = hash64(store_key);
   RecentObject* object = buckets_[hash & (buckets_.size() - 1)];
+  if (object != nullptr) prefetch(object, kLookedAtBytes);
   while (object != nullptr && (object->hash_ != hash || object->store_key() != store_key)) {
     object = object->next_;
   }
@@ -68,12 +72,10 @@ RecentObject* RecentObjects::find(BytesView store_key) const {
 void RecentObjects::expect(const std::vector<std::uint64_t>& key_hashes) const {
   if (buckets_.empty()) return;
   const std::size_t mask = buckets_.size() - 1;
-  for (const std::uint64_t hash : key_hashes) __builtin_prefetch(&buckets_[hash & mask]);
+  for (const std::uint64_t hash : key_hashes) prefetch(&buckets_[hash & mask]);
   for (const std::uint64_t hash : key_hashes) {
     const RecentObject* first = buckets_[hash & mask];
-    if (first == nullptr) continue;
-    __builtin_prefetch(first);
-    __builtin_prefetch(first + 1);  // where its key is
+    if (first != nullptr) prefetch(first, kLookedAtBytes);
   }
 }
 
@@ -135,13 +137,16 @@ void RecentObjects::evict_until(std::size_t bytes_max) {
     // If there is none left, the count of bytes is wrong.
     DYNAKV_CHECK(!objects_.empty());
     if (hand_ >= objects_.size()) hand_ = 0;
-    RecentObject* object = objects_[hand_];
-    if (std::exchange(object->is_used_, false)) {
-      ++hand_;
-    } else {
-      sometimes(Sometimes::object_evicted);
-      erase(object);
+    // The hand goes on in any case: the newest object takes the place of one that is erased, and
+    // must have a whole round to be used in.
+    RecentObject* object = objects_[hand_++];
+    if (hand_ + 4 < objects_.size()) {
+      prefetch(objects_[hand_ + 4], sizeof(RecentObject));
+      prefetch(&buckets_[objects_[hand_ + 1]->hash_ & (buckets_.size() - 1)]);
     }
+    if (std::exchange(object->is_used_, false)) continue;
+    sometimes(Sometimes::object_evicted);
+    erase(object);
   }
 }
 

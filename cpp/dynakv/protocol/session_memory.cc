@@ -17,7 +17,7 @@ std::size_t dot_count(const Context& context) {
 }  // namespace
 
 const Context* SessionMemory::find(FlowId flow, std::uint64_t scope) {
-  if (size_ == 0) return nullptr;
+  if (size_ == 0 || flow == FlowId{}) return nullptr;
   const Place place = index_[index_of(flow, scope)];
   if (place == kNone) return nullptr;
   Entry& entry = entries_[place];
@@ -62,11 +62,12 @@ void SessionMemory::set(FlowId flow, std::uint64_t scope, Context context) {
 void SessionMemory::hold(Place place, Context context) {
   Entry& entry = entries_[place];
   count_ -= weight_of(place);
-  if (entry.form == Form::several_dots) several_.erase(place);
+  const bool has_several = dot_count(context) > 1;
+  if (entry.form == Form::several_dots && !has_several) several_.erase(place);
   const auto& in_vector = context.vector().entries();
-  if (dot_count(context) > 1) {
+  if (has_several) {
     entry.form = Form::several_dots;
-    several_.emplace(place, std::move(context));
+    several_.insert_or_assign(place, std::move(context));
   } else if (!in_vector.empty()) {
     entry.form = Form::vector_dot;
     entry.dot = in_vector.front();

@@ -61,7 +61,7 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
     if (!route.is_owner(self) || owners_alive < r) return refuse({r, owners_alive}, true);
   }
   const RequestId flight_id = ids_.next(identity_.progress());
-  const auto at = in_flight_.try_emplace(flight_id).first;
+  const auto at = in_flight_.try_emplace(in_flight_.end(), flight_id);
   Flight& flight = at->second;
   flight.client = routed.origin();
   flight.deadline = now.steady + request.head.time_left;
@@ -331,7 +331,7 @@ void WriteCoordinator::reply_failure(Now now, Flight& flight, bool timed_out, Ou
   reply(now, flight, std::move(error), out);
 }
 
-void WriteCoordinator::reply(Now now, Flight& flight, Body body, Outbox& out) {
+void WriteCoordinator::reply(Now now, Flight& flight, Body&& body, Outbox& out) {
   flight.is_replied = true;
   ++replied_count_;
   flight.explain.note(now.steady, ExplainKind::replied, identity_.id());

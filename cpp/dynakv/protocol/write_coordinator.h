@@ -155,7 +155,7 @@ class WriteCoordinator final : public Machine {
   Result<Object> known_as_fallback(const Flight& flight);
   void advance(Now now, Flights::iterator flight, Outbox& out);
   /// Replies; the flight goes on until its copies are settled.
-  void reply(Now now, Flight& flight, Body body, Outbox& out);
+  void reply(Now now, Flight& flight, Body&& body, Outbox& out);
   void reply_failure(Now now, Flight& flight, bool timed_out, Outbox& out);
   /// Its time is over: it gets its reply, and what it still owes is left to hints.
   void end(Now now, Flights::iterator flight, Outbox& out);

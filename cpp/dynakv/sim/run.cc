@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "dynakv/base/spare_blocks.h"
 #include "dynakv/protocol/messages.h"
 #include "dynakv/sim/fault_injector.h"
 #include "dynakv/sim/hostile_client.h"
@@ -361,6 +362,8 @@ std::vector<std::string> Run::membership_problems() const {
 }  // namespace
 
 RunResult run_plan(const Plan& plan, const std::function<bool()>& goes_on) {
+  SpareBlocks spare;
+  const SpareBlocks::Use use(spare);
   return Run(plan).run(goes_on);
 }
 

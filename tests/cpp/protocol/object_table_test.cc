@@ -209,6 +209,15 @@ TEST_F(Objects, WhatIsUsedStaysLongerThanWhatIsNot) {
   EXPECT_GT(kept, 190);
 }
 
+TEST_F(Objects, NewOnesTakeThePlacesOfOldOnesAndNotOfEachOther) {
+  start(40'000);
+  for (int i = 0; i < 1000; ++i) save("old" + std::to_string(i), "v");
+  for (int i = 0; i < 50; ++i) save("new" + std::to_string(i), "v");
+  int kept = 0;
+  for (int i = 0; i < 50; ++i) kept += table->recent({"b", "new" + std::to_string(i)}) ? 1 : 0;
+  EXPECT_GE(kept, 48);
+}
+
 // Several are asked for together, and all are needed when the answers come.
 TEST_F(Objects, AtHandIsWhatNeedsNoDiskAndItStaysForAWhile) {
   start(4000);
