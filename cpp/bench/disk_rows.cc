@@ -26,7 +26,7 @@ constexpr int kReadersPerNode = 4;
 constexpr std::size_t kKeysAtATime = 64;
 /// Each reads an object at three nodes, so that as many are asked for as RocksDB alone reads.
 constexpr std::size_t kGetsAtATime = kReadersPerNode * kKeysAtATime;
-constexpr double kSeconds = 5;
+constexpr double kSeconds = 3;
 /// Times as many objects as the nodes read.
 constexpr double kReadGoal = 1 / 0.8;
 /// Times as long as the same gets take at rest.
@@ -50,7 +50,7 @@ void forget_files(const std::vector<std::string>& stores) {
 }
 
 /// Objects that RocksDB alone reads in a second from all stores, with MultiGet().
-double alone(const std::vector<std::string>& stores, std::uint64_t keys) {
+double alone(const std::vector<std::string>& stores, std::uint64_t keys, Random& seeds) {
   std::atomic<std::uint64_t> count = 0;
   std::vector<std::jthread> threads;
   std::vector<std::unique_ptr<rocksdb::DB>> databases;
@@ -66,8 +66,8 @@ double alone(const std::vector<std::string>& stores, std::uint64_t keys) {
   }
   forget_files(stores);
   for (std::size_t i = 0; i < stores.size() * kReadersPerNode; ++i) {
-    threads.emplace_back([&, i](const std::stop_token& stop) {
-      Random random(i + 1);
+    threads.emplace_back([&, i, seed = seeds.next()](const std::stop_token& stop) {
+      Random random(seed);
       rocksdb::DB& database = *databases[i / kReadersPerNode];
       rocksdb::ColumnFamilyHandle* const objects = families[i / kReadersPerNode].front();
       while (!stop.stop_requested()) {
@@ -100,15 +100,18 @@ class ColdReader {
     std::size_t keys_at_a_time;
     std::chrono::milliseconds pause;
   };
-  ColdReader(std::vector<std::string> contact_points, std::uint64_t keys, Load load)
+  /// Each has keys of its own: those that another one has read may still be in memory.
+  ColdReader(std::vector<std::string> contact_points, std::uint64_t keys, Load load, Random& seeds)
       : client_(good(Client::connect(std::move(contact_points), {}, kPatience), "no client")),
-        thread_([this, keys, load](const std::stop_token& stop) {
-          Random random(99);
+        thread_([this, keys, load, seed = seeds.next()](const std::stop_token& stop) {
+          Random random(seed);
           while (!stop.stop_requested()) {
             read_some(random, keys, load.keys_at_a_time);
             std::this_thread::sleep_for(load.pause);
           }
         }) {}
+
+  std::uint64_t count() const { return count_; }
 
  private:
   void read_some(Random& random, std::uint64_t keys, std::size_t count) {
@@ -123,20 +126,28 @@ class ColdReader {
       const auto* got = std::get_if<GetReply>(&reply.outcome);
       require(got != nullptr && !got->object.empty(), "a get found nothing");
     }
+    count_ += count;
   }
 
   std::unique_ptr<Client> client_;
+  std::atomic<std::uint64_t> count_ = 0;
   std::jthread thread_;
 };
 
 /// Objects that the nodes read in a second when one client asks for as many as it can.
-double read_rate(const Replicas& replicas, std::uint64_t keys) {
+double read_rate(const Replicas& replicas, std::uint64_t keys, Random& seeds) {
   forget_files(replicas.stores());
-  const auto count = [&] { return replicas.sum_of("gets") + replicas.sum_of("replica_gets"); };
-  const ColdReader reader(replicas.addresses(), keys, {kGetsAtATime, {}});
-  const std::uint64_t before = count();
+  const ColdReader reader(replicas.addresses(), keys, {kGetsAtATime, {}}, seeds);
   std::this_thread::sleep_for(std::chrono::duration<double>(kSeconds));
-  return static_cast<double>(count() - before) / kSeconds;
+  return static_cast<double>(reader.count() * replicas.stores().size()) / kSeconds;
+}
+
+/// Prints the median of the rounds and their range, and returns the former.
+double tell_rounds(const char* what, const std::vector<double>& values, int digits) {
+  const auto [median, least, most] = spread_of(values);
+  std::printf("    %-58s %10.*f [%.*f .. %.*f]\n", what, digits, median, digits, least, digits,
+              most);
+  return median;
 }
 
 /// 2,000 gets a second, and three times as many reads: neither disk nor cores are busy with it.
@@ -151,25 +162,28 @@ void run_disk_rows(Report& report) {
               static_cast<unsigned long long>(keys), kObjectBytes);
   Replicas replicas;
   (void)replicas.fill(keys);
-  const double rate_alone = alone(replicas.stores(), keys);
-  std::printf("    RocksDB alone reads %.0f objects a second\n", rate_alone);
   replicas.start();
   (void)replicas.seconds_until_equal();
-  // RocksDB alone had nothing to merge either.
   wait_until("all is merged",
              [&] { return replicas.sum_of("node.store_compaction_debt_bytes") == 0; });
-  const double rate = read_rate(replicas, keys);
-  std::printf("    the nodes read %.0f objects a second\n", rate);
-  tell("RocksDB alone reads so many times as many", rate_alone / rate, "x", kReadGoal);
-  const double p99 = replicas.p99_at_rest(Foreground::What::gets);
-  std::printf("    p99 of gets of a thousand other keys at rest: %.2f ms\n", p99);
-  forget_files(replicas.stores());
-  double p99_meanwhile = 0;
-  {
-    const ColdReader reader(replicas.addresses(), keys, kSomeLoad);
-    p99_meanwhile = replicas.p99_at_rest(Foreground::What::gets);
+  (void)replicas.p99_at_rest(Foreground::What::puts_and_gets);  // writes the hot keys
+  Random seeds(1);
+  std::vector<double> rates_alone, rates, p99s, p99s_meanwhile;
+  for (int round = 0; round < report.options().rounds; ++round) {
+    rates_alone.push_back(alone(replicas.stores(), keys, seeds));
+    rates.push_back(read_rate(replicas, keys, seeds));
+    p99s.push_back(replicas.p99_at_rest(Foreground::What::gets));
+    forget_files(replicas.stores());
+    const ColdReader reader(replicas.addresses(), keys, kSomeLoad, seeds);
+    p99s_meanwhile.push_back(replicas.p99_at_rest(Foreground::What::gets));
   }
-  tell("while clients get keys that are not in memory, too", p99_meanwhile / p99, "x", kHotGoal);
+  const double rate_alone = tell_rounds("objects a second, RocksDB alone", rates_alone, 0);
+  const double rate = tell_rounds("objects a second, the nodes", rates, 0);
+  tell("RocksDB alone reads so many times as many", rate_alone / rate, "x", kReadGoal);
+  const double p99 = tell_rounds("p99 of gets of a thousand hot keys, ms", p99s, 2);
+  const double meanwhile =
+      tell_rounds("the same while others read from the disk", p99s_meanwhile, 2);
+  tell("they take so many times as long", meanwhile / p99, "x", kHotGoal);
   replicas.stop();
 }
 

@@ -20,7 +20,8 @@ Fetchers::~Fetchers() {
 
 void Fetchers::add(StepRunner::Fetch wish) {
   const std::lock_guard lock(mutex_);
-  waiting_.push_back(std::move(wish));
+  missing_.emplace(wish.id, wish.keys.size());
+  for (Bytes& key : wish.keys) waiting_.push_back({wish.id, std::move(key)});
 }
 
 Status Fetchers::advance() {
@@ -46,12 +47,14 @@ std::vector<std::uint64_t> Fetchers::take_ended() {
 Status Fetchers::work() {
   std::unique_lock lock(mutex_);
   while (!waiting_.empty()) {
-    const StepRunner::Fetch next = std::move(waiting_.front());
+    const Wanted next = std::move(waiting_.front());
     waiting_.pop_front();
     lock.unlock();
     fetch_(next.key);
     lock.lock();
-    ended_.push_back(next.id);
+    if (--missing_.at(next.wish) > 0) continue;
+    missing_.erase(next.wish);
+    ended_.push_back(next.wish);
     if (ended_.size() == 1) notify_();
   }
   return {};

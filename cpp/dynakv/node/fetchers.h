@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -35,12 +36,20 @@ class Fetchers {
   std::vector<std::uint64_t> take_ended();
 
  private:
+  /// The threads share the objects of one wish.
+  struct Wanted {
+    std::uint64_t wish = 0;
+    Bytes key;
+  };
+
   Status work();
 
   const std::function<void(BytesView)> fetch_;
   const std::function<void()> notify_;
   std::mutex mutex_;
-  std::deque<StepRunner::Fetch> waiting_;
+  std::deque<Wanted> waiting_;
+  /// How many objects each wish still waits for.
+  std::map<std::uint64_t, std::size_t> missing_;
   std::vector<std::uint64_t> ended_;
   /// Last: they use the others.
   std::vector<std::unique_ptr<Helper>> helpers_;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "dynakv/base/hash.h"
+#include "dynakv/base/prefetch.h"
 #include "dynakv/base/result.h"
 #include "dynakv/domain/layout.h"
 #include "dynakv/domain/ring.h"
@@ -63,6 +64,10 @@ class ClusterView : public Reachability {
   std::vector<NodeId> owners(Slot slot, int n) const { return ring_->preference_list(slot, n); }
   /// The slot's other group of owners, which is written to as well while it moves; else nobody.
   std::vector<NodeId> other_owners(Slot slot, int n) const;
+  /// A route to the slot will soon be asked for; the processor fetches its walk meanwhile.
+  void expect(Slot slot) const {
+    if (has_layout()) prefetch(ring_->walk(slot).data());
+  }
 
  private:
   /// Puts those at home first; the rest stays in order.

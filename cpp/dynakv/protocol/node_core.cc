@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
-#include "dynakv/base/prefetch.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/node_core_parts.h"
 #include "dynakv/protocol/sometimes.h"
@@ -223,7 +222,8 @@ std::optional<ReadAhead> NodeCore::reads_of(Now now, const NodeId& from,
 bool NodeCore::needs_object(const Message& message, Bytes& store_key) const {
   const auto key = object_read_by(message.body);
   if (!key) return false;
-  if (parts_->view.has_layout()) prefetch(parts_->view.ring().walk(key->slot()).data());
+  // All of these wait for memory together with the lookup below.
+  parts_->view.expect(key->slot());
   if (std::holds_alternative<WriteRequest>(message.body) ||
       std::holds_alternative<ReplicaPut>(message.body)) {
     parts_->actors.expect(key->slot());
@@ -298,21 +298,16 @@ void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet req
   }
 }
 
-std::vector<Message> NodeCore::take_cold(MultiGet& request) {
-  const BytesView bucket = request.terms.head.bucket;
+void NodeCore::expect(const MultiGet& request) {
   std::vector<BytesView> keys;
   keys.reserve(request.gets.size());
   for (const SingleGet& get : request.gets) keys.push_back(get.key);
-  parts_->objects.expect(bucket, keys);
-  std::vector<Message> cold;
-  std::erase_if(request.gets, [&](SingleGet& get) {
-    const KeyRef key(bucket, get.key);
-    if (parts_->view.has_layout()) prefetch(parts_->view.ring().walk(key.slot()).data());
-    if (parts_->objects.at_hand(key) != nullptr) return false;
-    cold.push_back(alone(request, std::move(get)));
-    return true;
-  });
-  return cold;
+  parts_->objects.expect(request.terms.head.bucket, keys);
+}
+
+Whereabouts NodeCore::look_for(const KeyRef& key) {
+  parts_->view.expect(key.slot());
+  return parts_->objects.look_for(key);
 }
 
 void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& message, Outbox& out) {

@@ -22,6 +22,7 @@
 #include "dynakv/domain/membership.h"
 #include "dynakv/protocol/node_core_options.h"
 #include "dynakv/protocol/outbox.h"
+#include "dynakv/protocol/recent_objects.h"
 #include "dynakv/protocol/start_evidence.h"
 #include "dynakv/protocol/store.h"
 
@@ -100,8 +101,10 @@ class NodeCore {
   /// Whether the message reads one object that is not in memory. Its key in the store is then
   /// `store_key`.
   bool needs_object(const Message& message, Bytes& store_key) const;
-  /// Takes out the gets whose objects are not ObjectTable::at_hand(), as requests of their own.
-  std::vector<Message> take_cold(MultiGet& request);
+  /// These gets will soon be handed in; the processor fetches what they look up meanwhile.
+  void expect(const MultiGet& request);
+  /// See ObjectTable::look_for().
+  Whereabouts look_for(const KeyRef& key);
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out);
   void handle_timer(Now now, TimerId timer, Outbox& out);
 

@@ -69,17 +69,16 @@ Result<BytesView> ObjectTable::view(const KeyRef& key, Place& place, Bytes& read
   return BytesView(read);
 }
 
-RecentObject* ObjectTable::at_hand(const KeyRef& key) {
+Whereabouts ObjectTable::look_for(const KeyRef& key) {
   Place place = find(key);
-  if (place.recent != nullptr || recent_.is_off() || store_.is_slow(place.store_key)) {
-    return place.recent;
-  }
+  if (place.recent != nullptr || recent_.is_off()) return {place.recent};
+  if (store_.is_slow(place.store_key)) return {.is_on_disk = true};
   Bytes read;
   // Whoever reads the object alone meets the error, if there is one.
   (void)view(key, place, read);
-  // It is still there when the answers come: what is new and unused goes first.
+  // It is needed again when the answers come.
   if (place.recent != nullptr) place.recent->note_use();
-  return place.recent;
+  return {place.recent};
 }
 
 Result<Bytes> ObjectTable::load_encoded(const KeyRef& key) {

@@ -89,7 +89,9 @@ class ObjectTable {
   /// The object, if it is in memory: null says nothing. Valid until another one is read or saved.
   RecentObject* recent(const KeyRef& key) { return find(key).recent; }
   /// The same, and if the store need not wait for the disk, it is read into memory first.
-  RecentObject* at_hand(const KeyRef& key);
+  RecentObject* at_hand(const KeyRef& key) { return look_for(key).recent; }
+  /// The same, with the reason where there is none.
+  Whereabouts look_for(const KeyRef& key);
   /// recent() will soon be asked for these: see RecentObjects::expect().
   void expect(BytesView bucket, const std::vector<BytesView>& keys);
   /// Whether reads of the object need no store.

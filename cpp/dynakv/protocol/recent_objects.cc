@@ -140,6 +140,7 @@ void RecentObjects::evict_until(std::size_t bytes_max) {
     // The hand goes on in any case: the newest object takes the place of one that is erased, and
     // must have a whole round to be used in.
     RecentObject* object = objects_[hand_++];
+    // Those that go next have long been out of the processor's caches.
     if (hand_ + 4 < objects_.size()) {
       prefetch(objects_[hand_ + 4], sizeof(RecentObject));
       prefetch(&buckets_[objects_[hand_ + 1]->hash_ & (buckets_.size() - 1)]);

@@ -64,6 +64,13 @@ class RecentObject {
   Content content_ = Content::unknown;
 };
 
+/// Where an object is. In neither place: it is absent, too large to be kept, or damaged.
+struct Whereabouts {
+  RecentObject* recent = nullptr;
+  /// Who reads it waits for the disk.
+  bool is_on_disk = false;
+};
+
 class RecentObjects {
  public:
   /// `item_bytes_max`: larger objects are not kept.

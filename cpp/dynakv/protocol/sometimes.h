@@ -59,6 +59,7 @@ namespace dynakv {
   X(slow_owner_repaired,          "a read repaired an owner before it had said what it has")      \
   X(hurried_read_settled_later,   "a read waited for late owners beyond its client's deadline")   \
   X(multi_get_answered,           "gets that came together were answered together")               \
+  X(multi_get_waited_for_disk,    "some of them waited for the disk, and stayed together")        \
   X(multi_get_left_one_alone,     "one of them was read alone, because something was not as usual")\
   X(read_waited_for_repair,       "a read's reply waited for a repair")                           \
   X(anti_entropy_repaired,        "owners compared trees, and sent each other what differs")      \
@@ -116,6 +117,7 @@ namespace dynakv {
   X(overload_refused,             "a node refused a request for the number in flight")            \
   /* client sessions */                                                                           \
   X(client_found_nobody,          "an operation had to wait for any connection")                  \
+  X(read_was_overtaken,           "a flow saw more while its read was under way")                 \
   X(client_asked_owners,          "a client's get met R without a coordinator")                   \
   X(owners_left_to_coordinator,   "the owners that a client asked differed, or failed")           \
   X(owner_differed_later,         "an owner answered a client late, and was repaired")            \

@@ -5,6 +5,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/sometimes.h"
+#include "dynakv/protocol/store_keys.h"
 
 namespace dynakv {
 
@@ -18,9 +19,42 @@ Status StepRunner::start(Now now, const StartEvidence& evidence) {
   return core_.start(now, evidence, out_);
 }
 
-bool StepRunner::must_fetch(const Message& message) {
-  return store_.is_on_disk() && fetching_.size() < kFetchCountMax &&
-         core_.needs_object(message, object_key_) && store_.is_slow(object_key_);
+std::vector<Bytes> StepRunner::slow_objects_of(const Message& message) {
+  if (!store_.is_on_disk() || fetching_object_count_ >= kFetchCountMax) return {};
+  if (const auto* many = std::get_if<ReplicaMultiGet>(&message.body)) return slow_objects_of(*many);
+  if (!core_.needs_object(message, object_key_) || !store_.is_slow(object_key_)) return {};
+  return {object_key_};
+}
+
+std::vector<Bytes> StepRunner::slow_objects_of(const ReplicaMultiGet& request) {
+  // It waits only where most of its objects are on the disk. Else its sender asks again for those,
+  // and the others are not held up. A few at its beginning are enough to tell that.
+  constexpr std::size_t kLeadMax = 2;
+  std::vector<Bytes> slow;
+  std::size_t others = 0;
+  for (const ListedName& each : request.keys) {
+    const KeyRef key(request.bucket, each.name);
+    if (core_.look_for(key).is_on_disk) {
+      slow.push_back(object_key(key));
+    } else if (++others > slow.size() + kLeadMax) {
+      break;
+    }
+  }
+  if (slow.size() <= others) slow.clear();
+  return slow;
+}
+
+void StepRunner::wait_for(std::vector<Bytes> keys, const NodeId& from, Message&& message) {
+  const std::size_t bytes = message_bytes(message.body);
+  fetching_bytes_ += bytes;
+  fetching_object_count_ += keys.size();
+  fetching_.emplace(++fetch_count_, Unread{from, std::move(message), bytes, keys.size()});
+  unfetched_.push_back({fetch_count_, std::move(keys)});
+}
+
+void StepRunner::end_wait(const Unread& unread) {
+  fetching_bytes_ -= unread.bytes;
+  fetching_object_count_ -= unread.object_count;
 }
 
 std::optional<StepRunner::Fetch> StepRunner::take_fetch() {
@@ -33,22 +67,49 @@ std::optional<StepRunner::Fetch> StepRunner::take_fetch() {
 void StepRunner::end_fetch(Now now, std::uint64_t id) {
   const auto ended = fetching_.extract(id);
   if (ended.empty()) return;
-  fetching_bytes_ -= ended.mapped().bytes;
-  hand_in(now, ended.mapped().from, std::move(ended.mapped().message));
+  Unread& unread = ended.mapped();
+  end_wait(unread);
+  if (auto* gets = std::get_if<MultiGet>(&unread.message.body)) {
+    // Large objects may have pushed each other out of the store's memory again.
+    return handle_gets(now, unread.from, std::move(*gets), ColdGets::alone);
+  }
+  hand_in(now, unread.from, std::move(unread.message));
+}
+
+void StepRunner::handle_gets(Now now, const NodeId& from, MultiGet&& request, ColdGets cold_gets) {
+  std::vector<Message> singles;
+  std::vector<SingleGet> cold;
+  std::vector<Bytes> keys;
+  const auto let_cold_wait = [&] {
+    sometimes(Sometimes::multi_get_waited_for_disk);
+    wait_for(std::exchange(keys, {}), from, {{}, MultiGet{request.terms, std::exchange(cold, {})}});
+  };
+  core_.expect(request);
+  std::erase_if(request.gets, [&](SingleGet& get) {
+    const KeyRef key(request.terms.head.bucket, get.key);
+    const Whereabouts object = core_.look_for(key);
+    if (object.recent != nullptr) return false;
+    if (object.is_on_disk && cold_gets == ColdGets::together &&
+        fetching_object_count_ < kFetchCountMax) {
+      keys.push_back(object_key(key));
+      cold.push_back(std::move(get));
+      if (cold.size() == kFetchTogetherMax) let_cold_wait();
+    } else {
+      singles.push_back(alone(request, std::move(get)));
+    }
+    return true;
+  });
+  if (!cold.empty()) let_cold_wait();
+  for (Message& single : singles) handle_message(now, from, std::move(single));
+  if (!request.gets.empty()) hand_in(now, from, {{}, std::move(request)});
 }
 
 void StepRunner::handle_message(Now now, const NodeId& from, Message&& message) {
   if (auto* gets = std::get_if<MultiGet>(&message.body); gets && store_.is_on_disk()) {
-    // Each waits for the disk by itself.
-    for (Message& cold : core_.take_cold(*gets)) handle_message(now, from, std::move(cold));
-    if (gets->gets.empty()) return;
+    return handle_gets(now, from, std::move(*gets), ColdGets::together);
   }
-  if (must_fetch(message)) {
-    const std::size_t bytes = message_bytes(message.body);
-    fetching_bytes_ += bytes;
-    unfetched_.push_back({++fetch_count_, object_key_});
-    fetching_.emplace(fetch_count_, Unread{from, std::move(message), bytes});
-    return;
+  if (std::vector<Bytes> slow = slow_objects_of(message); !slow.empty()) {
+    return wait_for(std::move(slow), from, std::move(message));
   }
   auto reads = core_.reads_of(now, from, message);
   if (reads && store_.read_ahead(std::move(*reads))) {
@@ -102,7 +163,7 @@ void StepRunner::handle_peer_down(Now now, const NodeId& peer) {
   }
   std::erase_if(fetching_, [&](const auto& each) {
     const bool has_gone = each.second.from == peer;
-    if (has_gone) fetching_bytes_ -= each.second.bytes;
+    if (has_gone) end_wait(each.second);
     return has_gone;
   });
   core_.handle_peer_down(now, peer, out_);

@@ -36,9 +36,11 @@ namespace dynakv {
 
 /// Pause before a batch or a sync that met a full disk is tried again.
 inline constexpr Duration kRoomRetryPause = milliseconds(200);
-/// Messages that may wait for an object from the disk. The next one reads it at once, and so holds
-/// up whoever sends more.
+/// Objects that messages may wait for. The next one reads its object from the disk at once, and so
+/// holds up whoever sends more.
 inline constexpr std::size_t kFetchCountMax = 4096;
+/// Of gets that came together, so many wait for the disk together: each waits for the slowest.
+inline constexpr std::size_t kFetchTogetherMax = 16;
 
 struct StepCounters {
   std::uint64_t steps = 0;
@@ -85,10 +87,10 @@ class StepRunner final : public Greeter {
   /// Hands in the messages that waited for that.
   void end_reads(Now now);
 
-  /// An object that a message waits for.
+  /// The objects that a message waits for, by their keys in the store: one at least.
   struct Fetch {
     std::uint64_t id = 0;
-    Bytes key;
+    std::vector<Bytes> keys;
   };
   /// The next one that the driver is to fetch() from the store, on any thread.
   std::optional<Fetch> take_fetch();
@@ -150,9 +152,18 @@ class StepRunner final : public Greeter {
     NodeId from;
     Message message;
     std::size_t bytes = 0;
+    std::size_t object_count = 0;
   };
+  /// How gets that came together wait for the disk.
+  enum class ColdGets : std::uint8_t { together, alone };
 
-  bool must_fetch(const Message& message);
+  /// What the message is to wait for.
+  std::vector<Bytes> slow_objects_of(const Message& message);
+  std::vector<Bytes> slow_objects_of(const ReplicaMultiGet& request);
+  /// Hands in those whose objects are in memory, and lets the others wait.
+  void handle_gets(Now now, const NodeId& from, MultiGet&& request, ColdGets cold_gets);
+  void wait_for(std::vector<Bytes> keys, const NodeId& from, Message&& message);
+  void end_wait(const Unread& unread);
   void hand_in(Now now, const NodeId& from, Message&& message);
   std::size_t waiting_bytes();
   /// The last batch that effects need not wait for.
@@ -174,6 +185,7 @@ class StepRunner final : public Greeter {
   std::deque<Fetch> unfetched_;
   std::uint64_t fetch_count_ = 0;
   std::size_t fetching_bytes_ = 0;
+  std::size_t fetching_object_count_ = 0;
   Bytes object_key_;
   std::vector<Waiter> waiters_;
   EffectQueue queue_;

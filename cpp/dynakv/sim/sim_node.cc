@@ -207,7 +207,7 @@ void SimNode::begin_reads() {
     const Duration delay = slowed(exponential(random_, options_.sync_delay_mean));
     world_.events().schedule_in(delay, [this, fetch = std::move(*fetch), run = run_] {
       if (!runner_ || run != run_) return;
-      disk_.fetch(fetch.key);
+      for (const Bytes& key : fetch.keys) disk_.fetch(key);
       add_input(FetchEnded{fetch.id});
     });
   }

@@ -25,7 +25,7 @@ TEST(Fetchers, FetchEachObjectOnceAndSeveralAtATime) {
     EXPECT_TRUE(wait_until([&] { return at_once >= kThreads; }));
   };
   Fetchers fetchers(kThreads, fetch, [&] { ++notes; });
-  for (std::uint64_t id = 1; id <= kWishes; ++id) fetchers.add({id, "key"});
+  for (std::uint64_t id = 1; id <= kWishes; ++id) fetchers.add({id, {"key"}});
 
   std::vector<std::uint64_t> ended;
   EXPECT_TRUE(fetchers.advance());
@@ -42,6 +42,24 @@ TEST(Fetchers, FetchEachObjectOnceAndSeveralAtATime) {
   std::iota(all.begin(), all.end(), 1);
   EXPECT_EQ(ended, all);
   EXPECT_EQ(count, static_cast<int>(kWishes));
+}
+
+TEST(Fetchers, ShareTheObjectsOfOneWishWhichEndsWithTheLast) {
+  std::atomic<bool> may_end = false;
+  const auto fetch = [&](BytesView key) {
+    EXPECT_TRUE(wait_until([&] { return key != "slow" || may_end; }));
+  };
+  Fetchers fetchers(2, fetch, [] {});
+  fetchers.add({1, {"slow", "a", "b"}});
+  fetchers.add({2, {"c"}});
+  EXPECT_TRUE(fetchers.advance());
+  std::vector<std::uint64_t> ended;
+  const auto has_ended = [&] { return !(ended = fetchers.take_ended()).empty(); };
+  EXPECT_TRUE(wait_until(has_ended));
+  EXPECT_EQ(ended, std::vector<std::uint64_t>{2});
+  may_end = true;
+  EXPECT_TRUE(wait_until(has_ended));
+  EXPECT_EQ(ended, std::vector<std::uint64_t>{1});
 }
 
 }  // namespace

@@ -349,7 +349,7 @@ TEST_F(StepRunnerTest, AMessageWaitsForItsObjectAndOthersGoPastIt) {
 
   const auto fetch = runner_->take_fetch();
   ASSERT_TRUE(fetch.has_value());
-  EXPECT_EQ(fetch->key, object_key({"bucket", "on the disk"}));
+  EXPECT_EQ(fetch->keys, std::vector{object_key({"bucket", "on the disk"})});
   EXPECT_FALSE(runner_->take_fetch().has_value());
   runner_->end_fetch(now_, fetch->id);
   ASSERT_TRUE(runner_->end_step(now_));
@@ -377,6 +377,96 @@ TEST_F(StepRunnerTest, OnlySoManyMessagesWaitForObjects) {
   store_.has_slow_objects = true;
   for (std::size_t i = 0; i < kFetchCountMax + 3; ++i) ASSERT_TRUE(put(std::to_string(i)));
   EXPECT_EQ(take_acknowledged(), (Ids{kFetchCountMax + 1, kFetchCountMax + 2, kFetchCountMax + 3}));
+}
+
+/// "hot" is in memory, and the keys "0" to "19" are on the disk.
+class ColdGetsTest : public StepRunnerTest {
+ protected:
+  using Sizes = std::vector<std::size_t>;
+  static constexpr std::size_t kCold = kFetchTogetherMax + 4;
+
+  void SetUp() override {
+    begin(/*effects_wait_for_sync=*/false);
+    ASSERT_TRUE(put("hot"));
+    const Bytes object = **store_.get(Space::objects, object_key({"bucket", "hot"}));
+    for (std::size_t i = 0; i < kCold; ++i) {
+      store_.put(Space::objects, object_key({"bucket", std::to_string(i)}), object);
+    }
+    store_.has_slow_objects = true;
+  }
+  void get_all() {
+    MultiGet all{GetRequest{head_of("")}, {}};
+    for (std::size_t i = 0; i <= kCold; ++i) {
+      all.gets.push_back(
+          {static_cast<RequestId>(++requests_), i < kCold ? std::to_string(i) : "hot"});
+    }
+    runner_->handle_message(now_, kClient, {{}, std::move(all)});
+  }
+  /// Ends the fetches that are wanted now, and returns how many objects each had.
+  Sizes end_fetches() {
+    std::vector<StepRunner::Fetch> fetches;
+    while (auto fetch = runner_->take_fetch()) fetches.push_back(std::move(*fetch));
+    Sizes sizes;
+    for (const auto& [id, keys] : fetches) {
+      sizes.push_back(keys.size());
+      runner_->end_fetch(now_, id);
+    }
+    return sizes;
+  }
+  /// How many gets each message answers.
+  Sizes take_replies() {
+    EXPECT_TRUE(runner_->end_step(now_));
+    Sizes sizes;
+    while (const auto step = runner_->take_released()) {
+      for (const Effect& effect : step->effects) {
+        const auto* send = std::get_if<Send>(&effect);
+        if (send == nullptr) continue;
+        const Body& body = send->message.body;
+        if (const auto* many = std::get_if<MultiGetReply>(&body))
+          sizes.push_back(many->replies.size());
+        if (std::holds_alternative<GetReply>(body)) sizes.push_back(1);
+      }
+    }
+    return sizes;
+  }
+};
+
+TEST_F(ColdGetsTest, WaitTogetherAndHoldUpNoneThatIsInMemory) {
+  get_all();
+  EXPECT_EQ(take_replies(), Sizes{1});
+  store_.has_slow_objects = false;
+  EXPECT_EQ(end_fetches(), (Sizes{kFetchTogetherMax, 4}));
+  EXPECT_EQ(take_replies(), (Sizes{kFetchTogetherMax, 4}));
+  EXPECT_EQ(runner_->in_flight_bytes(), 0u);
+}
+
+TEST_F(ColdGetsTest, EndAlsoWhereTheStoreKeepsNothingThatWasFetched) {
+  get_all();
+  EXPECT_EQ(end_fetches(), (Sizes{kFetchTogetherMax, 4}));
+  EXPECT_EQ(end_fetches(), Sizes(kCold, 1));
+  EXPECT_EQ(take_replies(), Sizes(kCold + 1, 1));
+  EXPECT_TRUE(runner_->is_settled());
+}
+
+TEST_F(ColdGetsTest, I23CountOneByOneAndNoMoreWhenTheirClientHasGone) {
+  for (int client = 0; client < 2; ++client) {
+    for (std::size_t i = 0; i < kFetchCountMax / kCold; ++i) get_all();
+    EXPECT_EQ(take_replies().size(), kFetchCountMax / kCold);
+    if (client == 0) runner_->handle_peer_down(now_, kClient);
+  }
+  get_all();
+  EXPECT_GT(take_replies().size(), 1u) << "some were read at once";
+}
+
+TEST_F(ColdGetsTest, MakeAnOwnerWaitOnlyWhereTheyAreMostOfWhatItIsAsked) {
+  const auto ask = [&](std::vector<ListedName> keys) {
+    const LayoutStamp layout{runner_->core().layout()->version};
+    runner_->handle_message(now_, kClient,
+                            {{}, ReplicaMultiGet{layout, "bucket", std::move(keys)}});
+    return end_fetches();
+  };
+  EXPECT_EQ(ask({{"hot"}, {"0"}, {"1"}}), Sizes{2});
+  EXPECT_EQ(ask({{"0"}, {"hot"}}), Sizes{});
 }
 
 TEST_F(StepRunnerTest, ACleanStopReleasesEverything) {
