@@ -262,8 +262,17 @@ void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetRe
   // When fallbacks count, it may be on its way home.
   const bool is_all_there_is = reply.all_answered && get.options.mode != QuorumMode::sloppy &&
                                view.layout().properties_of(get.bucket).mode == QuorumMode::strict;
-  if (seen != nullptr && is_behind(*seen, context, reply.forgotten) && !is_all_there_is &&
-      !canary(Canary::session_goes_back)) {
+  const bool goes_back = seen != nullptr && is_behind(*seen, context, reply.forgotten) &&
+                         !canary(Canary::session_goes_back);
+  if (goes_back && !is_behind(flight.seen_before, context, reply.forgotten)) {
+    // Another operation of the flow has overtaken it. No owner is to blame, so it costs no try.
+    sometimes(Sometimes::read_was_overtaken);
+    flight.seen_before = *seen;
+    flight.attempts = std::max(flight.attempts - 1, 0);
+    flight.target = {};
+    return attempt(now, flight, out);
+  }
+  if (goes_back && !is_all_there_is) {
     if (!flight.ask_all && may_try_again(flight)) {
       flight.ask_all = true;
       sometimes(Sometimes::read_asked_all);

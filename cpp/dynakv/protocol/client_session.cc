@@ -119,6 +119,9 @@ void ClientSession::start(Now now, OperationId id, GetOperation operation, Outbo
   const KeyRef key(operation.bucket, operation.key);
   flight.token = key.token;
   flight.scope = context_scope(key);
+  if (const Context* seen = parts_->memory.find(options.flow, flight.scope)) {
+    flight.seen_before = *seen;
+  }
   flight.what = std::move(operation);
   parts_->begin(now, std::move(flight), options, out);
 }

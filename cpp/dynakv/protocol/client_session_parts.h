@@ -54,6 +54,8 @@ struct ClientFlight {
   std::optional<ErrorReply> last_error;
   std::optional<Instant> retry_at;
   std::uint64_t write_id = 0;
+  /// Of a get: what its flow had seen of the key when it began, or was last overtaken.
+  Context seen_before;
   /// A get whose owners were asked: what comes after that goes to a coordinator.
   bool has_asked_owners = false;
   /// A write that an earlier try may have applied.

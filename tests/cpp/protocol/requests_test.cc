@@ -272,5 +272,31 @@ TEST(Requests, AClientAsksTheNodeItPrefersAndOthersWhileThatIsAway) {
   EXPECT_GT(asked.size(), 1u);
 }
 
+// Tasks that share a session. No owner is behind, so nothing is stale, and not all are needed.
+TEST(Requests, I12AReadThatWritesOfItsFlowOvertakeIsAskedAgain) {
+  CoreCluster cluster(3);
+  const OperationOptions session{.flow = FlowId{7}};
+  cluster.put(0, "k", "first", session);
+  cluster.crash(2);
+  std::vector<CoreCluster::Envelope> late;
+  cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
+    if (!std::holds_alternative<GetReply>(message.body)) return true;
+    late.push_back({from, to, message});
+    return false;
+  };
+  const OperationId read = cluster.begin_get(0, "k", session);
+  for (int i = 0; i < 10; ++i) {
+    cluster.run();
+    ASSERT_EQ(late.size(), 1u) << "try " << i;
+    cluster.put(0, "k", std::to_string(i), session);
+    const CoreCluster::Envelope answer = std::exchange(late, {}).front();
+    Outbox out;
+    cluster.client(0).handle_message(cluster.now, answer.from, answer.message, out);
+    cluster.take_effects(answer.to, out);
+  }
+  cluster.filter = {};
+  EXPECT_EQ(CoreCluster::values_of(cluster.finish(read)), std::multiset<Bytes>{"9"});
+}
+
 }  // namespace
 }  // namespace dynakv::testing
