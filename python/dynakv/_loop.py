@@ -11,8 +11,8 @@ import asyncio
 from dynakv import _core
 from dynakv._exceptions import ClosedError, ConfigError, RequestTimeout
 
-# C++ ends each request at its deadline. Should a wake-up ever be lost, the loop ends it this much
-# later, so that no task waits for ever.
+# C++ ends each request at its deadline. Should a wake-up ever be lost, the loop ends it between one
+# and two times this much later, so that no task waits for ever.
 GRACE_S = 2.0
 
 
@@ -22,7 +22,10 @@ class Wakeup:
     def __init__(self, native: _core.Client) -> None:
         self._native = native
         self._loop = asyncio.get_running_loop()
-        self._waiting: dict[int, asyncio.Future[None]] = {}
+        #: By tag: what a task waits on, and when that is overdue.
+        self._waiting: dict[int, tuple[asyncio.Future[None], float]] = {}
+        #: One timer for all of them: asyncio's timers cost more than the rest of a wait.
+        self._guard: asyncio.TimerHandle | None = None
         self._tag = 0
         self._fd = native.completion_fd
         self._loop.add_reader(self._fd, self._drain)
@@ -57,21 +60,24 @@ class Wakeup:
         if batch.done:  # it was drained while its task waited for another
             return
         future: asyncio.Future[None] = self._loop.create_future()
-        self._waiting[batch.tag] = future
-        guard = self._loop.call_later(batch.timeout + GRACE_S, self._give_up, batch.tag)
+        tag = batch.tag
+        self._waiting[tag] = future, self._loop.time() + batch.timeout + GRACE_S
+        if self._guard is None:
+            self._guard = self._loop.call_later(GRACE_S, self._end_overdue)
         try:
             await future
         except BaseException:
             batch.cancel()
             raise
         finally:
-            guard.cancel()
-            self._waiting.pop(batch.tag, None)
+            self._waiting.pop(tag, None)
 
     def close(self) -> None:
         """Stop watching and wake everybody. REQUIRES: the native client is closed."""
         if self._fd < 0:
             return
+        if self._guard is not None:
+            self._guard.cancel()
         if not self._loop.is_closed():
             self._loop.remove_reader(self._fd)
             self._drain()
@@ -83,11 +89,14 @@ class Wakeup:
         for tag in self._native.drain():
             self._wake(tag, None)
 
-    def _give_up(self, tag: int) -> None:
-        self._wake(tag, RequestTimeout("no reply long after the deadline", in_doubt=True))
+    def _end_overdue(self) -> None:
+        now = self._loop.time()
+        for tag in [tag for tag, (_, overdue_at) in self._waiting.items() if overdue_at <= now]:
+            self._wake(tag, RequestTimeout("no reply long after the deadline", in_doubt=True))
+        self._guard = self._loop.call_later(GRACE_S, self._end_overdue) if self._waiting else None
 
     def _wake(self, tag: int, error: Exception | None) -> None:
-        future = self._waiting.get(tag)
+        future, _ = self._waiting.get(tag, (None, 0.0))
         if future is None or future.done():  # its task was cancelled
             return
         if error is None:

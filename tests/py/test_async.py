@@ -96,6 +96,44 @@ def test_a_cancelled_request_never_shifts_the_replies(
     run(cluster, body)
 
 
+def test_no_task_waits_for_ever_when_wake_ups_are_lost(
+    cluster: dynakv.LocalCluster, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("dynakv._loop.GRACE_S", 0.02)
+
+    async def body(kv: dynakv.AsyncClient) -> None:
+        loop = asyncio.get_running_loop()
+        loop.remove_reader(kv._wakeup._fd)
+
+        async def get_until_one_waits() -> None:
+            for _ in range(1000):  # one that ends before it is waited for needs no wake-up
+                await kv.get(key, timeout=0.3)
+
+        for _ in range(2):
+            begun = loop.time()
+            with pytest.raises(dynakv.RequestTimeout, match="long after"):
+                await asyncio.wait_for(get_until_one_waits(), 30)
+            assert loop.time() - begun >= 0.3
+
+    run(cluster, body)
+
+
+def test_tasks_that_share_a_session_read_a_key_while_they_write_it(
+    cluster: dynakv.LocalCluster, key: str
+) -> None:
+    async def body(kv: dynakv.AsyncClient) -> None:
+        session = kv.session()
+
+        async def work() -> None:
+            for _ in range(40):
+                await session.put(key, b"v")
+                assert (await session.get(key)).value == b"v"
+
+        await asyncio.gather(*(work() for _ in range(16)))
+
+    run(cluster, body)
+
+
 def test_each_task_is_a_session(cluster: dynakv.LocalCluster, key: str) -> None:
     async def body(kv: dynakv.AsyncClient) -> None:
         async def write(value: bytes) -> None:
