@@ -27,7 +27,14 @@ makes a store of it. Each cell is a median, and the range of the rounds.
 | row | a second | compared with | ratio | goal | commit |
 |---|---|---|---|---|---|
 """
-OTHERS = {"python": "Python, beside redis-py", "peers": "Beside etcd, Redis and Cassandra"}
+OTHERS = {
+    "python": "Python, beside redis-py",
+    "peers": "Beside etcd, Redis and Cassandra",
+    "disk": "Data larger than memory",
+    "load": "Ten million keys",
+    "overload": "Overload",
+    "wide": "Wide clusters",
+}
 
 
 def digits_of(value: float) -> str:

@@ -7,6 +7,9 @@ this machine, each as a process of its own, one system at a time.
 What an acknowledged write means differs little: DynaKV, etcd and Cassandra have synced it on two
 nodes. Redis has synced it on one, and a second one has received it (``WAIT 1``).
 
+A put replaces the key's value everywhere. For that, all tasks share one session of DynaKV: with a
+session for each task, as is the default, each round would leave one more sibling.
+
 The second table has the mixes of YCSB, as far as all systems can do them: A to D, and F. E scans.
 """
 
@@ -14,11 +17,14 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import csv
 import itertools
+import json
 import os
 import random
 import shutil
 import socket
+import statistics
 import subprocess
 import tempfile
 import time
@@ -39,6 +45,7 @@ KEYS = [f"key{i}" for i in range(4000)]
 VALUE = b"x" * 100
 IN_FLIGHT = (1, 16, 64, 192)
 NODES = 3
+BENCH = Path(__file__).parents[2] / "build" / "release" / "bin" / "dynakv_bench"
 
 Request = Callable[[str], Awaitable[object]]
 
@@ -61,6 +68,20 @@ MIXES = (
     Mix("F", 0.5, "modify"),
 )
 MIX_IN_FLIGHT = 64
+#: Our rate against theirs, at least, with the most requests in flight.
+GOALS = {
+    "etcd": {"put": 5.0, "get": 10.0},
+    "Redis": {"put": 1.3},
+    "Cassandra": {"put": 10.0, "get": 10.0},
+}
+
+
+@dataclass(frozen=True)
+class Cell:
+    """The rate of each round, and the microseconds of the servers for one request."""
+
+    rates: list[float]
+    cost: float
 
 
 @dataclass(frozen=True)
@@ -117,7 +138,8 @@ async def ours(directory: Path) -> AsyncIterator[Peer]:
     with dynakv.LocalCluster(NODES, mode="process", data_dir=directory) as cluster:
         client = await cluster.client_async()
         pids = [node.pid for node in cluster.nodes if node.pid is not None]
-        yield Peer(lambda key: client.put(key, VALUE), client.get, pids)
+        session = client.session()
+        yield Peer(lambda key: session.put(key, VALUE), session.get, pids)
         await client.aclose()
 
 
@@ -251,10 +273,10 @@ def cpu_seconds(pids: list[int]) -> float:
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
-async def measure(peer: Peer, rounds: int) -> list[str]:
-    """Return a cell for each column: the best rate of some rounds, and what it cost the servers."""
-    cells = []
-    for request in (peer.put, peer.get):
+async def measure(peer: Peer, rounds: int) -> dict[tuple[str, int], Cell]:
+    """Return a cell for each verb and number of requests in flight."""
+    cells = {}
+    for verb, request in (("put", peer.put), ("get", peer.get)):
         await ask_for_all(request, max(IN_FLIGHT))
         for in_flight in IN_FLIGHT:
             rates = []
@@ -264,7 +286,7 @@ async def measure(peer: Peer, rounds: int) -> list[str]:
                 await ask_for_all(request, in_flight)
                 rates.append(len(KEYS) / (time.perf_counter() - begun))
             cost = (cpu_seconds(peer.pids) - before) / rounds / len(KEYS) * 1e6
-            cells.append(f"{max(rates):>8,.0f} {cost:>5.0f}")
+            cells[verb, in_flight] = Cell(rates, cost)
     return cells
 
 
@@ -307,6 +329,37 @@ async def measure_mixes(peer: Peer, rounds: int) -> list[str]:
     return cells
 
 
+def print_goal(what: str, our_rates: list[float], their_rates: list[float], goal: float) -> None:
+    """Print the ratio of the medians, and the least and the most that any two rounds give."""
+    ratio = statistics.median(our_rates) / statistics.median(their_rates)
+    least, most = min(our_rates) / max(their_rates), max(our_rates) / min(their_rates)
+    print(
+        f"{what:<46}{ratio:>7.2f} [{least:.2f} .. {most:.2f}]"
+        f"  goal >= {goal:g}: {'reached' if ratio >= goal else 'NOT reached'}"
+    )
+
+
+async def compare_batches(program: str, rounds: int) -> None:
+    """Our row get_many and one Redis take turns, each with a client that is compiled."""
+    (port,) = free_ports(1)
+    theirs = ["redis-benchmark", "-p", str(port), "-P", "16", "-r", "100000", "-n", "1000000"]
+    theirs += ["-d", str(len(VALUE)), "-t", "set,get", "--csv"]
+    our_rates, their_rates = [], []
+    with servers([["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""]]):
+        async with redis.asyncio.Redis(port=port) as client:
+            await until_it_works(client.get)
+        for _ in range(rounds):
+            (row,) = json.loads(output_of([program, "--only", "get_many", "--json"]))["rows"]
+            our_rates.append(row["store"]["per_second"][0])
+            *_, gets = csv.DictReader(output_of(theirs).splitlines())
+            their_rates.append(float(gets["rps"]))
+    print_goal("get_many against one Redis, pipelined by 16", our_rates, their_rates, 0.5)
+
+
+def output_of(command: list[str]) -> str:
+    return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+
 async def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
@@ -321,17 +374,25 @@ async def main() -> None:
     )
     heads = [f"{what} x {count}" for what in ("put", "get") for count in IN_FLIGHT]
     print(" " * 10 + "".join(f"{head:>15}" for head in heads))
-    mixes = {}
+    tables, mixes = {}, {}
     for name, system in systems.items():
         with tempfile.TemporaryDirectory() as directory:
             async with system(Path(directory)) as peer:
-                cells = await measure(peer, rounds)
+                tables[name] = await measure(peer, rounds)
                 mixes[name] = await measure_mixes(peer, rounds)
+        cells = [f"{max(cell.rates):>8,.0f} {cell.cost:>5.0f}" for cell in tables[name].values()]
         print(f"{name:<10}" + "".join(f"{cell:>15}" for cell in cells), flush=True)
     print(f"\nThe mixes of YCSB, {MIX_IN_FLIGHT} requests at a time; requests a second")
     print(" " * 10 + "".join(f"{mix.name:>10}" for mix in MIXES))
     for name, cells in mixes.items():
         print(f"{name:<10}" + "".join(cells))
+    print("\nThe tables have the best round. Goals go by medians:")
+    for name, table in tables.items():
+        for verb, goal in GOALS.get(name, {}).items():
+            column = verb, max(IN_FLIGHT)
+            what = f"{verb} x {max(IN_FLIGHT)} against {name}"
+            print_goal(what, tables["DynaKV"][column].rates, table[column].rates, goal)
+    await compare_batches(str(BENCH), rounds)
 
 
 if __name__ == "__main__":
