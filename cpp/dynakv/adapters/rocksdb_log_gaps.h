@@ -12,7 +12,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "dynakv/base/byte_io.h"
 
@@ -23,9 +22,8 @@ class RocksDbLogGaps final : public rocksdb::WalFilter {
  public:
   const char* Name() const override { return "RocksDbLogGaps"; }
 
-  WalProcessingOption LogRecordFound(unsigned long long, const std::string&,
-                                     const rocksdb::WriteBatch& batch, rocksdb::WriteBatch*,
-                                     bool*) override {
+  WalProcessingOption LogRecord(const rocksdb::WriteBatch& batch, rocksdb::WriteBatch*,
+                                bool*) const override {
     // RocksDB begins a log with an empty batch, whose number may be behind that of its tables.
     if (batch.Count() == 0) return WalProcessingOption::kContinueProcessing;
     // A batch begins with the number of its first change (db/write_batch.cc).
@@ -36,7 +34,8 @@ class RocksDbLogGaps final : public rocksdb::WalFilter {
   }
 
  private:
-  std::optional<std::uint64_t> next_;
+  /// The number of the change that must come next.
+  mutable std::optional<std::uint64_t> next_;
 };
 
 }  // namespace dynakv

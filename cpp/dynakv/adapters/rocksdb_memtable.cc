@@ -9,23 +9,16 @@ namespace dynakv {
 namespace {
 
 /// RocksDB ends an iterator with `delete`, or only calls its destructor where it has offered an
-/// arena. Its public headers have no way to allocate there. So an iterator owns its memory, in its
-/// first base, which is the last to end.
-class CursorMemory {
+/// arena. Its public headers have no way to allocate there. So an iterator owns its memory.
+class SlotCursor final : public rocksdb::MemTableRep::Iterator {
  public:
-  /// Null: the memory is somebody else's.
-  explicit CursorMemory(std::byte* own) : own_(own) {}
-  CursorMemory(const CursorMemory&) = delete;
-  ~CursorMemory() { delete[] own_; }
-
- private:
-  /// No std::unique_ptr, which would write here after the memory is gone.
-  std::byte* const own_;
-};
-
-class SlotCursor final : private CursorMemory, public rocksdb::MemTableRep::Iterator {
- public:
-  SlotCursor(const SlotLists& lists, std::byte* memory) : CursorMemory(memory), lists_(lists) {}
+  /// `memory` is where it lives; null when that is somebody else's.
+  SlotCursor(const SlotLists& lists, std::byte* memory) : lists_(lists), memory_(memory) {}
+  ~SlotCursor() override {
+    // It is in use until this returns, so it goes with the thread's next iterator, or the thread.
+    thread_local std::unique_ptr<std::byte[]> last_ended;
+    last_ended = std::move(memory_);
+  }
   static void operator delete(void*) {}
 
   bool Valid() const override { return entry_ != nullptr; }
@@ -50,6 +43,7 @@ class SlotCursor final : private CursorMemory, public rocksdb::MemTableRep::Iter
   }
 
   const SlotLists& lists_;
+  std::unique_ptr<std::byte[]> memory_;
   const char* entry_ = nullptr;
 };
 
