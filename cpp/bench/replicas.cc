@@ -48,7 +48,8 @@ void Foreground::run(const std::stop_token& stop) {
   for (std::uint64_t i = 0; !stop.stop_requested() || latencies_.empty(); ++i) {
     const Bytes key = "foreground" + std::to_string(i / 2 % 1000);
     std::vector<Operation> operations;
-    if (i % 2 == 0 && what_ == What::puts_and_gets) {
+    // The get comes first, or each of these clients would leave one more sibling.
+    if (i % 2 == 1 && what_ == What::puts_and_gets) {
       operations.emplace_back(WriteOperation{.bucket = Bytes(kDefaultBucket),
                                              .key = key,
                                              .value = "v",
