@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdarg>
 
 #include "dynakv/adapters/rocksdb_memtable.h"
@@ -21,7 +22,13 @@ constexpr std::size_t kMemtableBytesMin = 64 << 10;
 /// Tables reach the disk in pieces of this size, so that syncs of the log come in between: with 1
 /// MiB at a time, one sync in a hundred took 2.5 ms instead of 0.7.
 constexpr std::size_t kTableWriteBytes = 128 << 10;
-constexpr int kFilterBitsPerKey = 10;  // about 1 % of absent keys cost a read of a block
+/// A new key asks up to a dozen filters under load. Each sends 0.2 % of them to the disk in vain;
+/// with the usual 10 bits, 1 %.
+constexpr int kFilterBitsPerKey = 14;
+/// Half of RocksDB's default: each merge of level 0 writes all of this level anew.
+constexpr std::uint64_t kBaseLevelBytes = 128u << 20;
+
+std::atomic<unsigned> open_database_count = 0;
 
 /// RocksDB's own information log is discarded: its writer ends the process in an assertion when it
 /// is used after the disk was full (7.8.3 as Debian builds it). Errors reach RocksDbHealth.
@@ -31,14 +38,12 @@ class SilentLogger final : public rocksdb::Logger {
   void Logv(const char*, va_list) override {}
 };
 
-/// LZ4 where data has come to rest; the youngest levels are rewritten soon, so that compressing
-/// them costs more than it saves.
-std::vector<rocksdb::CompressionType> compression_by_level() {
+/// On all levels: the youngest are written most often, and syncs of the log wait for that.
+rocksdb::CompressionType compression() {
   const std::vector<rocksdb::CompressionType> known = rocksdb::GetSupportedCompressions();
   const bool has_lz4 =
       std::find(known.begin(), known.end(), rocksdb::kLZ4Compression) != known.end();
-  const auto deep = has_lz4 ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
-  return {rocksdb::kNoCompression, rocksdb::kNoCompression, deep};
+  return has_lz4 ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
 }
 
 rocksdb::ColumnFamilyOptions family_options(std::size_t memtable_bytes,
@@ -54,7 +59,9 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t memtable_bytes,
   // Absent keys, the common case of a first put, cost 0.6 instead of 5.9 µs (PERFORMANCE §1).
   options.memtable_whole_key_filtering = true;
   options.memtable_prefix_bloom_size_ratio = 0.015;  // some 25 bits for an object of 100 bytes
-  options.compression_per_level = compression_by_level();
+  // As a list: without one, 7.8.3 moves young tables down one by one instead of merging them.
+  options.compression_per_level = {compression()};
+  options.max_bytes_for_level_base = kBaseLevelBytes;
   options.level_compaction_dynamic_level_bytes = true;
   return options;
 }
@@ -88,11 +95,19 @@ rocksdb::DBOptions database_options(const RocksDbOptions& options) {
   return db;
 }
 
-void start_background_threads(rocksdb::Env& env) {
-  for (const auto priority : {rocksdb::Env::Priority::LOW, rocksdb::Env::Priority::HIGH}) {
-    env.SetBackgroundThreads(std::max(1, env.GetBackgroundThreads(priority)), priority);
+RocksDbThreads::RocksDbThreads(unsigned cores) {
+  const auto count = static_cast<int>(std::min(++open_database_count, std::max(1u, cores / 2)));
+  try {
+    for (const auto kind : {rocksdb::Env::Priority::LOW, rocksdb::Env::Priority::HIGH}) {
+      rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(count, kind);
+    }
+  } catch (...) {
+    --open_database_count;
+    throw;
   }
 }
+
+RocksDbThreads::~RocksDbThreads() { --open_database_count; }
 
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const RocksDbOptions& options, const std::shared_ptr<rocksdb::Cache>& block_cache) {

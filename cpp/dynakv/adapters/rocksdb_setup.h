@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 
 #include <memory>
+#include <thread>
 #include <vector>
 
 #include "dynakv/adapters/rocksdb_store.h"
@@ -12,10 +13,16 @@ namespace dynakv {
 
 rocksdb::DBOptions database_options(const RocksDbOptions& options);
 
-/// RocksDB starts the threads that all databases of a process share when it first needs them, deep
-/// inside a write, where it would end the process when it gets none. Here the caller is told:
-/// throws std::system_error.
-void start_background_threads(rocksdb::Env& env);
+/// One open database's share of the threads that flush and compact for all of the process. There is
+/// one of each kind for each database, up to one for two cores. They stay when it is closed.
+class RocksDbThreads {
+ public:
+  /// RocksDB would start them deep inside a write, and end the process when it gets none. Here the
+  /// caller is told: throws std::system_error.
+  explicit RocksDbThreads(unsigned cores = std::thread::hardware_concurrency());
+  RocksDbThreads(const RocksDbThreads&) = delete;
+  ~RocksDbThreads();
+};
 
 /// The column families in the order of Space, and last RocksDB's own `default`, which stays empty.
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(

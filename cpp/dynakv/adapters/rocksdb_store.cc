@@ -52,6 +52,7 @@ struct RocksDbStore::Parts {
 
   RocksDbOptions options;
   RocksDbLogEnv log_env{env(), options.log_zero_bytes};
+  std::optional<RocksDbThreads> threads;
   RocksDbLogGaps log_gaps;
   std::unique_ptr<RocksDbMark> mark;
   std::shared_ptr<RocksDbHealth> health;
@@ -112,7 +113,7 @@ Status RocksDbStore::Parts::open_database() {
   setup.listeners.push_back(std::make_shared<RocksDbTableListener>([this] {
     if (is_open) note_tables();
   }));
-  if (options.env == nullptr) start_background_threads(env());
+  if (options.env == nullptr) threads.emplace();
   block_cache = new_block_cache(options.block_cache_bytes);
   rocksdb::DB* opened = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(
@@ -217,6 +218,7 @@ bool RocksDbStore::is_slow(BytesView object_key) {
 }
 
 void RocksDbStore::fetch(BytesView object_key) {
+  stop_counting_on_this_thread();
   // Into RocksDB's cache. Whoever asks for the object meets the error, if there is one.
   rocksdb::PinnableSlice value;
   parts_->db->Get(read_options(), &parts_->family(Space::objects), slice_of(object_key), &value)

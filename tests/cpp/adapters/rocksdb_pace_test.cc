@@ -4,7 +4,9 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <list>
 
+#include "dynakv/adapters/rocksdb_setup.h"
 #include "tests/cpp/adapters/rocksdb_testing.h"
 #include "tests/cpp/support/wait.h"
 
@@ -94,6 +96,19 @@ TEST_F(StorePace, TheStoreMayCloseWhileTablesAreWritten) {
     store_.reset();
     store_ = open();
   }
+}
+
+// All shards of a large machine used to share one thread of each kind.
+TEST(RocksDbThreads, GrowWithTheOpenDatabasesUpToHalfOfTheCores) {
+  rocksdb::Env& env = *rocksdb::Env::Default();
+  const auto kinds = {rocksdb::Env::Priority::LOW, rocksdb::Env::Priority::HIGH};
+  const int before = std::max(1, env.GetBackgroundThreads(rocksdb::Env::Priority::LOW));
+  const auto cores = static_cast<unsigned>(2 * (before + 2));
+  for (unsigned i = 0; i < cores; ++i) const RocksDbThreads one_at_a_time(cores);
+  for (const auto kind : kinds) EXPECT_EQ(env.GetBackgroundThreads(kind), before);
+  std::list<RocksDbThreads> together;
+  for (unsigned i = 0; i < cores; ++i) together.emplace_back(cores);
+  for (const auto kind : kinds) EXPECT_EQ(env.GetBackgroundThreads(kind), before + 2);
 }
 
 }  // namespace

@@ -85,8 +85,9 @@ TEST(RocksDbNoRoom, ATableThatFindsNoRoomLetsStepsWait) {
     ASSERT_TRUE(disk->open("boot"));
     disk->limit_room(room);
     Status written;
+    Random random(1);  // values that compress would leave the tables too small
     for (int i = 0; i < 2000 && written; ++i) {
-      disk->put(Space::objects, "key " + std::to_string(i), Bytes(900, 'v'));
+      disk->put(Space::objects, "key " + std::to_string(i), random.bytes(900));
       written = disk->write_step();
     }
     ASSERT_EQ(disk->broken_promise(), "");
