@@ -54,6 +54,7 @@ class SlotTree {
   /// Entries for each leaf. 32 give half a byte of memory for each; a leaf that differs costs the
   /// comparison of its entries.
   static constexpr std::size_t kEntriesPerLeaf = 32;
+  static constexpr std::size_t kEntriesPerLeafMax = 4 * kEntriesPerLeaf;
 
   SlotTree() = default;
   /// For about so many entries.
@@ -64,7 +65,7 @@ class SlotTree {
   void remove(Token token, const Hash128& entry);
 
   /// It has so many more entries than it was made for that it should be made anew.
-  bool is_crowded() const { return count_ > (4 * kEntriesPerLeaf << leaf_bits()); }
+  bool is_crowded() const { return count_ > (kEntriesPerLeafMax << leaf_bits()); }
   std::size_t count() const { return count_; }
   /// It has 2^leaf_bits() leaves.
   int leaf_bits() const { return leaves_.empty() ? 0 : std::bit_width(leaves_.size()) - 1; }

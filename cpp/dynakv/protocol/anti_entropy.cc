@@ -9,6 +9,9 @@ namespace dynakv {
 namespace {
 
 constexpr TimerId kAntiEntropyTimer{TimerKind::anti_entropy, 0};
+constexpr TimerId kGrowthTimer{TimerKind::anti_entropy, 1};
+/// Nothing waits for larger trees: while clients use the node, pauses are so many times as long.
+constexpr int kGrowthPauseWhileBusy = 16;
 constexpr TokenRange kWholeRing{};
 /// The ring is compared by 128 groups of 128 slots.
 constexpr int kGroupBits = kSlotBits / 2;
@@ -95,7 +98,16 @@ void AntiEntropy::handle_peer_down(Now now, const NodeId& peer, Outbox&) {
   for (auto& [id, neighbour] : neighbours_) neighbour.due = std::min(neighbour.due, now.steady);
 }
 
-void AntiEntropy::handle_timer(Now now, TimerId, Outbox& out) {
+void AntiEntropy::grow_trees(Now now, Outbox& out) {
+  if (!trees_.can_grow()) return;
+  trees_.grow_some(options_.scan_count);
+  const int factor = foreground_.is_busy(now.steady) ? kGrowthPauseWhileBusy : 1;
+  out.set_timer(kGrowthTimer, now.steady + options_.scan_pause * factor);
+}
+
+void AntiEntropy::handle_timer(Now now, TimerId timer, Outbox& out) {
+  grow_trees(now, out);
+  if (timer == kGrowthTimer) return;
   if (!trees_.is_complete()) {
     if (const auto damaged = trees_.read_some(options_.scan_count)) objects_.note_damage(*damaged);
   }

@@ -27,6 +27,7 @@
 #include <vector>
 
 #include "dynakv/protocol/cluster_view.h"
+#include "dynakv/protocol/foreground.h"
 #include "dynakv/protocol/identity.h"
 #include "dynakv/protocol/machine.h"
 #include "dynakv/protocol/merkle_trees.h"
@@ -44,6 +45,7 @@ class AntiEntropy final : public Machine {
     MerkleTrees& trees;
     ObjectTable& objects;
     const ReapFence& fence;
+    const Foreground& foreground;
     const AntiEntropyOptions& options;
   };
   explicit AntiEntropy(const Needs& needs)
@@ -52,6 +54,7 @@ class AntiEntropy final : public Machine {
         trees_(needs.trees),
         objects_(needs.objects),
         fence_(needs.fence),
+        foreground_(needs.foreground),
         options_(needs.options) {}
 
   /// Finds the other owners, and reads the trees from the objects if that was not done yet. For a
@@ -116,6 +119,8 @@ class AntiEntropy final : public Machine {
     bool is_refused = false;
   };
 
+  /// Goes on with crowded trees, and comes back as long as there are any.
+  void grow_trees(Now now, Outbox& out);
   bool may_take_part(Now now) const;
   /// Whether this node visits that one, and not the other way round.
   bool begins_with(const NodeId& other) const;
@@ -147,6 +152,7 @@ class AntiEntropy final : public Machine {
   MerkleTrees& trees_;
   ObjectTable& objects_;
   const ReapFence& fence_;
+  const Foreground& foreground_;
   const AntiEntropyOptions& options_;
   RequestIds ids_{Waiter::anti_entropy};
   /// All nodes that own something together with this one, in order, and those that it visits.

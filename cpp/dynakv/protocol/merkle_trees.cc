@@ -1,10 +1,10 @@
 #include "dynakv/protocol/merkle_trees.h"
-#include "dynakv/base/prefetch.h"
 
 #include <algorithm>
 #include <limits>
 #include <utility>
 
+#include "dynakv/base/prefetch.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
@@ -19,6 +19,12 @@ constexpr ScanLimit kVisitChunk{32, 1u << 20};
 
 ObjectMark mark_of(const KeyRef& key, const Hash128& object) {
   return {static_cast<std::uint32_t>(context_scope(key)), object.low};
+}
+
+void apply_change(SlotTree& tree, Token token, const Hash128& before, const Hash128& after) {
+  if (before == Hash128{}) return tree.add(token, after);
+  if (after == Hash128{}) return tree.remove(token, before);
+  tree.change(token, before, after);
 }
 
 }  // namespace
@@ -42,6 +48,8 @@ void MerkleTrees::read_all_anew() {
   if (!has_begun_) return;
   pages_.clear();
   to_be_remade_.clear();
+  crowded_.reset();
+  growth_.reset();
   doubtful_.clear();
   reading_ = Reading{begin_of_slot(0), kSlotCount};
 }
@@ -59,19 +67,49 @@ const SlotTree* MerkleTrees::find(const Pages& pages, Slot slot) const {
   return page ? &(*page)[number % kSlotsPerPage] : nullptr;
 }
 
-void MerkleTrees::remake(Slot slot) {
-  for (auto& [n, pages] : pages_) {
-    if (find(pages, slot) == nullptr) continue;
-    SlotTree& tree = tree_of(n, slot);
-    tree = SlotTree::for_entries(tree.count());
+std::map<int, SlotTree> MerkleTrees::new_trees_for(Slot slot) const {
+  std::map<int, SlotTree> trees;
+  for (const auto& [n, pages] : pages_) {
+    if (const SlotTree* tree = find(pages, slot)) trees[n] = SlotTree::for_entries(tree->count());
   }
+  return trees;
+}
+
+void MerkleTrees::replace_trees(Slot slot, std::map<int, SlotTree> trees) {
+  crowded_[to_number(slot)] = std::any_of(
+      trees.begin(), trees.end(), [](const auto& each) { return each.second.is_crowded(); });
+  for (auto& [n, tree] : trees) tree_of(n, slot) = std::move(tree);
+}
+
+void MerkleTrees::grow_some(ScanLimit limit) {
+  if (!growth_) {
+    while (!crowded_[grow_at_]) grow_at_ = (grow_at_ + 1) % kSlotCount;
+    const auto slot = static_cast<Slot>(grow_at_);
+    growth_ = Growth{slot, begin_of_slot(to_number(slot)), new_trees_for(slot)};
+  }
+  const Slot slot = growth_->slot;
+  const Bytes end = begin_of_slot(to_number(slot) + 1u);
+  const auto records = store_.scan(Space::objects, growth_->next, end, limit);
+  if (!records) return read_anew(slot);  // which goes round damage, and reports it
+  for (const auto& [store_key, object] : *records) {
+    const auto parts = parse_object_key(store_key);
+    if (!parts) continue;
+    const KeyRef key(parts->bucket, parts->key);
+    SlotTree& tree = growth_->trees[view_.layout().copies_of(key.bucket)];
+    tree.add(key.token, entry_of(key, digest_of_object(object)));
+  }
+  if (!limit.is_reached_by(*records)) {
+    return replace_trees(slot, std::exchange(growth_, std::nullopt)->trees);
+  }
+  growth_->next = records->back().first + '\0';
+  store_.read_ahead({{{growth_->next, end}}, limit});
 }
 
 std::optional<Slot> MerkleTrees::read_some(ScanLimit limit) {
   if (!reading_ && !to_be_remade_.empty()) {
     const Slot slot = *to_be_remade_.begin();
     to_be_remade_.erase(to_be_remade_.begin());
-    remake(slot);
+    replace_trees(slot, new_trees_for(slot));
     doubtful_.erase(slot);
     reading_ = Reading{begin_of_slot(to_number(slot)), to_number(slot) + 1u};
   }
@@ -97,9 +135,15 @@ std::optional<Slot> MerkleTrees::read_some(ScanLimit limit) {
 
 void MerkleTrees::add(const ObjectKeyParts& parts, BytesView object) {
   const KeyRef key(parts.bucket, parts.key);
-  SlotTree& tree = tree_of(view_.layout().copies_of(parts.bucket), parts.slot);
+  const int n = view_.layout().copies_of(parts.bucket);
+  SlotTree& tree = tree_of(n, parts.slot);
+  // Slots are about equally full. Without this guess, a start would read a large store twice.
+  const SlotTree* last = std::exchange(reading_->last[n], &tree);
+  if (tree.count() == 0 && last != nullptr && last->count() > SlotTree::kEntriesPerLeafMax) {
+    tree = SlotTree::for_entries(last->count());
+  }
   tree.add(key.token, entry_of(key, digest_of_object(object)));
-  if (tree.is_crowded()) to_be_remade_.insert(parts.slot);
+  if (tree.is_crowded()) crowded_.set(to_number(parts.slot));
 }
 
 bool MerkleTrees::follows(Slot slot, BytesView store_key) const {
@@ -125,14 +169,12 @@ void MerkleTrees::expect(Slot slot) const {
 
 void MerkleTrees::note_change(const KeyRef& key, const Hash128& before, const Hash128& after) {
   if (canary(Canary::trees_miss_changes)) return;
-  SlotTree& tree = tree_of(view_.layout().copies_of(key.bucket), key.slot());
-  if (before == Hash128{}) {
-    tree.add(key.token, after);
-    if (tree.is_crowded()) to_be_remade_.insert(key.slot());
-  } else if (after == Hash128{}) {
-    tree.remove(key.token, before);
-  } else {
-    tree.change(key.token, before, after);
+  const int n = view_.layout().copies_of(key.bucket);
+  SlotTree& tree = tree_of(n, key.slot());
+  apply_change(tree, key.token, before, after);
+  if (tree.is_crowded()) crowded_.set(to_number(key.slot()));
+  if (growth_ && growth_->slot == key.slot() && object_key(key) < growth_->next) {
+    apply_change(growth_->trees[n], key.token, before, after);
   }
 }
 

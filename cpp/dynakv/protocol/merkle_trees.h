@@ -6,7 +6,7 @@
 //
 // The trees live in memory, and a start reads them from the objects, a few at a time. To store them
 // would cost each write a record; to read them needs no proof after a crash. A tree that has become
-// too small for its slot is read anew in the same way.
+// too small for its slot stays in use while a larger one is read beside it.
 //
 // Invariant 1: once a slot has been read, its digests equal those of the stored objects, the
 // pending batch in view. Invariant 2: a key whose context and siblings are equal on two nodes has
@@ -70,7 +70,12 @@ class MerkleTrees {
     if (!has_begun_) return;
     doubtful_.insert(slot);
     to_be_remade_.insert(slot);
+    growth_.reset();
   }
+  /// Some trees have too few leaves. They are right, but a difference costs more to find.
+  bool can_grow() const { return is_complete() && crowded_.any(); }
+  /// Reads on for their larger ones, up to the limit. REQUIRES: can_grow().
+  void grow_some(ScanLimit limit);
   /// Something in the slot cannot be read, although the trees may still count it.
   void doubt(Slot slot) { doubtful_.insert(slot); }
 
@@ -123,13 +128,22 @@ class MerkleTrees {
     /// The first store key that was not read yet.
     Bytes next;
     std::uint32_t end = 0;
+    /// By N: the tree that got the last object.
+    std::map<int, const SlotTree*> last;
+  };
+  /// The larger trees of a crowded slot, by N. They count the objects before `next`.
+  struct Growth {
+    Slot slot{};
+    Bytes next;
+    std::map<int, SlotTree> trees;
   };
 
   SlotTree& tree_of(int n, Slot slot);
   const SlotTree* find(const Pages& pages, Slot slot) const;
   void add(const ObjectKeyParts& parts, BytesView object);
-  /// Empties the slot's trees, with leaves for as many objects as they had.
-  void remake(Slot slot);
+  /// By N: empty trees, with leaves for as many objects as the slot has.
+  std::map<int, SlotTree> new_trees_for(Slot slot) const;
+  void replace_trees(Slot slot, std::map<int, SlotTree> trees);
 
   Store& store_;
   const ClusterView& view_;
@@ -139,6 +153,10 @@ class MerkleTrees {
   std::optional<Reading> reading_;
   /// Slots whose trees should be made anew.
   std::set<Slot> to_be_remade_;
+  SlotSet crowded_;
+  /// Goes round the slots, so that each crowded one has its turn.
+  std::size_t grow_at_ = 0;
+  std::optional<Growth> growth_;
   /// Slots whose trees may not fit what can be read.
   std::set<Slot> doubtful_;
 };

@@ -214,6 +214,7 @@ struct NodeCore::Parts {
       .trees = trees,
       .objects = objects,
       .fence = fence,
+      .foreground = foreground,
       .options = options.protocol.anti_entropy,
   });
   Handover& handover = add<Handover>(Handover::Needs{

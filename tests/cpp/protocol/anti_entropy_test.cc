@@ -26,9 +26,8 @@ class Comparisons : public ::testing::Test {
     BucketProperties properties;
     properties.w = QuorumSize::count(1);
     properties.read_repair = ReadRepair::off;
-    ProtocolOptions protocol;
-    protocol.hints.bytes_max = 0;
-    cluster_.emplace(3, properties, std::move(buckets), protocol);
+    protocol_.hints.bytes_max = 0;
+    cluster_.emplace(3, properties, std::move(buckets), protocol_);
     cluster().filter = [this](const NodeId&, const NodeId&, const Message& message) {
       return passes(message);
     };
@@ -78,6 +77,7 @@ class Comparisons : public ::testing::Test {
     return sum;
   }
 
+  ProtocolOptions protocol_;
   std::optional<CoreCluster> cluster_;
   bool loses_copies_ = false;
   std::size_t bytes_ = 0;
@@ -104,6 +104,32 @@ TEST_F(Comparisons, I7JoinWhatEachSideHasAlone) {
   stop_losing();
   run_for(seconds(15));
   EXPECT_TRUE(all_equal());
+}
+
+TEST_F(Comparisons, I7GoOnWhileTreesGrow) {
+  // It takes as long here as with millions of keys.
+  protocol_.anti_entropy.scan_count = 1;
+  protocol_.anti_entropy.scan_pause = milliseconds(500);
+  start();
+  for (int i = 0, made = 0; made < 150; ++i) {
+    if (slot_of(token_of_key(std::to_string(i))) != Slot{7}) continue;
+    ++made;
+    ASSERT_EQ(CoreCluster::error_of(cluster().put(0, std::to_string(i), "v")), std::nullopt);
+  }
+  const auto leaf_count = [&] {
+    RangeRequest request;
+    request.other = cluster().id(1);
+    request.range = range_of(Slot{7});
+    request.bits = 8;
+    return std::get<RangeReply>(shown(cluster(), 0, request)).digests.size();
+  };
+  write_at_one("k", "v");
+  stop_losing();
+  run_for(seconds(15));
+  ASSERT_TRUE(all_equal());
+  EXPECT_EQ(leaf_count(), 1u);
+  run_for(seconds(70));
+  EXPECT_EQ(leaf_count(), 4u);
 }
 
 // B47: a slot that cannot be read whole holds up no other.

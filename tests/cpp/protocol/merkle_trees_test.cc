@@ -25,6 +25,14 @@ Layout layout_of_two() {
   return first_layout(members, two, {{"single", one_copy}}).value();
 }
 
+std::vector<Bytes> keys_of(Slot slot) {
+  std::vector<Bytes> keys;
+  for (int i = 0; keys.size() < 200; ++i) {
+    if (slot_of(token_of_key(std::to_string(i))) == slot) keys.push_back(std::to_string(i));
+  }
+  return keys;
+}
+
 class Trees : public ::testing::Test {
  protected:
   Trees() {
@@ -50,6 +58,21 @@ class Trees : public ::testing::Test {
     if (random.chance(1, 3)) {
       ASSERT_TRUE(store_.write_step());
     }
+  }
+
+  void save(const KeyRef& key, std::uint64_t event = 1) {
+    Object object;
+    object.put({}, test::dot(1, event), test::payload("v"));
+    objects_->save(key, object, encode_object(object));
+  }
+
+  /// Gives the slot more keys than its one leaf is good for, and returns them.
+  std::vector<Bytes> crowd(Slot slot) {
+    trees_.begin_reading();
+    while (!trees_.is_complete()) trees_.read_some(100);
+    std::vector<Bytes> keys = keys_of(slot);
+    for (const Bytes& key : keys) save({"default", key});
+    return keys;
   }
 
   void expect_as_read_anew() {
@@ -95,23 +118,12 @@ TEST_F(Trees, I18SayWhatAScanSaysWhateverIsWrittenWhileTheyAreRead) {
 }
 
 TEST_F(Trees, OfASlotThatGrowsAreReadAnewWithMoreLeaves) {
-  trees_.begin_reading();
-  while (!trees_.is_complete()) trees_.read_some(100);
-  const Slot slot = slot_of(token_of_key("0"));
-  int made = 0;
-  for (int i = 0; made < 200; ++i) {
-    const Bytes key = std::to_string(i);
-    if (slot_of(token_of_key(key)) != slot) continue;
-    ++made;
-    Object object;
-    object.put({}, test::dot(1, static_cast<std::uint64_t>(made)), test::payload("v"));
-    ASSERT_TRUE(objects_->load_encoded({"default", key}));
-    objects_->save({"default", key}, object, encode_object(object));
-  }
+  const Slot slot{7};
+  (void)crowd(slot);
   const SharedObjects shared(view_, kSelf, kOther);
   EXPECT_EQ(trees_.leaf_bits(slot, shared), 0);
-  ASSERT_FALSE(trees_.is_complete());
-  while (!trees_.is_complete()) trees_.read_some(10);
+  ASSERT_TRUE(trees_.can_grow());
+  while (trees_.can_grow()) trees_.grow_some(10);
   ASSERT_EQ(trees_.leaf_bits(slot, shared), 3);
   expect_as_read_anew();
 
@@ -126,6 +138,43 @@ TEST_F(Trees, OfASlotThatGrowsAreReadAnewWithMoreLeaves) {
     }));
   }
   EXPECT_EQ(seen, 200u);
+}
+
+// Nodes used to compare nothing at all while any of their trees waited to grow.
+TEST_F(Trees, I18StayInUseAndRightWhileTheyGrow) {
+  const std::vector<Bytes> keys = crowd(Slot{7});
+  Random random(1);
+  do {
+    ASSERT_TRUE(trees_.is_complete() && trees_.is_sure(Slot{7}));
+    trees_.grow_some(10);
+    for (int i = 0; i < 5; ++i) {
+      const Bytes& name = keys[random.below(keys.size())];
+      const KeyRef key(random.chance(1, 5) ? "single" : "default", name);
+      save(key, 1 + random.below(1000));
+      if (random.chance(1, 4)) objects_->erase(key);
+    }
+    expect_as_read_anew();
+  } while (trees_.can_grow());
+  EXPECT_EQ(trees_.leaf_bits(Slot{7}, {view_, kSelf, kOther}), 3);
+}
+
+TEST_F(Trees, ThatAreInDoubtDropWhatHasGrownSoFar) {
+  const std::vector<Bytes> keys = crowd(Slot{7});
+  (void)crowd(Slot{8});
+  trees_.grow_some(150);
+  for (const Bytes& key : keys) store_.erase(Space::objects, object_key({"default", key}));
+  trees_.read_anew(Slot{7});
+  while (!trees_.is_complete()) trees_.read_some(100);
+  while (trees_.can_grow()) trees_.grow_some(100);
+  expect_as_read_anew();
+}
+
+TEST_F(Trees, AreAsLargeAsTheOneBeforeSoThatAStartReadsOnce) {
+  for (const Slot slot : {Slot{7}, Slot{9}}) (void)crowd(slot);
+  trees_.read_all_anew();
+  while (!trees_.is_complete()) trees_.read_some(64);
+  EXPECT_EQ(trees_.leaf_bits(Slot{9}, {view_, kSelf, kOther}), 3);
+  EXPECT_EQ(trees_.object_count(), 400u);
 }
 
 // B40: what only one of two nodes owns is no difference between them.
