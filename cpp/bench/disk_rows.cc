@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdio>
 #include <filesystem>
+#include <list>
 #include <memory>
 #include <string>
 #include <thread>
@@ -24,9 +25,8 @@ namespace {
 /// As many as a node has for this.
 constexpr int kReadersPerNode = 4;
 constexpr std::size_t kKeysAtATime = 64;
-/// Each reads an object at three nodes, so that as many are asked for as RocksDB alone reads.
-constexpr std::size_t kGetsAtATime = kReadersPerNode * kKeysAtATime;
-constexpr double kSeconds = 3;
+/// Of each side in a round. In equal times, the quicker one would find more in the system's cache.
+constexpr std::uint64_t kReadCount = 120'000;
 /// Times as many objects as the nodes read.
 constexpr double kReadGoal = 1 / 0.8;
 /// Times as long as the same gets take at rest.
@@ -49,6 +49,12 @@ void forget_files(const std::vector<std::string>& stores) {
   }
 }
 
+/// Waits until enough objects were read; returns how many that are in a second.
+double rate_of(double begun, const std::function<std::uint64_t()>& count) {
+  wait_until("enough is read", [&] { return count() >= kReadCount; });
+  return static_cast<double>(count()) / (wall_seconds_now() - begun);
+}
+
 /// Objects that RocksDB alone reads in a second from all stores, with MultiGet().
 double alone(const std::vector<std::string>& stores, std::uint64_t keys, Random& seeds) {
   std::atomic<std::uint64_t> count = 0;
@@ -65,6 +71,7 @@ double alone(const std::vector<std::string>& stores, std::uint64_t keys, Random&
     databases.emplace_back(opened);
   }
   forget_files(stores);
+  const double begun = wall_seconds_now();
   for (std::size_t i = 0; i < stores.size() * kReadersPerNode; ++i) {
     threads.emplace_back([&, i, seed = seeds.next()](const std::stop_token& stop) {
       Random random(seed);
@@ -84,8 +91,7 @@ double alone(const std::vector<std::string>& stores, std::uint64_t keys, Random&
       }
     });
   }
-  std::this_thread::sleep_for(std::chrono::duration<double>(kSeconds));
-  const double rate = static_cast<double>(count) / kSeconds;
+  const double rate = rate_of(begun, [&] { return count.load(); });
   threads.clear();
   for (std::size_t i = 0; i < databases.size(); ++i) {
     for (auto* family : families[i]) (void)databases[i]->DestroyColumnFamilyHandle(family);
@@ -134,12 +140,20 @@ class ColdReader {
   std::jthread thread_;
 };
 
-/// Objects that the nodes read in a second when one client asks for as many as it can.
+/// Objects that the nodes read in a second. Each is asked as RocksDB alone is: by as many readers,
+/// for as many keys at a time.
 double read_rate(const Replicas& replicas, std::uint64_t keys, Random& seeds) {
+  std::list<ColdReader> readers;
   forget_files(replicas.stores());
-  const ColdReader reader(replicas.addresses(), keys, {kGetsAtATime, {}}, seeds);
-  std::this_thread::sleep_for(std::chrono::duration<double>(kSeconds));
-  return static_cast<double>(reader.count() * replicas.stores().size()) / kSeconds;
+  const double begun = wall_seconds_now();
+  for (int i = 0; i < kReadersPerNode; ++i) {
+    readers.emplace_back(replicas.addresses(), keys, ColdReader::Load{kKeysAtATime, {}}, seeds);
+  }
+  return rate_of(begun, [&] {
+    std::uint64_t gets = 0;
+    for (const ColdReader& reader : readers) gets += reader.count();
+    return gets * Replicas::kCount;
+  });
 }
 
 /// Prints the median of the rounds and their range, and returns the former.

@@ -24,13 +24,14 @@ constexpr std::size_t kKeysAtATime = 256;
 constexpr double kSlowdownGoal = 2;
 constexpr double kStartGoal = 1;
 
-/// What the process has written to the disk; bytes.
+/// What the process has written to files; bytes. Sockets use other calls. The count `write_bytes`
+/// will not do: it adds a whole folio, up to hundreds of KiB, for each small write after a sync.
 double bytes_written() {
   std::ifstream file("/proc/self/io");
   for (std::string name; file >> name;) {
     double value = 0;
     file >> value;
-    if (name == "write_bytes:") return value;
+    if (name == "wchar:") return value;
   }
   return 0;
 }
@@ -61,7 +62,7 @@ void put(Client& client, std::uint64_t first, std::uint64_t last) {
     for (; next < last && puts.size() < kKeysAtATime; ++next) {
       puts.emplace_back(WriteOperation{.bucket = Bytes(kDefaultBucket),
                                        .key = "key" + std::to_string(next),
-                                       .value = Bytes(kValueBytes, 'v')});
+                                       .value = value_of(next, kValueBytes)});
     }
     const auto batch = client.submit(std::move(puts));
     require(batch->wait_for(kPatience), "a put did not end");

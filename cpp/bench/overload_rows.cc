@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <sys/resource.h>
 
+#include <array>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -19,7 +20,7 @@ namespace {
 constexpr int kClients = 8;
 constexpr int kClientNice = 10;
 constexpr std::size_t kValueBytes = 4000;
-constexpr std::uint64_t kKeys = 100'000;
+constexpr std::uint64_t kKeysPerClient = 12'500;
 /// What each operation may take.
 constexpr Duration kTimeout = seconds(1);
 constexpr double kOverload = 5;
@@ -37,12 +38,13 @@ struct Outcome {
   double p99_ms = 0;
 };
 
-/// One client that puts.
+/// One client that puts. It has keys of its own and one session, so that a put replaces the last
+/// one.
 class Putter {
  public:
   Putter(const std::vector<std::string>& contact_points, std::uint64_t number)
       : client_(good(Client::connect(contact_points, {}, kPatience), "no client")),
-        key_(number * kKeys / kClients) {}
+        first_key_(number * kKeysPerClient) {}
 
   /// Always 64 at a time.
   void saturate() {
@@ -74,10 +76,11 @@ class Putter {
     const std::uint64_t at = begun_at_.size();
     begun_at_.push_back(wall_seconds_now());
     std::vector<Operation> operations;
-    operations.emplace_back(WriteOperation{.bucket = Bytes(kDefaultBucket),
-                                           .key = "key" + std::to_string(key_++ % kKeys),
-                                           .value = Bytes(kValueBytes, 'v'),
-                                           .options = {.timeout = kTimeout, .flow = FlowId{1}}});
+    operations.emplace_back(
+        WriteOperation{.bucket = Bytes(kDefaultBucket),
+                       .key = "key" + std::to_string(first_key_ + at % kKeysPerClient),
+                       .value = value_of(first_key_ + at, kValueBytes),
+                       .options = {.timeout = kTimeout, .flow = FlowId{1}}});
     (void)client_->submit(std::move(operations), at);
     ++in_air_;
   }
@@ -103,20 +106,22 @@ class Putter {
   }
 
   std::unique_ptr<Client> client_;
-  std::uint64_t key_;
+  const std::uint64_t first_key_;
   std::vector<double> begun_at_;
   std::size_t in_air_ = 0;
 };
 
+/// Null before the first load.
+using Putters = std::array<std::unique_ptr<Putter>, kClients>;
+
 /// `per_second`: of all clients together; 0: as many as are done.
-Outcome load(const Replicas& replicas, double per_second) {
-  std::vector<std::unique_ptr<Putter>> putters(kClients);
+Outcome load(const Replicas& replicas, Putters& putters, double per_second) {
   std::vector<std::jthread> threads;
   for (std::uint64_t i = 0; i < kClients; ++i) {
     threads.emplace_back([&, i] {
       // Elsewhere, clients would take no time from the nodes. The client's thread inherits this.
       (void)::setpriority(PRIO_PROCESS, 0, kClientNice);
-      putters[i] = std::make_unique<Putter>(replicas.addresses(), i);
+      if (!putters[i]) putters[i] = std::make_unique<Putter>(replicas.addresses(), i);
       per_second > 0 ? putters[i]->flood(per_second / kClients) : putters[i]->saturate();
     });
   }
@@ -126,6 +131,8 @@ Outcome load(const Replicas& replicas, double per_second) {
   for (const auto& putter : putters) {
     latencies.insert(latencies.end(), putter->latencies_ms.begin(), putter->latencies_ms.end());
     outcome.failed_per_second += static_cast<double>(putter->failed_count) / kSeconds;
+    putter->latencies_ms.clear();
+    putter->failed_count = 0;
   }
   require(!latencies.empty(), "nothing was done");
   outcome.done_per_second = static_cast<double>(latencies.size()) / kSeconds;
@@ -133,15 +140,22 @@ Outcome load(const Replicas& replicas, double per_second) {
   return outcome;
 }
 
-/// Until a client that asks one thing after the other waits at most twice as long as at rest.
-double seconds_until_calm(const Replicas& replicas, double p99_at_rest) {
+struct Aftermath {
+  /// Until a client that asks one thing after the other waits at most twice as long as at rest.
+  double seconds = 0;
+  /// The p99 of its usual half second until then, ms.
+  double p99 = 0;
+};
+
+Aftermath wait_until_calm(const Replicas& replicas, double p99_at_rest) {
   const double begun = wall_seconds_now();
+  std::vector<float> p99s;
   wait_until("the nodes are as quick as before", [&] {
     Foreground foreground(replicas.addresses());
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
-    return foreground.p99() <= 2 * p99_at_rest;
+    return p99s.emplace_back(foreground.p99()) <= 2 * p99_at_rest;
   });
-  return wall_seconds_now() - begun;
+  return {wall_seconds_now() - begun, quantile(p99s, 500)};
 }
 
 }  // namespace
@@ -152,11 +166,12 @@ void run_overload_rows(Report& report) {
   Replicas replicas;
   replicas.start();
   const double p99_at_rest = replicas.p99_at_rest();
-  for (int i = 0; i < kWarmUps; ++i) (void)load(replicas, 0);
-  const Outcome best = load(replicas, 0);
+  Putters putters;
+  for (int i = 0; i < kWarmUps; ++i) (void)load(replicas, putters, 0);
+  const Outcome best = load(replicas, putters, 0);
   std::printf("    64 at a time: %.0f a second, p99 %.1f ms\n", best.done_per_second, best.p99_ms);
-  const Outcome flood = load(replicas, kOverload * best.done_per_second);
-  const double calm = seconds_until_calm(replicas, p99_at_rest);
+  const Outcome flood = load(replicas, putters, kOverload * best.done_per_second);
+  const Aftermath calm = wait_until_calm(replicas, p99_at_rest);
   std::printf("    %.0f times as many: %.0f a second are done, and %.0f are not\n", kOverload,
               flood.done_per_second, flood.failed_per_second);
   std::printf("    %llu hints were made\n",
@@ -165,7 +180,13 @@ void run_overload_rows(Report& report) {
        kGoodputGoal);
   tell("p99 of those that are done", flood.p99_ms, "ms",
        static_cast<double>(kTimeout.nanoseconds) / 1e6);
-  tell("all is as before after", calm, "s", kCalmGoal);
+  tell("all is as before after", calm.seconds, "s", kCalmGoal);
+  std::printf("    until then p99 is %.1f ms, and %.1f ms at rest\n", calm.p99, p99_at_rest);
+  // Compactions go on after any load. This tells them apart from what an overload leaves behind.
+  for (int i = 0; i < kWarmUps; ++i) (void)load(replicas, putters, 0);
+  const Aftermath usual = wait_until_calm(replicas, p99_at_rest);
+  std::printf("    after a full load that is no overload: %.2f s, with a p99 of %.1f ms\n",
+              usual.seconds, usual.p99);
   replicas.stop();
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "dynakv/adapters/rocksdb_store.h"
+#include "dynakv/base/random.h"
 #include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/store_keys.h"
 #include "dynakv/protocol/tombstone_slots.h"
@@ -17,6 +18,14 @@ namespace {
 constexpr std::size_t kObjectsPerStep = 1000;
 
 }  // namespace
+
+Bytes value_of(std::uint64_t number, std::size_t bytes) {
+  constexpr std::size_t kPlaces = 4u << 20;  // far more than a compressor sees at a time
+  static const Bytes noise = Random(1).bytes(2 * kPlaces);
+  Bytes value = noise.substr(hash64_of_pair(number, 0) % kPlaces, bytes / 2);
+  value.resize(bytes, 'v');
+  return value;
+}
 
 void wait_until(const char* what, const std::function<bool()>& condition) {
   const double begun = wall_seconds_now();
@@ -128,7 +137,7 @@ void Replicas::write(int node, std::uint64_t count, std::uint64_t events, What w
     // An actor for each slot, as one node makes it that is never restarted.
     const Dot event{static_cast<ActorId>(1 + to_number(key.slot())), 4 * i + events};
     Object object;
-    object.put({}, event, {.value = Bytes(kObjectBytes, static_cast<char>('a' + i % 26))});
+    object.put({}, event, {.value = value_of(i, kObjectBytes)});
     if (what == What::tombstones) object.remove(object.context());
     tombstones.note(key.slot(), object);
     store->put(Space::objects, object_key(key), encode_object(object));

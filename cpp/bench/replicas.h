@@ -27,6 +27,10 @@ T good(Result<T> result, const char* what) {
   return std::move(*result);
 }
 
+/// A value that compresses to about half, as those of RocksDB's db_bench do. One letter repeated
+/// would leave the disk nothing to do.
+Bytes value_of(std::uint64_t number, std::size_t bytes);
+
 /// Ends the benchmark when this does not come true.
 void wait_until(const char* what, const std::function<bool()>& condition);
 
