@@ -32,6 +32,7 @@ WORKLOADS = {
     "encode": (1000, 5000),
     "decode": (1000, 5000),
     "idle_second": (5, 25),
+    "simulated_seed": (0, 1),
 }
 TOLERANCE = 0.03
 
@@ -80,7 +81,7 @@ def main(program: str, *options: str) -> int:
         verdict = ""
         if abs(change) > TOLERANCE:
             verdict, status = "  keep the new figure, when it is meant, with --keep", 1
-        print(f"{name:<22}{instructions:>10,}{change:>+8.1%}{verdict}")
+        print(f"{name:<22}{instructions:>14,}{change:>+8.1%}{verdict}")
     trees = found["put_n3"] / found["put_n3_without_trees"] - 1
     print(f"Merkle trees add {trees:.1%} to a put")
     if "--keep" in options:

@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "dynakv/adapters/wire_codec.h"
+#include "dynakv/sim/run.h"
 #include "dynakv/sim/simulation.h"
 #include "bench/core_pump.h"
 #include "bench/measure.h"
@@ -69,6 +70,13 @@ void idle_second(std::uint64_t count) {
   simulation.run_for(seconds(static_cast<std::int64_t>(count)));
 }
 
+/// A whole run of the simulator, with its faults and its oracle.
+void simulated_seed(std::uint64_t count) {
+  for (std::uint64_t i = 0; i < count; ++i) {
+    require(run_plan(draw_plan(1, {})).kind == RunKind::clean, "the simulated run failed");
+  }
+}
+
 struct Work {
   const char* name;
   void (*run)(std::uint64_t count);
@@ -85,6 +93,7 @@ constexpr std::array kWorkloads = {
     Work{"encode", encode},
     Work{"decode", decode},
     Work{"idle_second", idle_second},
+    Work{"simulated_seed", simulated_seed},
 };
 
 }  // namespace

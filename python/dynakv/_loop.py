@@ -14,6 +14,8 @@ from dynakv._exceptions import ClosedError, ConfigError, RequestTimeout
 # C++ ends each request at its deadline. Should a wake-up ever be lost, the loop ends it between one
 # and two times this much later, so that no task waits for ever.
 GRACE_S = 2.0
+# With fewer tasks, nodes had better work on the first request while the next one is made.
+CORK_FROM = 16
 
 
 class Wakeup:
@@ -86,8 +88,13 @@ class Wakeup:
         self._fd = -1
 
     def _drain(self) -> None:
-        for tag in self._native.drain():
+        tags = self._native.drain()
+        for tag in tags:
             self._wake(tag, None)
+        if len(tags) >= CORK_FROM:
+            # These tasks run next, and what they ask then goes out together.
+            self._native.set_corked(is_corked=True)
+            self._loop.call_soon(lambda: self._native.set_corked(is_corked=False))
 
     def _end_overdue(self) -> None:
         now = self._loop.time()

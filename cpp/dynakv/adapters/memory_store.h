@@ -8,35 +8,13 @@
 #pragma once
 
 #include <array>
-#include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <map>
 
 #include "dynakv/protocol/store.h"
 
 namespace dynakv {
-
-/// The order of bytes. Most keys differ in the first eight, which one comparison tells.
-struct BytesLess {
-  using is_transparent = void;
-
-  bool operator()(BytesView a, BytesView b) const {
-    if (a.size() < sizeof(std::uint64_t) || b.size() < sizeof(std::uint64_t)) return a < b;
-    const std::uint64_t first = number_at(a.data());
-    const std::uint64_t second = number_at(b.data());
-    return first != second ? first < second : a < b;
-  }
-
- private:
-  static std::uint64_t number_at(const char* bytes) {
-    std::uint64_t number = 0;
-    std::memcpy(&number, bytes, sizeof(number));
-    if constexpr (std::endian::native == std::endian::little) number = __builtin_bswap64(number);
-    return number;
-  }
-};
 
 class MemoryStore : public DurableStore {
  public:

@@ -29,7 +29,7 @@ class RocksDbPending {
  public:
   /// Keys in their order, with their values; nothing: the key is erased. Views are valid until
   /// clear().
-  using Changes = std::pmr::map<BytesView, std::optional<BytesView>>;
+  using Changes = std::pmr::map<BytesView, std::optional<BytesView>, BytesLess>;
   using Range = std::ranges::subrange<Changes::const_iterator>;
 
   void put(Space space, BytesView key, BytesView value) { set(space, key, copy_of(value)); }

@@ -114,6 +114,10 @@ struct WireBytesMin<HeldObject> : std::integral_constant<std::size_t, 10> {};
 template <>
 struct WireBytesMin<ListedName> : std::integral_constant<std::size_t, 1> {};
 template <>
+struct WireBytesMin<AskedKey> : std::integral_constant<std::size_t, 1> {};
+template <>
+struct WireCountMax<AskedKey> : std::integral_constant<std::size_t, kMultiGetMax> {};
+template <>
 struct WireBytesMin<SingleGet> : std::integral_constant<std::size_t, 9> {};
 template <>
 struct WireBytesMin<SingleGetReply> : std::integral_constant<std::size_t, 16> {};

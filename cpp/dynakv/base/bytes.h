@@ -4,8 +4,10 @@
 // because it keeps short keys inline and moves cheaply; it never means text here.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -13,6 +15,26 @@ namespace dynakv {
 
 using Bytes = std::string;
 using BytesView = std::string_view;
+
+/// The order of bytes. Most keys differ in the first eight, which one comparison tells.
+struct BytesLess {
+  using is_transparent = void;
+
+  bool operator()(BytesView a, BytesView b) const {
+    if (a.size() < sizeof(std::uint64_t) || b.size() < sizeof(std::uint64_t)) return a < b;
+    const std::uint64_t first = number_at(a.data());
+    const std::uint64_t second = number_at(b.data());
+    return first != second ? first < second : a < b;
+  }
+
+ private:
+  static std::uint64_t number_at(const char* bytes) {
+    std::uint64_t number = 0;
+    std::memcpy(&number, bytes, sizeof(number));
+    if constexpr (std::endian::native == std::endian::little) number = __builtin_bswap64(number);
+    return number;
+  }
+};
 
 /// A short, printable form for messages: printable ASCII unchanged, other bytes as \xNN. Longer
 /// input is cut at `count_max` bytes and ends in "...".

@@ -276,6 +276,7 @@ void bind_client(py::module_& module) {
       .def("scan", &scan, py::arg("question"), py::arg("timeout"), py::arg("tag"))
       .def("change_layout", &change_layout, py::arg("layout"), py::arg("timeout"), py::arg("tag"))
       .def("drain", &ClientHandle::drain)
+      .def("set_corked", &ClientHandle::set_corked, py::arg("is_corked"))
       .def_property_readonly("completion_fd", &ClientHandle::completion_fd)
       .def("layout", &ClientHandle::layout)
       .def_property_readonly("in_flight", &ClientHandle::in_flight)

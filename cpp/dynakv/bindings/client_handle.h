@@ -87,6 +87,7 @@ class ClientHandle {
   /// For event loops: Client::completion_fd and the tags of Client::drain.
   virtual int completion_fd() const = 0;
   virtual std::vector<std::uint64_t> drain() = 0;
+  virtual void set_corked(bool is_corked) = 0;
 };
 
 class RealClient final : public ClientHandle, public std::enable_shared_from_this<RealClient> {
@@ -102,6 +103,7 @@ class RealClient final : public ClientHandle, public std::enable_shared_from_thi
   void forget_flow(FlowId flow) override;
   int completion_fd() const override { return client_->completion_fd(); }
   std::vector<std::uint64_t> drain() override;
+  void set_corked(bool is_corked) override { client_->set_corked(is_corked); }
   std::shared_ptr<const Layout> newest_layout() const { return client_->layout(); }
 
  private:

@@ -89,6 +89,7 @@ class SimClient final : public ClientHandle, public std::enable_shared_from_this
   /// Throws ConfigError: event loops have a time of their own.
   int completion_fd() const override;
   std::vector<std::uint64_t> drain() override { return {}; }
+  void set_corked(bool) override {}
 
   SimHandle& simulation() { return *simulation_; }
   void note_ended();

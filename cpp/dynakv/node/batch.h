@@ -36,16 +36,21 @@ struct Batch::Parts {
   /// Set before the submission; gone when the client is.
   std::weak_ptr<ClientLoop> client;
 
+  /// The batch itself, from its submission until finish(): nobody else need keep it.
+  std::shared_ptr<Batch> self;
+
   std::atomic<bool> done{false};
   mutable std::mutex mutex;
   mutable std::condition_variable changed;
 
-  void finish() {
+  /// Returns the batch. These parts may end with it.
+  std::shared_ptr<Batch> finish() {
     {
       const std::lock_guard lock(mutex);
       done.store(true, std::memory_order_release);
     }
     changed.notify_all();
+    return std::move(self);
   }
 };
 

@@ -119,6 +119,8 @@ std::shared_ptr<Batch> Client::submit(std::vector<Operation> operations, std::ui
   return Parts::submit(parts_, std::make_unique<Batch::Parts>(std::move(operations), tag, true));
 }
 
+void Client::set_corked(bool is_corked) { parts_->loop.set_corked(is_corked); }
+
 int Client::completion_fd() const { return parts_->loop.completions().descriptor(); }
 
 std::vector<std::shared_ptr<Batch>> Client::drain() { return parts_->loop.completions().drain(); }

@@ -100,6 +100,12 @@ class Client {
   /// The same; the finished batch appears in drain() too.
   std::shared_ptr<Batch> submit(std::vector<Operation> operations, std::uint64_t tag);
 
+  /// For whoever is about to submit many tagged batches of one operation. While the client is
+  /// corked, they wait for each other, and so share messages and wake-ups, as bytes do under
+  /// TCP_CORK. They begin when the cork is taken out, when there are enough, or after about a
+  /// second at the latest. Their timeouts count from then.
+  void set_corked(bool is_corked);
+
   /// Readable while finished tagged batches wait in drain(). Belongs to the client; valid until
   /// its destruction.
   int completion_fd() const;

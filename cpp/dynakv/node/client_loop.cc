@@ -16,6 +16,11 @@ namespace {
 /// requests; and a request that nobody waits for begins so much later.
 constexpr std::chrono::milliseconds kHelpPause{2};
 
+/// So many corked batches begin together: nodes then work while the next ones are made.
+constexpr std::size_t kCorkedCountMax = 32;
+/// After this time they begin with any turn, and there is one in each second at least.
+constexpr Duration kCorkPatience = milliseconds(5);
+
 ErrorReply ended(const Operation& operation, const std::string& why, bool started) {
   const bool is_write = std::holds_alternative<WriteOperation>(operation);
   return {.error = {ErrorCode::closed, why}, .in_doubt = started && is_write};
@@ -61,6 +66,7 @@ void ClientLoop::turn() {
   const SpareBlocks::Use use(spare_);
   now_.reset();
   reactor_.run_turn();
+  if (link_now().steady - mail_taken_at_ >= kCorkPatience) handle_wake();
   end_turn();
 }
 
@@ -167,24 +173,43 @@ void ClientLoop::follow_layout() {
 }
 
 void ClientLoop::post(Mailbox::Task task) {
-  if (mailbox_.post(std::move(task))) reactor_.wake();
+  if (mailbox_.post(std::move(task)) > 0) reactor_.wake();
 }
 
 void ClientLoop::submit(std::shared_ptr<Batch> batch) {
-  const bool is_tagged = batch->parts_->tagged;
-  in_flight_.fetch_add(batch->parts_->operation_count);
-  post([this, batch = std::move(batch)](bool running) {
-    if (running) return start(batch);
-    Batch::Parts& parts = *batch->parts_;
-    in_flight_.fetch_sub(parts.operation_count, std::memory_order_relaxed);
-    for (std::size_t i = 0; i < parts.results.size(); ++i) {
-      parts.results[i] = {OperationId{i},
-                          ended(parts.operations[i], "the client is closed", false)};
-    }
-    parts.finish();
-    if (parts.tagged) completions_.push({batch});
-  });
+  Batch::Parts& parts = *batch->parts_;
+  const bool is_tagged = parts.tagged;
+  const bool may_wait = is_tagged && parts.operation_count == 1;
+  in_flight_.fetch_add(parts.operation_count);
+  parts.self = std::move(batch);
+  // Two pointers fit into the task itself.
+  const std::size_t waiting =
+      mailbox_.post([this, &parts](bool running) { running ? start(parts) : refuse(parts); });
+  // In this order: set_corked() looks for tasks after it has taken the cork out.
+  if (waiting == 0 || (may_wait && is_corked_.load() && waiting < kCorkedCountMax)) return;
+  reactor_.wake();
   if (is_tagged) take_over_soon();
+}
+
+void ClientLoop::set_corked(bool is_corked) {
+  is_corked_.store(is_corked);
+  if (is_corked || !mailbox_.has_tasks()) return;
+  reactor_.wake();
+  take_over_soon();
+}
+
+void ClientLoop::handle_wake() {
+  mailbox_.run_all();
+  mail_taken_at_ = link_now().steady;
+}
+
+void ClientLoop::refuse(Batch::Parts& parts) {
+  in_flight_.fetch_sub(parts.operation_count, std::memory_order_relaxed);
+  for (std::size_t i = 0; i < parts.results.size(); ++i) {
+    parts.results[i] = {OperationId{i}, ended(parts.operations[i], "the client is closed", false)};
+  }
+  const std::shared_ptr<Batch> batch = parts.finish();
+  if (parts.tagged) completions_.push({batch});
 }
 
 void ClientLoop::cancel(std::shared_ptr<Batch> batch) {
@@ -205,27 +230,27 @@ void ClientLoop::request_end() {
   take_over_soon();
 }
 
-void ClientLoop::start(const std::shared_ptr<Batch>& batch) {
-  Batch::Parts& parts = *batch->parts_;
-  if (parts.operations.empty()) {
-    parts.finish();
-    if (parts.tagged) finished_.push_back(batch);
-  }
+void ClientLoop::start(Batch::Parts& parts) {
+  if (parts.operations.empty()) return finish_batch(parts);
   parts.first_id = operation_count_ + 1;
   counters_.operations_started += parts.operations.size();
   for (std::size_t i = 0; i < parts.operations.size(); ++i) {
     const OperationId id{++operation_count_};
-    places_.emplace(to_number(id), Place{batch, i});
-    std::visit([&](auto& operation) { session_.start(link_now(), id, std::move(operation), out_); },
-               parts.operations[i]);
+    places_.add(id, Place{&parts, i});
+    session_.start(link_now(), id, std::move(parts.operations[i]), out_);
   }
+}
+
+void ClientLoop::finish_batch(Batch::Parts& parts) {
+  std::shared_ptr<Batch> batch = parts.finish();
+  if (parts.tagged) finished_.push_back(std::move(batch));
 }
 
 void ClientLoop::cancel_started(const std::shared_ptr<Batch>& batch) {
   const Batch::Parts& parts = *batch->parts_;
   for (std::size_t i = 0; i < parts.operation_count; ++i) {
     const OperationId id{parts.first_id + i};
-    if (!places_.contains(to_number(id))) continue;
+    if (places_.find(id) == places_.end()) continue;
     const bool in_doubt = session_.cancel(id);
     end_operation({id, ErrorReply{.error = {ErrorCode::closed, "the operation was cancelled"},
                                   .in_doubt = in_doubt}});
@@ -263,9 +288,9 @@ void ClientLoop::send(Send& effect) {
 }
 
 void ClientLoop::end_operation(Reply&& reply) {
-  const auto found = places_.find(to_number(reply.operation));
+  const auto found = places_.find(reply.operation);
   if (found == places_.end()) return;
-  const Place place = std::move(found->second);
+  const Place place = found->second;
   places_.erase(found);
   finish_place(place, std::move(reply));
 }
@@ -273,12 +298,10 @@ void ClientLoop::end_operation(Reply&& reply) {
 void ClientLoop::finish_place(const Place& place, Reply&& reply) {
   ++counters_.operations_ended;
   in_flight_.fetch_sub(1, std::memory_order_relaxed);
-  Batch::Parts& parts = *place.batch->parts_;
+  Batch::Parts& parts = *place.batch;
   reply.operation = OperationId{place.index};
   parts.results[place.index] = std::move(reply);
-  if (--parts.waiting > 0) return;
-  parts.finish();
-  if (parts.tagged) finished_.push_back(place.batch);
+  if (--parts.waiting == 0) finish_batch(parts);
 }
 
 void ClientLoop::publish() {
@@ -294,9 +317,9 @@ void ClientLoop::publish() {
 
 void ClientLoop::close() {
   // After a failed check the session may have forgotten some.
-  for (auto& [id, place] : std::exchange(places_, {})) {
-    const Operation& operation = place.batch->parts_->operations[place.index];
-    finish_place(place, {OperationId{id}, ended(operation, "the client was closed", true)});
+  while (!places_.empty()) {
+    const auto [id, place] = *places_.begin();
+    end_operation({id, ended(place.batch->operations[place.index], "the client was closed", true)});
   }
   completions_.push(std::exchange(finished_, {}));
   mailbox_.close();

@@ -17,9 +17,9 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
+#include "dynakv/base/id_map.h"
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/batch.h"
 #include "dynakv/node/completion_queue.h"
@@ -57,6 +57,8 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   /// Takes the turns on this thread until the batch is done or the time is over, unless another
   /// thread does so.
   void help(const Batch::Parts& batch, Duration timeout);
+  /// See Client::set_corked().
+  void set_corked(bool is_corked);
   void cancel(std::shared_ptr<Batch> batch);
   void forget_flow(FlowId flow);
   void request_end();
@@ -70,7 +72,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
 
  private:
   struct Place {
-    std::shared_ptr<Batch> batch;
+    Batch::Parts* batch = nullptr;
     std::size_t index = 0;
   };
 
@@ -81,7 +83,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void handle_peer_down(const NodeId& peer) override;
   void handle_peer_message(const NodeId& from, Message&& message) override;
   void handle_dial_failed(const std::string& address, const std::string& reason) override;
-  void handle_wake() override { mailbox_.run_all(); }
+  void handle_wake() override;
   /// Where several operations are under way, requests go out together, and so come their answers.
   bool takes_more() override { return places_.size() > 1; }
 
@@ -92,7 +94,10 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void end_turn();
   void run_timers();
   void post(Mailbox::Task task);
-  void start(const std::shared_ptr<Batch>& batch);
+  void start(Batch::Parts& parts);
+  /// Ends a batch that came after the client had ended.
+  void refuse(Batch::Parts& parts);
+  void finish_batch(Batch::Parts& parts);
   void cancel_started(const std::shared_ptr<Batch>& batch);
   void perform_effects();
   void send(Send& effect);
@@ -110,7 +115,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   Outbox out_;
   std::optional<Now> now_;
   TimerQueue<TimerId> timers_;
-  std::unordered_map<std::uint64_t, Place> places_;
+  IdMap<OperationId, Place> places_;
   std::uint64_t operation_count_ = 0;
   std::vector<std::shared_ptr<Batch>> finished_;
   std::map<std::string, std::string> contact_errors_;
@@ -119,6 +124,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   bool dials_contacts_ = false;
   ClientCounters counters_;
   bool changed_ = false;
+  Instant mail_taken_at_;
 
   /// Held by the thread that takes the turns.
   std::mutex turns_mutex_;
@@ -136,6 +142,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
 
   CompletionQueue completions_;
   Mailbox mailbox_;
+  std::atomic<bool> is_corked_{false};
   std::atomic<bool> end_requested_{false};
   std::atomic<std::size_t> in_flight_{0};
   mutable std::mutex board_mutex_;

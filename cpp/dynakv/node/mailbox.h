@@ -17,19 +17,23 @@ class Mailbox {
  public:
   using Task = std::function<void(bool running)>;
 
-  /// True when the driver must be woken for it.
-  bool post(Task task) {
+  /// Returns how many tasks wait now. The driver must be woken for the first one.
+  std::size_t post(Task task) {
     {
       const std::lock_guard lock(mutex_);
       if (!closed_) {
         tasks_.push_back(std::move(task));
-        return tasks_.size() == 1;
+        return tasks_.size();
       }
     }
     task(false);
-    return false;
+    return 0;
   }
 
+  bool has_tasks() {
+    const std::lock_guard lock(mutex_);
+    return !tasks_.empty();
+  }
   void run_all() { run(take(false), true); }
   void close() { run(take(true), false); }
 

@@ -407,7 +407,7 @@ void NodeLoop::handle_dial_failed(const std::string& address, const std::string&
 void NodeLoop::handle_wake() { mailbox_.run_all(); }
 
 void NodeLoop::post(Mailbox::Task task) {
-  if (mailbox_.post(std::move(task))) reactor_.wake();
+  if (mailbox_.post(std::move(task)) == 1) reactor_.wake();
 }
 
 void NodeLoop::submit(LocalRequest request, LocalDone done) {

@@ -52,35 +52,35 @@ KeyRef key_of(const ClientFlight& flight) {
   return {write.bucket, write.key, flight.token};
 }
 
-void ClientSession::Parts::begin(Now now, ClientFlight&& flight, const OperationOptions& operation,
-                                 Outbox& out) {
-  const Duration timeout = operation.timeout > Duration{} ? operation.timeout : options.timeout;
+Status ClientSession::Parts::check_new(const ClientFlight& flight, Duration timeout) const {
   if (timeout < kTimeoutMin) {
-    return out.reply({flight.operation,
-                      refused(ErrorCode::timeout,
-                              "no node answers within a microsecond, so nothing was sent; give it "
-                              "more time")});
+    return fail(ErrorCode::timeout,
+                "no node answers within a microsecond, so nothing was sent; give it more time");
   }
-  flight.deadline = now.steady + timeout;
   if (std::holds_alternative<GetOperation>(flight.what) ||
       std::holds_alternative<WriteOperation>(flight.what)) {
     const KeyRef key = key_of(flight);
-    if (const Status valid = validate_key(key.bucket, key.key); !valid) {
-      return out.reply({flight.operation, refused(valid.error())});
-    }
+    if (Status valid = validate_key(key.bucket, key.key); !valid) return valid;
   }
-  if (flights.size() >= options.in_flight_max) {
-    return out.reply({flight.operation, refused(ErrorCode::overloaded,
-                                                "the client has too many operations in flight; "
-                                                "wait for some, or raise max_in_flight")});
+  if (flights.size() <= options.in_flight_max) return {};
+  return fail(
+      ErrorCode::overloaded,
+      "the client has too many operations in flight; wait for some, or raise max_in_flight");
+}
+
+void ClientSession::Parts::begin(Now now, ClientFlight& flight, Outbox& out) {
+  const Duration own =
+      std::visit([](const auto& what) { return what.options.timeout; }, flight.what);
+  const Duration timeout = own > Duration{} ? own : options.timeout;
+  if (const Status good = check_new(flight, timeout); !good) {
+    return finish(flight, refused(good.error()), out);
   }
-  ClientFlight& kept =
-      flights.emplace_hint(flights.end(), flight.operation, std::move(flight))->second;
-  deadlines.add(kept.deadline, as_request(kept.operation), out);
+  flight.deadline = now.steady + timeout;
+  deadlines.add(flight.deadline, as_request(flight.operation), out);
   budget.note_request();
   crowd.note(flights.size());
   arm_silence_timer(now, out);
-  attempt(now, kept, out);
+  attempt(now, flight, out);
 }
 
 Body ClientSession::Parts::request_for(const ClientFlight& flight, Duration time_left) {
@@ -132,20 +132,24 @@ void ClientSession::Parts::retry_under_layout(Now now, Outbox& out) {
   }
 }
 
-ClientFlight* ClientSession::Parts::flight_of(RequestId request) {
-  const auto at = requests.find(to_number(request));
+ClientFlight* ClientSession::Parts::take_asker(Now now, const Origin& answer) {
+  const auto at = requests.find(answer.request);
+  sometimes(Sometimes::reply_after_deadline, at == requests.end());
   if (at == requests.end()) return nullptr;
-  const OperationId operation = at->second;
+  ClientFlight& flight = flights.at(at->second);
+  if (flight.target != answer.node) return nullptr;
   requests.erase(at);
-  return &flights.at(operation);
+  sometimes(Sometimes::reply_at_deadlines_edge,
+            flight.deadline < now.steady + options.timeout / 10);
+  return &flight;
 }
 
 void ClientSession::Parts::finish(ClientFlight& flight, Reply::Outcome&& outcome, Outbox& out) {
-  if (!flight.target.is_nil()) requests.erase(to_number(flight.request));
+  if (!flight.target.is_nil()) requests.erase(flight.request);
   if (open_read_of(flight) != nullptr) owner_reads.erase(flight.request);
   deadlines.remove(flight.deadline, as_request(flight.operation));
   if (flight.retry_at) retries.remove(*flight.retry_at, as_request(flight.operation));
-  out.reply({flight.operation, std::move(outcome)});
+  out.reply(flight.operation, std::move(outcome));
   flights.erase(flight.operation);
 }
 
@@ -203,7 +207,7 @@ void ClientSession::Parts::handle_failure(Now now, ClientFlight& flight, ErrorRe
   if (may_repeat && (flight.waits_for_layout || may_try_again(flight))) {
     sometimes(Sometimes::client_retried_refusal);
     flight.node_errors.push_back({target, code});
-    flight.last_error = std::move(error);
+    flight.last_error = std::make_unique<ErrorReply>(std::move(error));
     flight.failed_targets.push_back(target);
     // It goes on when the node has shown its layout, or has been silent.
     if (flight.waits_for_layout) return wait_and_retry(now, flight, options.silent_after, out);
@@ -217,7 +221,7 @@ void ClientSession::Parts::handle_failure(Now now, ClientFlight& flight, ErrorRe
 }
 
 void ClientSession::Parts::handle_lost_target(Now now, ClientFlight& flight, Outbox& out) {
-  requests.erase(to_number(flight.request));
+  requests.erase(flight.request);
   const NodeId target = std::exchange(flight.target, NodeId{});
   flight.failed_targets.push_back(target);
   flight.node_errors.push_back({target, ErrorCode::no_nodes_available});

@@ -49,7 +49,7 @@ bool ClientSession::Parts::ask_owners(Now now, ClientFlight& flight, Outbox& out
   flight.request = static_cast<RequestId>(++request_count);
   for (const NodeId& owner : route.owners) {
     silence.note_asked(now.steady, owner);
-    pacer.note_read_sent(owner, flight.request, flight.deadline);
+    pacer.note_read_sent(owner, flight.request, {now.steady, flight.deadline});
   }
   OwnerRead& read = owner_reads[flight.request];
   read.operation = flight.operation;

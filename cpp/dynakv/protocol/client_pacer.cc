@@ -6,7 +6,7 @@
 namespace dynakv {
 
 void ClientPacer::Lane::add(RequestId request, const Sent& sent) {
-  out.emplace_hint(out.end(), request, sent);
+  out.add(request, sent);
   read_count += sent.kind == Kind::read ? 1 : 0;
   written_bytes += sent.bytes;
 }
@@ -16,15 +16,17 @@ void ClientPacer::Lane::remove(const Sent& sent) {
   written_bytes -= sent.bytes;
 }
 
-ClientPacer::Lane* ClientPacer::end(const NodeId& node, RequestId request, bool is_error) {
-  const auto lane = lanes_.find(node);
-  if (lane == lanes_.end()) return nullptr;
-  const auto sent = lane->second.out.find(request);
-  if (sent == lane->second.out.end()) return nullptr;
-  lane->second.has_failed[static_cast<std::size_t>(sent->second.kind)] = is_error;
-  lane->second.remove(sent->second);
-  lane->second.out.erase(sent);
-  return &lane->second;
+bool ClientPacer::end(Instant now, const NodeId& node, RequestId request, Answer answer) {
+  const auto found = lanes_.find(node);
+  if (found == lanes_.end()) return false;
+  Lane& lane = found->second;
+  const auto sent = lane.out.find(request);
+  if (sent == lane.out.end()) return false;
+  lane.has_failed[static_cast<std::size_t>(sent->second.kind)] = answer != Answer::good;
+  adapt_window(now, lane, sent->second, answer);
+  lane.remove(sent->second);
+  lane.out.erase(sent);
+  return true;
 }
 
 const ClientPacer::Lane* ClientPacer::find(const NodeId& node) const {
@@ -34,8 +36,7 @@ const ClientPacer::Lane* ClientPacer::find(const NodeId& node) const {
 
 bool ClientPacer::has_room(const NodeId& node) const {
   const Lane* lane = find(node);
-  return lane == nullptr ||
-         lane->out.size() * kRequestOverheadBytes + payload_bytes(*lane) < lane->window_bytes;
+  return lane == nullptr || used_bytes(*lane) < lane->window_bytes;
 }
 
 bool ClientPacer::is_busy(const NodeId& node) const {
@@ -59,35 +60,42 @@ NodeId ClientPacer::idlest_of(std::span<const NodeId> nodes, Kind kind) const {
   return idlest;
 }
 
-void ClientPacer::note_read_sent(const NodeId& node, RequestId request, Instant deadline) {
-  lane(node).add(request, {.deadline = deadline, .kind = Kind::read});
+void ClientPacer::note_read_sent(const NodeId& node, RequestId request, Times times) {
+  Lane& to = lane(node);
+  to.add(request, {times, Kind::read, 0, used_bytes(to)});
 }
 
-void ClientPacer::note_write_sent(const NodeId& node, RequestId request, Instant deadline,
+void ClientPacer::note_write_sent(const NodeId& node, RequestId request, Times times,
                                   std::size_t bytes) {
-  lane(node).add(request, {.deadline = deadline, .bytes = bytes});
+  Lane& to = lane(node);
+  to.add(request, {times, Kind::write, bytes, used_bytes(to)});
 }
 
-void ClientPacer::widen(Lane* lane) const {
-  if (lane == nullptr) return;
-  lane->window_bytes = std::min(lane->window_bytes + kRequestOverheadBytes, window_bytes_);
+void ClientPacer::adapt_window(Instant now, Lane& lane, const Sent& sent, Answer answer) const {
+  const Times& times = sent.times;
+  const Duration took = now - times.sent_at;
+  lane.quickest = std::min(took, lane.quickest.value_or(took));
+  std::size_t& window = lane.window_bytes;
+  // Where a part of the window has made it wait, all of it would make it wait so much longer.
+  const std::size_t used = std::max(sent.used_bytes, used_bytes(lane));
+  const bool was_queued = used >= kFewAnswers * kRequestOverheadBytes;
+  const auto factor = static_cast<std::int64_t>(was_queued ? std::max(window, used) / used : 1);
+  const bool is_slow = took - *lane.quickest > (times.deadline - times.sent_at) / (4 * factor);
+  if (answer == Answer::overloaded) {
+    window = std::max(window - window / 16, std::min(kWindowBytesMin, window_bytes_));
+  } else if (is_slow && window > kSlowWindowBytesMin) {
+    window -= kRequestOverheadBytes / 2;  // a window full of such answers leaves half of it
+  } else {
+    window = std::min(window + kRequestOverheadBytes, window_bytes_);
+  }
 }
 
-void ClientPacer::note_answered(const NodeId& node, RequestId request,
+void ClientPacer::note_answered(Instant now, const NodeId& node, RequestId request,
                                 std::optional<std::size_t> answer_bytes) {
-  Lane* const lane = end(node, request, false);
-  widen(lane);
-  if (lane == nullptr || !answer_bytes) return;
+  if (!end(now, node, request, Answer::good) || !answer_bytes) return;
   std::size_t& expected = expected_answer_bytes_;
   expected = *answer_bytes > expected ? expected + (*answer_bytes - expected + 1) / 2
                                       : expected - (expected - *answer_bytes) / 8;
-}
-
-void ClientPacer::note_refused(const NodeId& node, RequestId request) {
-  Lane* const lane = end(node, request, true);
-  if (lane == nullptr) return;
-  std::size_t& window = lane->window_bytes;
-  window = std::max(window - window / 16, std::min(kWindowBytesMin, window_bytes_));
 }
 
 std::optional<OperationId> ClientPacer::take_next(Instant now, const NodeId& node) {
@@ -120,11 +128,11 @@ std::vector<OperationId> ClientPacer::forget(const NodeId& node) {
 
 void ClientPacer::expire(Instant now) {
   for (auto& [node, lane] : lanes_) {
-    std::erase_if(lane.out, [&, &in = lane](const auto& entry) {
-      const bool is_lost = now - entry.second.deadline >= kAnswerLostAfter;
-      if (is_lost) in.remove(entry.second);
-      return is_lost;
-    });
+    for (auto at = lane.out.begin(); at != lane.out.end();) {
+      const bool is_lost = now - at->second.times.deadline >= kAnswerLostAfter;
+      if (is_lost) lane.remove(at->second);
+      at = is_lost ? lane.out.erase(at) : std::next(at);
+    }
   }
 }
 

@@ -10,7 +10,8 @@
 // is busy with others gets fewer.
 //
 // A node that refuses requests as `overloaded` is sent fewer, until it takes them again: refusing
-// costs it time too. What waits here for long is of no use to anybody when its turn comes, so the
+// costs it time too. So is one whose answers get slow: requests wait in its sockets then, where it
+// cannot count them. What waits here for long is of no use to anybody when its turn comes, so the
 // newest goes first then.
 //
 // Invariant 1: while operations wait for a node, it owes answers, and each lets others go.
@@ -27,6 +28,7 @@
 #include <span>
 #include <vector>
 
+#include "dynakv/base/id_map.h"
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
 #include "dynakv/protocol/outbox.h"
@@ -42,6 +44,8 @@ inline constexpr std::size_t kBusyBytes = 1u << 20;
 inline constexpr std::size_t kAnswerBytesFirst = 256u << 10;
 /// However much a node refuses, this much may be out there: four small requests.
 inline constexpr std::size_t kWindowBytesMin = 4 * kRequestOverheadBytes;
+/// However slow its answers get, this much may: they may be slow for other reasons than load.
+inline constexpr std::size_t kSlowWindowBytesMin = 32 * kRequestOverheadBytes;
 inline constexpr std::size_t kSmallAnswerBytes = 4u << 10;
 /// A node that owes fewer answers is as good as idle.
 inline constexpr std::size_t kFewAnswers = 4;
@@ -51,6 +55,11 @@ inline constexpr Duration kAnswerLostAfter = seconds(5);
 class ClientPacer {
  public:
   enum class Kind : std::uint8_t { read, write };
+  /// Of a request.
+  struct Times {
+    Instant sent_at;
+    Instant deadline;
+  };
 
   explicit ClientPacer(std::size_t window_bytes) : window_bytes_(window_bytes) {}
 
@@ -65,16 +74,20 @@ class ClientPacer {
   /// and must not seem idle for it. So another than the first must have room, and have answered the
   /// last request of the kind without an error.
   NodeId idlest_of(std::span<const NodeId> nodes, Kind kind) const;
-  void note_read_sent(const NodeId& node, RequestId request, Instant deadline);
+  void note_read_sent(const NodeId& node, RequestId request, Times times);
   /// `bytes`: of the value.
-  void note_write_sent(const NodeId& node, RequestId request, Instant deadline, std::size_t bytes);
+  void note_write_sent(const NodeId& node, RequestId request, Times times, std::size_t bytes);
   /// `answer_bytes`: of the object that a read has found; nothing for all other answers.
-  void note_answered(const NodeId& node, RequestId request,
+  void note_answered(Instant now, const NodeId& node, RequestId request,
                      std::optional<std::size_t> answer_bytes);
   /// The answer is an error.
-  void note_failed(const NodeId& node, RequestId request) { widen(end(node, request, true)); }
+  void note_failed(Instant now, const NodeId& node, RequestId request) {
+    end(now, node, request, Answer::error);
+  }
   /// The answer is that the node is overloaded.
-  void note_refused(const NodeId& node, RequestId request);
+  void note_refused(Instant now, const NodeId& node, RequestId request) {
+    end(now, node, request, Answer::overloaded);
+  }
 
   /// An operation that waits for room.
   struct Waiting {
@@ -97,16 +110,21 @@ class ClientPacer {
   void expire(Instant now);
 
  private:
+  enum class Answer : std::uint8_t { good, error, overloaded };
   struct Sent {
-    Instant deadline;
+    Times times;
     Kind kind = Kind::write;
     std::size_t bytes = 0;
+    /// Of the window, by those before it.
+    std::size_t used_bytes = 0;
   };
   struct Lane {
-    std::map<RequestId, Sent> out;
+    IdMap<RequestId, Sent> out;
     std::size_t read_count = 0;
     std::size_t written_bytes = 0;
     std::size_t window_bytes = 0;
+    /// The least that an answer took: the distance, which no smaller window would shorten.
+    std::optional<Duration> quickest;
     /// By the kind of request: the last answer was an error.
     std::array<bool, 2> has_failed{};
     std::deque<Waiting> line;
@@ -115,10 +133,11 @@ class ClientPacer {
     void remove(const Sent& sent);
   };
 
-  /// Its lane; null when the request was not out.
-  Lane* end(const NodeId& node, RequestId request, bool is_error);
-  /// The node takes requests: one more may be out there, up to the client's window.
-  void widen(Lane* lane) const;
+  /// False when the request was not out.
+  bool end(Instant now, const NodeId& node, RequestId request, Answer answer);
+  /// Lets more be out there after a timely answer, up to the client's window, and less after
+  /// others.
+  void adapt_window(Instant now, Lane& lane, const Sent& sent, Answer answer) const;
 
   const Lane* find(const NodeId& node) const;
   Lane& lane(const NodeId& node) {
@@ -129,6 +148,9 @@ class ClientPacer {
   /// What its values have, those that were asked for as recent answers had.
   std::size_t payload_bytes(const Lane& lane) const {
     return lane.read_count * expected_answer_bytes_ + lane.written_bytes;
+  }
+  std::size_t used_bytes(const Lane& lane) const {
+    return lane.out.size() * kRequestOverheadBytes + payload_bytes(lane);
   }
 
   const std::size_t window_bytes_;

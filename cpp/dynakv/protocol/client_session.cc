@@ -10,6 +10,13 @@
 #include "dynakv/protocol/store_keys.h"
 
 namespace dynakv {
+namespace {
+
+ErrorReply wrong_kind_of_reply() {
+  return refused(ErrorCode::protocol, "the node answered with another kind of reply");
+}
+
+}  // namespace
 
 ClientSession::ClientSession(ClientOptions options, Random random, RingSource ring_source)
     : parts_(std::make_unique<Parts>(std::move(options), random, std::move(ring_source))) {}
@@ -112,57 +119,39 @@ void ClientSession::handle_layout_reply(Now now, const NodeId& from, const Layou
   set_layout(now, std::move(*layout), out);
 }
 
-void ClientSession::start(Now now, OperationId id, GetOperation operation, Outbox& out) {
-  const OperationOptions options = operation.options;
-  ClientFlight flight;
-  flight.operation = id;
-  const KeyRef key(operation.bucket, operation.key);
+void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Outbox& out) {
+  Parts& p = *parts_;
+  ClientFlight& flight = p.flights.add(id, id, std::move(operation))->second;
+  if (const auto* get = std::get_if<GetOperation>(&flight.what)) {
+    const Context* seen = p.aim_at({get->bucket, get->key}, get->options.flow, flight);
+    if (seen != nullptr) flight.seen_before = *seen;
+  } else if (auto* write = std::get_if<WriteOperation>(&flight.what)) {
+    p.prepare_write(*write, flight);
+  } else if (const auto* scan = std::get_if<ScanOperation>(&flight.what)) {
+    const Bytes& from = scan->question.from;
+    if (!from.empty()) flight.token = range_of(static_cast<Slot>(slot_of_place(from))).first();
+  }
+  p.begin(now, flight, out);
+}
+
+const Context* ClientSession::Parts::aim_at(const KeyRef& key, FlowId flow, ClientFlight& flight) {
+  view.expect(key.slot());
   flight.token = key.token;
   flight.scope = context_scope(key);
-  if (const Context* seen = parts_->memory.find(options.flow, flight.scope)) {
-    flight.seen_before = *seen;
+  return flow == FlowId{} ? nullptr : memory.find(flow, flight.scope);
+}
+
+void ClientSession::Parts::prepare_write(WriteOperation& write, ClientFlight& flight) {
+  const FlowId flow = write.has_context ? FlowId{} : write.options.flow;
+  const Context* seen = aim_at({write.bucket, write.key}, flow, flight);
+  flight.write_id = random.next();
+  if (write.has_context) return;
+  write.context_scope = flight.scope;
+  if (seen != nullptr && write.precondition == Precondition::none) {
+    write.context = *seen;
+  } else if (write.kind == WriteKind::remove) {
+    write.precondition = Precondition::overwrite;
   }
-  flight.what = std::move(operation);
-  parts_->begin(now, std::move(flight), options, out);
-}
-
-void ClientSession::start(Now now, OperationId id, WriteOperation operation, Outbox& out) {
-  const OperationOptions options = operation.options;
-  ClientFlight flight;
-  flight.operation = id;
-  const KeyRef key(operation.bucket, operation.key);
-  flight.token = key.token;
-  flight.scope = context_scope(key);
-  flight.write_id = parts_->random.next();
-  if (!operation.has_context) {
-    operation.context_scope = flight.scope;
-    const Context* seen = parts_->memory.find(options.flow, flight.scope);
-    if (seen != nullptr && operation.precondition == Precondition::none) {
-      operation.context = *seen;
-    } else if (operation.kind == WriteKind::remove) {
-      operation.precondition = Precondition::overwrite;
-    }
-  }
-  flight.what = std::move(operation);
-  parts_->begin(now, std::move(flight), options, out);
-}
-
-void ClientSession::start(Now now, OperationId id, StatusOperation operation, Outbox& out) {
-  const OperationOptions options = operation.options;
-  ClientFlight flight;
-  flight.operation = id;
-  flight.what = std::move(operation);
-  parts_->begin(now, std::move(flight), options, out);
-}
-
-void ClientSession::start(Now now, OperationId id, ScanOperation operation, Outbox& out) {
-  const OperationOptions options = operation.options;
-  ClientFlight flight;
-  flight.operation = id;
-  const Bytes& from = operation.question.from;
-  if (!from.empty()) flight.token = range_of(static_cast<Slot>(slot_of_place(from))).first();
-  flight.what = std::move(operation);
-  parts_->begin(now, std::move(flight), options, out);
 }
 
 bool ClientSession::cancel(OperationId id) {
@@ -222,10 +211,8 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message message,
   Parts& p = *parts_;
   p.silence.note_heard(from);
   if (auto* replies = std::get_if<MultiGetReply>(&message.body)) {
-    for (auto& [id, reply] : replies->replies) {
-      handle_message(now, from, {id, std::move(reply)}, out);
-    }
-    return;
+    for (auto& single : replies->replies) p.handle_single_reply(now, from, std::move(single), out);
+    return p.send_waiting(now, from, out);
   }
   if (const auto* reply = std::get_if<LayoutReply>(&message.body)) {
     handle_layout_reply(now, from, *reply, out);
@@ -234,11 +221,11 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message message,
   const auto* got = std::get_if<GetReply>(&message.body);
   const auto* error = std::get_if<ErrorReply>(&message.body);
   if (error != nullptr && error->error.code == ErrorCode::overloaded) {
-    p.pacer.note_refused(from, message.id);
+    p.pacer.note_refused(now.steady, from, message.id);
   } else if (error != nullptr) {
-    p.pacer.note_failed(from, message.id);
+    p.pacer.note_failed(now.steady, from, message.id);
   } else {
-    p.pacer.note_answered(from, message.id,
+    p.pacer.note_answered(now.steady, from, message.id,
                           got != nullptr ? std::optional(got->object.size()) : std::nullopt);
   }
   if (p.owner_reads.contains(message.id)) {
@@ -249,6 +236,19 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message message,
   p.send_waiting(now, from, out);
 }
 
+void ClientSession::Parts::handle_single_reply(Now now, const NodeId& from, SingleGetReply&& single,
+                                               Outbox& out) {
+  pacer.note_answered(now.steady, from, single.id, single.reply.object.size());
+  if (owner_reads.contains(single.id)) {
+    return handle_owner_answer(now, from, {single.id, std::move(single.reply)}, out);
+  }
+  ClientFlight* flight = take_asker(now, {from, single.id});
+  if (flight == nullptr) return;
+  if (!std::holds_alternative<GetOperation>(flight->what))
+    return finish(*flight, wrong_kind_of_reply(), out);
+  handle_get_reply(now, *flight, std::move(single.reply), out);
+}
+
 void ClientSession::Parts::ask_for_layout_of(const NodeId& node, Outbox& out) {
   if (!layouts_awaited.insert(node).second) return;
   out.send(node, RequestId{}, LayoutRequest{.known = view.version()});
@@ -256,11 +256,8 @@ void ClientSession::Parts::ask_for_layout_of(const NodeId& node, Outbox& out) {
 
 void ClientSession::Parts::handle_answer(Now now, const NodeId& from, Message&& message,
                                          Outbox& out) {
-  ClientFlight* flight = flight_of(message.id);
-  sometimes(Sometimes::reply_after_deadline, flight == nullptr);
-  if (flight == nullptr || flight->target != from) return;
-  sometimes(Sometimes::reply_at_deadlines_edge,
-            flight->deadline < now.steady + options.timeout / 10);
+  ClientFlight* flight = take_asker(now, {from, message.id});
+  if (flight == nullptr) return;
   Body& body = message.body;
   if (auto* got = std::get_if<GetReply>(&body);
       got != nullptr && std::holds_alternative<GetOperation>(flight->what)) {
@@ -287,8 +284,7 @@ void ClientSession::Parts::handle_answer(Now now, const NodeId& from, Message&& 
   } else if (auto* error = std::get_if<ErrorReply>(&body)) {
     handle_failure(now, *flight, std::move(*error), out);
   } else {
-    finish(*flight, refused(ErrorCode::protocol, "the node answered with another kind of reply"),
-           out);
+    finish(*flight, wrong_kind_of_reply(), out);
   }
 }
 

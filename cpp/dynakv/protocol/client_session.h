@@ -117,10 +117,7 @@ class ClientSession final : public Greeter {
   /// Changes whenever the layout does, its members' addresses included.
   std::uint64_t layout_revision() const;
 
-  void start(Now now, OperationId id, GetOperation operation, Outbox& out);
-  void start(Now now, OperationId id, WriteOperation operation, Outbox& out);
-  void start(Now now, OperationId id, StatusOperation operation, Outbox& out);
-  void start(Now now, OperationId id, ScanOperation operation, Outbox& out);
+  void start(Now now, OperationId id, AnyOperation&& operation, Outbox& out);
   /// Ends the operation without a Reply. True when it is a write that may still be applied.
   bool cancel(OperationId id);
   /// Forgets what a flow saw.

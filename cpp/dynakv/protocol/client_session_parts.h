@@ -3,13 +3,14 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
-#include <unordered_map>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "dynakv/base/id_map.h"
 #include "dynakv/protocol/client_pacer.h"
 #include "dynakv/protocol/client_session.h"
 #include "dynakv/protocol/cluster_view.h"
@@ -33,6 +34,8 @@ inline constexpr Duration kBehindTime = seconds(1);
 
 /// An operation on its way, through all of its tries.
 struct ClientFlight {
+  ClientFlight(OperationId id, AnyOperation&& wish) : operation(id), what(std::move(wish)) {}
+
   OperationId operation{};
   AnyOperation what;
   Instant deadline;
@@ -51,7 +54,7 @@ struct ClientFlight {
   std::vector<NodeId> failed_targets;
   std::vector<NodeError> node_errors;
   /// The last try's error, when there was one.
-  std::optional<ErrorReply> last_error;
+  std::unique_ptr<ErrorReply> last_error;
   std::optional<Instant> retry_at;
   std::uint64_t write_id = 0;
   /// Of a get: what its flow had seen of the key when it began, or was last overtaken.
@@ -128,9 +131,15 @@ struct ClientSession::Parts {
     id = {ids.next(), ids.next()};
   }
 
-  using Flights = std::map<OperationId, ClientFlight>;
+  using Flights = IdMap<OperationId, ClientFlight>;
 
-  void begin(Now now, ClientFlight&& flight, const OperationOptions& operation, Outbox& out);
+  /// Notes the key in the flight. Returns what the flow has seen of it, if anything.
+  const Context* aim_at(const KeyRef& key, FlowId flow, ClientFlight& flight);
+  /// Gives the flight's write its id, and a context if it has none.
+  void prepare_write(WriteOperation& write, ClientFlight& flight);
+  /// Makes the first try of a flight that was just added, or ends it.
+  void begin(Now now, ClientFlight& flight, Outbox& out);
+  Status check_new(const ClientFlight& flight, Duration timeout) const;
   void attempt(Now now, ClientFlight& flight, Outbox& out);
   void send_request(Now now, ClientFlight& flight, Outbox& out);
   /// Asks all owners of a get at once. False, and nothing is sent, when a coordinator does better.
@@ -169,6 +178,8 @@ struct ClientSession::Parts {
   /// A node has shown its layout: operations that waited for that go on; after a pause, if they
   /// were sent under the newest layout already, so that who was behind hears of it.
   void retry_under_layout(Now now, Outbox& out);
+  /// As handle_message(), for one of many replies that came together.
+  void handle_single_reply(Now now, const NodeId& from, SingleGetReply&& single, Outbox& out);
   void handle_answer(Now now, const NodeId& from, Message&& message, Outbox& out);
   void handle_failure(Now now, ClientFlight& flight, ErrorReply error, Outbox& out);
   void handle_lost_target(Now now, ClientFlight& flight, Outbox& out);
@@ -184,7 +195,8 @@ struct ClientSession::Parts {
   bool remembers(const ClientFlight& flight, FlowId flow) const;
   void finish(ClientFlight& flight, Reply::Outcome&& outcome, Outbox& out);
   void finish_at_deadline(ClientFlight& flight, Outbox& out);
-  ClientFlight* flight_of(RequestId request);
+  /// The flight that waits for this answer, and for no other from now on; else null.
+  ClientFlight* take_asker(Now now, const Origin& answer);
 
   ClientOptions options;
   Random random;
@@ -205,7 +217,7 @@ struct ClientSession::Parts {
   NodeId preferred;
   SessionMemory memory;
   Flights flights;
-  std::unordered_map<std::uint64_t, OperationId> requests;  // lookup only
+  IdMap<RequestId, OperationId> requests;
   std::uint64_t request_count = 0;
   std::map<RequestId, OwnerRead> owner_reads;
   Crowd crowd;

@@ -34,11 +34,12 @@ void ClientSession::Parts::send_request(Now now, ClientFlight& flight, Outbox& o
   silence.note_asked(now.steady, flight.target);
   sometimes(Sometimes::client_tried_second_owner, !flight.failed_targets.empty());
   flight.request = static_cast<RequestId>(++request_count);
-  requests.emplace(to_number(flight.request), flight.operation);
+  requests.add(flight.request, flight.operation);
   if (const auto* write = std::get_if<WriteOperation>(&flight.what)) {
-    pacer.note_write_sent(flight.target, flight.request, flight.deadline, write->value.size());
+    pacer.note_write_sent(flight.target, flight.request, {now.steady, flight.deadline},
+                          write->value.size());
   } else if (std::holds_alternative<GetOperation>(flight.what)) {
-    pacer.note_read_sent(flight.target, flight.request, flight.deadline);
+    pacer.note_read_sent(flight.target, flight.request, {now.steady, flight.deadline});
   }
   out.send(flight.target, flight.request, request_for(flight, flight.deadline - now.steady));
 }
@@ -123,7 +124,7 @@ void ClientSession::Parts::look_for_silence(Now now, Outbox& out) {
     // A node that speaks, and owes much, is busy with this client's own burst (B48).
     if (pacer.is_busy(flight.target) && !silence.is_silent(now.steady, flight.target)) continue;
     sometimes(Sometimes::slow_read_tried_elsewhere);
-    requests.erase(to_number(flight.request));
+    requests.erase(flight.request);
     flight.node_errors.push_back({flight.target, ErrorCode::timeout});
     flight.failed_targets.push_back(std::exchange(flight.target, NodeId{}));
     attempt(now, flight, out);

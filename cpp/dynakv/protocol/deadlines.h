@@ -29,10 +29,10 @@ class Deadlines {
 
   void remove(Instant at, RequestId id) {
     const Entry entry{at, id};
-    const auto found = find(entry);
+    const auto found = find_open(entry);
     if (found == entries_.end() || entry < *found || found->is_over) return;
     found->is_over = true;
-    if (2 * ++over_count_ > entries_.size()) drop_over();
+    if (2 * ++over_count_ > entries_.size() + kOverCountSlack) drop_over();
   }
 
   /// Takes out every request whose deadline is not after `now`, earliest first, and arms the timer
@@ -50,11 +50,15 @@ class Deadlines {
   }
 
  private:
+  /// Gaps in the ids spoil the guess of find_open(), so they are seldom made.
+  static constexpr std::size_t kOverCountSlack = 1024;
+
   struct Entry {
     Instant at;
     RequestId id{};
     bool is_over = false;
 
+    bool operator==(const Entry&) const = default;
     bool operator<(const Entry& other) const {
       return std::tie(at, id) < std::tie(other.at, other.id);
     }
@@ -62,6 +66,15 @@ class Deadlines {
 
   std::vector<Entry>::iterator find(const Entry& entry) {
     return std::lower_bound(entries_.begin(), entries_.end(), entry);
+  }
+
+  /// Mostly ids follow each other, and tell the place without a search.
+  std::vector<Entry>::iterator find_open(const Entry& entry) {
+    if (entries_.empty()) return entries_.end();
+    const std::uint64_t later = to_number(entries_.back().id) - to_number(entry.id);
+    if (later >= entries_.size()) return find(entry);
+    const auto guess = entries_.end() - 1 - static_cast<std::ptrdiff_t>(later);
+    return *guess == entry ? guess : find(entry);
   }
 
   void drop_over() {

@@ -9,7 +9,8 @@
 namespace dynakv {
 
 MachineInputs Forwarder::inputs() const {
-  return {.timers = {TimerKind::forward_deadline}, .waiter = Waiter::forwarder};
+  return {
+      .timers = {TimerKind::forward_deadline}, .waiter = Waiter::forwarder, .keeps_requests = true};
 }
 
 void Forwarder::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {

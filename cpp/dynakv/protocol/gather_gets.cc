@@ -28,8 +28,8 @@ bool has_same_terms(const GetRequest& a, const GetRequest& b) {
          a.head.bucket == b.head.bucket;
 }
 
-SingleGet take_get(Send& send) {
-  return {send.message.id, std::move(std::get<GetRequest>(send.message.body).head.key)};
+SingleGet single_of(const Send& send) {
+  return {send.message.id, std::get<GetRequest>(send.message.body).head.key};
 }
 
 /// The first get's effect becomes that of all, and the others become empty.
@@ -37,12 +37,12 @@ void unite(std::vector<Effect>& effects, const Gathering& gathering) {
   Send& first = std::get<Send>(effects[gathering.first]);
   MultiGet all;
   all.gets.reserve(1 + gathering.others.size());
-  all.gets.push_back(take_get(first));
+  all.gets.push_back(single_of(first));
   all.terms = std::move(std::get<GetRequest>(first.message.body));
   all.terms.head.key.clear();
   for (const std::size_t place : gathering.others) {
     Send& other = std::get<Send>(effects[place]);
-    all.gets.push_back(take_get(other));
+    all.gets.push_back(single_of(other));
     other.to.clear();
   }
   first.message = {RequestId{}, std::move(all)};

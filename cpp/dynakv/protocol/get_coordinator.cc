@@ -13,7 +13,8 @@ namespace dynakv {
 MachineInputs GetCoordinator::inputs() const {
   return {.timers = {TimerKind::get_deadline},
           .waiter = Waiter::get_coordinator,
-          .requests = {kKindOf<GetRequest>}};
+          .requests = {kKindOf<GetRequest>},
+          .keeps_requests = true};
 }
 
 void GetCoordinator::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
@@ -51,7 +52,7 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
   }
   const RequestId flight_id = ids_.next(identity_.progress());
   explain.set_request(flight_id);
-  const auto at = in_flight_.try_emplace(flight_id).first;
+  const auto at = in_flight_.add(flight_id);
   Flight& flight = at->second;
   flight.client = routed.origin();
   flight.deadline = now.steady + head.time_left;
@@ -258,11 +259,11 @@ void GetCoordinator::handle_new_layout(Now now, const LayoutNews& news, Outbox& 
       ask_late_owners(at, out);
     } else if (!is_over) {
       sometimes(Sometimes::read_began_again);
-      RoutedRequest again{
-          flight.client.node, {flight.client.request, std::move(flight.request)}, {}};
-      RequestHead& head = std::get<GetRequest>(again.message.body).head;
+      Message message{flight.client.request, std::move(flight.request)};
+      RequestHead& head = std::get<GetRequest>(message.body).head;
       head.time_left = flight.deadline - now.steady;
-      again.route = news.view.route_to(flight.route.key_in(head.bucket, head.key), head.mode);
+      Route route = news.view.route_to(flight.route.key_in(head.bucket, head.key), head.mode);
+      RoutedRequest again{flight.client.node, message, route};
       forget(at);
       if (news.view.coordinates(identity_.id(), again.route)) {
         handle_request(now, std::move(again), out);

@@ -15,9 +15,9 @@
 #pragma once
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
+#include "dynakv/base/id_map.h"
 #include "dynakv/base/short_list.h"
 #include "dynakv/protocol/deadlines.h"
 #include "dynakv/protocol/hint_table.h"
@@ -128,7 +128,7 @@ class GetCoordinator final : public Machine {
     /// What messages about the key begin with.
     Envelope envelope() const { return route.envelope(key_ref()); }
   };
-  using Flights = std::map<RequestId, Flight>;
+  using Flights = IdMap<RequestId, Flight>;
 
   bool read_local(Now now, Flight& flight);
   /// Where nothing is repaired, more answers than R are of no use: chooses whom not to ask yet.

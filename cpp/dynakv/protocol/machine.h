@@ -56,13 +56,15 @@ struct MachineInputs {
   /// Replies to what the machine asked.
   std::optional<Waiter> waiter;
   std::vector<BodyKind> requests;
+  /// Clients' requests wait here: only then Machine::in_flight() and its bytes are counted.
+  bool keeps_requests = false;
 };
 
-/// A client's request that was admitted, and where it goes.
+/// A client's request that was admitted, and where it goes. The machine may move from both.
 struct RoutedRequest {
   NodeId from;
-  Message message;
-  Route route;
+  Message& message;
+  Route& route;
 
   Origin origin() const { return {from, message.id}; }
 };

@@ -280,6 +280,10 @@ void serialize(Archive& ar, ReplicaScanPage& v) {
   ar(v.names, bounded(v.next, kPlaceBytesMax), v.incomplete);
 }
 template <class Archive>
+void serialize(Archive& ar, AskedKey& v) {
+  ar(bounded(v.name, kKeyBytesMax));
+}
+template <class Archive>
 void serialize(Archive& ar, ReplicaMultiGet& v) {
   ar(v.layout, bounded(v.bucket, kBucketNameBytesMax), v.keys);
 }

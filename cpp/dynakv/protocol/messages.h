@@ -15,6 +15,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/base/result.h"
+#include "dynakv/base/short_bytes.h"
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
 #include "dynakv/domain/bucket.h"
@@ -140,7 +141,7 @@ struct GetReply {
 /// One of many gets. Its id is the one that it would have alone, and it may be answered alone.
 struct SingleGet {
   RequestId id{};
-  Bytes key;
+  ShortBytes key;
 };
 
 /// Gets of a client that differ only in their keys.

@@ -9,7 +9,9 @@
 namespace dynakv {
 
 MachineInputs MultiGetCoordinator::inputs() const {
-  return {.timers = {TimerKind::multi_get_deadline}, .waiter = Waiter::multi_get_coordinator};
+  return {.timers = {TimerKind::multi_get_deadline},
+          .waiter = Waiter::multi_get_coordinator,
+          .keeps_requests = true};
 }
 
 void MultiGetCoordinator::handle_message(Now now, const NodeId& from, Message&& message,
@@ -27,6 +29,11 @@ bool MultiGetCoordinator::begin(Now now, const GetRequest& terms, Flight& flight
   if (!required || r.is_by_datacenter() || repair == ReadRepair::blocking || terms.head.explain) {
     return false;
   }
+  const auto self = view_.ring().index_of(identity_.id());
+  if (!self || view_.ring().has_datacenters()) return false;
+  flight.self = *self;
+  flight.kind = bucket.kind;
+  flight.other_owner_count = view_.layout().other_properties_of(terms.head.bucket).n;
   flight.repairs = repair != ReadRepair::off;
   flight.owner_count = static_cast<std::size_t>(bucket.n);
   flight.required = static_cast<std::size_t>(*required);
@@ -44,30 +51,36 @@ std::vector<MultiGetCoordinator::Question>::iterator MultiGetCoordinator::questi
 }
 
 bool MultiGetCoordinator::add(Flight& flight, SingleGet& get) {
-  const RequestHead& head = flight.terms.head;
-  const NodeId& self = identity_.id();
-  const KeyRef key(head.bucket, get.key);
+  const Ring& ring = view_.ring();
+  const KeyRef key(flight.terms.head.bucket, get.key);
   RecentObject* object = objects_.at_hand(key);
   if (object == nullptr || !identity_.copy_counts(key.slot())) return false;
-  const Route route = view_.route_to(key, head.mode);
-  const bool is_settled = route.others.empty() && route.datacenters.empty();
-  const auto usable = static_cast<std::size_t>(view_.usable_count(route.owners, self));
-  if (!is_settled || !route.is_owner(self) || usable != flight.owner_count) return false;
-  if (!object->is_plain(route.bucket.kind)) return false;
+  // No Route is made: of all that it has, only the owners matter here.
+  const auto owners = ring.owners(key.slot(), static_cast<int>(flight.owner_count));
+  const auto is_usable = [&](std::uint16_t owner) {
+    return owner == flight.self || view_.is_usable(ring.node(owner));
+  };
+  const bool is_usual = owners.size() == flight.owner_count &&
+                        ring.others(key.slot(), flight.other_owner_count).empty() &&
+                        std::count(owners.begin(), owners.end(), flight.self) == 1 &&
+                        std::all_of(owners.begin(), owners.end(), is_usable);
+  if (!is_usual || !object->is_plain(flight.kind)) return false;
   prefetch(object->encoded().data(), object->encoded().size());  // for the reply
 
   std::size_t to_ask = (flight.repairs ? flight.owner_count : flight.required) - 1;
   const auto place = static_cast<std::uint32_t>(flight.gets.size());
-  for (const NodeId& owner : route.owners) {
-    if (owner == self || to_ask == 0) continue;
+  for (const std::uint16_t member : owners) {
+    if (member == flight.self || to_ask == 0) continue;
+    const NodeId& owner = ring.node(member);
     --to_ask;
     auto question = question_to(owner, flight);
     if (question == flight.questions.end()) {
       question = flight.questions.insert(question, Question{owner, {}});
+      question->gets.reserve(flight.gets.capacity());
     }
     question->gets.push_back(place);
   }
-  flight.gets.push_back({std::move(get), object->digest(), {self}});
+  flight.gets.push_back({std::move(get), object->digest(), {identity_.id()}});
   return true;
 }
 
@@ -162,18 +175,19 @@ void MultiGetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
   const auto has_quorum = [&](const Get& get) {
     return get.stage == Stage::reading && get.answered.size() >= flight.required;
   };
-  std::vector<BytesView> keys;
+  std::vector<KeyRef> keys;
   keys.reserve(flight.gets.size());
   for (const Get& get : flight.gets) {
-    if (has_quorum(get)) keys.push_back(get.request.key);
+    if (has_quorum(get)) keys.emplace_back(flight.terms.head.bucket, get.request.key);
   }
   if (keys.empty()) return;
-  objects_.expect(flight.terms.head.bucket, keys);
+  objects_.expect(keys);
   MultiGetReply replies;
   replies.replies.reserve(keys.size());
+  auto next_key = keys.begin();
   for (Get& get : flight.gets) {
     if (!has_quorum(get)) continue;
-    const KeyRef key(flight.terms.head.bucket, get.request.key);
+    const KeyRef& key = *next_key++;
     RecentObject* object = objects_.recent(key);
     // A write came in between, or the object left the memory.
     if (object == nullptr || object->digest() != get.digest) {

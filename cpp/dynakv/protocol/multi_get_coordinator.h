@@ -80,7 +80,12 @@ class MultiGetCoordinator final : public Machine {
     GetRequest terms;
     /// Every owner is asked, so that those behind are repaired.
     bool repairs = false;
+    ObjectKind kind{};
+    /// This node's index in the ring.
+    std::uint16_t self = 0;
     std::size_t owner_count = 0;
+    /// N of a slot's second group of owners, while it moves.
+    int other_owner_count = 0;
     std::size_t required = 0;
     std::vector<Get> gets;
     /// Those that are not answered yet.

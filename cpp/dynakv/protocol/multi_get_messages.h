@@ -7,8 +7,8 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/base/short_bytes.h"
 #include "dynakv/protocol/envelope.h"
-#include "dynakv/protocol/scan_messages.h"
 
 namespace dynakv {
 
@@ -16,11 +16,15 @@ namespace dynakv {
 /// has 512 KiB at the most.
 inline constexpr std::size_t kMultiGetMax = 128;
 
+struct AskedKey {
+  ShortBytes name;
+};
+
 /// Coordinator to an owner: what are the digests of your copies of these keys?
 struct ReplicaMultiGet {
   LayoutStamp layout;
   Bytes bucket;
-  std::vector<ListedName> keys;
+  std::vector<AskedKey> keys;
 };
 
 struct ReplicaMultiGetReply {

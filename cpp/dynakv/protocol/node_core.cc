@@ -42,6 +42,7 @@ void NodeCore::Parts::route_to(Machine& machine) {
   for (const TimerKind timer : inputs.timers) {
     DYNAKV_CHECK(by_timer.emplace(timer, &machine).second);
   }
+  if (inputs.keeps_requests) with_requests.push_back(&machine);
   if (inputs.waiter) {
     Machine*& waiting = by_waiter[static_cast<std::uint8_t>(*inputs.waiter)];
     DYNAKV_CHECK(waiting == nullptr);
@@ -89,7 +90,6 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
   for (const Origin& client : election.take_waiting()) layouts.tell(client, {}, out);
   if (const auto life = rejoin.take_life_elsewhere()) rollbacks.note_lost_incarnation(*life);
   if (rollbacks.take_amnesia()) recovery.begin(now, out);
-  recovery.follow(now, out);
   if (rejoin.take_takeover()) {
     // The layout comes from the cluster: what the first members were is long past.
     add_contacts(formation.give_up());
@@ -97,6 +97,11 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
   while (const auto question = reaper.take_question()) {
     reaper.answer(now, *question, keys_in_flight(), out);
   }
+  follow_request(now, out);
+}
+
+void NodeCore::Parts::follow_request(Now now, Outbox& out) {
+  recovery.follow(now, out);  // it may have met damage
   for (auto& [from, request] : multi_gets.take_left_alone()) {
     handle_request(now, from, std::move(request), out);
   }
@@ -229,8 +234,9 @@ bool NodeCore::needs_object(const Message& message, Bytes& store_key) const {
     parts_->actors.expect(key->slot());
     parts_->trees.expect(key->slot());
   }
+  if (has_in_memory(*key)) return false;
   write_object_key(*key, store_key);
-  return !parts_->objects.has_in_memory(store_key);
+  return true;
 }
 
 void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
@@ -241,7 +247,7 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
   if (is_request || is_part_of_request(message.body)) p.foreground.note_request(now.steady);
   if (auto* multi_get = std::get_if<MultiGet>(&message.body)) {
     p.handle_multi_get(now, from, std::move(*multi_get), out);
-    return p.follow(now, out);
+    return p.follow_request(now, out);
   }
   if (const auto* request = std::get_if<StatusRequest>(&message.body)) {
     StatusReply reply = p.status(now);
@@ -258,7 +264,7 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
   if (is_request) {
     if (p.admission.is_repeated(from, message.id)) return;
     p.handle_request(now, from, std::move(message), out);
-    return p.follow(now, out);
+    return p.follow_request(now, out);
   }
   p.receive(now, from, std::move(message), out);
 }
@@ -282,7 +288,9 @@ void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Ou
   const bool may_tell_of_this_node = std::holds_alternative<GossipDelta>(message.body);
   machine->handle_message(now, from, std::move(message), out);
   if (may_tell_of_this_node) follow_own_state(from);
-  follow(now, out);
+  const bool serves_requests =
+      machine == &replica || machine == &writes || machine == &gets || machine == &multi_gets;
+  serves_requests ? follow_request(now, out) : follow(now, out);
 }
 
 void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet request, Outbox& out) {
@@ -299,10 +307,14 @@ void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet req
 }
 
 void NodeCore::expect(const MultiGet& request) {
-  std::vector<BytesView> keys;
+  std::vector<KeyRef> keys;
   keys.reserve(request.gets.size());
-  for (const SingleGet& get : request.gets) keys.push_back(get.key);
-  parts_->objects.expect(request.terms.head.bucket, keys);
+  for (const SingleGet& get : request.gets) keys.emplace_back(request.terms.head.bucket, get.key);
+  parts_->objects.expect(keys);
+}
+
+bool NodeCore::has_in_memory(const KeyRef& key) const {
+  return parts_->objects.recent(key) != nullptr;
 }
 
 Whereabouts NodeCore::look_for(const KeyRef& key) {
@@ -317,7 +329,7 @@ void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& mess
   if (!admitted) return;
   const bool is_ours = admitted->verdict == Verdict::coordinate;
   Machine& machine = is_ours ? *by_request[message.body.index()] : forwarder;
-  machine.handle_request(now, {from, std::move(message), std::move(admitted->route)}, out);
+  machine.handle_request(now, {from, message, admitted->route}, out);
 }
 
 void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
@@ -420,7 +432,7 @@ std::size_t NodeCore::in_flight_bytes() const { return parts_->in_flight().bytes
 
 InFlight NodeCore::Parts::in_flight() const {
   InFlight sum{0, waiting_bytes};
-  for (const auto& machine : machines) {
+  for (const Machine* machine : with_requests) {
     sum.requests += machine->in_flight();
     sum.bytes += machine->in_flight_bytes();
   }

@@ -103,6 +103,7 @@ class NodeCore {
   bool needs_object(const Message& message, Bytes& store_key) const;
   /// These gets will soon be handed in; the processor fetches what they look up meanwhile.
   void expect(const MultiGet& request);
+  bool has_in_memory(const KeyRef& key) const;
   /// See ObjectTable::look_for().
   Whereabouts look_for(const KeyRef& key);
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out);

@@ -77,6 +77,8 @@ struct NodeCore::Parts {
   Status check(const NodeId& from, const Body& body) const;
   /// Brings what one machine has decided to those whom it concerns. Called after each of them.
   void follow(Now now, Outbox& out);
+  /// The part of it that a get or a write can lead to: they decide nothing about the cluster.
+  void follow_request(Now now, Outbox& out);
   /// What gossip heard of this very node, from a peer.
   void follow_own_state(const NodeId& from);
   /// Where the members are said to be now, tried while nobody is connected: all may have moved
@@ -243,6 +245,7 @@ struct NodeCore::Parts {
       .options = options.protocol.reaping,
   });
 
+  std::vector<const Machine*> with_requests;
   std::map<TimerKind, Machine*> by_timer;
   std::array<Machine*, 256> by_waiter{};
   std::array<Machine*, std::variant_size_v<AnyMessage>> by_request{};

@@ -37,17 +37,7 @@ ObjectTable::ObjectTable(const Needs& needs)
 
 ObjectTable::Place ObjectTable::find(const KeyRef& key) {
   write_object_key(key, store_key_);
-  return {store_key_, recent_.find(store_key_)};
-}
-
-void ObjectTable::expect(BytesView bucket, const std::vector<BytesView>& keys) {
-  std::vector<std::uint64_t> hashes;
-  hashes.reserve(keys.size());
-  for (const BytesView key : keys) {
-    write_object_key({bucket, key}, store_key_);
-    hashes.push_back(hash64(store_key_));
-  }
-  recent_.expect(hashes);
+  return {store_key_, recent_.find(key)};
 }
 
 Result<BytesView> ObjectTable::view(const KeyRef& key, Place& place, Bytes& read) {
@@ -65,13 +55,13 @@ Result<BytesView> ObjectTable::view(const KeyRef& key, Place& place, Bytes& read
   if (*stored) read = std::move(**stored);
   last_read_key_ = place.store_key;
   last_digest_ = digest_of_object(read);
-  if (*stored) place.recent = recent_.set(nullptr, place.store_key, read, last_digest_);
+  if (*stored) place.recent = recent_.set(nullptr, key, read, last_digest_);
   return BytesView(read);
 }
 
 Whereabouts ObjectTable::look_for(const KeyRef& key) {
+  if (RecentObject* known = recent(key); known != nullptr || recent_.is_off()) return {known};
   Place place = find(key);
-  if (place.recent != nullptr || recent_.is_off()) return {place.recent};
   if (store_.is_slow(place.store_key)) return {.is_on_disk = true};
   Bytes read;
   // Whoever reads the object alone meets the error, if there is one.
@@ -230,7 +220,7 @@ void ObjectTable::save(const KeyRef& key, Place& place, const NewObject& object)
   store_.put(Space::objects, place.store_key, encoded);
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
   if (place.recent == nullptr && object.demand == Demand::rare) return;
-  place.recent = recent_.set(place.recent, place.store_key, encoded, digest);
+  place.recent = recent_.set(place.recent, key, encoded, digest);
 }
 
 Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView encoded,

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <vector>
 
 #include "dynakv/base/hash.h"
@@ -87,15 +88,13 @@ class ObjectTable {
   }
 
   /// The object, if it is in memory: null says nothing. Valid until another one is read or saved.
-  RecentObject* recent(const KeyRef& key) { return find(key).recent; }
+  RecentObject* recent(const KeyRef& key) { return recent_.find(key); }
   /// The same, and if the store need not wait for the disk, it is read into memory first.
   RecentObject* at_hand(const KeyRef& key) { return look_for(key).recent; }
   /// The same, with the reason where there is none.
   Whereabouts look_for(const KeyRef& key);
   /// recent() will soon be asked for these: see RecentObjects::expect().
-  void expect(BytesView bucket, const std::vector<BytesView>& keys);
-  /// Whether reads of the object need no store.
-  bool has_in_memory(BytesView store_key) const { return recent_.find(store_key) != nullptr; }
+  void expect(std::span<const KeyRef> keys) const { recent_.expect(keys); }
 
   /// A scan met something in the slot that it cannot read.
   void note_damage(Slot slot);

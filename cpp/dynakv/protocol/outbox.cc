@@ -7,7 +7,7 @@
 namespace dynakv {
 
 Reply::Reply() = default;
-Reply::Reply(OperationId of, Outcome end) : operation(of), outcome(std::move(end)) {}
+Reply::Reply(OperationId of, Outcome&& end) : operation(of), outcome(std::move(end)) {}
 Reply::Reply(const Reply&) = default;
 Reply::Reply(Reply&&) noexcept = default;
 Reply& Reply::operator=(const Reply&) = default;
@@ -51,6 +51,8 @@ void Outbox::set_timer(TimerId timer, Instant at) { effects_.emplace_back(SetTim
 
 void Outbox::cancel_timer(TimerId timer) { effects_.emplace_back(CancelTimer{timer}); }
 
-void Outbox::reply(Reply&& reply) { effects_.emplace_back(std::move(reply)); }
+void Outbox::reply(OperationId operation, Reply::Outcome&& outcome) {
+  effects_.emplace_back(std::in_place_type<Reply>, operation, std::move(outcome));
+}
 
 }  // namespace dynakv

@@ -43,7 +43,7 @@ struct Reply {
                                LayoutReply, ScanReply, BackupReply>;
 
   Reply();
-  Reply(OperationId of, Outcome end);
+  Reply(OperationId of, Outcome&& end);
   Reply(const Reply&);
   Reply(Reply&&) noexcept;
   Reply& operator=(const Reply&);
@@ -74,7 +74,7 @@ class Outbox {
   void answer(const Origin& origin, Body&& body);
   void set_timer(TimerId timer, Instant at);
   void cancel_timer(TimerId timer);
-  void reply(Reply&& reply);
+  void reply(OperationId operation, Reply::Outcome&& outcome);
   /// The step's batch must survive a loss of power before anything else is done, also where effects
   /// do not wait for syncs (DESIGN §8, `os`).
   void sync() { must_sync_ = true; }

@@ -9,14 +9,15 @@
 #include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
+#include "dynakv/protocol/store_keys.h"
 
 namespace dynakv {
 namespace {
 
-/// What an object costs beside its block: what the allocator adds, up to four buckets, and up to
+/// What an object costs beside its block: what the allocator adds, its part of the index, and up to
 /// two places in the list of all.
-constexpr std::size_t kOverheadBytes = 16 + 6 * sizeof(void*);
-constexpr std::size_t kBucketCountMin = 64;
+constexpr std::size_t kOverheadBytes =
+    16 + HashIndex<RecentObject*>::kItemBytesMax + 2 * sizeof(void*);
 /// Of a block: what is known of the object, a usual key, and the beginning of the context.
 constexpr std::size_t kLookedAtBytes = 128;
 /// The next version of an object is often a little larger: another writer has its place in the
@@ -58,72 +59,54 @@ std::size_t RecentObjects::cost_of(std::size_t key_size, std::size_t room) {
   return sizeof(RecentObject) + key_size + room + kOverheadBytes;
 }
 
-RecentObject* RecentObjects::find(BytesView store_key) const {
-  if (buckets_.empty()) return nullptr;
-  const std::uint64_t hash = hash64(store_key);
-  RecentObject* object = buckets_[hash & (buckets_.size() - 1)];
-  if (object != nullptr) prefetch(object, kLookedAtBytes);
-  while (object != nullptr && (object->hash_ != hash || object->store_key() != store_key)) {
-    object = object->next_;
-  }
-  return object;
+RecentObject* RecentObjects::find(const KeyRef& key) const {
+  const auto* found = index_.find(object_key_hash(key), [&](const RecentObject* object) {
+    prefetch(object, kLookedAtBytes);
+    return is_object_key_of(key, object->store_key());
+  });
+  return found != nullptr ? *found : nullptr;
 }
 
-void RecentObjects::expect(const std::vector<std::uint64_t>& key_hashes) const {
-  if (buckets_.empty()) return;
-  const std::size_t mask = buckets_.size() - 1;
-  for (const std::uint64_t hash : key_hashes) prefetch(&buckets_[hash & mask]);
-  for (const std::uint64_t hash : key_hashes) {
-    const RecentObject* first = buckets_[hash & mask];
-    if (first != nullptr) prefetch(first, kLookedAtBytes);
+void RecentObjects::expect(std::span<const KeyRef> keys) const {
+  std::vector<std::uint64_t> hashes(keys.size());
+  std::transform(keys.begin(), keys.end(), hashes.begin(), object_key_hash);
+  for (const std::uint64_t hash : hashes) index_.expect(hash);
+  for (const std::uint64_t hash : hashes) {
+    const auto* likely = index_.find(hash, [](const RecentObject*) { return true; });
+    if (likely != nullptr) prefetch(*likely, kLookedAtBytes);
   }
 }
 
-RecentObject* RecentObjects::set(RecentObject* known, BytesView store_key, BytesView encoded,
+RecentObject* RecentObjects::set(RecentObject* known, const KeyRef& key, BytesView encoded,
                                  const Hash128& digest) {
   const std::size_t room = room_for(encoded.size());
-  const std::size_t cost = cost_of(store_key.size(), room);
   const bool is_known = known != nullptr;
-  const bool is_kept = encoded.size() <= item_bytes_max_ && cost <= bytes_max_;
+  const bool is_small = encoded.size() <= item_bytes_max_;
   // A block that is much too large is given back.
   const bool fits = is_known && encoded.size() <= known->room_ && known->room_ <= 2 * room;
-  if (is_kept && fits) {
+  if (is_small && fits) {
     known->assign(encoded, digest);
     known->is_used_ = true;
     return known;
   }
   if (is_known) erase(known);
-  if (!is_kept) return nullptr;
+  write_object_key(key, store_key_);
+  const std::size_t cost = cost_of(store_key_.size(), room);
+  if (!is_small || cost > bytes_max_) return nullptr;
   evict_until(bytes_max_ - cost);
   bytes_ += cost;
-  void* block = ::operator new(sizeof(RecentObject) + store_key.size() + room);
-  auto* object = new (block) RecentObject(hash64(store_key), store_key, room);
+  void* block = ::operator new(sizeof(RecentObject) + store_key_.size() + room);
+  auto* object = new (block) RecentObject(object_key_hash(key), store_key_, room);
   object->assign(encoded, digest);
   object->is_used_ = is_known;
   object->place_ = static_cast<std::uint32_t>(objects_.size());
   objects_.push_back(object);
-  if (2 * objects_.size() > buckets_.size()) {
-    grow_table();
-  } else {
-    link(object);
-  }
+  index_.insert(object->hash_, object);
   return object;
 }
 
-void RecentObjects::link(RecentObject* object) {
-  RecentObject*& first = buckets_[object->hash_ & (buckets_.size() - 1)];
-  object->next_ = std::exchange(first, object);
-}
-
-void RecentObjects::grow_table() {
-  buckets_.assign(std::max(kBucketCountMin, 2 * buckets_.size()), nullptr);
-  for (RecentObject* object : objects_) link(object);
-}
-
 void RecentObjects::erase(RecentObject* object) {
-  RecentObject** link = &buckets_[object->hash_ & (buckets_.size() - 1)];
-  while (*link != object) link = &(*link)->next_;
-  *link = object->next_;
+  index_.erase(object->hash_, object);
   // The last one takes its place.
   objects_[object->place_] = objects_.back();
   objects_[object->place_]->place_ = object->place_;
@@ -143,7 +126,7 @@ void RecentObjects::evict_until(std::size_t bytes_max) {
     // Those that go next have long been out of the processor's caches.
     if (hand_ + 4 < objects_.size()) {
       prefetch(objects_[hand_ + 4], sizeof(RecentObject));
-      prefetch(&buckets_[objects_[hand_ + 1]->hash_ & (buckets_.size() - 1)]);
+      index_.expect(objects_[hand_ + 1]->hash_);
     }
     if (std::exchange(object->is_used_, false)) continue;
     sometimes(Sometimes::object_evicted);

@@ -1,21 +1,23 @@
 // Recent objects of a node in memory, in their byte form, by their key in the store.
 //
 // Each owner of a key looks here for every put and get, and a lookup mostly waits for memory. So an
-// object is one block that begins with its key, and a bucket of the table leads straight to it.
-// Lookups take 7 % of a get's processor time. With strings in a std::unordered_map it was 16 %.
+// object is one block that begins with its key, and the index leads straight to it.
 //
 // Invariant 1: what the blocks take, and their places in the table, is never more than `bytes_max`.
-// Invariant 2: which objects go first depends only on the order of the calls. Source: the cache of
-// LevelDB (util/cache.cc) for the table, CLOCK for what goes first.
+// Invariant 2: which objects go first depends only on the order of the calls. Source: CLOCK
+// (Corbató 1968).
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/base/hash_index.h"
+#include "dynakv/domain/key_ref.h"
 #include "dynakv/domain/object.h"
 
 namespace dynakv {
@@ -47,8 +49,7 @@ class RecentObject {
   const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
 
-  /// The next one in the same bucket.
-  RecentObject* next_ = nullptr;
+  /// object_key_hash().
   std::uint64_t hash_;
   /// Zero: not known yet.
   Hash128 digest_;
@@ -83,14 +84,14 @@ class RecentObjects {
   RecentObjects& operator=(const RecentObjects&) = delete;
 
   /// Null when it is not here. Valid until the next set() or erase().
-  RecentObject* find(BytesView store_key) const;
+  RecentObject* find(const KeyRef& key) const;
 
   /// find() will soon be asked for these. The lookups then wait for memory together.
-  void expect(const std::vector<std::uint64_t>& key_hashes) const;
+  void expect(std::span<const KeyRef> keys) const;
 
   /// Keeps the object in place of `known`, which find() gave for the key. A zero `digest` is not
   /// known yet. Returns null when there is no room for it: then there is nothing under the key.
-  RecentObject* set(RecentObject* known, BytesView store_key, BytesView encoded,
+  RecentObject* set(RecentObject* known, const KeyRef& key, BytesView encoded,
                     const Hash128& digest);
   void erase(RecentObject* object);
 
@@ -99,18 +100,14 @@ class RecentObjects {
 
  private:
   static std::size_t cost_of(std::size_t key_size, std::size_t room);
-  /// Puts the object into its bucket.
-  void link(RecentObject* object);
-  void grow_table();
   /// Makes room. REQUIRES: it can be made.
   void evict_until(std::size_t bytes_max);
 
   const std::size_t bytes_max_;
   const std::size_t item_bytes_max_;
   std::size_t bytes_ = 0;
-  /// The first object of each bucket. Their number is a power of two, at least twice that of the
-  /// objects.
-  std::vector<RecentObject*> buckets_;
+  HashIndex<RecentObject*> index_;
+  Bytes store_key_;
   // CLOCK eviction: the hand sweeps over them and takes the first not used since its last visit.
   std::vector<RecentObject*> objects_;
   std::size_t hand_ = 0;

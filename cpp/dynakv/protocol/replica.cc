@@ -62,9 +62,11 @@ void Replica::handle_message(Now, const Origin& from, const ReplicaMultiGet& get
   get_count_ += get.keys.size();
   ReplicaMultiGetReply reply;
   reply.digests.reserve(get.keys.size());
-  objects_.expect(get.bucket, {get.keys.begin(), get.keys.end()});
-  for (const ListedName& each : get.keys) {
-    const KeyRef key(get.bucket, each.name);
+  std::vector<KeyRef> keys;
+  keys.reserve(get.keys.size());
+  for (const AskedKey& each : get.keys) keys.emplace_back(get.bucket, each.name);
+  objects_.expect(keys);
+  for (const KeyRef& key : keys) {
     RecentObject* object = identity_.copy_counts(key.slot()) ? objects_.at_hand(key) : nullptr;
     if (object != nullptr) object->note_use();
     reply.digests.push_back(object != nullptr ? object->digest() : Hash128{});

@@ -23,7 +23,8 @@ constexpr std::uint32_t kSlotsByDatacenterMax = 1024;
 MachineInputs ScanCoordinator::inputs() const {
   return {.timers = {TimerKind::scan_deadline},
           .waiter = Waiter::scan_coordinator,
-          .requests = {kKindOf<ScanRequest>, kKindOf<ReplicaScan>}};
+          .requests = {kKindOf<ScanRequest>, kKindOf<ReplicaScan>},
+          .keeps_requests = true};
 }
 
 void ScanCoordinator::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
@@ -95,6 +96,10 @@ void ScanCoordinator::choose_owners(Flight& flight) const {
   const std::uint32_t last = std::min<std::uint32_t>(kSlotCount, first + count_max);
   flight.asked.clear();
   for (flight.slot_end = first; flight.slot_end < last; ++flight.slot_end) {
+    if (flight.asked.size() == ring.member_count()) {
+      flight.slot_end = last;
+      return;
+    }
     const std::size_t count_before = flight.asked.size();
     for (const std::uint16_t owner : ring.owners(static_cast<Slot>(flight.slot_end), bucket.n)) {
       const bool is_asked = std::any_of(flight.asked.begin(), flight.asked.end(),

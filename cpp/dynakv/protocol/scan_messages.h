@@ -35,7 +35,6 @@ struct ListedName {
   Bytes name;
 
   auto operator<=>(const ListedName&) const = default;
-  operator BytesView() const { return name; }
 };
 
 struct ScanRequest {

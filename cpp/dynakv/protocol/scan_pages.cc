@@ -187,7 +187,8 @@ std::optional<ReadAhead> ScanCoordinator::reads_of(const Message& message) const
   const ScanQuestion& question = asked != nullptr ? asked->question : passed_on->question;
   if (question.bucket.empty() || question.bucket.size() > kBucketNameBytesMax) return std::nullopt;
   const std::uint32_t first = question.from.empty() ? 0 : slot_of_place(question.from);
-  ReadAhead reads{{}, {options_.record_count, options_.page_bytes}};
+  const std::size_t count = std::min<std::size_t>(question.count_max, options_.record_count);
+  ReadAhead reads{{}, {count, options_.page_bytes}};
   for (std::uint32_t slot = first;
        slot < std::min<std::size_t>(first + kSlotsReadAheadMax, kSlotCount); ++slot) {
     const Bytes begin = std::max(question.from, begin_of_bucket(question.bucket, slot));

@@ -8,6 +8,31 @@
 #include "dynakv/protocol/store_keys.h"
 
 namespace dynakv {
+namespace {
+
+/// Looks for the objects of one message. To ask the store whether it would wait for the disk costs
+/// half as much as the read. So where the first ones are on the disk, the others that are not in
+/// memory are taken to be there too.
+class ObjectSearch {
+ public:
+  explicit ObjectSearch(NodeCore& core) : core_(core) {}
+
+  Whereabouts look_for(const KeyRef& key) {
+    if (lead_ >= kLeadEnough && !core_.has_in_memory(key)) return {.is_on_disk = true};
+    const Whereabouts found = core_.look_for(key);
+    lead_ += found.is_on_disk ? 1 : -1;
+    return found;
+  }
+
+ private:
+  static constexpr int kLeadEnough = 2;
+
+  NodeCore& core_;
+  /// So many more were found on the disk than elsewhere.
+  int lead_ = 0;
+};
+
+}  // namespace
 
 StepRunner::StepRunner(NodeCoreOptions options, DurableStore& store, Random random)
     : store_(store),
@@ -32,9 +57,10 @@ std::vector<Bytes> StepRunner::slow_objects_of(const ReplicaMultiGet& request) {
   constexpr std::size_t kLeadMax = 2;
   std::vector<Bytes> slow;
   std::size_t others = 0;
-  for (const ListedName& each : request.keys) {
+  ObjectSearch search(core_);
+  for (const AskedKey& each : request.keys) {
     const KeyRef key(request.bucket, each.name);
-    if (core_.look_for(key).is_on_disk) {
+    if (search.look_for(key).is_on_disk) {
       slow.push_back(object_key(key));
     } else if (++others > slow.size() + kLeadMax) {
       break;
@@ -85,9 +111,10 @@ void StepRunner::handle_gets(Now now, const NodeId& from, MultiGet&& request, Co
     wait_for(std::exchange(keys, {}), from, {{}, MultiGet{request.terms, std::exchange(cold, {})}});
   };
   core_.expect(request);
+  ObjectSearch search(core_);
   std::erase_if(request.gets, [&](SingleGet& get) {
     const KeyRef key(request.terms.head.bucket, get.key);
-    const Whereabouts object = core_.look_for(key);
+    const Whereabouts object = search.look_for(key);
     if (object.recent != nullptr) return false;
     if (object.is_on_disk && cold_gets == ColdGets::together &&
         fetching_object_count_ < kFetchCountMax) {

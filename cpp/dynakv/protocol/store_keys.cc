@@ -33,8 +33,13 @@ std::uint64_t read_big_endian(BytesView bytes) {
 }
 
 constexpr std::size_t kOwnerBytes = 16;
+constexpr std::size_t kBeforeBucket = sizeof(std::uint16_t) + 1;
 /// Slot, length of the bucket's name, token.
 constexpr std::size_t kObjectKeyBytesMin = 2 + 1 + 8;
+
+BytesView stored_bucket_of(const KeyRef& key) {
+  return canary(Canary::buckets_share_records) ? kDefaultBucket : key.bucket;
+}
 
 Bytes node_key(BytesView prefix, const NodeId& node) {
   Bytes out(prefix);
@@ -53,13 +58,25 @@ Bytes object_key(const KeyRef& key) {
 
 void write_object_key(const KeyRef& key, Bytes& out) {
   DYNAKV_CHECK(key.bucket.size() <= kBucketNameBytesMax);
-  const BytesView bucket = canary(Canary::buckets_share_records) ? kDefaultBucket : key.bucket;
+  const BytesView bucket = stored_bucket_of(key);
   out.resize(kObjectKeyBytesMin + bucket.size() + key.key.size());
   char* at = write_big_endian(out.data(), to_number(key.slot()));
   at = write_big_endian(at, static_cast<std::uint8_t>(bucket.size()));
   at = std::copy(bucket.begin(), bucket.end(), at);
   at = write_big_endian(at, to_number(key.token));
   std::copy(key.key.begin(), key.key.end(), at);
+}
+
+std::uint64_t object_key_hash(const KeyRef& key) {
+  return to_number(key.token) + hash64(stored_bucket_of(key));
+}
+
+bool is_object_key_of(const KeyRef& key, BytesView store_key) {
+  const BytesView bucket = stored_bucket_of(key);
+  // Slot and token follow from the key.
+  return store_key.size() == kObjectKeyBytesMin + bucket.size() + key.key.size() &&
+         static_cast<std::uint8_t>(store_key[kBeforeBucket - 1]) == bucket.size() &&
+         store_key.substr(kBeforeBucket).starts_with(bucket) && store_key.ends_with(key.key);
 }
 
 Bytes place_behind(const KeyRef& key) { return object_key(key) + '\0'; }
@@ -94,7 +111,6 @@ Bytes end_of_hints(const NodeId& owner) {
 }
 
 std::optional<ObjectKeyParts> parse_object_key(BytesView bytes) {
-  constexpr std::size_t kBeforeBucket = sizeof(std::uint16_t) + 1;
   if (bytes.size() < kBeforeBucket) return std::nullopt;
   ObjectKeyParts parts;
   const std::uint64_t slot = read_big_endian(bytes.substr(0, sizeof(std::uint16_t)));

@@ -46,6 +46,9 @@ inline constexpr BytesView kForgottenPrefix = "forgotten/";
 Bytes object_key(const KeyRef& key);
 /// The same in bytes that have room already, most often.
 void write_object_key(const KeyRef& key, Bytes& out);
+/// For tables in memory: a hash of object_key(), and a comparison with one, without making it.
+std::uint64_t object_key_hash(const KeyRef& key);
+bool is_object_key_of(const KeyRef& key, BytesView store_key);
 /// The place right behind the object.
 Bytes place_behind(const KeyRef& key);
 /// The first key that an object of the bucket with this token can have.

@@ -13,7 +13,8 @@ namespace dynakv {
 MachineInputs WriteCoordinator::inputs() const {
   return {.timers = {TimerKind::write_deadline},
           .waiter = Waiter::write_coordinator,
-          .requests = {kKindOf<WriteRequest>}};
+          .requests = {kKindOf<WriteRequest>},
+          .keeps_requests = true};
 }
 
 void WriteCoordinator::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
@@ -61,7 +62,7 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
     if (!route.is_owner(self) || owners_alive < r) return refuse({r, owners_alive}, true);
   }
   const RequestId flight_id = ids_.next(identity_.progress());
-  const auto at = in_flight_.try_emplace(in_flight_.end(), flight_id);
+  const auto at = in_flight_.add(flight_id);
   Flight& flight = at->second;
   flight.client = routed.origin();
   flight.deadline = now.steady + request.head.time_left;
@@ -208,10 +209,11 @@ void WriteCoordinator::handle_new_layout(Now now, const LayoutNews& news, Outbox
     }
     if (is_over) continue;
     // Nothing is stored yet.
-    RoutedRequest again{flight.client.node, {flight.client.request, std::move(flight.request)}, {}};
-    RequestHead& head = std::get<WriteRequest>(again.message.body).head;
+    Message message{flight.client.request, std::move(flight.request)};
+    RequestHead& head = std::get<WriteRequest>(message.body).head;
     head.time_left = flight.deadline - now.steady;
-    again.route = news.view.route_to(flight.route.key_in(head.bucket, head.key), head.mode);
+    Route route = news.view.route_to(flight.route.key_in(head.bucket, head.key), head.mode);
+    RoutedRequest again{flight.client.node, message, route};
     forget(at);
     if (news.view.coordinates(identity_.id(), again.route)) {
       handle_request(now, std::move(again), out);
@@ -319,7 +321,6 @@ void WriteCoordinator::settle_here(Now now, Flights::iterator at) {
 
 void WriteCoordinator::settle_oldest_replied(Now now) {
   if (replied_count_ <= options_.settling_max) return;
-  // Ids grow: the oldest comes first.
   settle_here(now, std::find_if(in_flight_.begin(), in_flight_.end(),
                                 [](const auto& entry) { return entry.second.is_replied; }));
 }

@@ -15,12 +15,12 @@
 // request had seen, and its own dot (DESIGN §4).
 #pragma once
 
-#include <map>
 #include <optional>
 #include <span>
 #include <utility>
 
 #include "dynakv/base/flat_map.h"
+#include "dynakv/base/id_map.h"
 #include "dynakv/protocol/actor_table.h"
 #include "dynakv/protocol/deadlines.h"
 #include "dynakv/protocol/hint_table.h"
@@ -117,7 +117,7 @@ class WriteCoordinator final : public Machine {
     Envelope envelope() const { return route.envelope(key_ref()); }
     ObjectKind kind() const { return route.bucket.kind; }
   };
-  using Flights = std::map<RequestId, Flight>;
+  using Flights = IdMap<RequestId, Flight>;
 
   static QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket) {
     return request.w.is_default() ? bucket.w : request.w;

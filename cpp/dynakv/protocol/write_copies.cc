@@ -1,6 +1,7 @@
 // How a WriteCoordinator makes a write's copies: its own, the owners', and the hints of the nodes
 // that stand in.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "dynakv/domain/object_format.h"
@@ -116,9 +117,7 @@ bool WriteCoordinator::send_copies_again(Now now, Flights::iterator at, const Cl
   // Under a new id: acknowledgements of the old layout do not count.
   const RequestId id = ids_.next(identity_.progress());
   deadlines_.remove(at->second.wake_at, at->first);
-  auto moved = in_flight_.extract(at);
-  moved.key() = id;
-  at = in_flight_.insert(std::move(moved)).position;
+  in_flight_.erase(std::exchange(at, in_flight_.add(id, std::move(at->second))));
   Flight& flight = at->second;
   deadlines_.add(flight.wake_at, id, out);
   flight.explain.set_request(id);

@@ -126,7 +126,7 @@ OperationId Simulation::start(int client, SimOperation operation) {
   const auto id = static_cast<OperationId>(++operation_count_);
   Outbox out;
   const Now now = now_at(node_count() + client);
-  std::visit([&](auto& what) { session(client).start(now, id, std::move(what), out); }, operation);
+  session(client).start(now, id, std::move(operation), out);
   take_client_effects(client, out);
   return id;
 }

@@ -72,6 +72,30 @@ TEST(Client, FinishedBatchesWakeAnEventLoopOnce) {
   EXPECT_TRUE(client->drain().empty());
 }
 
+TEST(Client, ACorkSavesWakesAndLosesNothing) {
+  TestCluster cluster(1);
+  ASSERT_NO_FATAL_FAILURE(cluster.start());
+  const auto client = cluster.client();
+  ASSERT_NE(client, nullptr);
+  const std::uint64_t wakes = client->counters().wakes;
+  client->set_corked(true);
+  // Nobody takes it out, as where an event loop is held up.
+  client->submit({get_of("k")}, 1);
+  ASSERT_TRUE(wait_until([&] { return client->counters().operations_ended == 1; }));
+  EXPECT_EQ(client->counters().wakes, wakes);
+  // Unless a turn for something else comes in between, the end of the cork wakes the client.
+  EXPECT_TRUE(wait_until([&] {
+    client->set_corked(true);
+    const auto batch = client->submit({get_of("k")}, 2);
+    client->set_corked(false);
+    return wait_until([&] { return batch->done(); }) && client->counters().wakes > wakes;
+  }));
+  client->set_corked(true);
+  const auto last = client->submit({get_of("k")}, 3);
+  client->close();
+  EXPECT_TRUE(last->done());
+}
+
 TEST(Client, AnEmptyBatchIsDone) {
   TestCluster cluster(1);
   ASSERT_NO_FATAL_FAILURE(cluster.start());

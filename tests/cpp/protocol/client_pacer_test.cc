@@ -36,7 +36,7 @@ TEST(ClientPacer, BoundsTheBytesOfWritesAndTheCountOfSmallOnes) {
   }
   EXPECT_FALSE(pacer.has_room(kNode));
   EXPECT_TRUE(pacer.has_room(kOther));
-  pacer.note_answered(kNode, request(3), std::nullopt);
+  pacer.note_answered({}, kNode, request(3), std::nullopt);
   EXPECT_TRUE(pacer.has_room(kNode));
   int small = 0;
   for (; pacer.has_room(kOther); ++small) {
@@ -49,11 +49,11 @@ TEST(ClientPacer, LearnsFromAnswersHowManyReadsFit) {
   ClientPacer pacer(kWindow);
   const int first = fill_with_reads(pacer);
   EXPECT_LT(first, 64);
-  for (int i = 1; i <= first; ++i) pacer.note_answered(kNode, request(std::uint64_t(i)), 100);
+  for (int i = 1; i <= first; ++i) pacer.note_answered({}, kNode, request(std::uint64_t(i)), 100);
   const int small = fill_with_reads(pacer, 1000);
   EXPECT_GT(small, 300);
   // One large answer closes the window for what is already out.
-  pacer.note_answered(kNode, request(1000), 1u << 20);
+  pacer.note_answered({}, kNode, request(1000), 1u << 20);
   EXPECT_FALSE(pacer.has_room(kNode));
   EXPECT_TRUE(pacer.is_busy(kNode));
 }
@@ -71,7 +71,7 @@ TEST(ClientPacer, KeepsALineForEachNodeWhileItsWindowIsFull) {
   pacer.note_write_sent(kNode, request(1), {}, kWindow);
   for (std::uint64_t i = 1; i <= 3; ++i) pacer.line_up(kNode, waiting(i));
   EXPECT_EQ(pacer.take_next({}, kNode), std::nullopt);
-  pacer.note_answered(kNode, request(1), std::nullopt);
+  pacer.note_answered({}, kNode, request(1), std::nullopt);
   EXPECT_EQ(pacer.take_next({}, kNode), OperationId{1});
   EXPECT_EQ(pacer.take_next({}, kOther), std::nullopt);
   EXPECT_EQ(pacer.forget(kNode).size(), 2u);
@@ -101,7 +101,7 @@ TEST(ClientPacer, SendsLessToWhoRefusesUntilItTakesMore) {
     return count;
   };
   EXPECT_EQ(fill(), 512u);
-  for (std::uint64_t i = 1; i <= 512; ++i) pacer.note_refused(kNode, request(i));
+  for (std::uint64_t i = 1; i <= 512; ++i) pacer.note_refused({}, kNode, request(i));
   const std::uint64_t few = fill();
   EXPECT_LE(few, 5u);
   EXPECT_GE(few, 4u);
@@ -109,8 +109,8 @@ TEST(ClientPacer, SendsLessToWhoRefusesUntilItTakesMore) {
   // the condition of a write does not hold.
   const auto answer_all = [&] {
     for (std::uint64_t i = 513; i < next; ++i) {
-      i % 2 == 0 ? pacer.note_answered(kNode, request(i), std::nullopt)
-                 : pacer.note_failed(kNode, request(i));
+      i % 2 == 0 ? pacer.note_answered({}, kNode, request(i), std::nullopt)
+                 : pacer.note_failed({}, kNode, request(i));
     }
   };
   for (int doubling = 0; doubling < 7; ++doubling) {
@@ -119,6 +119,45 @@ TEST(ClientPacer, SendsLessToWhoRefusesUntilItTakesMore) {
   }
   answer_all();
   EXPECT_EQ(fill(), 512u);
+}
+
+/// Fills the window with writes that may take a second, and answers them. Returns how many.
+std::uint64_t answer_window_after(ClientPacer& pacer, Duration took) {
+  std::uint64_t count = 0;
+  while (pacer.has_room(kNode)) {
+    pacer.note_write_sent(kNode, request(count++), {{}, Instant{} + seconds(1)}, 0);
+  }
+  for (std::uint64_t i = 0; i < count; ++i) {
+    pacer.note_answered(Instant{} + took, kNode, request(i), std::nullopt);
+  }
+  return count;
+}
+
+TEST(ClientPacer, SendsLessWhileAnswersAreSlow) {
+  ClientPacer pacer(kWindow);
+  EXPECT_EQ(answer_window_after(pacer, milliseconds(1)), 512u);
+  for (const std::uint64_t count : {512u, 256u, 128u, 64u, 32u}) {
+    EXPECT_EQ(answer_window_after(pacer, milliseconds(300)), count);
+  }
+  EXPECT_GE(answer_window_after(pacer, milliseconds(900)), 32u);
+  for (int i = 0; i < 4; ++i) (void)answer_window_after(pacer, milliseconds(20));
+  EXPECT_EQ(answer_window_after(pacer, {}), 512u);
+}
+
+// Or a sudden flood would fill a window that the node needs seconds for.
+TEST(ClientPacer, LearnsFromAPartOfTheWindowWhatAllOfItWouldTake) {
+  ClientPacer pacer(kWindow);
+  (void)answer_window_after(pacer, {});
+  for (std::uint64_t i = 0; i < 2020; ++i) {
+    if (i < 2000) pacer.note_write_sent(kNode, request(i), {{}, Instant{} + seconds(1)}, 0);
+    if (i >= 20) pacer.note_answered(Instant{} + milliseconds(100), kNode, request(i - 20), {});
+  }
+  EXPECT_NEAR(answer_window_after(pacer, {}), 55, 15) << "20 take 100 ms, and 250 ms are allowed";
+}
+
+TEST(ClientPacer, SendsNoLessToWhoIsOnlyFarAway) {
+  ClientPacer pacer(kWindow);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(answer_window_after(pacer, milliseconds(600)), 512u);
 }
 
 TEST(ClientPacer, PrefersTheFirstUnlessAnotherOwesFewer) {
@@ -145,12 +184,12 @@ TEST(ClientPacer, WhoRefusesIsNotTakenForIdle) {
   pacer.note_write_sent(kOther, request(10), {}, 0);
   pacer.note_read_sent(kOther, request(11), {});
   EXPECT_EQ(pacer.idlest_of(owners, ClientPacer::Kind::write), kOther);
-  pacer.note_failed(kOther, request(10));
-  pacer.note_answered(kOther, request(11), 100);
+  pacer.note_failed({}, kOther, request(10));
+  pacer.note_answered({}, kOther, request(11), 100);
   EXPECT_EQ(pacer.idlest_of(owners, ClientPacer::Kind::write), kNode);
   EXPECT_EQ(pacer.idlest_of(owners, ClientPacer::Kind::read), kOther);
   pacer.note_write_sent(kOther, request(12), {}, 0);
-  pacer.note_answered(kOther, request(12), std::nullopt);
+  pacer.note_answered({}, kOther, request(12), std::nullopt);
   EXPECT_EQ(pacer.idlest_of(owners, ClientPacer::Kind::write), kOther);
   // Few requests may fill the window of a node that was overloaded a moment ago.
   pacer.note_write_sent(kOther, request(13), {}, kWindow);
@@ -160,12 +199,12 @@ TEST(ClientPacer, WhoRefusesIsNotTakenForIdle) {
 TEST(ClientPacer, CountsWhatHasEndedUntilItsAnswerIsLost) {
   ClientPacer pacer(kWindow);
   const Instant deadline = Instant{} + seconds(9);
-  pacer.note_write_sent(kNode, request(1), deadline, kWindow);
+  pacer.note_write_sent(kNode, request(1), {{}, deadline}, kWindow);
   pacer.expire(deadline + seconds(1));
   EXPECT_FALSE(pacer.has_room(kNode));
   pacer.expire(deadline + kAnswerLostAfter);
   EXPECT_TRUE(pacer.has_room(kNode));
-  pacer.note_answered(kNode, request(1), std::nullopt);  // it comes after all
+  pacer.note_answered({}, kNode, request(1), std::nullopt);  // it comes after all
 }
 
 struct Sent {

@@ -372,5 +372,15 @@ TEST_F(Objects, TheMemoryNeverAnswersAnythingThatTheStoreWouldNot) {
   }
 }
 
+// Memory relies on this where the hashes of two keys are equal.
+TEST(ObjectKey, IsThatOfOneBucketAndKeyOnly) {
+  const std::vector<KeyRef> keys = {{"a", "bc"}, {"ab", "c"}, {"a", "c"}, {"b", "c"}, {"a", "b"}};
+  for (const KeyRef& one : keys) {
+    for (const KeyRef& other : keys) {
+      EXPECT_EQ(is_object_key_of(one, object_key(other)), &one == &other);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace dynakv::testing

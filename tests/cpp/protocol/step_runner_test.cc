@@ -32,7 +32,10 @@ class ScriptedStore final : public DurableStore {
   bool has_reads() const override { return has_reads_; }
   void finish_reads() override { has_reads_ = false; }
   bool is_on_disk() const override { return true; }
-  bool is_slow(BytesView) override { return has_slow_objects; }
+  bool is_slow(BytesView) override {
+    ++slow_questions;
+    return has_slow_objects;
+  }
   StoreCondition condition() const override { return StoreCondition::healthy; }
   bool has_pending() const override { return memory_.has_pending(); }
   Status write_step() override { return write_error ? fail(*write_error) : memory_.write_step(); }
@@ -43,6 +46,7 @@ class ScriptedStore final : public DurableStore {
   /// Whether scans are worth a wait.
   bool has_slow_scans = false;
   bool has_slow_objects = false;
+  int slow_questions = 0;
 
  private:
   MemoryStore memory_;
@@ -440,6 +444,12 @@ TEST_F(ColdGetsTest, WaitTogetherAndHoldUpNoneThatIsInMemory) {
   EXPECT_EQ(runner_->in_flight_bytes(), 0u);
 }
 
+TEST_F(ColdGetsTest, AreTakenToBeOnTheDiskWhereTheFirstOnesAre) {
+  store_.slow_questions = 0;
+  get_all();
+  EXPECT_EQ(store_.slow_questions, 2);
+}
+
 TEST_F(ColdGetsTest, EndAlsoWhereTheStoreKeepsNothingThatWasFetched) {
   get_all();
   EXPECT_EQ(end_fetches(), (Sizes{kFetchTogetherMax, 4}));
@@ -459,7 +469,7 @@ TEST_F(ColdGetsTest, I23CountOneByOneAndNoMoreWhenTheirClientHasGone) {
 }
 
 TEST_F(ColdGetsTest, MakeAnOwnerWaitOnlyWhereTheyAreMostOfWhatItIsAsked) {
-  const auto ask = [&](std::vector<ListedName> keys) {
+  const auto ask = [&](std::vector<AskedKey> keys) {
     const LayoutStamp layout{runner_->core().layout()->version};
     runner_->handle_message(now_, kClient,
                             {{}, ReplicaMultiGet{layout, "bucket", std::move(keys)}});
