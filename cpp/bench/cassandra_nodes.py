@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+import sys
 from pathlib import Path
 
 CASSANDRA = "5.0.2"
@@ -49,7 +50,7 @@ def jars() -> Path:
         f"<version>{CASSANDRA}</version></dependency></dependencies></project>"
     )
     fetch = ["mvn", "-q", "-B", "dependency:copy-dependencies", f"-DoutputDirectory={folder}"]
-    subprocess.run(fetch, cwd=home, check=True)
+    subprocess.run(fetch, cwd=home, stdout=sys.stderr, check=True)
     return folder
 
 

@@ -10,7 +10,9 @@ nodes. Redis has synced it on one, and a second one has received it (``WAIT 1``)
 A put replaces the key's value everywhere. For that, all tasks share one session of DynaKV: with a
 session for each task, as is the default, each round would leave one more sibling.
 
-The second table has the mixes of YCSB, as far as all systems can do them: A to D, and F. E scans.
+The second table has the mixes of YCSB. E reads up to 100 keys that follow another one, with their
+values, in the system's own order: by name in etcd, by hash in DynaKV and Cassandra. Redis has no
+such order. As in YCSB's own binding, it keeps the names in a sorted set, but here only for E.
 """
 
 from __future__ import annotations
@@ -28,10 +30,11 @@ import statistics
 import subprocess
 import tempfile
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sized
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import aetcd
 import cassandra_nodes
@@ -58,6 +61,13 @@ class Mix:
     #: The share of reads. The rest updates, inserts, or reads and then writes the same key.
     reads: float
     rest: str = "update"
+    #: Each read is a scan.
+    scans: bool = False
+
+    @property
+    def request_count(self) -> int:
+        """Of one round."""
+        return len(KEYS) // 4 if self.scans else len(KEYS)
 
 
 MIXES = (
@@ -65,9 +75,11 @@ MIXES = (
     Mix("B", 0.95),
     Mix("C", 1),
     Mix("D", 0.95, "insert"),
+    Mix("E", 0.95, "insert", scans=True),
     Mix("F", 0.5, "modify"),
 )
 MIX_IN_FLIGHT = 64
+SCAN_LENGTH_MAX = 100
 #: Our rate against theirs, at least, with the most requests in flight.
 GOALS = {
     "etcd": {"put": 5.0, "get": 10.0},
@@ -90,8 +102,12 @@ class Peer:
 
     put: Request
     get: Request
+    #: Returns so many values from behind a key, or those that are left.
+    scan: Callable[[str, int], Awaitable[Sized]]
     #: Of its servers.
     pids: list[int]
+    #: A put that scans will find, where that takes more.
+    put_for_scans: Request | None = None
 
 
 def free_ports(count: int) -> list[int]:
@@ -139,7 +155,16 @@ async def ours(directory: Path) -> AsyncIterator[Peer]:
         client = await cluster.client_async()
         pids = [node.pid for node in cluster.nodes if node.pid is not None]
         session = client.session()
-        yield Peer(lambda key: session.put(key, VALUE), session.get, pids)
+
+        async def scan(key: str, count: int) -> Sized:
+            values = []
+            async for found in session.scan(after=key, page_size=count):
+                values.append(found.values)
+                if len(values) == count:
+                    break
+            return values
+
+        yield Peer(lambda key: session.put(key, VALUE), session.get, scan, pids)
         await client.aclose()
 
 
@@ -167,9 +192,15 @@ async def etcd(directory: Path) -> AsyncIterator[Peer]:
         def one_for(key: str) -> aetcd.Client:
             return clients[hash(key) % NODES]
 
+        async def scan(key: str, count: int) -> Sized:
+            # The client's own get_range() has no limit.
+            wish = aetcd.rpc.RangeRequest(key=key.encode() + b"\0", range_end=b"\0", limit=count)
+            return [each.value for each in (await one_for(key).kvstub.Range(wish)).kvs]
+
         peer = Peer(
             lambda key: one_for(key).put(key.encode(), VALUE),
             lambda key: one_for(key).get(key.encode()),
+            scan,
             pids,
         )
         await until_it_works(peer.put)
@@ -192,16 +223,22 @@ async def redis_with_replicas(directory: Path) -> AsyncIterator[Peer]:
     with servers(commands) as pids:
         client = redis.asyncio.Redis(port=ports[0], max_connections=max(IN_FLIGHT))
 
-        async def put(key: str) -> None:
+        async def put(key: str, *, is_listed: bool = False) -> None:
             both = client.pipeline(transaction=False)
             both.set(key, VALUE)
+            if is_listed:
+                both.zadd("names", {key: 0})
             both.wait(1, 10_000)
-            _, replicas = await both.execute()
+            *_, replicas = await both.execute()
             if replicas < 1:
                 raise RuntimeError("no replica has it")
 
+        async def scan(key: str, count: int) -> Sized:
+            names = await client.zrangebylex("names", f"({key}", "+", 0, count)
+            return list(await client.mget(names)) if names else []
+
         await until_it_works(put)
-        yield Peer(put, client.get, pids)
+        yield Peer(put, client.get, scan, pids, lambda key: put(key, is_listed=True))
         await client.aclose()
 
 
@@ -237,8 +274,9 @@ async def cassandra(directory: Path) -> AsyncIterator[Peer]:
         session.execute("CREATE TABLE bench.kv (key text PRIMARY KEY, value blob)")
         put = session.prepare("INSERT INTO bench.kv (key, value) VALUES (?, ?)")
         get = session.prepare("SELECT value FROM bench.kv WHERE key = ?")
+        scan = session.prepare("SELECT * FROM bench.kv WHERE token(key) > token(?) LIMIT ?")
 
-        def ask(statement: object, *values: object) -> asyncio.Future[object]:
+        def ask(statement: object, *values: object) -> asyncio.Future[Any]:
             answer: asyncio.Future[object] = loop.create_future()
             session.execute_async(statement, values).add_callbacks(
                 lambda rows: loop.call_soon_threadsafe(answer.set_result, rows),
@@ -250,7 +288,12 @@ async def cassandra(directory: Path) -> AsyncIterator[Peer]:
         put.consistency_level = ConsistencyLevel.ALL
         await until_it_works(lambda key: ask(put, key, VALUE))
         put.consistency_level = ConsistencyLevel.QUORUM
-        yield Peer(lambda key: ask(put, key, VALUE), lambda key: ask(get, key), pids)
+        yield Peer(
+            lambda key: ask(put, key, VALUE),
+            lambda key: ask(get, key),
+            lambda key, count: ask(scan, key, count),
+            pids,
+        )
         clusters[0].shutdown()
 
 
@@ -291,22 +334,28 @@ async def measure(peer: Peer, rounds: int) -> dict[tuple[str, int], Cell]:
 
 
 async def ask_mix(peer: Peer, mix: Mix, seed: int) -> None:
-    """Do as many requests as there are keys; the popular ones come most often."""
+    """Do the requests of one round; the popular keys come most often."""
     draw = random.Random(seed)
     weights = [1 / (rank + 1) ** 0.99 for rank in range(len(KEYS))]
-    ranks = iter(draw.choices(range(len(KEYS)), weights, k=len(KEYS)))
+    ranks = iter(draw.choices(range(len(KEYS)), weights, k=mix.request_count))
     written = list(KEYS)
     numbers = itertools.count()
+    put = (peer.put_for_scans or peer.put) if mix.scans else peer.put
+    shares_found = []
+
+    async def scan(key: str) -> None:
+        count = draw.randint(1, SCAN_LENGTH_MAX)
+        shares_found.append(len(await peer.scan(key, count)) / count)
 
     async def ask_for_some() -> None:
         for rank in ranks:
             key = written[-1 - rank]
             if draw.random() < mix.reads:
-                await peer.get(key)
+                await (scan(KEYS[rank]) if mix.scans else peer.get(key))
             elif mix.rest == "insert":
                 # Nobody reads it before it is there; two tasks never make the same one.
-                fresh = f"{seed}/{next(numbers)}"
-                await peer.put(fresh)
+                fresh = f"{mix.name}{seed}/{next(numbers)}"
+                await put(fresh)
                 written.append(fresh)
             else:
                 if mix.rest == "modify":
@@ -314,17 +363,21 @@ async def ask_mix(peer: Peer, mix: Mix, seed: int) -> None:
                 await peer.put(key)
 
     await asyncio.gather(*(ask_for_some() for _ in range(MIX_IN_FLIGHT)))
+    if mix.scans and statistics.mean(shares_found) < 0.9:
+        raise SystemExit("scans have found too few keys")
 
 
 async def measure_mixes(peer: Peer, rounds: int) -> list[str]:
     """Return a cell for each mix: the best rate of some rounds."""
+    if peer.put_for_scans:
+        await ask_for_all(peer.put_for_scans, MIX_IN_FLIGHT)
     cells = []
     for mix in MIXES:
         rates = []
         for seed in range(rounds):
             begun = time.perf_counter()
             await ask_mix(peer, mix, seed)
-            rates.append(len(KEYS) / (time.perf_counter() - begun))
+            rates.append(mix.request_count / (time.perf_counter() - begun))
         cells.append(f"{max(rates):>10,.0f}")
     return cells
 

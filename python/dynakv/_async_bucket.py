@@ -14,8 +14,8 @@ from dynakv._exceptions import ConditionFailed, DynakvError
 from dynakv._flows import of_caller
 from dynakv._loop import Wakeup
 from dynakv._many import Items, Keys
-from dynakv._options import OptionArguments, RequestOptions
-from dynakv._requests import PART, BucketBase, Item, backoff, precondition
+from dynakv._options import OptionArguments
+from dynakv._requests import PART, BucketBase, Item, Scan, backoff, precondition
 from dynakv._results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
@@ -40,9 +40,11 @@ class AsyncBucket(BucketBase[V]):
 
     def _in_current_flow(self) -> Self:
         flow = self._flow()
+        if flow is self._flow:
+            return self
         handle = type(self).__new__(type(self))
         handle.__dict__.update(self.__dict__)
-        handle._flow = lambda: flow
+        handle._flow = flow
         return handle
 
     @of_caller
@@ -211,22 +213,25 @@ class AsyncBucket(BucketBase[V]):
         return given.outcomes(results)
 
     def scan(
-        self, prefix: Key = b"", *, after: Key | None = None, **options: Unpack[OptionArguments]
+        self,
+        prefix: Key = b"",
+        *,
+        after: Key | None = None,
+        page_size: int = PART,
+        **options: Unpack[OptionArguments],
     ) -> AsyncIterator[GetResult[V]]:
         """Go through the keys of the bucket, with ``async for``; see `Bucket.scan`."""
         merged = self._merged(options)
         bucket = self._in_current_flow()
-        return bucket._scan(encode_key(prefix), self._place_behind(after), merged)
+        return bucket._scan(Scan(encode_key(prefix), page_size, merged), self._place_behind(after))
 
-    async def _scan(
-        self, prefix: bytes, place: bytes, options: RequestOptions
-    ) -> AsyncIterator[GetResult[V]]:
+    async def _scan(self, scan: Scan, place: bytes) -> AsyncIterator[GetResult[V]]:
         while True:
-            page = self._start_scan(prefix, place, options, self._wakeup.next_tag())
+            page = self._start_scan(scan, place, self._wakeup.next_tag())
             await self._wakeup.finished(page)
             keys, place = page.take_scan()
             if keys:
-                values = self._start_get(keys, options, self._wakeup.next_tag())
+                values = self._start_get(keys, scan.options, self._wakeup.next_tag())
                 await self._wakeup.finished(values)
                 for found in self._existing(keys, values):
                     yield found

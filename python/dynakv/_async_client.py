@@ -105,8 +105,7 @@ class AsyncClient(AsyncBucket[bytes]):
         session._become(self, self._codec)
         session._wakeup = self._wakeup
         session._is_owner = False
-        flow = session._own_flow = Flow(self._connection.native.forget_flow)
-        session._flow = lambda: flow
+        session._flow = session._own_flow = Flow(self._connection.native.forget_flow)
         return session
 
     async def buckets(self, **options: Unpack[OptionArguments]) -> list[str]:

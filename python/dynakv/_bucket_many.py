@@ -10,8 +10,8 @@ from dynakv import _core
 from dynakv._arguments import Key, Seconds, encode_key
 from dynakv._exceptions import DynakvError
 from dynakv._many import Items, Keys
-from dynakv._options import OptionArguments, RequestOptions
-from dynakv._requests import PART, BucketBase, Item, precondition
+from dynakv._options import OptionArguments
+from dynakv._requests import PART, BucketBase, Item, Scan, precondition
 from dynakv._results import GetResult, PutResult
 
 V = TypeVar("V")
@@ -98,11 +98,16 @@ class BucketMany(BucketBase[V]):
         return given.outcomes(results)
 
     def scan(
-        self, prefix: Key = b"", *, after: Key | None = None, **options: Unpack[OptionArguments]
+        self,
+        prefix: Key = b"",
+        *,
+        after: Key | None = None,
+        page_size: int = PART,
+        **options: Unpack[OptionArguments],
     ) -> Iterator[GetResult[V]]:
         """Go through the keys of the bucket, in an order of their own: that of their hashes.
 
-        The keys are read as by `get`, some hundred at a time, while you take the results. What is
+        The keys are read as by `get`, a page at a time, while you take the results. What is
         written or deleted meanwhile may be among them or not; everything else comes once. A prefix
         saves reads of values, but the nodes look at all keys of the bucket to find it.
 
@@ -113,6 +118,9 @@ class BucketMany(BucketBase[V]):
         after : str or bytes, optional
             Go on behind this key, the last one of an earlier scan. It need not exist any more, and
             the cluster may have changed since.
+        page_size : int
+            Keys that are looked at for one page, 1 to 256. Lower it when you want only a few
+            results, or when values are large.
 
         Raises
         ------
@@ -127,15 +135,15 @@ class BucketMany(BucketBase[V]):
         [b'basket:1', b'basket:2']
         """
         merged = self._merged(options)
-        return self._scan(encode_key(prefix), self._place_behind(after), merged)
+        return self._scan(Scan(encode_key(prefix), page_size, merged), self._place_behind(after))
 
-    def _scan(self, prefix: bytes, place: bytes, options: RequestOptions) -> Iterator[GetResult[V]]:
+    def _scan(self, scan: Scan, place: bytes) -> Iterator[GetResult[V]]:
         while True:
-            page = self._start_scan(prefix, place, options, 0)
+            page = self._start_scan(scan, place, 0)
             page.wait()
             keys, place = page.take_scan()
             if keys:
-                values = self._start_get(keys, options, 0)
+                values = self._start_get(keys, scan.options, 0)
                 values.wait()
                 yield from self._existing(keys, values)
             if not place:

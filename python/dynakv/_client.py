@@ -130,8 +130,7 @@ class Client(Bucket[bytes]):
         session = Session()
         session._become(self, self._codec)
         session._is_owner = False
-        flow = session._own_flow = Flow(self._connection.native.forget_flow)
-        session._flow = lambda: flow
+        session._flow = session._own_flow = Flow(self._connection.native.forget_flow)
         return session
 
     def buckets(self, **options: Unpack[OptionArguments]) -> list[str]:

@@ -63,6 +63,10 @@ class Flow:
         self.number = next(_numbers) if number is None else number
         self._forget = forget
 
+    def __call__(self) -> Flow:
+        """Return itself: a handle that always has this flow asks it which one is current."""
+        return self
+
     def forget(self) -> None:
         """Forget what the flow saw."""
         self._forget(self.number)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any, Generic, NoReturn, TypeVar
 
 from dynakv import _core
-from dynakv._arguments import LIFETIME_MAX_S, Key, Seconds, as_seconds, encode_key
+from dynakv._arguments import LIFETIME_MAX_S, Key, Seconds, as_seconds, check_number, encode_key
 from dynakv._codecs import Codec
 from dynakv._core import Context
 from dynakv._exceptions import (
@@ -76,6 +76,18 @@ class Connection:
             "a client and its buckets stay in the process that made them; connect in the other "
             "one, and send it keys, values and results"
         )
+
+
+@dataclass(frozen=True)
+class Scan:
+    """What all pages of a scan have in common."""
+
+    prefix: bytes
+    page_size: int
+    options: RequestOptions
+
+    def __post_init__(self) -> None:
+        check_number("page_size", self.page_size, 1, PART)
 
 
 def all_buckets(listed: Iterable[bytes], layout: _core.Layout) -> list[str]:
@@ -212,11 +224,9 @@ class BucketBase(Generic[V]):
             context,
         )
 
-    def _start_scan(
-        self, prefix: bytes, place: bytes, options: RequestOptions, tag: int
-    ) -> _core.Batch:
-        question = (self._name, prefix, place, PART)
-        return self._connection.native.scan(question, self._time(options), tag)
+    def _start_scan(self, scan: Scan, place: bytes, tag: int) -> _core.Batch:
+        question = (self._name, scan.prefix, place, scan.page_size)
+        return self._connection.native.scan(question, self._time(scan.options), tag)
 
     def _place_behind(self, key: Key | None) -> bytes:
         """Where a scan begins that goes on behind a key."""

@@ -34,6 +34,23 @@ def test_a_scan_goes_on_behind_any_key(kv: dynakv.Client, key: str) -> None:
     assert [each.key for each in bucket.scan(after=order[99])] == order[100:]
 
 
+def test_a_scan_reads_one_page_at_a_time(kv: dynakv.Client, key: str) -> None:
+    _load(kv, key, 30)
+    bucket = kv.bucket(key)
+    order = [each.key for each in bucket.scan()]
+    assert [each.key for each in bucket.scan(page_size=1)] == order
+    scan = bucket.scan(page_size=5)
+    next(scan)
+    bucket.delete(order[5])  # it has not been read yet
+    assert [each.key for each in scan] == order[1:5] + order[6:]
+
+
+@pytest.mark.parametrize("size", [0, 257, True, "5"])
+def test_a_bad_page_size_is_refused_at_once(kv: dynakv.Client, size: int) -> None:
+    with pytest.raises(dynakv.DynakvError, match="page_size"):
+        kv.scan(page_size=size)
+
+
 def test_what_a_scan_has_shown_can_be_replaced(kv: dynakv.Client, key: str) -> None:
     _load(kv, key, 3)
     with kv.session() as session:
