@@ -28,16 +28,18 @@ Result<ScannedPage> scan_round_damage(Store& store, const ScanStart& from, ScanL
   sometimes(Sometimes::scan_went_round_damage);
   std::uint32_t readable = slot_of_place(begin.substr(from.prefix.size()));
   std::uint32_t damaged = from.slot_end;
+  const auto probe = [&](std::uint32_t slot) {
+    auto before = scan_until(slot);
+    (before ? readable : damaged) = slot;
+    if (before) page.records = std::move(*before);
+  };
   // It looks near first: a damaged file covers many slots in a row.
-  for (std::uint32_t step = 1; damaged - readable > step; step *= 2) {
-    (scan_until(readable + step) ? readable : damaged) = readable + step;
-  }
-  while (damaged - readable > 1) {
-    const std::uint32_t middle = readable + (damaged - readable) / 2;
-    (scan_until(middle) ? readable : damaged) = middle;
-  }
-  if (begin < begin_of(readable)) {
-    if (auto before = scan_until(readable)) page.records = std::move(*before);
+  for (std::uint32_t step = 1; damaged - readable > step; step *= 2) probe(readable + step);
+  while (damaged - readable > 1) probe(readable + (damaged - readable) / 2);
+  if (limit.is_reached_by(page.records)) {
+    // The error has passed, or the store had looked further than this page goes.
+    page.next = page.records.back().first + '\0';
+    return page;
   }
   page.next = begin_of(damaged);
   page.is_last = damaged == from.slot_end;

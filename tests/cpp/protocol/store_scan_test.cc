@@ -61,6 +61,20 @@ TEST(StoreScan, B47DamageHidesOnlyWhatIsBehindItInItsSlot) {
   }
 }
 
+// The search for the damage found none, and the page led to the end, past all that it did not hold.
+TEST(StoreScan, B43AnErrorThatPassesHidesNothingWithoutAWord) {
+  constexpr std::size_t kSound = 40;
+  for (int failing = 1; failing < 60; ++failing) {
+    DamagedStore store;
+    for (std::uint32_t slot = 0; slot <= kSound; ++slot) {
+      store.put(Space::objects, begin_of_slot(slot) + "k", slot == 21 ? "damaged" : "v");
+    }
+    store.failing_scan = failing;
+    const auto [found, met] = scan_all(store, Space::objects, {}, 8);
+    EXPECT_GE(found.size() + static_cast<std::size_t>(met), kSound + 1) << "scan " << failing;
+  }
+}
+
 TEST(StoreScan, ManyDamagedSlotsInARowCostFewScansEach) {
   DamagedStore store;
   constexpr std::uint32_t kFirst = 100;

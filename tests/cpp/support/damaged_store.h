@@ -16,7 +16,7 @@ class DamagedStore final : public MemoryStore {
 
   Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
                                                     ScanLimit limit) override {
-    ++scan_count;
+    if (++scan_count == failing_scan) return fail(ErrorCode::storage, "only this time");
     auto records = MemoryStore::scan(space, first, last, limit);
     for (const auto& [key, value] : *records) {
       if (value == "damaged") return fail(ErrorCode::corruption, "damaged");
@@ -25,6 +25,8 @@ class DamagedStore final : public MemoryStore {
   }
 
   int scan_count = 0;
+  /// The scan with this number fails, whatever it meets. The first one is 1.
+  int failing_scan = 0;
 };
 
 }  // namespace dynakv
