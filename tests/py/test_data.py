@@ -114,8 +114,11 @@ def test_explain(kv: dynakv.Client, key: str) -> None:
 
 def test_ttl(kv: dynakv.Client, key: str, wait_until: Callable[..., None]) -> None:
     kv.put(key, b"short", ttl=0.3)
-    assert kv.get(key).value == b"short"
+    seen, unseen = kv.get(key), kv.get(key)
+    assert seen.value == b"short"
     wait_until(lambda: not kv.get(key).exists, what="the value expires")
+    for kept in (seen, unseen):  # a result stays as it was read
+        assert (kept.exists, kept.value, kept.values) == (True, b"short", [b"short"])
     kv.put(key, b"next")
     assert kv.get(key).value == b"next"
 

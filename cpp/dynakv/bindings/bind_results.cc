@@ -2,7 +2,6 @@
 
 #include <pybind11/stl.h>
 
-#include <chrono>
 #include <utility>
 
 #include "dynakv/base/hash.h"
@@ -24,13 +23,6 @@ constexpr const char* kContextDoc =
     "token\n"
     "that is damaged, cut short, or used for another key is refused with `ContextError`.\n"
     "``a | b`` has seen what either has.";
-
-// A value's expiry is decided when somebody reads it.
-WallTime wall_of(const Got& got) {
-  if (got.wall()) return *got.wall();
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
-}
 
 py::tuple as_tuple(const Dot& dot) { return py::make_tuple(to_number(dot.actor), dot.counter); }
 
@@ -57,7 +49,7 @@ ContextToken united(const ContextToken& a, const ContextToken& b) {
 
 py::list siblings_of(Got& got) {
   py::list fields;
-  for (const ShownSibling& shown : shown_siblings(got.object(), wall_of(got))) {
+  for (const ShownSibling& shown : shown_siblings(got.object(), got.wall())) {
     const Payload& payload = shown.sibling->payload;
     fields.append(py::make_tuple(py::bytes(payload.value), as_tuple(shown.sibling->dot),
                                  ContextToken{shown.covers, got.scope()}, payload.written_at.packed,
@@ -124,9 +116,11 @@ void bind_results(py::module_& module) {
   bind_context(module);
   py::class_<Got>(module, "Got", py::is_final())
       .def("siblings", &siblings_of)
+      .def("has_only_value",
+           [](Got& got) { return only_value(got.object(), got.wall()) != nullptr; })
       .def("only_value",
            [](Got& got) -> py::object {
-             const Bytes* value = only_value(got.object(), wall_of(got));
+             const Bytes* value = only_value(got.object(), got.wall());
              if (value == nullptr) return py::none();
              return py::bytes(*value);
            })

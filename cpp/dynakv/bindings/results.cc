@@ -1,5 +1,6 @@
 #include "dynakv/bindings/results.h"
 
+#include <chrono>
 #include <utility>
 
 #include "dynakv/bindings/bind_errors.h"
@@ -11,6 +12,11 @@ std::vector<std::string> node_names(const Layout* layout, const std::vector<Node
   names.reserve(ids.size());
   for (const NodeId& id : ids) names.push_back(name_in(layout, id));
   return names;
+}
+
+WallTime Got::wall_now() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
 }
 
 const Object& Got::object() {

@@ -39,27 +39,30 @@ class Got {
  public:
   /// `wall` is the time of a reader whose calendar clock is not this machine's.
   Got(Bytes encoded, std::uint64_t scope, std::optional<WallTime> wall = std::nullopt)
-      : encoded_(std::move(encoded)), scope_(scope), wall_(wall) {}
+      : encoded_(std::move(encoded)), scope_(scope), wall_(wall ? *wall : wall_now()) {}
   Got(GetReply reply, std::uint64_t scope, std::shared_ptr<const Layout> layout,
       std::optional<WallTime> wall = std::nullopt)
       : encoded_(std::move(reply.object)),
         scope_(scope),
-        wall_(wall),
+        wall_(wall ? *wall : wall_now()),
         reply_(std::move(reply)),
         layout_(std::move(layout)) {}
 
   /// Throws CorruptionError when the object cannot be decoded.
   const Object& object();
   std::uint64_t scope() const { return scope_; }
-  const std::optional<WallTime>& wall() const { return wall_; }
+  /// When it was read. What was alive then stays in the result, however late it is looked at.
+  WallTime wall() const { return wall_; }
   /// The reply; its object is moved out.
   const GetReply& reply() const { return reply_; }
   const Layout* layout() const { return layout_.get(); }
 
  private:
+  static WallTime wall_now();
+
   Bytes encoded_;
   std::uint64_t scope_;
-  std::optional<WallTime> wall_;
+  WallTime wall_;
   GetReply reply_;
   std::shared_ptr<const Layout> layout_;
   std::optional<Object> decoded_;
