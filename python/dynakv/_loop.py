@@ -15,7 +15,7 @@ from dynakv._exceptions import ClosedError, ConfigError, RequestTimeout
 # and two times this much later, so that no task waits for ever.
 GRACE_S = 2.0
 # With fewer tasks, nodes had better work on the first request while the next one is made.
-CORK_FROM = 16
+CORK_FROM = 4
 
 
 class Wakeup:
