@@ -8,6 +8,8 @@
 namespace dynakv {
 namespace {
 
+thread_local std::span<const BytesView> announced_keys;
+
 /// RocksDB ends an iterator with `delete`, or only calls its destructor where it has offered an
 /// arena. Its public headers have no way to allocate there. So an iterator owns its memory.
 class SlotCursor final : public rocksdb::MemTableRep::Iterator {
@@ -57,7 +59,10 @@ class SlotMemtable final : public rocksdb::MemTableRep {
     MemTableRep::Allocate(SlotLists::overhead_of(height) + bytes, &memory);
     return *entry = SlotLists::place_in(memory, height);
   }
-  void Insert(rocksdb::KeyHandle entry) override { lists_.insert(static_cast<char*>(entry)); }
+  void Insert(rocksdb::KeyHandle entry) override {
+    if (announced_keys.size() > 1) lists_.expect(std::exchange(announced_keys, {}));
+    lists_.insert(static_cast<char*>(entry));
+  }
 
   bool Contains(const char* entry) const override {
     const EntryKey wanted = EntryKey::of_entry(entry);
@@ -103,6 +108,10 @@ class SlotMemtableFactory final : public rocksdb::MemTableRepFactory {
 };
 
 }  // namespace
+
+AnnouncedKeys::AnnouncedKeys(std::span<const BytesView> keys) { announced_keys = keys; }
+
+AnnouncedKeys::~AnnouncedKeys() { announced_keys = {}; }
 
 std::shared_ptr<rocksdb::MemTableRepFactory> new_slot_memtable_factory() {
   return std::make_shared<SlotMemtableFactory>();

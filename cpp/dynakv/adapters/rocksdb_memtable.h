@@ -7,10 +7,23 @@
 #include <rocksdb/memtablerep.h>
 
 #include <memory>
+#include <span>
+
+#include "dynakv/base/bytes.h"
 
 namespace dynakv {
 
 /// REQUIRES: the column family orders its keys by their bytes, and one thread writes at a time.
 std::shared_ptr<rocksdb::MemTableRepFactory> new_slot_memtable_factory();
+
+/// While it lives, the next of these memtables that this thread writes to prepares for all the keys
+/// at once. RocksDB itself hands them over one by one. Only speed depends on it.
+class AnnouncedKeys {
+ public:
+  explicit AnnouncedKeys(std::span<const BytesView> keys);
+  ~AnnouncedKeys();
+  AnnouncedKeys(const AnnouncedKeys&) = delete;
+  AnnouncedKeys& operator=(const AnnouncedKeys&) = delete;
+};
 
 }  // namespace dynakv

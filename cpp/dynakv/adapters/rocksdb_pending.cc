@@ -39,6 +39,14 @@ RocksDbPending::Range RocksDbPending::range(Space space, BytesView first, BytesV
   return {changes.lower_bound(first), last.empty() ? changes.end() : changes.lower_bound(last)};
 }
 
+std::vector<BytesView> RocksDbPending::keys_in(Space space) const {
+  const Changes& changes = spaces_[static_cast<std::size_t>(space)];
+  std::vector<BytesView> keys;
+  keys.reserve(changes.size());
+  for (const auto& [key, value] : changes) keys.push_back(key);
+  return keys;
+}
+
 bool RocksDbPending::is_empty() const {
   return std::all_of(spaces_.begin(), spaces_.end(), [](const auto& each) { return each.empty(); });
 }

@@ -39,6 +39,7 @@ class RocksDbPending {
   const std::optional<BytesView>* find(Space space, BytesView key) const;
   /// Those of [first, last); an empty `last` means "to the end".
   Range range(Space space, BytesView first, BytesView last) const;
+  std::vector<BytesView> keys_in(Space space) const;
 
   bool is_empty() const;
   /// All changes, for `families` in the order of their spaces. Valid until it is asked for again.

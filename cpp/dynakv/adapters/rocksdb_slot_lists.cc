@@ -13,6 +13,8 @@ namespace {
 /// Of a usual entry, from its lowest link on: up to the end of its key, and all of it.
 constexpr std::size_t kEntryKeyBytes = 56;
 constexpr std::size_t kEntryBytes = 256;
+/// About as many lines as a processor fetches at a time.
+constexpr std::size_t kSearchesAtATime = 16;
 
 }  // namespace
 
@@ -70,6 +72,38 @@ void SlotLists::insert(char* entry) {
     before.store(entry, std::memory_order_release);
   }
   if (head_of(list) == nullptr) filled_[list / kGroupLists] |= 1ull << list % kGroupLists;
+}
+
+void SlotLists::expect(std::span<const BytesView> keys) const {
+  std::array<Search, kSearchesAtATime> searches;
+  std::size_t count = 0;
+  while (count > 0 || !keys.empty()) {
+    for (std::size_t i = count; i-- > 0;) {
+      if (!take_turn(searches[i])) searches[i] = searches[--count];
+    }
+    for (; count < searches.size() && !keys.empty(); keys = keys.subspan(1)) {
+      const char* head = head_of(list_of(keys.front()));
+      if (head == nullptr) continue;
+      prefetch(&link_of(head, 0));
+      searches[count++] = {keys.front(), head};
+    }
+  }
+}
+
+bool SlotLists::take_turn(Search& search) {
+  auto& [key, at, next, level] = search;
+  const char* too_far = next;
+  if (next != nullptr && EntryKey::of_entry(next).key < key) {
+    too_far = nullptr;
+    at = next;
+    next = link_of(at, level).load();
+  }
+  while (next == too_far) {
+    if (level == 0) return false;
+    next = link_of(at, --level).load();
+  }
+  prefetch(&link_of(next, level), level * sizeof(Link) + kEntryKeyBytes);
+  return true;
 }
 
 const char* SlotLists::descend(const char* head, const EntryKey* key, Path& path) {

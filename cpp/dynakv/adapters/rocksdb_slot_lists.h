@@ -21,6 +21,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/random.h"
@@ -53,6 +54,9 @@ class SlotLists {
   static char* place_in(char* memory, std::size_t height);
   /// REQUIRES: the entry is at a place_in() that outlives the lists, and no other is equal to it.
   void insert(char* entry);
+  /// Brings into the processor's cache what inserts of these keys will look at. It searches for
+  /// several in turns, so that their waits for memory overlap.
+  void expect(std::span<const BytesView> keys) const;
 
   /// Each of these returns an entry, or null when there is no such one.
   const char* first() const { return first_from(0); }
@@ -82,6 +86,16 @@ class SlotLists {
   /// For each level, the last entry before some key, or the head.
   using Path = std::array<const char*, kHeightMax>;
 
+  /// A search that has got as far as `at`, and will look at `next` in its next turn.
+  struct Search {
+    BytesView key;
+    const char* at = nullptr;
+    const char* next = nullptr;
+    std::size_t level = kHeightMax;
+  };
+
+  /// Asks for the memory of one more entry; false when the search has ended.
+  static bool take_turn(Search& search);
   static Link& link_of(const char* entry, std::size_t level);
   static void expect_after(const char* entry, std::size_t level, std::size_t bytes);
   static std::size_t list_of(BytesView key);

@@ -16,6 +16,7 @@
 #include "dynakv/adapters/rocksdb_log_gaps.h"
 #include "dynakv/adapters/rocksdb_manifest.h"
 #include "dynakv/adapters/rocksdb_mark.h"
+#include "dynakv/adapters/rocksdb_memtable.h"
 #include "dynakv/adapters/rocksdb_pace.h"
 #include "dynakv/adapters/rocksdb_pending.h"
 #include "dynakv/adapters/rocksdb_read_ahead.h"
@@ -242,6 +243,8 @@ Status RocksDbStore::write_step() {
   }
   stop_counting_on_this_thread();
   rocksdb::WriteBatch& batch = parts_->pending.make_batch(parts_->families);
+  const std::vector<BytesView> keys = parts_->pending.keys_in(Space::objects);
+  const AnnouncedKeys announced(keys);
   const rocksdb::Status status = parts_->db->Write(rocksdb::WriteOptions(), &batch);
   if (const auto failure = health.failure()) return fail(*failure);  // the listener came first
   if (is_no_space(status)) {

@@ -69,6 +69,10 @@ std::vector<Bytes> answers_of(const MemtableDb& store, Random random) {
     answers.push_back(store.get(draw_edge_key(random), moment));
     walk_at_random(*store.cursor(moment), random, answers);
     const Bytes key = draw_edge_key(random);
+    std::vector<Bytes> others(random.below(40));
+    for (Bytes& other : others) other = draw_edge_key(random);
+    const std::vector<BytesView> views(others.begin(), others.end());
+    const AnnouncedKeys announced(views);
     const bool erases = random.chance(1, 4);
     EXPECT_TRUE(
         (erases ? store.db->Delete({}, key) : store.db->Put({}, key, std::to_string(i))).ok());
