@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "dynakv/base/check.h"
+
 namespace dynakv {
 namespace {
 
@@ -15,13 +17,48 @@ Bytes behind(BytesView key) { return Bytes(key) + '\0'; }
 
 }  // namespace
 
+/// Answers the scans of a wish, and keeps what they find as the pieces of its job.
+class RocksDbReadAhead::Rehearsal final : public Scanner {
+ public:
+  Rehearsal(RocksDbReadAhead& ahead, Job& job)
+      : job_(job), cursor_(ahead.db_, ahead.objects_, job.wish.is_sequential ? kBytesAtATime : 0) {}
+
+  void run() { job_.wish.rehearse(*this); }
+
+  Result<Records> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
+    DYNAKV_CHECK(space == Space::objects && !last.empty());
+    Records found;
+    if (first >= last || limit.is_reached()) return found;
+    if (const Status scanned = cursor_.scan({first, last, limit}, {}, found); !scanned) {
+      // Nobody need search for the damage here: the real scan meets it, and knows what to do.
+      condition_ = StoreCondition::failed;
+      return fail(scanned.error());
+    }
+    keep(first, limit.is_reached_by(found) ? behind(found.back().first) : Bytes(last), found);
+    return found;
+  }
+  StoreCondition condition() const override { return condition_; }
+
+ private:
+  /// What is not kept has at least come into the operating system's cache.
+  void keep(BytesView first, Bytes end, const Records& records) {
+    Pieces& pieces = job_.pieces;
+    if (job_.bytes >= kBytesMax || (!pieces.empty() && first < pieces.rbegin()->second.end)) return;
+    job_.bytes += first.size() + end.size();
+    for (const auto& [key, value] : records) job_.bytes += key.size() + value.size();
+    pieces.emplace_hint(pieces.end(), first, Piece{std::move(end), records});
+  }
+
+  Job& job_;
+  RocksDbCursor cursor_;
+  StoreCondition condition_ = StoreCondition::healthy;
+};
+
 bool RocksDbReadAhead::add(ReadAhead wish, const RocksDbPending& pending) {
   collect();
-  if (wish.ranges.empty() || jobs_.size() >= kJobsMax) return false;
+  if (jobs_.size() >= kJobsMax) return false;
   auto job = std::make_unique<Job>(Job{.wish = std::move(wish)});
-  const auto& ranges = job->wish.ranges;
-  for (const auto& [key, value] :
-       pending.range(Space::objects, ranges.front().first, ranges.back().last)) {
+  for (const auto& [key, value] : pending.range(Space::objects, {}, {})) {
     job->changed.emplace_back(key);
   }
   const std::lock_guard lock(mutex_);
@@ -42,26 +79,9 @@ void RocksDbReadAhead::read_waiting() {
     Job& job = *waiting_.front();
     waiting_.erase(waiting_.begin());
     lock.unlock();
-    read(job);
+    Rehearsal(*this, job).run();
     lock.lock();
     job.has_ended = true;
-  }
-}
-
-void RocksDbReadAhead::read(Job& job) {
-  ScanLimit& limit = job.wish.limit;
-  for (const auto& [first, last] : job.wish.ranges) {
-    if (limit.is_reached()) return;
-    Piece piece;
-    // Whoever scans meets the error, and knows what to do.
-    const RecordScan scan{db_, objects_, first, last, limit, kBytesAtATime};
-    if (!scan_records(scan, {}, piece.records)) return;
-    for (const auto& record : piece.records) {
-      limit.take(record);
-      job.bytes += record.first.size() + record.second.size();
-    }
-    piece.end = limit.is_reached() ? behind(piece.records.back().first) : last;
-    job.pieces.emplace(first, std::move(piece));
   }
 }
 

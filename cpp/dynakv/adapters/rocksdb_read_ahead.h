@@ -6,8 +6,8 @@
 // lies at and behind it is read from the store again.
 //
 // Invariant 1: a piece holds just what the store has in its range, the pending batch in view.
-// Invariant 2: pieces do not overlap. Invariant 3: no more than kBytesMax are kept, or what one
-// wish has brought.
+// Invariant 2: pieces do not overlap. Invariant 3: no more than kBytesMax are kept, and what one
+// scan has brought beyond that.
 //
 // Threads: one strand, except read_waiting().
 #pragma once
@@ -71,7 +71,8 @@ class RocksDbReadAhead {
     bool has_ended = false;
   };
 
-  void read(Job& job);
+  class Rehearsal;
+
   /// Takes over what was read.
   void collect();
   void keep(Bytes first, Piece piece);

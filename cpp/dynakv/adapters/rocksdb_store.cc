@@ -188,8 +188,9 @@ Result<std::vector<std::pair<Bytes, Bytes>>> RocksDbStore::scan(Space space, Byt
     next = parts_->ahead->take(first, last, limit, found);
   }
   if (!next) return found;
-  const Status scanned = scan_records({*parts_->db, parts_->family(space), *next, last, limit},
-                                      parts_->pending.range(space, *next, last), found);
+  RocksDbCursor cursor(*parts_->db, parts_->family(space));
+  const Status scanned =
+      cursor.scan({*next, last, limit}, parts_->pending.range(space, *next, last), found);
   if (!scanned) return fail(scanned.error());
   return found;
 }

@@ -102,7 +102,7 @@ void MerkleTrees::grow_some(ScanLimit limit) {
     return replace_trees(slot, std::exchange(growth_, std::nullopt)->trees);
   }
   growth_->next = records->back().first + '\0';
-  store_.read_ahead({{{growth_->next, end}}, limit});
+  store_.read_ahead(reads_of_ranges({{growth_->next, end}}, limit));
 }
 
 std::optional<Slot> MerkleTrees::read_some(ScanLimit limit) {
@@ -125,7 +125,7 @@ std::optional<Slot> MerkleTrees::read_some(ScanLimit limit) {
   if (scanned->is_last || behind >= reading_->end) {
     reading_.reset();
   } else {
-    store_.read_ahead({{{reading_->next, begin_of_slot(reading_->end)}}, limit});
+    store_.read_ahead(reads_of_ranges({{reading_->next, begin_of_slot(reading_->end)}}, limit));
   }
   if (!scanned->has_damage) return std::nullopt;
   const auto damaged = static_cast<Slot>(behind - 1);

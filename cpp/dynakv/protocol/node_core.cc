@@ -221,7 +221,12 @@ std::optional<ReadAhead> NodeCore::reads_of(Now now, const NodeId& from,
                                             const Message& message) const {
   const auto* request = std::get_if<RecoveryRequest>(&message.body);
   if (request != nullptr) return parts_->recovery.reads_of(now, from, *request);
-  return parts_->scans.reads_of(message);
+  const auto* status = std::get_if<StatusRequest>(&message.body);
+  if (status != nullptr && status->key.empty() && !status->bucket.empty()) {
+    return ReadAhead{
+        [bucket = status->bucket](Scanner& store) { (void)has_objects_of(store, bucket); }};
+  }
+  return parts_->scans.reads_of(now, message);
 }
 
 bool NodeCore::needs_object(const Message& message, Bytes& store_key) const {

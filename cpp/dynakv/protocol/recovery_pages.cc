@@ -36,14 +36,15 @@ std::optional<ReadAhead> Recovery::reads_of(Now now, const NodeId& from,
   if (!view_.has_layout()) return std::nullopt;
   const auto wished = wished_by(from, request);
   if (!wished) return std::nullopt;
-  ReadAhead reads{{}, {options_.scan_count, page_bytes(now)}};
+  std::vector<KeyRange> ranges;
   for (const auto& [begin, end] : ranges_of(*wished, request.from.slot)) {
     const bool is_in_slot = begin == request.from.slot;
-    reads.ranges.push_back(
+    ranges.push_back(
         {is_in_slot ? store_key_at(request.from) : begin_of_slot(begin), begin_of_slot(end)});
-    if (reads.ranges.size() == kStretchesMax) break;
+    if (ranges.size() == kStretchesMax) break;
   }
-  return reads;
+  if (ranges.empty()) return std::nullopt;
+  return reads_of_ranges(std::move(ranges), {options_.scan_count, page_bytes(now)});
 }
 
 Result<SlotSet> Recovery::wished_by(const NodeId& requester, const RecoveryRequest& request) const {

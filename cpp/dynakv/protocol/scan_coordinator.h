@@ -62,7 +62,7 @@ class ScanCoordinator final : public Machine {
   /// The other half: what this node has.
   void handle_message(Now now, const Origin& from, const ReplicaScan& request, Outbox& out);
   /// What the store should have read before the question comes; nothing for other messages.
-  std::optional<ReadAhead> reads_of(const Message& message) const;
+  std::optional<ReadAhead> reads_of(Now now, const Message& message) const;
 
  private:
   enum class Answer : std::uint8_t { pending, listed, failed };

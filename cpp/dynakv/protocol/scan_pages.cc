@@ -13,8 +13,9 @@
 namespace dynakv {
 namespace {
 
-/// Slots that the store reads ahead for one page. Most pages go no further.
-constexpr std::uint32_t kSlotsReadAheadMax = 64;
+/// A bucket that is alone in the store fills a page with five scans.
+constexpr std::size_t kStrideGrowth = 8;
+constexpr std::size_t kStrideMax = 512;
 
 /// Where the bucket's objects begin in the slot.
 Bytes begin_of_bucket(BytesView bucket, std::uint32_t slot) {
@@ -32,10 +33,11 @@ Result<bool> shows_value(BytesView encoded, WallTime wall) {
                      [wall](const Sibling& sibling) { return is_visible(sibling, wall); });
 }
 
-/// Walks over the store from place to place, and collects names.
+/// Walks over the store from place to place, and collects names. It never goes back, because what
+/// was read ahead is handed out once.
 class Lister {
  public:
-  Lister(Store& store, const ReplicaScan& request, const ScanOptions& options, WallTime wall)
+  Lister(Scanner& store, const ReplicaScan& request, const ScanOptions& options, WallTime wall)
       : store_(store),
         question_(request.question),
         slot_end_(request.slot_end),
@@ -48,8 +50,8 @@ class Lister {
   bool is_done() const {
     return limit_.is_reached() || steps_left_ == 0 || slot_of_place(place_) >= slot_end_;
   }
-  /// Looks at the records of one slot, or passes over slots without any. Errors: corruption in the
-  /// slot damaged(), behind which the next step begins; storage.
+  /// Looks at the next records. Errors: corruption in the slot damaged(), behind which the next
+  /// step begins; storage.
   Status step() {
     --steps_left_;
     looked_at_ = slot_of_place(place_);
@@ -63,22 +65,59 @@ class Lister {
 
  private:
   Status list_keys() {
+    if (stride_ > 1) return list_across_slots();
     const std::uint32_t slot = looked_at_;
     const Bytes first = std::max(place_, begin_of_bucket(question_.bucket, slot));
     const Bytes last = end_of_bucket(question_.bucket, static_cast<Slot>(slot));
-    if (first >= last) return pass_over(slot + 1);
-    const auto records = store_.scan(Space::objects, first, last, limit_);
-    if (!records) return fail(records.error());
-    if (records->empty()) return pass_over(slot + 1);
-    for (const auto& record : *records) {
-      const auto shown = look_at(record);
-      if (!shown) return fail(shown.error());
-      limit_.take(record);
-      if (shown->is_shown && shown->parts.key.starts_with(question_.prefix)) {
-        names_.push_back({Bytes(shown->parts.key)});
+    bool has_keys = false;
+    if (first < last) {
+      const auto records = store_.scan(Space::objects, first, last, limit_);
+      if (!records) return fail(records.error());
+      for (const auto& record : *records) {
+        if (const Status listed = list_key(record); !listed) return listed;
+      }
+      has_keys = !records->empty();
+      place_ = limit_.is_reached() ? records->back().first + '\0' : last;
+    }
+    if (limit_.is_reached()) return {};
+    if (!has_met_other_buckets_) return list_across_slots();
+    // Their objects may be large. They are only looked at to pass over slots that are empty.
+    place_ = begin_of_slot(slot + 1);
+    return has_keys || is_done() ? Status{} : list_across_slots();
+  }
+
+  /// Looks at whatever comes next, and at more each time while no other bucket is in between.
+  Status list_across_slots() {
+    auto page = scan_round_damage(store_, {.first = place_, .slot_end = slot_end_},
+                                  limit_.at_most(stride_));
+    if (!page) return fail(page.error());
+    for (const auto& record : page->records) {
+      const auto parts = parse_object_key(record.first);
+      if (!parts || parts->bucket != question_.bucket) {
+        has_met_other_buckets_ = true;
+        limit_.take_bytes_of(record);
+      } else if (const Status listed = list_key(record); !listed) {
+        return listed;
       }
     }
-    place_ = limit_.is_reached() ? records->back().first + '\0' : begin_of_slot(slot + 1);
+    if (page->has_damage) {
+      // It may be another bucket's. The next step asks that slot for this bucket alone.
+      has_met_other_buckets_ = true;
+      place_ = std::max(place_, begin_of_slot(slot_of_place(page->next) - 1));
+    } else {
+      place_ = std::move(page->next);
+    }
+    stride_ = has_met_other_buckets_ ? 1 : std::min(stride_ * kStrideGrowth, kStrideMax);
+    return {};
+  }
+
+  Status list_key(const ScanLimit::Record& record) {
+    const auto shown = look_at(record);
+    if (!shown) return fail(shown.error());
+    limit_.take(record);
+    if (shown->is_shown && shown->parts.key.starts_with(question_.prefix)) {
+      names_.push_back({Bytes(shown->parts.key)});
+    }
     return {};
   }
 
@@ -88,6 +127,7 @@ class Lister {
     if (next->empty()) return {};
     const auto shown = look_at(next->front());
     if (!shown) return fail(shown.error());
+    limit_.take_bytes_of(next->front());
     const BytesView name = shown->parts.bucket;
     const bool is_wanted = name.starts_with(question_.prefix);
     const bool is_known = std::any_of(names_.begin(), names_.end(),
@@ -96,16 +136,6 @@ class Lister {
     // Behind a deleted key, the bucket may have another one.
     const bool is_told = !is_wanted || is_known || shown->is_shown;
     place_ = is_told ? end_of_bucket(name, shown->parts.slot) : next->front().first + '\0';
-    return {};
-  }
-
-  /// To the next slot that has any objects.
-  Status pass_over(std::uint32_t slot) {
-    place_ = begin_of_slot(slot);
-    if (slot >= slot_end_) return {};
-    const auto next = next_record();
-    if (!next) return fail(next.error());
-    if (!next->empty()) place_ = begin_of_slot(slot_of_place(next->front().first));
     return {};
   }
 
@@ -134,7 +164,7 @@ class Lister {
     return Shown{*parts, *is_shown};
   }
 
-  Store& store_;
+  Scanner& store_;
   const ScanQuestion& question_;
   const std::uint32_t slot_end_;
   const WallTime wall_;
@@ -143,8 +173,16 @@ class Lister {
   std::uint32_t looked_at_ = 0;
   ScanLimit limit_;
   std::size_t steps_left_;
+  /// How many records list_across_slots() asks for.
+  std::size_t stride_ = 1;
+  bool has_met_other_buckets_ = false;
   std::vector<ListedName> names_;
 };
+
+bool has_slots(const ReplicaScan& request) {
+  const Bytes& from = request.question.from;
+  return !from.empty() && slot_of_place(from) < request.slot_end && request.slot_end <= kSlotCount;
+}
 
 }  // namespace
 
@@ -157,9 +195,8 @@ void ScanCoordinator::handle_message(Now now, const Origin& from, const ReplicaS
 
 Result<ReplicaScanPage> ScanCoordinator::make_page(Now now, const ReplicaScan& request) {
   const std::uint32_t first = slot_of_place(request.question.from);
-  if (request.question.from.empty() || first >= request.slot_end || request.slot_end > kSlotCount) {
+  if (!has_slots(request))
     return fail(ErrorCode::invalid_argument, "there are no such slots to scan");
-  }
   Lister lister(store_, request, options_, now.wall);
   SlotSet incomplete;
   while (!lister.is_done()) {
@@ -180,22 +217,22 @@ Result<ReplicaScanPage> ScanCoordinator::make_page(Now now, const ReplicaScan& r
   return page;
 }
 
-std::optional<ReadAhead> ScanCoordinator::reads_of(const Message& message) const {
+std::optional<ReadAhead> ScanCoordinator::reads_of(Now now, const Message& message) const {
   const auto* asked = std::get_if<ScanRequest>(&message.body);
   const auto* passed_on = std::get_if<ReplicaScan>(&message.body);
   if (asked == nullptr && passed_on == nullptr) return std::nullopt;
-  const ScanQuestion& question = asked != nullptr ? asked->question : passed_on->question;
-  if (question.bucket.empty() || question.bucket.size() > kBucketNameBytesMax) return std::nullopt;
-  const std::uint32_t first = question.from.empty() ? 0 : slot_of_place(question.from);
-  const std::size_t count = std::min<std::size_t>(question.count_max, options_.record_count);
-  ReadAhead reads{{}, {count, options_.page_bytes}};
-  for (std::uint32_t slot = first;
-       slot < std::min<std::size_t>(first + kSlotsReadAheadMax, kSlotCount); ++slot) {
-    const Bytes begin = std::max(question.from, begin_of_bucket(question.bucket, slot));
-    Bytes end = end_of_bucket(question.bucket, static_cast<Slot>(slot));
-    if (begin < end) reads.ranges.push_back({begin, std::move(end)});
-  }
-  return reads;
+  // Where a coordinator's own page ends is not chosen yet.
+  ReplicaScan request =
+      passed_on != nullptr ? *passed_on : ReplicaScan{{}, asked->question, kSlotCount};
+  if (request.question.from.empty()) request.question.from = begin_of_slot(0);
+  if (!has_slots(request) || request.question.bucket.size() > kBucketNameBytesMax)
+    return std::nullopt;
+  return ReadAhead{[request = std::move(request), options = options_, now](Scanner& store) {
+    Lister lister(store, request, options, now.wall);
+    while (!lister.is_done()) {
+      if (!lister.step()) return;
+    }
+  }};
 }
 
 }  // namespace dynakv

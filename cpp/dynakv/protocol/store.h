@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <map>
 #include <optional>
@@ -41,8 +42,12 @@ class ScanLimit {
   bool is_reached() const { return count_ == 0 || bytes_ == 0; }
   void take(const Record& record) {
     --count_;
+    take_bytes_of(record);
+  }
+  void take_bytes_of(const Record& record) {
     bytes_ -= std::min(bytes_, record.first.size() + record.second.size());
   }
+  ScanLimit at_most(std::size_t count) const { return {std::min(count, count_), bytes_}; }
   /// Whether a scan that found these records may have left others behind them.
   bool is_reached_by(const std::vector<Record>& records) const {
     ScanLimit left = *this;
@@ -55,35 +60,39 @@ class ScanLimit {
   std::size_t bytes_;
 };
 
-/// Objects that scans will soon ask for: those of these ranges, each up to and without `last`, in
-/// this order and up to the limit.
-struct ReadAhead {
-  struct Range {
-    Bytes first;
-    Bytes last;
-  };
-  std::vector<Range> ranges;
-  ScanLimit limit;
-};
-
 /// Whether client writes may be accepted. Reads, repair and deletes go on when the disk is full.
 enum class StoreCondition : std::uint8_t { healthy, disk_full, failed };
 
-class Store {
+/// As much of a store as it takes to walk over its records.
+class Scanner {
  public:
-  virtual ~Store() = default;
+  virtual ~Scanner() = default;
 
+  /// The records of [first, last) in the order of their keys up to the limit, the pending batch in
+  /// view. An empty `last` means "to the end". Errors: corruption, storage.
+  virtual Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first,
+                                                            BytesView last, ScanLimit limit) = 0;
+
+  virtual StoreCondition condition() const = 0;
+};
+
+/// Scans of objects that will soon come.
+struct ReadAhead {
+  /// Makes them once in advance, for each may depend on what the last one found. It runs on another
+  /// thread, so it owns all that it uses. REQUIRES: each scan has a `last`.
+  std::function<void(Scanner&)> rehearse;
+  /// Whether they go over whole slots, so that it pays to read much at a time.
+  bool is_sequential = false;
+};
+
+class Store : public Scanner {
+ public:
   /// The value under `key`, with the pending batch in view; nothing when there is none.
   /// Errors: corruption (never "not found", I20), storage.
   virtual Result<std::optional<Bytes>> get(Space space, BytesView key) = 0;
 
   virtual void put(Space space, BytesView key, BytesView value) = 0;
   virtual void erase(Space space, BytesView key) = 0;
-
-  /// The records of [first, last) in the order of their keys up to the limit, the pending batch in
-  /// view. An empty `last` means "to the end". Errors: corruption, storage.
-  virtual Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first,
-                                                            BytesView last, ScanLimit limit) = 0;
 
   /// Lets the driver have this read beside the thread that uses the store. Scans answer the same as
   /// without it. False: to wait for it would save nothing.
@@ -97,8 +106,6 @@ class Store {
     (void)object_key;
     return false;
   }
-
-  virtual StoreCondition condition() const = 0;
 };
 
 class DurableStore : public Store {

@@ -8,7 +8,7 @@
 
 namespace dynakv {
 
-Result<ScannedPage> scan_round_damage(Store& store, const ScanStart& from, ScanLimit limit) {
+Result<ScannedPage> scan_round_damage(Scanner& store, const ScanStart& from, ScanLimit limit) {
   const auto begin_of = [&](std::uint32_t slot) { return from.prefix + begin_of_slot(slot); };
   const Bytes begin = from.first.empty() ? begin_of(0) : from.first;
   const auto scan_until = [&](std::uint32_t slot) {
@@ -47,30 +47,44 @@ Result<ScannedPage> scan_round_damage(Store& store, const ScanStart& from, ScanL
   return page;
 }
 
-void read_ahead(Store& store, const std::vector<std::uint32_t>& slots, BytesView first,
-                ScanLimit limit) {
-  ReadAhead wish{{}, limit};
-  for (const std::uint32_t slot : slots) {
-    wish.ranges.push_back({begin_of_slot(slot), begin_of_slot(slot + 1)});
-  }
-  if (slots.empty()) return;
-  Bytes& begin = wish.ranges.front().first;
-  if (first > begin && first < wish.ranges.front().last) begin = Bytes(first);
-  store.read_ahead(std::move(wish));
+ReadAhead reads_of_ranges(std::vector<KeyRange> ranges, ScanLimit limit) {
+  auto rehearse = [ranges = std::move(ranges), limit](Scanner& store) {
+    ScanLimit left = limit;
+    for (const auto& [first, last] : ranges) {
+      const auto records = store.scan(Space::objects, first, last, left);
+      if (!records) return;
+      for (const auto& record : *records) left.take(record);
+      if (left.is_reached()) return;
+    }
+  };
+  return {.rehearse = std::move(rehearse), .is_sequential = true};
 }
 
-Result<bool> has_objects_of(Store& store, BytesView bucket) {
+void read_ahead(Store& store, const std::vector<std::uint32_t>& slots, BytesView first,
+                ScanLimit limit) {
+  std::vector<KeyRange> ranges;
+  for (const std::uint32_t slot : slots) {
+    ranges.push_back({begin_of_slot(slot), begin_of_slot(slot + 1)});
+  }
+  if (slots.empty()) return;
+  Bytes& begin = ranges.front().first;
+  if (first > begin && first < ranges.front().last) begin = Bytes(first);
+  store.read_ahead(reads_of_ranges(std::move(ranges), limit));
+}
+
+Result<bool> has_objects_of(Scanner& store, BytesView bucket) {
   std::uint32_t slot = 0;
   while (slot < kSlotCount) {
     const Bytes place = object_place(bucket, range_of(static_cast<Slot>(slot)).first());
-    const auto next = store.scan(Space::objects, place, {}, 1);
+    const auto next = store.scan(Space::objects, place, begin_of_slot(kSlotCount), 1);
     if (!next) return fail(next.error());
     if (next->empty()) return false;
     const auto parts = parse_object_key(next->front().first);
     if (!parts) return fail(ErrorCode::corruption, "a record of an object has a malformed key");
     if (parts->bucket == bucket) return true;
     // The slots between the two have no objects at all.
-    slot = std::max<std::uint32_t>(slot + 1, to_number(parts->slot));
+    const bool is_past = next->front().first >= end_of_bucket(bucket, parts->slot);
+    slot = std::max<std::uint32_t>(slot + 1, to_number(parts->slot) + (is_past ? 1u : 0u));
   }
   return false;
 }

@@ -34,7 +34,16 @@ struct ScannedPage {
 };
 
 /// The records up to the limit. Errors: storage, when the store serves no more.
-Result<ScannedPage> scan_round_damage(Store& store, const ScanStart& from, ScanLimit limit);
+Result<ScannedPage> scan_round_damage(Scanner& store, const ScanStart& from, ScanLimit limit);
+
+/// From `first` up to and without `last`.
+struct KeyRange {
+  Bytes first;
+  Bytes last;
+};
+
+/// The objects of these ranges, in this order and up to the limit.
+ReadAhead reads_of_ranges(std::vector<KeyRange> ranges, ScanLimit limit);
 
 /// Slots that one call of read_ahead() looks at.
 inline constexpr std::size_t kSlotsAheadMax = 16;
@@ -46,6 +55,6 @@ void read_ahead(Store& store, const std::vector<std::uint32_t>& slots, BytesView
 
 /// Whether there is any object of the bucket. It looks for one in each slot, in one go.
 /// Errors: corruption, storage.
-Result<bool> has_objects_of(Store& store, BytesView bucket);
+Result<bool> has_objects_of(Scanner& store, BytesView bucket);
 
 }  // namespace dynakv

@@ -4,6 +4,7 @@
 
 #include "dynakv/adapters/memory_store.h"
 #include "dynakv/base/random.h"
+#include "dynakv/protocol/store_scan.h"
 #include "tests/cpp/adapters/rocksdb_testing.h"
 
 namespace dynakv {
@@ -216,7 +217,8 @@ TYPED_TEST(StoreContract, AgreesWithAMapOverManyRandomSteps) {
       const Bytes begin = key();
       const Bytes middle = std::max(begin, key());
       const Bytes end = std::max(middle, key());
-      this->store().read_ahead({{{begin, middle}, {middle, end}}, 1 + random.below(30)});
+      this->store().read_ahead(reads_of_ranges(
+          {{begin, middle}, {random.chance(1, 4) ? begin : middle, end}}, 1 + random.below(30)));
     }
     if (random.chance(1, 2)) this->store().finish_reads();
     if (random.chance(1, 2)) this->write();
@@ -243,7 +245,7 @@ TEST(RocksDbStore, ScansTakeWhatWasReadAheadOnce) {
   ASSERT_TRUE(store->write_step());
   ASSERT_TRUE(store->flush());
   EXPECT_FALSE(store->has_reads());
-  ASSERT_TRUE(store->read_ahead({{{"10", "20"}, {"30", "40"}}, 15}));
+  ASSERT_TRUE(store->read_ahead(reads_of_ranges({{"10", "20"}, {"30", "40"}}, 15)));
   EXPECT_TRUE(store->has_reads());
   store->finish_reads();
   EXPECT_FALSE(store->has_reads());

@@ -3,6 +3,7 @@
 #include "dynakv/domain/ring.h"
 #include "dynakv/protocol/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
+#include "tests/cpp/support/damaged_store.h"
 
 namespace dynakv::testing {
 namespace {
@@ -88,6 +89,28 @@ TEST_F(Amnesia, B36AWipedNodeTakesItsIdentityOverAndRecoversAll) {
               Values{"v" + std::to_string(i)});
   }
   EXPECT_EQ(counter(1, "read_repairs") + counter(2, "read_repairs"), 0u);
+}
+
+TEST_F(Amnesia, B43RecoveryMissesNothingAfterAReadErrorThatPasses) {
+  cluster_.protocol.recovery.scan_count = 4;
+  std::vector<std::shared_ptr<DamagedStore>> stores;
+  for (const int i : {1, 2}) {
+    cluster_.crash(i);
+    cluster_.node(i).store =
+        stores.emplace_back(std::make_shared<DamagedStore>(*cluster_.node(i).store));
+    cluster_.start(i);
+    cluster_.connect(i);
+    cluster_.run();
+  }
+  come_back_wiped();
+  wait_for_suspicion();
+  be_refused_by(1);
+  for (const auto& store : stores) store->failing_scan = store->scan_count + 1;
+  cluster_.connect(0);
+  cluster_.run();
+  EXPECT_FALSE(cluster_.core(0).is_recovering());
+  for (const auto& store : stores) EXPECT_GE(store->scan_count, store->failing_scan);
+  EXPECT_EQ(cluster_.node(0).store->scan(Space::objects, {}, {}, 100)->size(), 20u);
 }
 
 TEST_F(Amnesia, ANameWhoseNodeMayBeAliveIsNotTakenOver) {

@@ -159,7 +159,7 @@ TEST(Scan, DamageConcernsOnlyItsOwnBucket) {
   cluster.start(0);
   cluster.connect(0);
   cluster.run();
-  // The first scan begins the recovery of the slot.
+  // The first scan may begin the recovery of the slot.
   cluster.scan(0, {"b", "", "", 100});
   for (int i = 0; i < 100 && cluster.core(0).is_recovering(); ++i) {
     cluster.advance(milliseconds(100));
@@ -167,6 +167,108 @@ TEST(Scan, DamageConcernsOnlyItsOwnBucket) {
   ASSERT_FALSE(cluster.core(0).is_recovering());
   EXPECT_EQ(scan_all(cluster, {"b", "", "", 100}), in_order(keys, "b"));
   EXPECT_FALSE(cluster.core(0).is_recovering()) << "each scan begins a recovery again";
+}
+
+/// Notes what its scans ask for, and how much they bring.
+class WatchedStore final : public MemoryStore {
+ public:
+  explicit WatchedStore(const MemoryStore& store) : MemoryStore(store) {}
+
+  Result<std::vector<ScanLimit::Record>> scan(Space space, BytesView first, BytesView last,
+                                              ScanLimit limit) override {
+    auto records = MemoryStore::scan(space, first, last, limit);
+    for (const auto& [key, value] : *records) bytes += value.size();
+    ranges.emplace_back(first,
+                        limit.is_reached_by(*records) ? records->back().first + '\0' : Bytes(last));
+    return records;
+  }
+
+  std::vector<std::pair<Bytes, Bytes>> ranges;
+  std::size_t bytes = 0;
+};
+
+/// A first node whose store a test fills by itself, with many keys in little time.
+class ScanOfOneOwner : public ::testing::Test {
+ protected:
+  ScanOfOneOwner() {
+    cluster_.crash(0);
+    cluster_.node(0).store = store_ = std::make_shared<WatchedStore>(*cluster_.node(0).store);
+    cluster_.start(0);
+    cluster_.connect(0);
+    cluster_.run();
+  }
+
+  void fill(const Bytes& bucket, int count, std::size_t value_bytes = 1) {
+    cluster_.write(0, CoreCluster::put_of("k0", Bytes(value_bytes, 'v'), {}, bucket));
+    cluster_.run();
+    const Bytes object = **store_->get(Space::objects, object_key({bucket, "k0"}));
+    for (const Bytes& key : keys_with("k", count)) {
+      store_->put(Space::objects, object_key({bucket, key}), object);
+    }
+    EXPECT_TRUE(store_->write_step());
+  }
+
+  /// The answer. The store then tells what it took, which must be just what was rehearsed.
+  template <typename Answer>
+  Answer ask(Body question) {
+    Message message{RequestId{}, std::move(question)};
+    store_->ranges.clear();
+    cluster_.core(0).reads_of(cluster_.now, cluster_.id(1), message).value().rehearse(*store_);
+    const auto rehearsed = std::exchange(store_->ranges, {});
+    for (std::size_t i = 1; i < rehearsed.size(); ++i) {
+      EXPECT_LE(rehearsed[i - 1].second, rehearsed[i].first) << "a record is handed out once";
+    }
+    store_->bytes = 0;
+    Outbox out;
+    cluster_.core(0).handle_message(cluster_.now, cluster_.id(1), std::move(message), out);
+    EXPECT_TRUE(store_->ranges == rehearsed) << "the node's loop would wait for the disk";
+    return std::get<Answer>(std::get<Send>(out.take().at(0)).message.body);
+  }
+  ReplicaScanPage page_of(const Bytes& bucket, const Bytes& from = begin_of_slot(0)) {
+    return ask<ReplicaScanPage>(
+        ReplicaScan{{cluster_.layout.version}, {bucket, "", from, 100}, kSlotCount});
+  }
+  std::vector<Bytes> list(const Bytes& bucket) {
+    std::vector<Bytes> names;
+    for (Bytes from = begin_of_slot(0); slot_of_place(from) < kSlotCount;) {
+      const ReplicaScanPage page = page_of(bucket, from);
+      for (const auto& [name] : page.names) names.push_back(name);
+      from = page.next;
+    }
+    return names;
+  }
+
+  CoreCluster cluster_{3};
+  std::shared_ptr<WatchedStore> store_;
+};
+
+TEST_F(ScanOfOneOwner, ReadsOnlyWhatWasReadAheadHoweverBucketsAreMixed) {
+  std::map<Bytes, int> counts;
+  for (const auto& [added, count] :
+       {std::pair{"c", 20'000}, {"a", 30}, {"e", 700}, {"d", 20'000}}) {
+    fill(added, counts[added] = count);
+    for (const auto& [bucket, size] : counts) {
+      EXPECT_TRUE(list(bucket) == in_order(keys_with("k", size), bucket)) << bucket << added;
+    }
+  }
+  const std::vector<Bytes> buckets = list("");
+  EXPECT_EQ(std::set<Bytes>(buckets.begin(), buckets.end()), (std::set<Bytes>{"a", "c", "d", "e"}));
+  EXPECT_EQ(ask<StatusReply>(StatusRequest{"b", ""}).holding.copy, CopyState::none);
+}
+
+TEST_F(ScanOfOneOwner, APageOfALoneBucketTakesFewScans) {
+  fill("b", 1000);
+  EXPECT_EQ(page_of("b").names.size(), 100u);
+  EXPECT_LE(store_->ranges.size(), 5u);
+}
+
+TEST_F(ScanOfOneOwner, LargeObjectsOfOtherBucketsEndAPage) {
+  constexpr std::size_t kValueBytes = 100'000;
+  fill("large", 100, kValueBytes);
+  for (const Bytes bucket : {"b", ""}) {
+    page_of(bucket);
+    EXPECT_LE(store_->bytes, ScanOptions{}.page_bytes + kValueBytes);
+  }
 }
 
 TEST(Scan, BeginsItsPageAgainUnderANewLayout) {

@@ -25,9 +25,9 @@ class ScriptedStore final : public DurableStore {
                                                     ScanLimit limit) override {
     return memory_.scan(space, first, last, limit);
   }
-  bool read_ahead(ReadAhead wish) override {
+  bool read_ahead(ReadAhead) override {
     has_reads_ = has_slow_scans;
-    return has_slow_scans && !wish.ranges.empty();
+    return has_slow_scans;
   }
   bool has_reads() const override { return has_reads_; }
   void finish_reads() override { has_reads_ = false; }
