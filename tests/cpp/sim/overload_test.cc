@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <map>
 #include <string>
 #include <vector>
@@ -94,7 +95,9 @@ TEST_F(Overload, LeavesMostOfWhatANodeCanDo) {
   const Outcome best = saturate(5);
   rest();
   const Outcome flooded = flood(5 * best.done_per_second, 8);
-  EXPECT_GE(flooded.done_per_second, best.done_per_second * 7 / 10) << best.done_per_second;
+  std::printf("  %d puts a second at best, %d under overload\n", best.done_per_second,
+              flooded.done_per_second);
+  EXPECT_GE(flooded.done_per_second, best.done_per_second * 8 / 10);
   EXPECT_LE(flooded.longest, kTimeout);
   rest();
   const Outcome after = flood(best.done_per_second / 2, 2);
