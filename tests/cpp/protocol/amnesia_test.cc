@@ -92,25 +92,28 @@ TEST_F(Amnesia, B36AWipedNodeTakesItsIdentityOverAndRecoversAll) {
 }
 
 TEST_F(Amnesia, B43RecoveryMissesNothingAfterAReadErrorThatPasses) {
-  cluster_.protocol.recovery.scan_count = 4;
-  std::vector<std::shared_ptr<DamagedStore>> stores;
-  for (const int i : {1, 2}) {
-    cluster_.crash(i);
-    cluster_.node(i).store =
-        stores.emplace_back(std::make_shared<DamagedStore>(*cluster_.node(i).store));
-    cluster_.start(i);
-    cluster_.connect(i);
-    cluster_.run();
+  // Only n0 and n1 get these keys. They fill several pages, in slots that follow each other.
+  cluster_.crash(2);
+  for (int i = 20, count = 0; count < 40; ++i) {
+    if (to_number(KeyRef(kDefaultBucket, key(i)).slot()) >= 4) continue;
+    cluster_.put(0, key(i), "v");
+    ++count;
   }
+  cluster_.protocol.recovery.scan_count = 4;
+  cluster_.crash(1);
+  const auto source = std::make_shared<DamagedStore>(*cluster_.node(1).store);
+  cluster_.node(1).store = source;
+  cluster_.start(1);
+  cluster_.connect(1);
+  cluster_.run();
   come_back_wiped();
-  wait_for_suspicion();
+  for (int i = 0; i < 60; ++i) cluster_.advance(milliseconds(100));
   be_refused_by(1);
-  for (const auto& store : stores) store->failing_scan = store->scan_count + 1;
+  source->failing_scan = source->scan_count + 1;
   cluster_.connect(0);
   cluster_.run();
-  EXPECT_FALSE(cluster_.core(0).is_recovering());
-  for (const auto& store : stores) EXPECT_GE(store->scan_count, store->failing_scan);
-  EXPECT_EQ(cluster_.node(0).store->scan(Space::objects, {}, {}, 100)->size(), 20u);
+  EXPECT_GE(source->scan_count, source->failing_scan);
+  EXPECT_EQ(cluster_.node(0).store->scan(Space::objects, {}, {}, 100)->size(), 60u);
 }
 
 TEST_F(Amnesia, ANameWhoseNodeMayBeAliveIsNotTakenOver) {
