@@ -195,8 +195,9 @@ void ScanCoordinator::handle_message(Now now, const Origin& from, const ReplicaS
 
 Result<ReplicaScanPage> ScanCoordinator::make_page(Now now, const ReplicaScan& request) {
   const std::uint32_t first = slot_of_place(request.question.from);
-  if (!has_slots(request))
+  if (!has_slots(request)) {
     return fail(ErrorCode::invalid_argument, "there are no such slots to scan");
+  }
   Lister lister(store_, request, options_, now.wall);
   SlotSet incomplete;
   while (!lister.is_done()) {
@@ -225,8 +226,9 @@ std::optional<ReadAhead> ScanCoordinator::reads_of(Now now, const Message& messa
   ReplicaScan request =
       passed_on != nullptr ? *passed_on : ReplicaScan{{}, asked->question, kSlotCount};
   if (request.question.from.empty()) request.question.from = begin_of_slot(0);
-  if (!has_slots(request) || request.question.bucket.size() > kBucketNameBytesMax)
+  if (!has_slots(request) || request.question.bucket.size() > kBucketNameBytesMax) {
     return std::nullopt;
+  }
   return ReadAhead{[request = std::move(request), options = options_, now](Scanner& store) {
     Lister lister(store, request, options, now.wall);
     while (!lister.is_done()) {

@@ -88,7 +88,10 @@ Bytes end_of_bucket(BytesView bucket, Slot slot) {
   append_big_endian(prefix, to_number(slot));
   append_big_endian(prefix, static_cast<std::uint8_t>(bucket.size()));
   prefix.append(bucket);
-  return end_of_prefix(prefix);
+  Bytes end = end_of_prefix(prefix);
+  // Behind the very last name, the carry may go into the slot. A place needs both of its bytes.
+  if (end.size() < sizeof(std::uint16_t)) end.push_back('\0');
+  return end;
 }
 
 std::uint32_t slot_of_place(BytesView place) {
