@@ -54,12 +54,15 @@ class Lister {
   /// step begins; storage.
   Status step() {
     --steps_left_;
+    damaged_nearby_.reset();
     looked_at_ = slot_of_place(place_);
     const Status listed = question_.bucket.empty() ? list_bucket() : list_keys();
     if (!listed) place_ = begin_of_slot(looked_at_ + 1);
     return listed;
   }
   std::uint32_t damaged() const { return looked_at_; }
+  /// A slot in which the last step met damage that need not concern this bucket.
+  std::optional<std::uint32_t> damaged_nearby() const { return damaged_nearby_; }
 
   ReplicaScanPage take() { return {std::move(names_), std::move(place_), {}}; }
 
@@ -91,6 +94,7 @@ class Lister {
     auto page = scan_round_damage(store_, {.first = place_, .slot_end = slot_end_},
                                   limit_.at_most(stride_));
     if (!page) return fail(page.error());
+    if (page->has_damage) damaged_nearby_ = slot_of_place(page->next) - 1;
     for (const auto& record : page->records) {
       const auto parts = parse_object_key(record.first);
       if (!parts || parts->bucket != question_.bucket) {
@@ -103,7 +107,7 @@ class Lister {
     if (page->has_damage) {
       // It may be another bucket's. The next step asks that slot for this bucket alone.
       has_met_other_buckets_ = true;
-      place_ = std::max(place_, begin_of_slot(slot_of_place(page->next) - 1));
+      place_ = std::max(place_, begin_of_slot(*damaged_nearby_));
     } else {
       place_ = std::move(page->next);
     }
@@ -171,6 +175,7 @@ class Lister {
   Bytes place_;
   /// The slot of what was looked at last.
   std::uint32_t looked_at_ = 0;
+  std::optional<std::uint32_t> damaged_nearby_;
   ScanLimit limit_;
   std::size_t steps_left_;
   /// How many records list_across_slots() asks for.
@@ -202,6 +207,7 @@ Result<ReplicaScanPage> ScanCoordinator::make_page(Now now, const ReplicaScan& r
   SlotSet incomplete;
   while (!lister.is_done()) {
     const Status listed = lister.step();
+    if (const auto slot = lister.damaged_nearby()) objects_.note_damage(static_cast<Slot>(*slot));
     if (listed) continue;
     if (store_.condition() == StoreCondition::failed) return fail(listed.error());
     objects_.note_damage(static_cast<Slot>(lister.damaged()));

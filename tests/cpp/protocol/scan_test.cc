@@ -159,8 +159,9 @@ TEST(Scan, DamageConcernsOnlyItsOwnBucket) {
   cluster.start(0);
   cluster.connect(0);
   cluster.run();
-  // The first scan may begin the recovery of the slot.
+  // I20: the first scan begins the recovery of the slot.
   cluster.scan(0, {"b", "", "", 100});
+  EXPECT_TRUE(cluster.core(0).is_recovering() || cluster.counter(0, "recoveries") > 0);
   for (int i = 0; i < 100 && cluster.core(0).is_recovering(); ++i) {
     cluster.advance(milliseconds(100));
   }
