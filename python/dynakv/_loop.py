@@ -14,7 +14,7 @@ from dynakv._exceptions import ClosedError, ConfigError, RequestTimeout
 # C++ ends each request at its deadline. Should a wake-up ever be lost, the loop ends it between one
 # and two times this much later, so that no task waits for ever.
 GRACE_S = 2.0
-# With fewer tasks, nodes had better work on the first request while the next one is made.
+# So many tasks that wake together ask together. It was quicker than 16 and 32; less was not tried.
 CORK_FROM = 4
 
 

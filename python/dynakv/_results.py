@@ -113,16 +113,11 @@ class GetResult(Generic[V]):
 
     @property
     def exists(self) -> bool:
-        return self._has_only_value() or bool(self.siblings)
+        return bool(self.siblings)
 
     @property
     def in_conflict(self) -> bool:
-        return not self._has_only_value() and len(self.siblings) > 1
-
-    def _has_only_value(self) -> bool:
-        """Tell the usual case without making siblings, which costs more than a read in a batch."""
-        got = self._got
-        return self._siblings is None and isinstance(got, _core.Got) and got.has_only_value()
+        return len(self.siblings) > 1
 
     @property
     def siblings(self) -> tuple[Sibling[V], ...]:

@@ -112,6 +112,15 @@ def test_explain(kv: dynakv.Client, key: str) -> None:
     assert kv.put(key, b"v").explain is None
 
 
+def test_a_value_that_exists_can_be_changed_in_place(kv: dynakv.Client, key: str) -> None:
+    lists = kv.bucket("lists", codec=dynakv.json_codec)
+    lists.put(key, [1])
+    got = lists.get(key)
+    assert got.exists
+    got.value.append(2)
+    assert got.value == [1, 2]
+
+
 def test_ttl(kv: dynakv.Client, key: str, wait_until: Callable[..., None]) -> None:
     kv.put(key, b"short", ttl=0.3)
     seen, unseen = kv.get(key), kv.get(key)

@@ -116,8 +116,6 @@ void bind_results(py::module_& module) {
   bind_context(module);
   py::class_<Got>(module, "Got", py::is_final())
       .def("siblings", &siblings_of)
-      .def("has_only_value",
-           [](Got& got) { return only_value(got.object(), got.wall()) != nullptr; })
       .def("only_value",
            [](Got& got) -> py::object {
              const Bytes* value = only_value(got.object(), got.wall());

@@ -372,13 +372,13 @@ TEST_F(Objects, TheMemoryNeverAnswersAnythingThatTheStoreWouldNot) {
   }
 }
 
-// Memory relies on this where the hashes of two keys are equal.
 TEST(ObjectKey, TheLastBucketOfASlotEndsWhereTheNextSlotBegins) {
   for (const std::uint32_t slot : {0u, 255u, 16'383u}) {
     EXPECT_EQ(end_of_bucket(Bytes(255, '\xff'), static_cast<Slot>(slot)), begin_of_slot(slot + 1));
   }
 }
 
+// Memory relies on this where the hashes of two keys are equal.
 TEST(ObjectKey, IsThatOfOneBucketAndKeyOnly) {
   const std::vector<KeyRef> keys = {{"a", "bc"}, {"ab", "c"}, {"a", "c"}, {"b", "c"}, {"a", "b"}};
   for (const KeyRef& one : keys) {
