@@ -41,7 +41,7 @@ void SocketOutput::take(std::size_t count) {
   if (taken_ == bytes.size()) {
     taken_ = 0;
     if (bytes.capacity() > kOutputKeptMax) {
-      bytes = Bytes();
+      Bytes().swap(bytes);  // an assignment would keep the memory
     } else {
       bytes.clear();
     }

@@ -20,7 +20,7 @@ Status EncodedJoin::add(Bytes encoded) {
   Object both = object();
   both.join(decode_object(encoded).value());
   joined_ = std::move(both);
-  only_ = {};
+  Bytes().swap(only_);  // an assignment would keep the memory
   return {};
 }
 

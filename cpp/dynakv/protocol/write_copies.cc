@@ -32,7 +32,7 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
   }
   // From here on the value is in the messages that carry it. A fallback keeps what it wrote.
   set_bytes(flight, flight.is_owner ? 0 : encoded->size());
-  flight.request.value = {};
+  Bytes().swap(flight.request.value);  // an assignment would keep the memory
   send_copies(now, at, std::move(*encoded), out);
 }
 

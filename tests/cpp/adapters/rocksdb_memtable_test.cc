@@ -1,7 +1,6 @@
 // RocksDB must answer with our memtables as it does with its own.
 #include "dynakv/adapters/rocksdb_memtable.h"
 
-#include <malloc.h>
 #include <rocksdb/db.h>
 
 #include <thread>
@@ -9,6 +8,7 @@
 #include "dynakv/base/random.h"
 #include "dynakv/protocol/store_keys.h"
 #include "tests/cpp/adapters/rocksdb_testing.h"
+#include "tests/cpp/support/allocated_bytes.h"
 #include "tests/cpp/support/seeds.h"
 
 namespace dynakv {
@@ -122,12 +122,12 @@ TEST(SlotMemtable, I23ReadsLeaveNoMemoryBehind) {
   constexpr std::size_t kReads = 20'000;
   const MemtableDb store(true);
   ASSERT_TRUE(store.db->Put({}, "key", "v").ok());
-  const std::size_t before = mallinfo2().uordblks;
+  const std::size_t before = allocated_bytes();
   for (std::size_t i = 0; i < kReads; ++i) {
     ASSERT_EQ(store.get("key"), "v");
     store.cursor()->SeekToFirst();
   }
-  EXPECT_LT(mallinfo2().uordblks, before + kReads * sizeof(void*));
+  EXPECT_LT(allocated_bytes(), before + kReads * sizeof(void*));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/cpp/support/allocated_bytes.h"
 #include "tests/cpp/support/samples.h"
 
 namespace dynakv::test {
@@ -27,6 +28,19 @@ TEST(EncodedJoin, IsTheJoinOfTheObjectsI6) {
     ASSERT_EQ(join.is_absent(), expected.is_absent());
     ASSERT_TRUE(join.has_lifetime() || !ObjectOutline(expected).has_lifetime);
   }
+}
+
+TEST(EncodedJoin, KeepsAboutAsMuchAsItSaysI23) {
+  constexpr std::size_t kLargeBytes = 1u << 20;
+  Object older;
+  older.put({}, dot(1, 1), payload(Bytes(kLargeBytes, 'v')));
+  Object newer;
+  newer.put(older.context(), dot(1, 2), payload("v"));
+  const std::size_t before = allocated_bytes();
+  EncodedJoin join;
+  ASSERT_TRUE(join.add(encode_object(older)));
+  ASSERT_TRUE(join.add(encode_object(newer)));
+  EXPECT_LT(allocated_bytes(), before + join.bytes() + kLargeBytes / 4);
 }
 
 TEST(EncodedJoin, WhatItRefusesChangesNothing) {

@@ -99,6 +99,19 @@ TEST_F(TransportTest, ATurnTakesAsMuchAsItsHandlerWants) {
   EXPECT_TRUE(turns_until([&] { return door.received == "xx"; }));
 }
 
+TEST_F(TransportTest, AConnectionGivesMemoryBackAfterABurstI23) {
+  constexpr std::size_t kBurstBytes = 8u << 20;
+  Door door(reactor_);
+  Door caller(reactor_);
+  doors_ = {&door, &caller};
+  const ConnectionId connection =
+      caller.transport.dial(door.transport.listen("127.0.0.1:0", false).value());
+  ASSERT_TRUE(turns_until([&] { return caller.dialled_open == 1; }));
+  caller.transport.output(connection)->append(kBurstBytes, 'x');
+  ASSERT_TRUE(turns_until([&] { return door.received.size() == kBurstBytes; }));
+  EXPECT_LT(caller.transport.output(connection)->capacity(), kBurstBytes / 4);
+}
+
 TEST_F(TransportTest, OneDoorListensAtSeveralAddresses) {
   Door door(reactor_);
   Door caller(reactor_);

@@ -2,6 +2,7 @@
 // changes nothing.
 #include <gtest/gtest.h>
 
+#include "tests/cpp/support/allocated_bytes.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -21,6 +22,20 @@ std::optional<ErrorCode> merge(CoreCluster& cluster, const Bytes& key, Bytes obj
   write.key = key;
   write.value = std::move(object);
   return CoreCluster::error_of(cluster.write(1, std::move(write)));
+}
+
+TEST(Merge, DoesNotKeepItsObjectWhileItWaitsForTheLastOwnerI23) {
+  constexpr std::size_t kValueBytes = 500'000;
+  CoreCluster cluster(3);
+  ASSERT_EQ(CoreCluster::error_of(cluster.put(1, "k", Bytes(kValueBytes, 'v'))), std::nullopt);
+  const Bytes object = saved(cluster, "k");
+  int acknowledgements = 0;
+  cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
+    return !std::holds_alternative<ReplicaPutReply>(message.body) || ++acknowledgements % 2 == 1;
+  };
+  const std::size_t before = allocated_bytes();
+  for (int i = 0; i < 10; ++i) ASSERT_EQ(merge(cluster, "k", object), std::nullopt);
+  EXPECT_LT(allocated_bytes(), before + 2 * kValueBytes);
 }
 
 TEST(Merge, BringsSiblingsToAnotherClusterAndChangesNothingTwice) {
