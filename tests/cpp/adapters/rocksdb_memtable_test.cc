@@ -8,7 +8,7 @@
 #include "dynakv/base/random.h"
 #include "dynakv/protocol/store_keys.h"
 #include "tests/cpp/adapters/rocksdb_testing.h"
-#include "tests/cpp/support/allocated_bytes.h"
+#include "tests/cpp/support/heap_in_use.h"
 #include "tests/cpp/support/seeds.h"
 
 namespace dynakv {
@@ -122,12 +122,12 @@ TEST(SlotMemtable, I23ReadsLeaveNoMemoryBehind) {
   constexpr std::size_t kReads = 20'000;
   const MemtableDb store(true);
   ASSERT_TRUE(store.db->Put({}, "key", "v").ok());
-  const std::size_t before = allocated_bytes();
+  const std::size_t before = heap_in_use();
   for (std::size_t i = 0; i < kReads; ++i) {
     ASSERT_EQ(store.get("key"), "v");
     store.cursor()->SeekToFirst();
   }
-  EXPECT_LT(allocated_bytes(), before + kReads * sizeof(void*));
+  EXPECT_LT(heap_in_use(), before + kReads * sizeof(void*));
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 
 #include "dynakv/adapters/wire_codec.h"
 #include "dynakv/base/hash.h"
-#include "tests/cpp/support/allocated_bytes.h"
+#include "tests/cpp/support/heap_in_use.h"
 
 namespace dynakv {
 namespace {
@@ -111,13 +111,13 @@ TEST_F(Parts, WithoutRoomAreSkipped) {
   for (const std::size_t bytes : {std::size_t{1} << 20, std::size_t{5} << 20}) {
     const Bytes large = frames_of(RequestId{1}, bytes);
     const std::size_t half = large.size() / 2;
-    const std::size_t before = allocated_bytes();
+    const std::size_t before = heap_in_use();
     EXPECT_TRUE(read(BytesView(large).substr(0, half)).empty());
     EXPECT_GT(reader_.kept_bytes(), half - 10'000);
     // What has come is given back with the next bytes, and the end is skipped though there is room.
     EXPECT_TRUE(read(BytesView(large).substr(half, 300'000), false).empty());
     EXPECT_EQ(reader_.kept_bytes(), 0u);
-    EXPECT_LT(allocated_bytes(), before + half / 4);
+    EXPECT_LT(heap_in_use(), before + half / 4);
     const Bytes rest = large.substr(half + 300'000) + frames_of(RequestId{2}, 10);
     const auto others = read(rest);
     ASSERT_EQ(others.size(), 1u);

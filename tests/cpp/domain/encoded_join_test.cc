@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/cpp/support/allocated_bytes.h"
+#include "tests/cpp/support/heap_in_use.h"
 #include "tests/cpp/support/samples.h"
 
 namespace dynakv::test {
@@ -36,11 +36,11 @@ TEST(EncodedJoin, KeepsAboutAsMuchAsItSaysI23) {
   older.put({}, dot(1, 1), payload(Bytes(kLargeBytes, 'v')));
   Object newer;
   newer.put(older.context(), dot(1, 2), payload("v"));
-  const std::size_t before = allocated_bytes();
+  const std::size_t before = heap_in_use();
   EncodedJoin join;
   ASSERT_TRUE(join.add(encode_object(older)));
   ASSERT_TRUE(join.add(encode_object(newer)));
-  EXPECT_LT(allocated_bytes(), before + join.bytes() + kLargeBytes / 4);
+  EXPECT_LT(heap_in_use(), before + join.bytes() + kLargeBytes / 4);
 }
 
 TEST(EncodedJoin, WhatItRefusesChangesNothing) {

@@ -2,8 +2,8 @@
 // changes nothing.
 #include <gtest/gtest.h>
 
-#include "tests/cpp/support/allocated_bytes.h"
 #include "tests/cpp/support/core_cluster.h"
+#include "tests/cpp/support/heap_in_use.h"
 
 namespace dynakv::testing {
 namespace {
@@ -33,9 +33,9 @@ TEST(Merge, DoesNotKeepItsObjectWhileItWaitsForTheLastOwnerI23) {
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
     return !std::holds_alternative<ReplicaPutReply>(message.body) || ++acknowledgements % 2 == 1;
   };
-  const std::size_t before = allocated_bytes();
+  const std::size_t before = heap_in_use();
   for (int i = 0; i < 10; ++i) ASSERT_EQ(merge(cluster, "k", object), std::nullopt);
-  EXPECT_LT(allocated_bytes(), before + 2 * kValueBytes);
+  EXPECT_LT(heap_in_use(), before + 2 * kValueBytes);
 }
 
 TEST(Merge, BringsSiblingsToAnotherClusterAndChangesNothingTwice) {

@@ -9,7 +9,7 @@
 namespace dynakv {
 
 /// It does not move under sanitizers, which bring their own allocator.
-inline std::size_t allocated_bytes() {
+inline std::size_t heap_in_use() {
   const auto heap = mallinfo2();
   return heap.uordblks + heap.hblkhd;
 }
