@@ -23,9 +23,18 @@ Bytes key_of(std::uint64_t number) {
   return Bytes(16 - key.size(), '0') + key;
 }
 
+template <typename Request>
+Request& add_request(CoreNode& node, RequestId id) {
+  return std::get<Request>(
+      node.inbox.emplace_back(kClient, id, std::in_place_type<Request>).message.body);
+}
+
 }  // namespace
 
-CorePump::CorePump(int node_count, const ProtocolOptions& protocol) {
+CorePump::CorePump(int node_count, const ProtocolOptions& protocol) : value_(kCoreValueBytes, 'v') {
+  for (std::uint64_t i = 0; i < kCoreKeys; ++i) {
+    keys_.push_back({key_of(i), context_scope(kDefaultBucket, key_of(i))});
+  }
   std::vector<Member> members;
   Outbox out;
   for (int i = 0; i < node_count; ++i) {
@@ -36,7 +45,8 @@ CorePump::CorePump(int node_count, const ProtocolOptions& protocol) {
     node->core = std::make_unique<NodeCore>(options, node->store,
                                             Random(1000 + static_cast<std::uint64_t>(i)));
     require(node->core->start(now_, {"boot", "place"}, out).has_value(), "start of a core");
-    members.push_back({.id = node->core->id(), .name = options.name});
+    node->id = node->core->id();
+    members.push_back({.id = node->id, .name = options.name});
     nodes_.push_back(std::move(node));
   }
   BucketProperties defaults;
@@ -60,43 +70,41 @@ CorePump::CorePump(int node_count, const ProtocolOptions& protocol) {
 }
 
 CoreNode& CorePump::find(const NodeId& id) {
-  return **std::find_if(nodes_.begin(), nodes_.end(),
-                        [&](const auto& node) { return node->core->id() == id; });
+  return **std::ranges::find(nodes_, id, [](const auto& node) { return node->id; });
+}
+
+void CorePump::describe(std::uint64_t number, RequestHead& head) const {
+  head.bucket.assign(kDefaultBucket);
+  head.key.assign(keys_[number % kCoreKeys].name);
+  head.layout = layout_;
+  head.time_left = seconds(5);
 }
 
 void CorePump::begin(bool put) {
   const std::uint64_t number = begun_++;
-  const std::uint64_t key = number % kCoreKeys;
-  RequestHead head{.bucket = Bytes(kDefaultBucket),
-                   .key = key_of(key),
-                   .layout = layout_,
-                   .time_left = seconds(5)};
-  Message message{static_cast<RequestId>(number), GetRequest{std::move(head)}};
-  if (put) {
-    WriteRequest write;
-    write.head = std::move(std::get<GetRequest>(message.body).head);
-    write.context = contexts_[key];
-    write.context_scope = context_scope(write.head.bucket, write.head.key);
-    write.value = Bytes(kCoreValueBytes, 'v');
-    write.write_id = number + 1;
-    message.body = std::move(write);
-  }
   CoreNode& node = *nodes_[number % nodes_.size()];
-  if (gathers_ && !put) return gather(node, std::move(message));
-  node.inbox.push_back({kClient, std::move(message)});
+  if (gathers_ && !put) return gather(node, number);
+  const auto id = static_cast<RequestId>(number);
+  if (!put) return describe(number, add_request<GetRequest>(node, id).head);
+  auto& write = add_request<WriteRequest>(node, id);
+  describe(number, write.head);
+  const Key& key = keys_[number % kCoreKeys];
+  write.context = key.context;
+  write.context_scope = key.scope;
+  write.value = value_;
+  write.write_id = number + 1;
 }
 
-void CorePump::gather(CoreNode& node, Message&& get) {
-  GetRequest& request = std::get<GetRequest>(get.body);
-  SingleGet single{get.id, std::exchange(request.head.key, {})};
+void CorePump::gather(CoreNode& node, std::uint64_t number) {
   auto* last = node.inbox.empty() ? nullptr : &node.inbox.back().message.body;
   auto* gets = last == nullptr ? nullptr : std::get_if<MultiGet>(last);
   if (gets == nullptr || gets->gets.size() == kMultiGetMax) {
-    node.inbox.push_back({kClient, {RequestId{}, MultiGet{std::move(request), {}}}});
-    gets = &std::get<MultiGet>(node.inbox.back().message.body);
+    gets = &add_request<MultiGet>(node, RequestId{});
+    describe(number, gets->terms.head);
+    gets->terms.head.key.clear();
     gets->gets.reserve(kWindow);
   }
-  gets->gets.push_back(std::move(single));
+  gets->gets.push_back({static_cast<RequestId>(number), keys_[number % kCoreKeys].name});
 }
 
 bool CorePump::step(CoreNode& node) {
@@ -109,7 +117,7 @@ bool CorePump::step(CoreNode& node) {
   }
   node.core->end_step();
   require(node.store.write_step().has_value(), "step");
-  deliver(node.core->id(), node.out.take());
+  deliver(node.id, node.out.take());
   return true;
 }
 
@@ -124,15 +132,15 @@ void CorePump::deliver(const NodeId& from, std::vector<Effect> effects) {
     for (const NodeId& to : send->to) {
       std::vector<CoreEnvelope>& inbox = find(to).inbox;
       const bool is_last = &to == &send->to.back();
-      is_last ? inbox.emplace_back(from, std::move(send->message))
-              : inbox.emplace_back(from, send->message);
+      is_last ? inbox.emplace_back(from, send->message.id, std::move(send->message.body))
+              : inbox.emplace_back(from, send->message.id, send->message.body);
     }
   }
 }
 
 void CorePump::check_found(const GetReply& reply) {
   ++answered_;
-  require(reply.object.size() > kCoreValueBytes, "a get found nothing");
+  if (reply.object.size() <= kCoreValueBytes) require(false, "a get found nothing");
 }
 
 void CorePump::handle_reply(Message& message) {
@@ -142,7 +150,7 @@ void CorePump::handle_reply(Message& message) {
   }
   if (const auto* read = std::get_if<GetReply>(&message.body)) return check_found(*read);
   ++answered_;
-  Context& context = contexts_[to_number(message.id) % kCoreKeys];
+  Context& context = keys_[to_number(message.id) % kCoreKeys].context;
   if (auto* written = std::get_if<WriteReply>(&message.body)) {
     records_written_ += nodes_.size();
     context = std::move(written->context);

@@ -14,6 +14,10 @@ namespace dynakv::bench {
 inline constexpr std::uint64_t kCoreKeys = 10'000;
 
 struct CoreEnvelope {
+  template <typename Content>
+  CoreEnvelope(const NodeId& sender, RequestId id, Content&& content)
+      : from(sender), message{id, Body(std::forward<Content>(content))} {}
+
   NodeId from;
   Message message;
 };
@@ -21,6 +25,7 @@ struct CoreEnvelope {
 struct CoreNode {
   MemoryStore store;
   std::unique_ptr<NodeCore> core;
+  NodeId id;
   Outbox out;
   std::vector<CoreEnvelope> inbox;
   std::vector<CoreEnvelope> handled;
@@ -44,11 +49,13 @@ class CorePump {
 
  private:
   void run(std::uint64_t count, bool puts);
+  /// Makes the next request in its place, as the decoder of a real node does.
   void begin(bool put);
+  void describe(std::uint64_t number, RequestHead& head) const;
   bool step(CoreNode& node);
   void deliver(const NodeId& from, std::vector<Effect> effects);
   /// Adds the get to those that wait for the node, or begins a new message.
-  void gather(CoreNode& node, Message&& get);
+  void gather(CoreNode& node, std::uint64_t number);
   void handle_reply(Message& message);
   void check_found(const GetReply& reply);
   /// REQUIRES: it is a node, and no client.
@@ -57,8 +64,14 @@ class CorePump {
   Now now_{Instant{1'000'000'000}, WallTime{1'700'000'000'000}};
   std::vector<std::unique_ptr<CoreNode>> nodes_;
   LayoutVersion layout_{};
-  /// What each key's last write or read saw.
-  std::vector<Context> contexts_{kCoreKeys};
+  struct Key {
+    Bytes name;
+    std::uint64_t scope = 0;
+    /// What its last write saw.
+    Context context;
+  };
+  std::vector<Key> keys_;
+  Bytes value_;
   /// Operations begun are named by their number, which no peer may see twice.
   std::uint64_t begun_ = 0;
   std::uint64_t answered_ = 0;

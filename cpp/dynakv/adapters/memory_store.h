@@ -12,6 +12,8 @@
 #include <cstdint>
 #include <map>
 
+#include "dynakv/adapters/memory_records.h"
+#include "dynakv/protocol/pending_changes.h"
 #include "dynakv/protocol/store.h"
 
 namespace dynakv {
@@ -19,12 +21,11 @@ namespace dynakv {
 class MemoryStore : public DurableStore {
  public:
   /// The records of one space in the order of their keys.
-  using Records = std::map<Bytes, Bytes, BytesLess>;
+  using Records = MemoryRecords::Map;
   /// Values by key; an empty optional is no record.
   using Changes = std::map<Bytes, std::optional<Bytes>, BytesLess>;
-  static constexpr std::size_t kSpaceCount = 3;
   /// What a step changes in each space.
-  using Batch = std::array<Changes, kSpaceCount>;
+  using Batch = std::array<Changes, kSpaces.size()>;
 
   Result<std::optional<Bytes>> get(Space space, BytesView key) override;
   void put(Space space, BytesView key, BytesView value) override;
@@ -39,7 +40,7 @@ class MemoryStore : public DurableStore {
   /// Errors: storage while the condition is `failed`.
   Status write_step() override;
   Status sync() override;
-  std::uint64_t object_bytes() const override { return object_bytes_; }
+  std::uint64_t object_bytes() const override { return of(Space::objects).bytes(); }
 
   /// Forgets the pending batch, as the end of the process would.
   void drop_pending();
@@ -53,13 +54,14 @@ class MemoryStore : public DurableStore {
   void set_condition(StoreCondition condition) { condition_ = condition; }
 
   /// What was written, without the pending batch.
-  const Records& written(Space space) const;
+  const Records& written(Space space) const { return of(space).map(); }
 
  private:
-  std::array<Records, kSpaceCount> written_;
-  Batch pending_;
-  /// Of keys and values that were written.
-  std::uint64_t object_bytes_ = 0;
+  MemoryRecords& of(Space space) { return written_[static_cast<std::size_t>(space)]; }
+  const MemoryRecords& of(Space space) const { return written_[static_cast<std::size_t>(space)]; }
+
+  std::array<MemoryRecords, kSpaces.size()> written_;
+  PendingChanges pending_;
   StoreCondition condition_ = StoreCondition::healthy;
 };
 

@@ -54,13 +54,12 @@ class RocksDbReadAhead::Rehearsal final : public Scanner {
   StoreCondition condition_ = StoreCondition::healthy;
 };
 
-bool RocksDbReadAhead::add(ReadAhead wish, const RocksDbPending& pending) {
+bool RocksDbReadAhead::add(ReadAhead wish, const PendingChanges& pending) {
   collect();
   if (jobs_.size() >= kJobsMax) return false;
   auto job = std::make_unique<Job>(Job{.wish = std::move(wish)});
-  for (const auto& [key, value] : pending.range(Space::objects, {}, {})) {
-    job->changed.emplace_back(key);
-  }
+  for (const PendingChange& change : pending.all(Space::objects))
+    job->changed.push_back(change.key);
   const std::lock_guard lock(mutex_);
   waiting_.push_back(job.get());
   jobs_.push_back(std::move(job));

@@ -22,7 +22,7 @@
 #include <optional>
 #include <vector>
 
-#include "dynakv/adapters/rocksdb_pending.h"
+#include "dynakv/adapters/rocksdb_batch.h"
 #include "dynakv/adapters/rocksdb_scan.h"
 #include "dynakv/protocol/store.h"
 
@@ -35,7 +35,7 @@ class RocksDbReadAhead {
       : db_(db), objects_(objects) {}
 
   /// See Store::read_ahead(). `pending`: what is not written yet.
-  bool add(ReadAhead wish, const RocksDbPending& pending);
+  bool add(ReadAhead wish, const PendingChanges& pending);
   bool has_waiting();
   /// Reads what was added. May be called from another thread.
   void read_waiting();

@@ -17,18 +17,17 @@ void RocksDbCursor::seek(BytesView first, BytesView last) {
   stored_->Seek(slice_of(first));
 }
 
-Status RocksDbCursor::scan(RecordScan wanted, RocksDbPending::Range changes, Records& found) {
+Status RocksDbCursor::scan(RecordScan wanted, ChangeRange changes, Records& found) {
   seek(wanted.first, wanted.last);
   ScanLimit& limit = wanted.limit;
-  auto change = changes.begin();
-  while (!limit.is_reached() && (stored_->Valid() || change != changes.end())) {
+  while (!limit.is_reached() && (stored_->Valid() || !changes.empty())) {
     // An iterator that met an error is not valid, which must not read as the end of the data.
     if (!stored_->Valid() && !stored_->status().ok()) break;
-    if (change != changes.end() &&
-        (!stored_->Valid() || change->first <= view_of(stored_->key()))) {
-      if (stored_->Valid() && change->first == view_of(stored_->key())) stored_->Next();
-      if (change->second) limit.take(found.emplace_back(change->first, *change->second));
-      ++change;
+    if (!changes.empty() && (!stored_->Valid() || changes.front().key <= view_of(stored_->key()))) {
+      const PendingChange& change = changes.front();
+      if (stored_->Valid() && change.key == view_of(stored_->key())) stored_->Next();
+      if (!change.is_erased) limit.take(found.emplace_back(change.key, change.value));
+      changes.pop_front();
     } else {
       limit.take(found.emplace_back(stored_->key().ToString(), stored_->value().ToString()));
       if (!limit.is_reached()) stored_->Next();

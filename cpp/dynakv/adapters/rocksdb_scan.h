@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/rocksdb_pending.h"
+#include "dynakv/adapters/rocksdb_batch.h"
 #include "dynakv/protocol/store.h"
 
 namespace dynakv {
@@ -34,7 +34,7 @@ class RocksDbCursor {
 
   /// Adds the records to `found` as they will be after `changes`, which are of the same range.
   /// Errors: corruption, storage.
-  Status scan(RecordScan wanted, RocksDbPending::Range changes, Records& found);
+  Status scan(RecordScan wanted, ChangeRange changes, Records& found);
 
  private:
   void seek(BytesView first, BytesView last);

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <utility>
 
+#include "dynakv/adapters/rocksdb_batch.h"
 #include "dynakv/adapters/rocksdb_health.h"
 #include "dynakv/adapters/rocksdb_log_env.h"
 #include "dynakv/adapters/rocksdb_log_gaps.h"
@@ -18,7 +19,6 @@
 #include "dynakv/adapters/rocksdb_mark.h"
 #include "dynakv/adapters/rocksdb_memtable.h"
 #include "dynakv/adapters/rocksdb_pace.h"
-#include "dynakv/adapters/rocksdb_pending.h"
 #include "dynakv/adapters/rocksdb_read_ahead.h"
 #include "dynakv/adapters/rocksdb_scan.h"
 #include "dynakv/adapters/rocksdb_setup.h"
@@ -71,7 +71,8 @@ struct RocksDbStore::Parts {
   /// What is_slow() has found, for the next get() of the same step. Later changes are in `pending`,
   /// which is asked first.
   std::optional<std::pair<Bytes, std::optional<Bytes>>> found;
-  RocksDbPending pending;
+  PendingChanges pending;
+  RocksDbBatch batch;
 };
 
 RocksDbStore::Parts::~Parts() {
@@ -82,7 +83,6 @@ RocksDbStore::Parts::~Parts() {
       db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
     }
   }
-  pending.clear();
 }
 
 void RocksDbStore::Parts::note_tables() {
@@ -155,9 +155,7 @@ Result<std::unique_ptr<RocksDbStore>> RocksDbStore::open(RocksDbOptions options)
 }
 
 Result<std::optional<Bytes>> RocksDbStore::get(Space space, BytesView key) {
-  if (const auto* change = parts_->pending.find(space, key)) {
-    return *change ? std::optional<Bytes>(**change) : std::nullopt;
-  }
+  if (const PendingChange* change = parts_->pending.find(space, key)) return change->record();
   if (space == Space::objects && parts_->found && parts_->found->first == key) {
     return std::exchange(parts_->found, std::nullopt)->second;
   }
@@ -243,8 +241,10 @@ Status RocksDbStore::write_step() {
     return fail(ErrorCode::disk_full, "the disk is full; the step stays pending");
   }
   stop_counting_on_this_thread();
-  rocksdb::WriteBatch& batch = parts_->pending.make_batch(parts_->families);
-  const std::vector<BytesView> keys = parts_->pending.keys_in(Space::objects);
+  rocksdb::WriteBatch& batch = parts_->batch.make(parts_->pending, parts_->families);
+  const std::span<const PendingChange> objects = parts_->pending.all(Space::objects);
+  std::vector<BytesView> keys(objects.size());
+  std::ranges::transform(objects, keys.begin(), &PendingChange::key);
   const AnnouncedKeys announced(keys);
   const rocksdb::Status status = parts_->db->Write(rocksdb::WriteOptions(), &batch);
   if (const auto failure = health.failure()) return fail(*failure);  // the listener came first
@@ -258,6 +258,7 @@ Status RocksDbStore::write_step() {
   }
   health.note_step(batch.GetDataSize());
   parts_->pending.clear();
+  parts_->batch.shrink();
   return {};
 }
 

@@ -24,10 +24,11 @@
 #include <cstring>
 #include <type_traits>
 #include <utility>
-#include <vector>
 #include <cereal/cereal.hpp>
 
+#include "dynakv/base/buffered_writer.h"
 #include "dynakv/base/byte_io.h"
+#include "dynakv/base/short_list.h"
 #include "dynakv/base/time.h"
 #include "dynakv/protocol/message_fields.h"
 
@@ -53,64 +54,24 @@ struct WireBytesMin;
 template <typename T>
 struct WireCountMax : std::integral_constant<std::size_t, kListBytesMax / sizeof(T)> {};
 
-class WireOutput : public cereal::OutputArchive<WireOutput, cereal::AllowEmptyClassElision> {
+class WireOutput : public cereal::OutputArchive<WireOutput, cereal::AllowEmptyClassElision>,
+                   public BufferedWriter {
  public:
-  /// Appends to `out`, completely only after flush(). The archive may be used again after
-  /// set_buffer(): it is larger to build than a message is to encode.
+  /// The archive may be used again after set_buffer(): it is larger to build than a message is to
+  /// encode.
   explicit WireOutput(Bytes* out = nullptr)
-      : cereal::OutputArchive<WireOutput, cereal::AllowEmptyClassElision>(this), out_(out) {}
+      : cereal::OutputArchive<WireOutput, cereal::AllowEmptyClassElision>(this),
+        BufferedWriter(out) {}
 
   void set_buffer(Bytes* out, std::uint8_t version) {
-    out_ = out;
-    used_ = 0;
+    BufferedWriter::set_buffer(out);
     version_ = version;
   }
   /// Of the protocol: see has_version().
   std::uint8_t wire_version() const { return version_; }
-  void flush() {
-    out_->append(scratch_, used_);
-    used_ = 0;
-  }
-  /// What has been written so far, for encoders that append by themselves.
-  Bytes& buffer() {
-    flush();
-    return *out_;
-  }
-
-  template <std::unsigned_integral T>
-  void fixed(T value) {
-    if (used_ + sizeof(T) > sizeof(scratch_)) flush();
-    std::memcpy(scratch_ + used_, &value, sizeof(T));
-    used_ += sizeof(T);
-  }
-
-  void varint(std::uint64_t value) {
-    if (used_ + 10 > sizeof(scratch_)) flush();
-    while (value >= 0x80) {
-      scratch_[used_++] = static_cast<char>(value | 0x80);
-      value >>= 7;
-    }
-    scratch_[used_++] = static_cast<char>(value);
-  }
-
-  void string(BytesView bytes) {
-    varint(bytes.size());
-    if (used_ + bytes.size() > sizeof(scratch_)) {
-      flush();
-      out_->append(bytes);
-      return;
-    }
-    if (bytes.empty()) return;
-    std::memcpy(scratch_ + used_, bytes.data(), bytes.size());
-    used_ += bytes.size();
-  }
 
  private:
-  Bytes* out_;
-  std::size_t used_ = 0;
   std::uint8_t version_ = 0;
-  /// Small fields are collected here, so that the buffer grows once for many of them.
-  char scratch_[512];
 };
 
 class WireInput : public cereal::InputArchive<WireInput, cereal::AllowEmptyClassElision> {
@@ -206,13 +167,14 @@ inline void CEREAL_LOAD_FUNCTION_NAME(WireInput& ar, Duration& value) {
   value = {static_cast<std::int64_t>(number)};
 }
 
-template <typename T>
-void CEREAL_SAVE_FUNCTION_NAME(WireOutput& ar, const std::vector<T>& items) {
+template <List Items>
+void CEREAL_SAVE_FUNCTION_NAME(WireOutput& ar, const Items& items) {
   ar.varint(items.size());
-  for (const T& item : items) ar(item);
+  for (const auto& item : items) ar(item);
 }
-template <typename T>
-void CEREAL_LOAD_FUNCTION_NAME(WireInput& ar, std::vector<T>& items) {
+template <List Items>
+void CEREAL_LOAD_FUNCTION_NAME(WireInput& ar, Items& items) {
+  using T = typename Items::value_type;
   const std::size_t count = ar.reader().count(WireBytesMin<T>::value);
   if (count > WireCountMax<T>::value) return ar.reader().refuse();
   items.clear();

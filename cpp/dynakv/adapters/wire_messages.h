@@ -169,11 +169,8 @@ inline void load(WireInput& ar, QuorumSize& v) {
   v = QuorumSize::from_number(number);
 }
 
-inline void save(WireOutput& ar, const Context& v) {
-  ByteWriter out(ar.buffer());
-  encode_context(v, out);
-}
-inline void load(WireInput& ar, Context& v) { v = decode_context(ar.reader()); }
+inline void save(WireOutput& ar, const Context& v) { encode_context(v, ar); }
+inline void load(WireInput& ar, Context& v) { decode_context(ar.reader(), v); }
 
 /// Texts are for people: a longer one is cut, not refused.
 inline void save(WireOutput& ar, const Error& v) {

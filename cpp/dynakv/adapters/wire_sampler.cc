@@ -52,10 +52,10 @@ class FieldFiller {
     const std::size_t usual = field.size_max < 512 ? 20 : field.size_max < 8192 ? 60 : 700;
     field.bytes = random_.bytes(random_.below(std::min(usual, field.size_max) + 1));
   }
-  template <typename T>
-  void fill(std::vector<T>& items) {
+  template <List Items>
+  void fill(Items& items) {
     items.resize(random_.below(5));
-    for (T& item : items) fill(item);
+    for (auto& item : items) fill(item);
   }
   void fill(Duration& value) { value = {random_.between(0, 1'000'000'000'000)}; }
   void fill(QuorumSize& value) {

@@ -8,6 +8,7 @@
 
 #include <concepts>
 #include <cstring>
+#include <utility>
 
 #include "dynakv/base/bytes.h"
 
@@ -49,36 +50,39 @@ class ByteWriter {
 
 class ByteReader {
  public:
-  explicit ByteReader(BytesView in) : in_(in) {}
+  explicit ByteReader(BytesView in) : at_(in.data()), end_(in.data() + in.size()) {}
 
   bool ok() const { return ok_; }
-  bool at_end() const { return in_.empty(); }
-  std::size_t left() const { return in_.size(); }
+  bool at_end() const { return at_ == end_; }
+  std::size_t left() const { return static_cast<std::size_t>(end_ - at_); }
 
   /// True when everything was read and nothing was malformed.
-  bool finished() const { return ok_ && in_.empty(); }
+  bool finished() const { return ok_ && at_end(); }
 
   template <std::unsigned_integral T>
   T fixed() {
     T value = 0;
-    if (in_.size() < sizeof(T)) return bad<T>();
-    std::memcpy(&value, in_.data(), sizeof(T));
-    in_.remove_prefix(sizeof(T));
+    if (left() < sizeof(T)) [[unlikely]]
+      return bad<T>();
+    std::memcpy(&value, at_, sizeof(T));
+    at_ += sizeof(T);
     return value;
   }
 
   /// Refuses a form longer than needed, so that equal values have equal bytes.
   std::uint64_t varint() {
-    const bool is_short = !in_.empty() && static_cast<unsigned char>(in_.front()) < 0x80;
-    return is_short ? fixed<std::uint8_t>() : long_varint();
+    const bool is_short = !at_end() && static_cast<unsigned char>(*at_) < 0x80;
+    if (is_short) return static_cast<unsigned char>(*at_++);
+    const Varint found = long_varint(at_, end_);
+    if (found.end == nullptr) return bad<std::uint64_t>();
+    at_ = found.end;
+    return found.value;
   }
 
   /// So many bytes, as a view into the input; valid as long as the input is.
   BytesView raw(std::uint64_t size) {
-    if (size > in_.size()) return bad<BytesView>();
-    const BytesView bytes = in_.substr(0, static_cast<std::size_t>(size));
-    in_.remove_prefix(static_cast<std::size_t>(size));
-    return bytes;
+    if (size > left()) return bad<BytesView>();
+    return {std::exchange(at_, at_ + size), static_cast<std::size_t>(size)};
   }
 
   /// A length, and so many bytes: see raw().
@@ -88,7 +92,7 @@ class ByteReader {
   /// when the rest of it cannot hold that many.
   std::size_t count(std::size_t item_bytes_min) {
     const std::uint64_t value = varint();
-    if (value > in_.size() / item_bytes_min) return bad<std::size_t>();
+    if (value > 0 && value > left() / item_bytes_min) return bad<std::size_t>();
     return static_cast<std::size_t>(value);
   }
 
@@ -96,31 +100,34 @@ class ByteReader {
   void refuse() { bad<int>(); }
 
  private:
-  [[gnu::noinline]] std::uint64_t long_varint() {
+  struct Varint {
     std::uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      if (in_.empty()) return bad<std::uint64_t>();
-      const auto byte = static_cast<unsigned char>(in_.front());
-      in_.remove_prefix(1);
+    /// Null: it is malformed.
+    const char* end = nullptr;
+  };
+
+  /// It knows nothing of the reader, which can then stay in registers.
+  [[gnu::noinline]] static Varint long_varint(const char* at, const char* end) {
+    std::uint64_t value = 0;
+    for (unsigned shift = 0; shift < 64 && at != end; shift += 7) {
+      const auto byte = static_cast<unsigned char>(*at++);
       const std::uint64_t group = byte & 0x7f;
-      if (shift == 63 && group > 1) return bad<std::uint64_t>();
+      if (shift == 63 && group > 1) return {};
       value |= group << shift;
-      if (byte < 0x80) {
-        if (byte == 0 && shift > 0) return bad<std::uint64_t>();
-        return value;
-      }
+      if (byte < 0x80) return byte == 0 && shift > 0 ? Varint{} : Varint{value, at};
     }
-    return bad<std::uint64_t>();
+    return {};
   }
 
   template <typename T>
   T bad() {
     ok_ = false;
-    in_ = {};
+    at_ = end_;
     return T{};
   }
 
-  BytesView in_;
+  const char* at_;
+  const char* end_;
   bool ok_ = true;
 };
 

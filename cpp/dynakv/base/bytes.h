@@ -36,6 +36,17 @@ struct BytesLess {
   }
 };
 
+/// As an assignment, which is slower: it allows for bytes that overlap. REQUIRES: `bytes` are not
+/// a part of `target`.
+inline void overwrite(Bytes& target, BytesView bytes) {
+  if (target.size() != bytes.size()) {
+    target.clear();
+    target.append(bytes);
+  } else if (!bytes.empty()) {
+    std::memcpy(target.data(), bytes.data(), bytes.size());
+  }
+}
+
 /// A short, printable form for messages: printable ASCII unchanged, other bytes as \xNN. Longer
 /// input is cut at `count_max` bytes and ends in "...".
 std::string printable(BytesView bytes, std::size_t count_max = 64);

@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/base/find_sorted.h"
+
 namespace dynakv {
 
 template <typename Key, typename Value>
@@ -50,8 +52,8 @@ class FlatMap {
   /// looks keys up in order passes the position behind the last one found.
   std::size_t position_of(const Key& key, std::size_t guess = kNowhere) const {
     if (guess < entries_.size() && entries_[guess].key == key) return guess;
-    const auto at = lower_bound(key);
-    return at != entries_.end() && at->key == key ? to_position(at) : kNowhere;
+    const auto at = entry_of(key);
+    return at != entries_.end() ? to_position(at) : kNowhere;
   }
   const Key& key_at(std::size_t position) const { return entries_[position].key; }
   Value& value_at(std::size_t position) { return values_[entries_[position].place]; }
@@ -59,21 +61,19 @@ class FlatMap {
 
   /// Null when the key is unknown.
   Value* find(const Key& key) {
-    const std::size_t position = position_of(key);
-    return position != kNowhere ? &value_at(position) : nullptr;
+    const auto at = entry_of(key);
+    return at != entries_.end() ? &values_[at->place] : nullptr;
   }
   const Value* find(const Key& key) const {
-    const std::size_t position = position_of(key);
-    return position != kNowhere ? &value_at(position) : nullptr;
+    const auto at = entry_of(key);
+    return at != entries_.end() ? &values_[at->place] : nullptr;
   }
   bool contains(const Key& key) const { return position_of(key) != kNowhere; }
 
   /// The key's value, and whether it is new.
   std::pair<Value&, bool> try_emplace(const Key& key) {
-    const auto at = lower_bound(key);
-    if (at != entries_.end() && at->key == key) return {values_[at->place], false};
-    entries_.insert(at, {key, static_cast<std::uint32_t>(values_.size())});
-    return {values_.emplace_back(), true};
+    if (Value* known = find(key)) return {*known, false};
+    return {add(key), true};
   }
   Value& operator[](const Key& key) { return try_emplace(key).first; }
 
@@ -107,10 +107,13 @@ class FlatMap {
   }
 
  private:
-  auto lower_bound(const Key& key) const {
-    return std::lower_bound(
-        entries_.begin(), entries_.end(), key,
-        [](const Entry& entry, const Key& wanted) { return entry.key < wanted; });
+  [[gnu::always_inline]] auto entry_of(const Key& key) const {
+    return find_sorted(entries_, key, &Entry::key);
+  }
+  [[gnu::noinline]] Value& add(const Key& key) {
+    const auto at = std::ranges::lower_bound(entries_, key, std::less<>(), &Entry::key);
+    entries_.insert(at, {key, static_cast<std::uint32_t>(values_.size())});
+    return values_.emplace_back();
   }
   std::size_t to_position(typename std::vector<Entry>::const_iterator at) const {
     return static_cast<std::size_t>(at - entries_.begin());

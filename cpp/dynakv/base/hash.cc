@@ -20,7 +20,9 @@ std::uint64_t hash64_of_words(const std::array<std::uint64_t, kCount>& words) {
 
 }  // namespace
 
-std::uint64_t hash64(BytesView bytes) { return XXH3_64bits(bytes.data(), bytes.size()); }
+[[gnu::flatten]] std::uint64_t hash64(BytesView bytes) {
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
 
 Hash128 hash128(BytesView bytes) {
   const XXH128_hash_t hash = XXH3_128bits(bytes.data(), bytes.size());

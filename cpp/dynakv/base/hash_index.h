@@ -31,7 +31,7 @@ class HashIndex {
   template <typename Predicate>
   const Item* find(std::uint64_t hash, const Predicate& is_wanted) const {
     if (cells_.empty()) return nullptr;
-    const Cell& cell = cells_[search(tag_of(hash), is_wanted)];
+    const Cell& cell = cell_at(search(tag_of(hash), is_wanted));
     return cell.tag != kFree ? &cell.item : nullptr;
   }
 
@@ -58,6 +58,12 @@ class HashIndex {
     --count_;
   }
 
+  /// Keeps its memory.
+  void clear() {
+    std::fill(cells_.begin(), cells_.end(), Cell{});
+    count_ = 0;
+  }
+
  private:
   static constexpr std::uint64_t kFree = 0;
   static constexpr std::size_t kCellCountMin = 8;
@@ -69,13 +75,16 @@ class HashIndex {
   /// The golden ratio spreads numbers that follow each other evenly: they may be their own hashes.
   static std::uint64_t tag_of(std::uint64_t hash) { return hash * 0x9e3779b97f4a7c15 | 1; }
   std::size_t home_of(std::uint64_t tag) const { return tag >> shift_; }
-  std::size_t wrap(std::size_t at) const { return at & (cells_.size() - 1); }
+  std::size_t wrap(std::size_t at) const { return at & mask_; }
+
+  /// REQUIRES: `at` comes from home_of() or wrap(), so it needs no check.
+  const Cell& cell_at(std::size_t at) const { return cells_.data()[at]; }
 
   /// The item's cell, or the free one at which the search ends.
   template <typename Predicate>
   std::size_t search(std::uint64_t tag, const Predicate& is_wanted) const {
     for (std::size_t at = home_of(tag);; at = wrap(at + 1)) {
-      const Cell& cell = cells_[at];
+      const Cell& cell = cell_at(at);
       if (cell.tag == tag ? is_wanted(cell.item) : cell.tag == kFree) return at;
     }
   }
@@ -84,9 +93,10 @@ class HashIndex {
     cells_[search(cell.tag, [](const Item&) { return false; })] = cell;
   }
 
-  void grow() {
+  [[gnu::noinline]] void grow() {
     const std::size_t count = std::max(kCellCountMin, 2 * cells_.size());
     const std::vector<Cell> before = std::exchange(cells_, std::vector<Cell>(count));
+    mask_ = count - 1;
     shift_ = 64 - std::countr_zero(count);
     for (const Cell& cell : before) {
       if (cell.tag != kFree) place(cell);
@@ -96,6 +106,7 @@ class HashIndex {
   /// None, or a power of two.
   std::vector<Cell> cells_;
   std::size_t count_ = 0;
+  std::size_t mask_ = 0;
   int shift_ = 0;
 };
 

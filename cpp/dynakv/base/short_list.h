@@ -4,10 +4,18 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include <concepts>
+#include <vector>
+
 namespace dynakv {
 
 /// As std::vector, but the first three items are kept in the list itself.
 template <typename T>
 using ShortList = absl::InlinedVector<T, 3>;
+
+/// Either kind of list.
+template <typename L>
+concept List = std::same_as<L, std::vector<typename L::value_type>> ||
+    std::same_as<L, ShortList<typename L::value_type>>;
 
 }  // namespace dynakv

@@ -37,7 +37,8 @@ inline constinit thread_local std::array<std::uint64_t, kSometimesCount<Point>> 
 /// Counts the point if `reached`.
 template <typename Point>
 void sometimes(Point point, bool reached = true) {
-  sometimes_counts<Point>[static_cast<std::size_t>(point)] += reached ? 1u : 0u;
+  // In the Python module it takes a call to find the counters of the thread.
+  if (reached) ++sometimes_counts<Point>[static_cast<std::size_t>(point)];
 }
 
 }  // namespace dynakv

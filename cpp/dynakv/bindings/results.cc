@@ -7,7 +7,7 @@
 #include "dynakv/domain/object_format.h"
 
 namespace dynakv {
-std::vector<std::string> node_names(const Layout* layout, const std::vector<NodeId>& ids) {
+std::vector<std::string> node_names(const Layout* layout, std::span<const NodeId> ids) {
   std::vector<std::string> names;
   names.reserve(ids.size());
   for (const NodeId& id : ids) names.push_back(name_in(layout, id));

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -32,7 +33,7 @@ inline Duration duration_from(double seconds_count) {
 }
 
 /// name_in() of each.
-std::vector<std::string> node_names(const Layout* layout, const std::vector<NodeId>& ids);
+std::vector<std::string> node_names(const Layout* layout, std::span<const NodeId> ids);
 
 /// The result of a get.
 class Got {

@@ -57,8 +57,7 @@ bool Context::descends(const Context& other) const {
   // With both in canonical form, no isolated run reaches as far as a vector entry does unless the
   // vector itself does: an entry's first uncovered event would have been taken in.
   return vector_.descends(other.vector_) &&
-         std::all_of(other.isolated_.begin(), other.isolated_.end(),
-                     [this](const DotRun& run) { return covers(run); });
+         std::ranges::all_of(other.isolated_, [this](const DotRun& run) { return covers(run); });
 }
 
 bool Context::dominates(const Context& other) const {
@@ -67,14 +66,6 @@ bool Context::dominates(const Context& other) const {
 
 bool Context::concurrent(const Context& other) const {
   return !descends(other) && !other.descends(*this);
-}
-
-std::uint64_t Context::highest_counter_of(ActorId actor) const {
-  std::uint64_t highest = vector_.counter_of(actor);
-  for (const DotRun& run : isolated_) {
-    if (run.actor == actor) highest = std::max(highest, run.last);
-  }
-  return highest;
 }
 
 void Context::normalize() {

@@ -11,6 +11,7 @@
 // Source: dotted version vectors [DVV]; relations as in Dynamo §4.4.
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -69,7 +70,13 @@ class Context {
   bool concurrent(const Context& other) const;
 
   /// The highest counter of `actor` in either part; 0 when there is none.
-  std::uint64_t highest_counter_of(ActorId actor) const;
+  std::uint64_t highest_counter_of(ActorId actor) const {
+    std::uint64_t highest = vector_.counter_of(actor);
+    for (const DotRun& run : isolated_) {
+      if (run.actor == actor) highest = std::max(highest, run.last);
+    }
+    return highest;
+  }
 
   bool empty() const { return vector_.empty() && isolated_.empty(); }
   const VersionVector& vector() const { return vector_; }

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <optional>
 
+#include "dynakv/base/check.h"
 #include "dynakv/base/result.h"
 #include "dynakv/domain/object.h"
 
@@ -19,6 +20,13 @@ class EncodedJoin {
   /// Joins one more; empty bytes are an absent object. Errors: corruption, when it is malformed or
   /// of another kind; then nothing has changed.
   Status add(Bytes encoded);
+
+  /// The same for the first one, where it is known to be an object of this kind that is not absent
+  /// and has no value with a lifetime.
+  void add_plain(BytesView encoded) {
+    DYNAKV_CHECK(is_absent());
+    overwrite(only_, encoded);
+  }
 
   ObjectKind kind() const { return kind_; }
   /// Nothing but absent objects came.

@@ -12,16 +12,14 @@ static_assert(kQuorumGroupsMax >= std::size_t{2} * kReplicasMax);
 static_assert(kQuorumGroupsMax <= 8 * sizeof(GroupSet));
 
 QuorumGroups::Member& QuorumGroups::member(const NodeId& node) {
-  const auto at = std::find_if(members_.begin(), members_.end(),
-                               [&](const Member& member) { return member.node == node; });
+  const auto at = std::ranges::find(members_, node, &Member::node);
   return at != members_.end() ? *at : members_.emplace_back(Member{node});
 }
 
-void QuorumGroups::add(std::span<const NodeId> nodes, int required) {
+[[gnu::flatten]] void QuorumGroups::add(std::span<const NodeId> nodes, int required) {
   DYNAKV_CHECK(count_ < kQuorumGroupsMax);
   required_[count_] = static_cast<std::uint8_t>(required);
   const GroupSet group = GroupSet{1} << count_++;
-  members_.reserve(members_.size() + nodes.size());
   for (const NodeId& node : nodes) {
     Member& found = member(node);
     DYNAKV_CHECK((found.groups & group) == 0);
@@ -37,12 +35,6 @@ JointCount::JointCount(const QuorumGroups& groups) : group_count_(groups.count()
   for (std::size_t group = 0; group < group_count_; ++group) {
     const int spared = canary(DomainCanary::quorum_one_too_few) ? 1 : 0;
     required_[group] = static_cast<std::uint8_t>(groups.required(group) - spared);
-  }
-}
-
-void JointCount::add(GroupSet groups, Counts& counts) {
-  for (std::size_t group = 0; group < group_count_; ++group) {
-    counts[group] += (groups >> group) & 1u;
   }
 }
 

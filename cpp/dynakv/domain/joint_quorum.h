@@ -9,6 +9,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <numeric>
@@ -83,7 +84,10 @@ class JointCount {
 
   std::size_t furthest() const;
 
-  void add(GroupSet groups, Counts& counts);
+  static void add(GroupSet groups, Counts& counts) {
+    for (; groups != 0; groups &= groups - 1)
+      ++counts[static_cast<std::size_t>(std::countr_zero(groups))];
+  }
 
   std::size_t group_count_ = 0;
   Counts required_{};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "dynakv/base/byte_io.h"
+#include "dynakv/base/find_sorted.h"
 #include "dynakv/domain/datacenters.h"
 
 namespace dynakv {
@@ -257,9 +258,8 @@ Status validate_member(const Member& member) {
 std::string datacenter_of(const std::string& zone) { return zone.substr(0, zone.find('/')); }
 
 const Member* Layout::find(const NodeId& id) const {
-  const auto at = std::lower_bound(members.begin(), members.end(), id,
-                                   [](const Member& m, const NodeId& key) { return m.id < key; });
-  return at != members.end() && at->id == id ? &*at : nullptr;
+  const auto at = find_sorted(members, id, &Member::id);
+  return at != members.end() ? &*at : nullptr;
 }
 
 const Member* Layout::find_by_name(const std::string& name) const {

@@ -24,11 +24,10 @@ void SlotTree::add(Token token, const Hash128& entry) {
 }
 
 void SlotTree::change(Token token, const Hash128& before, const Hash128& after) {
-  for (Hash128* digest : {&whole_, leaf_of(token)}) {
-    if (digest == nullptr) continue;
-    *digest ^= before;
-    *digest ^= after;
-  }
+  Hash128 difference = before;
+  difference ^= after;
+  whole_ ^= difference;
+  if (Hash128* leaf = leaf_of(token)) *leaf ^= difference;
 }
 
 void SlotTree::remove(Token token, const Hash128& entry) {

@@ -141,23 +141,18 @@ std::size_t Object::live_count() const {
 }
 
 ObjectOutline::ObjectOutline(const Object& object)
-    : kind(object.kind()), context(object.context()) {
+    : ObjectOutline(object.kind(), object.context()) {
   for (const auto& [dot, payload, deleted] : object.siblings()) {
     add(dot, deleted, payload.expires_at_ms);
   }
 }
 
-void ObjectOutline::add(const Dot& dot, bool deleted, std::int64_t expires_at_ms) {
-  dots.push_back(dot);
-  has_deletion = has_deletion || deleted;
-  has_lifetime = has_lifetime || expires_at_ms != 0;
-  has_lasting = has_lasting || (!deleted && expires_at_ms == 0);
-}
-
 bool ObjectOutline::is_well_formed() const {
-  for (std::size_t i = 0; i < dots.size(); ++i) {
-    if (dots[i].counter == 0 || !context.covers(dots[i])) return false;
-    if (i > 0 && !(dots[i - 1] < dots[i])) return false;
+  const Dot* before = nullptr;
+  for (const Dot& dot : dots) {
+    if (dot.counter == 0 || !context.covers(dot)) return false;
+    if (before != nullptr && !(*before < dot)) return false;
+    before = &dot;
   }
   if (kind == ObjectKind::siblings) return !has_deletion;
   Context own;
@@ -168,7 +163,7 @@ bool ObjectOutline::is_well_formed() const {
 bool ObjectOutline::replaces(const Context& older) const {
   // What the older one has is covered here, and it has none of the siblings that are here.
   return kind == ObjectKind::siblings && context.descends(older) &&
-         std::none_of(dots.begin(), dots.end(), [&](const Dot& dot) { return older.covers(dot); });
+         std::ranges::none_of(dots, [&](const Dot& dot) { return older.covers(dot); });
 }
 
 Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectOutline& before,

@@ -106,6 +106,8 @@ class Object {
 /// the byte form without a copy of the values (decode_outline()).
 struct ObjectOutline {
   ObjectOutline() = default;
+  /// Without siblings, so far.
+  ObjectOutline(ObjectKind of_kind, const Context& seen) : kind(of_kind), context(seen) {}
   /// Implicit: an object stands for its outline.
   ObjectOutline(const Object& object);
 
@@ -119,7 +121,12 @@ struct ObjectOutline {
   /// Some value stays until it is replaced or deleted.
   bool has_lasting = false;
 
-  void add(const Dot& dot, bool deleted, std::int64_t expires_at_ms);
+  void add(const Dot& dot, bool deleted, std::int64_t expires_at_ms) {
+    dots.push_back(dot);
+    has_deletion = has_deletion || deleted;
+    has_lifetime = has_lifetime || expires_at_ms != 0;
+    has_lasting = has_lasting || (!deleted && expires_at_ms == 0);
+  }
   bool is_absent() const { return context.empty() && dots.empty(); }
   /// Whether the invariants of Object hold.
   bool is_well_formed() const;

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+// Each put reads objects five times, field by field. The functions that it calls for that are
+// flattened: calls were half of their instructions.
+
 namespace dynakv {
 namespace {
 
@@ -12,7 +15,8 @@ constexpr std::size_t kDotBytesMin = 9;       // actor, one byte of counter
 constexpr std::size_t kRunBytesMin = 10;      // dot, how many more
 constexpr std::size_t kSiblingBytesMin = 28;  // dot, flags, written_at, write_id, two empty strings
 
-void encode_dot(const Dot& dot, ByteWriter& out) {
+template <typename Writer>
+void write_dot(const Dot& dot, Writer& out) {
   out.fixed(to_number(dot.actor));
   out.varint(dot.counter);
 }
@@ -24,19 +28,8 @@ Dot decode_dot(ByteReader& in) {
   return {actor, counter};
 }
 
-/// A sibling whose strings are still in the input.
-struct EncodedSibling {
-  Dot dot;
-  bool deleted = false;
-  HybridTime written_at;
-  std::int64_t expires_at_ms = 0;
-  std::uint64_t write_id = 0;
-  BytesView content_type;
-  BytesView value;
-};
-
-EncodedSibling read_sibling(ByteReader& in) {
-  EncodedSibling sibling;
+SiblingView read_sibling(ByteReader& in) {
+  SiblingView sibling;
   sibling.dot = decode_dot(in);
   const auto flags = in.fixed<std::uint8_t>();
   if (flags > (kFlagDeleted | kFlagExpires)) in.refuse();
@@ -52,34 +45,47 @@ EncodedSibling read_sibling(ByteReader& in) {
   return sibling;
 }
 
-tl::unexpected<Error> malformed() {
+[[gnu::noinline]] tl::unexpected<Error> malformed() {
   return fail(ErrorCode::corruption, "the encoded object is malformed");
 }
 
-}  // namespace
-
-void encode_context(const Context& context, ByteWriter& out) {
+template <typename Writer>
+void write_context(const Context& context, Writer& out) {
   out.varint(context.vector().entries().size());
-  for (const Dot& dot : context.vector().entries()) encode_dot(dot, out);
+  for (const Dot& dot : context.vector().entries()) write_dot(dot, out);
   out.varint(context.isolated().size());
   for (const DotRun& run : context.isolated()) {
-    encode_dot({run.actor, run.first}, out);
+    write_dot({run.actor, run.first}, out);
     out.varint(run.last - run.first);
   }
 }
 
-Context decode_context(ByteReader& in) {
-  Context context;
-  std::size_t count = in.count(kDotBytesMin);
-  context.reserve(count);
-  ActorId previous{};
-  for (std::size_t i = 0; i < count && in.ok(); ++i) {
-    const Dot dot = decode_dot(in);
-    if (i > 0 && dot.actor <= previous) in.refuse();
-    previous = dot.actor;
-    context.advance(dot);
-  }
-  count = in.count(kRunBytesMin);
+void write_sibling(const SiblingView& sibling, BufferedWriter& out) {
+  write_dot(sibling.dot, out);
+  const bool expires = sibling.expires_at_ms != 0;
+  out.fixed(static_cast<std::uint8_t>((sibling.deleted ? kFlagDeleted : 0) |
+                                      (expires ? kFlagExpires : 0)));
+  out.fixed(sibling.written_at.packed);
+  if (expires) out.fixed(static_cast<std::uint64_t>(sibling.expires_at_ms));
+  out.fixed(sibling.write_id);
+  out.string(sibling.content_type);
+  out.string(sibling.value);
+}
+
+void write_head(ObjectKind kind, const Context& context, BufferedWriter& out) {
+  out.fixed(kObjectFormat);
+  out.fixed(static_cast<std::uint8_t>(kind));
+  write_context(context, out);
+}
+
+/// About what they take, so that most objects are written into one block of memory.
+std::size_t room_for_head(const Context& context) {
+  return 64 + 18 * context.vector().entries().size();
+}
+std::size_t room_for_sibling(BytesView value) { return 64 + value.size(); }
+
+/// Returns the reader behind them. To hand it over by value lets the caller's stay in registers.
+[[gnu::noinline]] ByteReader read_runs(ByteReader in, std::size_t count, Context& context) {
   Dot last;
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
     const Dot first = decode_dot(in);
@@ -90,84 +96,127 @@ Context decode_context(ByteReader& in) {
     // Refused at once: work on a malformed context must not grow faster than its length.
     if (context.isolated().size() != i + 1) in.refuse();
   }
-  return context;
+  return in;
 }
 
-namespace {
-
-ObjectHead decode_head(ByteReader& in) {
+ObjectKind read_head(ByteReader& in, Context& context) {
   if (in.fixed<std::uint8_t>() != kObjectFormat) in.refuse();
   const auto kind = in.fixed<std::uint8_t>();
   if (kind > static_cast<std::uint8_t>(ObjectKind::last_write_wins)) in.refuse();
-  return {static_cast<ObjectKind>(kind), decode_context(in)};
+  decode_context(in, context);
+  return static_cast<ObjectKind>(kind);
 }
 
 }  // namespace
 
-Bytes encode_object(const Object& object) {
-  std::size_t bytes = 64 + 18 * object.context().vector().entries().size();
-  for (const Sibling& sibling : object.siblings()) bytes += 64 + sibling.payload.value.size();
-  Bytes encoded;
-  encoded.reserve(bytes);
-  ByteWriter out(encoded);
-  out.fixed(kObjectFormat);
-  out.fixed(static_cast<std::uint8_t>(object.kind()));
-  encode_context(object.context(), out);
-  out.varint(object.siblings().size());
-  for (const Sibling& sibling : object.siblings()) {
-    const Payload& payload = sibling.payload;
-    encode_dot(sibling.dot, out);
-    const bool expires = payload.expires_at_ms != 0;
-    out.fixed(static_cast<std::uint8_t>((sibling.deleted ? kFlagDeleted : 0) |
-                                        (expires ? kFlagExpires : 0)));
-    out.fixed(payload.written_at.packed);
-    if (expires) out.fixed(static_cast<std::uint64_t>(payload.expires_at_ms));
-    out.fixed(payload.write_id);
-    out.string(payload.content_type);
-    out.string(payload.value);
+void encode_context(const Context& context, BufferedWriter& out) { write_context(context, out); }
+void encode_context(const Context& context, ByteWriter& out) { write_context(context, out); }
+
+[[gnu::flatten]] void decode_context(ByteReader& in, Context& context) {
+  const std::size_t count = in.count(kDotBytesMin);
+  context.reserve(count);
+  ActorId previous{};
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    const Dot dot = decode_dot(in);
+    if (i > 0 && dot.actor <= previous) in.refuse();
+    previous = dot.actor;
+    context.advance(dot);
   }
+  if (const std::size_t runs = in.count(kRunBytesMin); runs > 0) in = read_runs(in, runs, context);
+}
+
+Context decode_context(ByteReader& in) {
+  Context context;
+  decode_context(in, context);
+  return context;
+}
+
+Bytes encode_object(const Object& object) {
+  std::size_t room = room_for_head(object.context());
+  for (const Sibling& sibling : object.siblings()) room += room_for_sibling(sibling.payload.value);
+  Bytes encoded;
+  encoded.reserve(room);
+  BufferedWriter out(&encoded);
+  write_head(object.kind(), object.context(), out);
+  out.varint(object.siblings().size());
+  for (const auto& [dot, payload, deleted] : object.siblings()) {
+    write_sibling({dot, deleted, payload.written_at, payload.expires_at_ms, payload.write_id,
+                   payload.content_type, payload.value},
+                  out);
+  }
+  out.flush();
+  return encoded;
+}
+
+[[gnu::flatten]] Bytes encode_object(const SimpleObject& object) {
+  const auto& [context, sibling] = object;
+  Bytes encoded;
+  encoded.reserve(room_for_head(context) + (sibling ? room_for_sibling(sibling->value) : 0));
+  BufferedWriter out(&encoded);
+  write_head(ObjectKind::siblings, context, out);
+  out.varint(sibling ? 1 : 0);
+  if (sibling) write_sibling(*sibling, out);
+  out.flush();
   return encoded;
 }
 
 Result<Object> decode_object(BytesView bytes) {
   ByteReader in(bytes);
-  ObjectHead head = decode_head(in);
+  Context context;
+  const ObjectKind kind = read_head(in, context);
   const std::size_t count = in.count(kSiblingBytesMin);
   std::vector<Sibling> siblings;
   siblings.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
-    const EncodedSibling each = read_sibling(in);
+    const SiblingView each = read_sibling(in);
     siblings.push_back({each.dot,
                         {Bytes(each.value), Bytes(each.content_type), each.written_at,
                          each.expires_at_ms, each.write_id},
                         each.deleted});
   }
   if (!in.finished()) return malformed();
-  auto object = Object::from_parts(head.kind, std::move(head.context), std::move(siblings));
+  auto object = Object::from_parts(kind, std::move(context), std::move(siblings));
   if (!object) return malformed();
   return std::move(*object);
 }
 
-Result<ObjectOutline> decode_outline(BytesView bytes) {
+[[gnu::flatten]] Result<ObjectOutline> decode_outline(BytesView bytes) {
+  // One object from here to the caller: a move costs a good part of what it does to read it.
+  Result<ObjectOutline> result;
+  ObjectOutline& outline = *result;
   ByteReader in(bytes);
-  ObjectHead head = decode_head(in);
-  ObjectOutline outline;
-  outline.kind = head.kind;
-  outline.context = std::move(head.context);
+  outline.kind = read_head(in, outline.context);
   const std::size_t count = in.count(kSiblingBytesMin);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
-    const EncodedSibling each = read_sibling(in);
+    const SiblingView each = read_sibling(in);
     outline.add(each.dot, each.deleted, each.expires_at_ms);
   }
-  if (!in.finished() || !outline.is_well_formed()) return malformed();
-  return outline;
+  if (!in.finished() || !outline.is_well_formed()) result = malformed();
+  return result;
 }
 
-Result<ObjectHead> decode_object_head(BytesView bytes) {
+[[gnu::flatten]] Result<ObjectHead> decode_object_head(BytesView bytes) {
+  Result<ObjectHead> head;
   ByteReader in(bytes);
-  ObjectHead head = decode_head(in);
-  if (!in.ok()) return malformed();
+  head->kind = read_head(in, head->context);
+  if (!in.ok()) head = malformed();
   return head;
+}
+
+[[gnu::flatten]] bool decode_simple_object(BytesView bytes, SimpleObject& object) {
+  if (bytes.empty()) return true;
+  ByteReader in(bytes);
+  if (read_head(in, object.context) != ObjectKind::siblings) return false;
+  const std::uint64_t count = in.varint();
+  if (count != 1) return count == 0 && in.finished();
+  const SiblingView& sibling = object.sibling.emplace(read_sibling(in));
+  return in.finished() && !sibling.deleted && object.context.covers(sibling.dot);
+}
+
+ObjectOutline SimpleObject::outline() const {
+  ObjectOutline outline(ObjectKind::siblings, context);
+  if (sibling) outline.add(sibling->dot, sibling->deleted, sibling->expires_at_ms);
+  return outline;
 }
 
 }  // namespace dynakv

@@ -17,15 +17,21 @@
 // byte too many is refused, never repaired.
 #pragma once
 
+#include <optional>
+
+#include "dynakv/base/buffered_writer.h"
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/result.h"
 #include "dynakv/domain/object.h"
 
 namespace dynakv {
 
+void encode_context(const Context& context, BufferedWriter& out);
 void encode_context(const Context& context, ByteWriter& out);
 /// Marks the reader bad when the context is not in canonical form.
 Context decode_context(ByteReader& in);
+/// The same without a move. REQUIRES: `context` is empty.
+void decode_context(ByteReader& in, Context& context);
 
 Bytes encode_object(const Object& object);
 /// Errors: corruption.
@@ -41,5 +47,29 @@ struct ObjectHead {
 };
 /// Does not look at the siblings. Errors: corruption.
 Result<ObjectHead> decode_object_head(BytesView bytes);
+
+/// A sibling whose strings are somebody else's.
+struct SiblingView {
+  Dot dot;
+  bool deleted = false;
+  HybridTime written_at;
+  std::int64_t expires_at_ms = 0;
+  std::uint64_t write_id = 0;
+  BytesView content_type;
+  BytesView value;
+};
+
+/// An object of the kind `siblings` with one value at the most, as nearly all are. It is read and
+/// written without a copy of that value.
+struct SimpleObject {
+  Context context;
+  std::optional<SiblingView> sibling;
+
+  ObjectOutline outline() const;
+};
+/// Empty bytes are an absent object. False for any other object than a simple one, and for what
+/// decode_object() refuses. REQUIRES: `object` is as new.
+[[nodiscard]] bool decode_simple_object(BytesView bytes, SimpleObject& object);
+Bytes encode_object(const SimpleObject& object);
 
 }  // namespace dynakv

@@ -7,11 +7,8 @@
 
 namespace dynakv {
 
-Result<int> QuorumSize::resolve(int n) const {
+Result<int> QuorumSize::misfit(int n) const {
   DYNAKV_CHECK(!is_default());
-  if (*this == majority() || is_by_datacenter()) return n / 2 + 1;
-  if (*this == all()) return n;
-  if (number_ >= 1 && number_ <= n) return static_cast<int>(number_);
   return fail(ErrorCode::invalid_argument,
               "a quorum of " + text() + " does not fit N=" + std::to_string(n) + "; use 1 to " +
                   std::to_string(n) + ", \"quorum\" or \"all\"");
@@ -26,19 +23,8 @@ std::string QuorumSize::text() const {
   return std::to_string(number_);
 }
 
-namespace {
-
-template <typename Asked>
-auto find(Asked& asked, const NodeId& node) {
-  return std::find_if(asked.begin(), asked.end(),
-                      [&](const auto& each) { return each.node == node; });
-}
-
-}  // namespace
-
 QuorumTally::QuorumTally(int required, const std::vector<NodeId>& asked) : required_(required) {
   DYNAKV_CHECK(required_ >= 1 && static_cast<std::size_t>(required_) <= asked.size());
-  asked_.reserve(asked.size());
   for (const NodeId& node : asked) ask(node);
 }
 
@@ -48,10 +34,8 @@ void QuorumTally::ask(const NodeId& node) {
   ++pending_count_;
 }
 
-bool QuorumTally::is_asked(const NodeId& node) const { return find(asked_, node) != asked_.end(); }
-
 bool QuorumTally::take(const NodeId& node, Answer answer) {
-  const auto asked = find(asked_, node);
+  const auto asked = std::ranges::find(asked_, node, &Asked::node);
   if (asked == asked_.end() || asked->answer != Answer::pending) return false;
   asked->answer = answer;
   --pending_count_;
@@ -71,11 +55,6 @@ QuorumState QuorumTally::state() const {
     return QuorumState::met;
   }
   return success_count_ + pending_count_ < required_ ? QuorumState::failed : QuorumState::waiting;
-}
-
-bool QuorumTally::is_pending(const NodeId& node) const {
-  const auto asked = find(asked_, node);
-  return asked != asked_.end() && asked->answer == Answer::pending;
 }
 
 std::vector<NodeId> QuorumTally::succeeded() const {

@@ -4,6 +4,7 @@
 // Invariant 2: only the nodes that were asked count. Source: Dynamo §4.5.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -37,7 +38,15 @@ class QuorumSize {
   /// The number of owners, out of `n` in one datacenter, that this size means. Errors:
   /// invalid_argument when it is none or more than n.
   /// REQUIRES: not the bucket's default.
-  Result<int> resolve(int n) const;
+  Result<int> resolve(int n) const {
+    if (!fits(n)) return misfit(n);
+    return count_of(n);
+  }
+  /// The same, with all of them for a size that does not fit.
+  constexpr int count_of(int n) const {
+    if (*this == majority() || is_by_datacenter()) return n / 2 + 1;
+    return number_ >= 1 && number_ <= n ? number_ : n;
+  }
 
   std::string text() const;
 
@@ -45,6 +54,11 @@ class QuorumSize {
 
  private:
   constexpr explicit QuorumSize(std::int16_t number) : number_(number) {}
+  constexpr bool fits(int n) const {
+    return number_ > 0 ? number_ <= n : number_ < 0 && number_ >= each_majority().number_;
+  }
+  Result<int> misfit(int n) const;
+
   std::int16_t number_;
 };
 
@@ -68,8 +82,16 @@ class QuorumTally {
 
   int required() const { return required_; }
   int success_count() const { return success_count_; }
-  bool is_asked(const NodeId& node) const;
-  bool is_pending(const NodeId& node) const;
+  bool is_asked(const NodeId& node) const { return find(node) != nullptr; }
+  bool is_pending(const NodeId& node) const {
+    const Asked* asked = find(node);
+    return asked != nullptr && asked->answer == Answer::pending;
+  }
+  /// One of the first `count` that were asked.
+  bool is_among_first(const NodeId& node, std::size_t count) const {
+    const Asked* asked = find(node);
+    return asked != nullptr && asked < asked_.data() + count;
+  }
   bool all_answered() const { return pending_count_ == 0; }
 
   enum class Answer : std::uint8_t { pending, success, failure };
@@ -82,6 +104,10 @@ class QuorumTally {
   std::vector<NodeId> succeeded() const;
 
  private:
+  const Asked* find(const NodeId& node) const {
+    const auto at = std::ranges::find(asked_, node, &Asked::node);
+    return at != asked_.end() ? &*at : nullptr;
+  }
   bool take(const NodeId& node, Answer answer);
 
   int required_ = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/base/find_sorted.h"
 #include "dynakv/domain/datacenters.h"
 #include "dynakv/domain/placement.h"
 #include "dynakv/domain/slot_moves.h"
@@ -79,26 +80,10 @@ Ring Ring::build(const Layout& layout, const Ring* before) {
   return ring;
 }
 
-std::span<const std::uint16_t> Ring::walk(Slot slot) const {
-  return std::span(table_).subspan(to_number(slot) * walk_length_, walk_length_);
-}
-
-const NodeId& Ring::node(std::uint16_t member_index) const {
-  DYNAKV_CHECK(member_index < nodes_.size());
-  return nodes_[member_index];
-}
-
 std::optional<std::uint16_t> Ring::index_of(const NodeId& id) const {
-  const auto found = std::lower_bound(nodes_.begin(), nodes_.end(), id);
-  if (found == nodes_.end() || *found != id) {
-    return std::nullopt;
-  }
+  const auto found = find_sorted(nodes_, id);
+  if (found == nodes_.end()) return std::nullopt;
   return static_cast<std::uint16_t>(found - nodes_.begin());
-}
-
-std::span<const std::uint16_t> Ring::owners(Slot slot, int n) const {
-  DYNAKV_CHECK(n >= 0);
-  return walk(slot).first(std::min(walk_length_, static_cast<std::size_t>(n)));
 }
 
 std::vector<NodeId> Ring::preference_list(Slot slot, int n) const {
@@ -111,15 +96,9 @@ std::vector<NodeId> Ring::preference_list(Slot slot, int n) const {
   return list;
 }
 
-std::span<const std::uint16_t> Ring::others(Slot slot, int n) const {
-  if (others_.owners.empty()) return {};
-  const auto owners = others_.owners_of(to_number(slot));
-  return owners.first(std::min(owners.size(), static_cast<std::size_t>(n)));
-}
-
 bool Ring::owns(const NodeId& id, Slot slot, int n) const {
-  const std::optional<std::uint16_t> index = index_of(id);
-  return index && (contains(owners(slot, n), *index) || contains(others(slot, n), *index));
+  const auto is_it = [&](std::uint16_t member) { return nodes_[member] == id; };
+  return std::ranges::any_of(owners(slot, n), is_it) || std::ranges::any_of(others(slot, n), is_it);
 }
 
 bool Ring::may_stand_in(const NodeId& id) const {
@@ -128,12 +107,12 @@ bool Ring::may_stand_in(const NodeId& id) const {
 }
 
 int Ring::place_of(std::uint16_t member_index, Slot slot) const {
-  int place = std::numeric_limits<int>::max();
-  for (const auto& group : {owners(slot, kReplicasMax), others(slot, kReplicasMax)}) {
-    const auto at = std::find(group.begin(), group.end(), member_index);
-    if (at != group.end()) place = std::min(place, static_cast<int>(at - group.begin()) + 1);
-  }
-  return place;
+  const auto place_in = [member_index](std::span<const std::uint16_t> group) {
+    const auto at = std::ranges::find(group, member_index);
+    return at != group.end() ? static_cast<int>(at - group.begin()) + 1
+                             : std::numeric_limits<int>::max();
+  };
+  return std::min(place_in(owners(slot, kReplicasMax)), place_in(others(slot, kReplicasMax)));
 }
 
 std::vector<NodeId> Ring::sharing_with(const NodeId& id, int n) const {

@@ -13,6 +13,7 @@
 // Source: Dynamo §4.2, §4.3 and §6.2 (strategy 3).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -21,6 +22,7 @@
 #include <span>
 #include <vector>
 
+#include "dynakv/base/check.h"
 #include "dynakv/base/types.h"
 #include "dynakv/domain/claims.h"
 #include "dynakv/domain/layout.h"
@@ -40,11 +42,16 @@ class Ring {
 
   /// Member indices, all different, min(kWalkLength, members) of them: the first N are the owners
   /// for a bucket with that N, the rest the fallbacks in order.
-  std::span<const std::uint16_t> walk(Slot slot) const;
+  std::span<const std::uint16_t> walk(Slot slot) const {
+    return {&table_[to_number(slot) * walk_length_], walk_length_};
+  }
 
   /// The member that an index of a walk means; indices count the members in order of their ids.
   /// REQUIRES: member_index < member_count().
-  const NodeId& node(std::uint16_t member_index) const;
+  const NodeId& node(std::uint16_t member_index) const {
+    DYNAKV_CHECK(member_index < nodes_.size());
+    return nodes_[member_index];
+  }
   std::optional<std::uint16_t> index_of(const NodeId& id) const;
 
   /// The member's datacenter; they are numbered from 0 on, by their names.
@@ -54,11 +61,14 @@ class Ring {
   bool has_datacenters() const { return has_datacenters_; }
 
   /// The first `n` members of the walk, or all of them when there are fewer. REQUIRES: n >= 0.
-  std::span<const std::uint16_t> owners(Slot slot, int n) const;
+  std::span<const std::uint16_t> owners(Slot slot, int n) const { return first_of(walk(slot), n); }
   std::vector<NodeId> preference_list(Slot slot, int n) const;
 
   /// The slot's other group of owners, while it moves: member indices, in their order.
-  std::span<const std::uint16_t> others(Slot slot, int n) const;
+  std::span<const std::uint16_t> others(Slot slot, int n) const {
+    if (others_.owners.empty()) return {};
+    return first_of(others_.owners_of(to_number(slot)), n);
+  }
 
   /// True when `id` is among the first `n` of the slot's walk, or of its other owners.
   bool owns(const NodeId& id, Slot slot, int n) const;
@@ -82,6 +92,11 @@ class Ring {
     std::vector<Place> places;
     std::vector<std::uint16_t> table;
   };
+
+  static std::span<const std::uint16_t> first_of(std::span<const std::uint16_t> members, int n) {
+    DYNAKV_CHECK(n >= 0);
+    return members.first(std::min(members.size(), static_cast<std::size_t>(n)));
+  }
 
   std::vector<NodeId> nodes_;
   std::vector<std::uint16_t> datacenters_;

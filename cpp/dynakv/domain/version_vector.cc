@@ -42,8 +42,7 @@ void VersionVector::join(const VersionVector& other) {
 }
 
 bool VersionVector::descends(const VersionVector& other) const {
-  return std::all_of(other.entries_.begin(), other.entries_.end(),
-                     [this](const Dot& entry) { return covers(entry); });
+  return std::ranges::all_of(other.entries_, [this](const Dot& entry) { return covers(entry); });
 }
 
 }  // namespace dynakv

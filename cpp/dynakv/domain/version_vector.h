@@ -29,7 +29,9 @@ class VersionVector {
   bool covers(const Dot& dot) const { return counter_of(dot.actor) >= dot.counter; }
 
   /// Makes room for so many entries at once.
-  void reserve(std::size_t count) { entries_.reserve(count); }
+  void reserve(std::size_t count) {
+    if (count > entries_.capacity()) entries_.reserve(count);
+  }
 
   /// Raises the actor's entry to the dot's counter; a lower one changes nothing.
   void advance(const Dot& dot) {

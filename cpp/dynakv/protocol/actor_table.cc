@@ -91,7 +91,7 @@ void ActorTable::end_step() {
   }
 }
 
-void ActorTable::retire(Slot slot) {
+[[gnu::noinline]] void ActorTable::retire(Slot slot) {
   if (row_of(slot).actor == ActorId{}) return;
   Row& row = made_row_of(slot);
   row.actor = ActorId{};

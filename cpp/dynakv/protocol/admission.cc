@@ -57,47 +57,45 @@ bool Admission::is_repeated(const NodeId& from, RequestId id) {
 
 std::optional<Admitted> Admission::admit(const NodeId& from, Message& message,
                                          const InFlight& in_flight, Outbox& out) {
-  Result<Admitted> admitted = judge(message, in_flight);
-  if (admitted) {
-    load_.note_admitted();
-    if (admitted->verdict == Verdict::forward) ++forwarded_count_;
-    return std::move(*admitted);
-  }
-  ++refused_count_;
-  out.send(from, message.id, refused(admitted.error()));
-  return std::nullopt;
-}
-
-Result<Admitted> Admission::judge(Message& message, const InFlight& in_flight) {
-  const auto* write = std::get_if<WriteRequest>(&message.body);
-  RequestHead& head = *data_head_of(message.body);
-  if (const Status valid = validate_key(head.bucket, head.key); !valid) return fail(valid.error());
-  const KeyRef key(head.bucket, head.key);
-  if (write) {
-    if (const Status valid = validate_write(*write, key, options_); !valid) {
-      return fail(valid.error());
-    }
-  }
-  if (const Status good = check_head(head, in_flight); !good) return fail(good.error());
-  Admitted admitted;
-  admitted.route = view_.route_to(key, head.mode);
-  const bool is_ours = view_.coordinates(identity_.id(), admitted.route);
-  if (head.forwarded && !is_ours) {
-    return fail(ErrorCode::stale_layout, "forwarded to a node that does not own the key");
-  }
-  if (write) {
-    const Result<Verdict> verdict = judge_write(head, admitted.route);
-    if (!verdict) return fail(verdict.error());
-    admitted.verdict = *verdict;
-  } else {
-    admitted.verdict = is_ours ? Verdict::coordinate : Verdict::forward;
-    get_count_ += is_ours ? 1 : 0;
+  // One object from here to the caller: each move of a route costs a third of what it does to find
+  // it.
+  std::optional<Admitted> admitted;
+  if (const Status good = decide(message, in_flight, admitted); !good) {
+    admitted.reset();
+    ++refused_count_;
+    out.answer({from, message.id}, refused(good.error()));
   }
   return admitted;
 }
 
-Result<Verdict> Admission::judge_write(const RequestHead& head, const Route& route) {
+Status Admission::decide(Message& message, const InFlight& in_flight,
+                         std::optional<Admitted>& admitted) {
+  const auto* write = std::get_if<WriteRequest>(&message.body);
+  RequestHead& head = *data_head_of(message.body);
+  if (Status valid = validate_key(head.bucket, head.key); !valid) return valid;
+  const KeyRef key(head.bucket, head.key);
+  if (write) {
+    if (Status valid = validate_write(*write, key, options_); !valid) return valid;
+  }
+  if (Status good = check_head(head, in_flight); !good) return good;
+  admitted.emplace(view_, key, head.mode);
+  const Result<Verdict> verdict = judge(head, admitted->route, write != nullptr);
+  if (!verdict) return fail(verdict.error());
+  admitted->verdict = *verdict;
+  load_.note_admitted();
+  if (*verdict == Verdict::forward) ++forwarded_count_;
+  return {};
+}
+
+Result<Verdict> Admission::judge(const RequestHead& head, const Route& route, bool is_write) {
   const bool is_ours = view_.coordinates(identity_.id(), route);
+  if (head.forwarded && !is_ours) {
+    return fail(ErrorCode::stale_layout, "forwarded to a node that does not own the key");
+  }
+  if (!is_write) {
+    get_count_ += is_ours ? 1 : 0;
+    return is_ours ? Verdict::coordinate : Verdict::forward;
+  }
   const bool is_proven = identity_.is_past_proven();
   const bool passes_on =
       !is_proven && !head.forwarded && !view_.first_usable(route.owners).is_nil();

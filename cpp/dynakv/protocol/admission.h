@@ -38,6 +38,9 @@ Error no_room_error();
 enum class Verdict : std::uint8_t { coordinate, forward };
 
 struct Admitted {
+  Admitted(const ClusterView& view, const KeyRef& key, QuorumMode mode)
+      : route(view.route_to(key, mode)) {}
+
   Verdict verdict = Verdict::coordinate;
   Route route;
 };
@@ -82,8 +85,9 @@ class Admission final : public Machine {
   void add_to(Counters& counters) const override;
 
  private:
-  Result<Admitted> judge(Message& message, const InFlight& in_flight);
-  Result<Verdict> judge_write(const RequestHead& head, const Route& route);
+  /// Errors: why the request is refused; `admitted` means nothing then.
+  Status decide(Message& message, const InFlight& in_flight, std::optional<Admitted>& admitted);
+  Result<Verdict> judge(const RequestHead& head, const Route& route, bool is_write);
   Status check_head(RequestHead& head, const InFlight& in_flight);
 
   const Identity& identity_;

@@ -89,8 +89,8 @@ Body ClientSession::Parts::request_for(const ClientFlight& flight, Duration time
   head.time_left = time_left;
   const auto describe = [&head](const Bytes& bucket, const Bytes& key,
                                 const OperationOptions& operation) {
-    head.bucket = bucket;
-    head.key = key;
+    head.bucket.assign(bucket);
+    head.key.assign(key);
     head.mode = operation.mode;
     head.explain = operation.explain;
   };

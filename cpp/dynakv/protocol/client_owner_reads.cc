@@ -78,7 +78,7 @@ void ClientSession::Parts::handle_owner_answer(Now now, const NodeId& from, Mess
   if (std::erase(read.awaited, from) == 0) return;
   auto* got = std::get_if<GetReply>(&message.body);
   // Else its own copy does not count, and it has asked others.
-  const bool counts = got != nullptr && got->is_strict && got->answered == std::vector{from};
+  const bool counts = got != nullptr && got->is_strict && got->answered == ShortList<NodeId>{from};
   const bool differs = counts && !read.agreed.empty() && got->object != read.reply.object;
   if (counts && read.agreed.empty()) read.reply = std::move(*got);
   if (counts && !differs) read.agreed.push_back(from);

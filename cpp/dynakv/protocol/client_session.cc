@@ -207,7 +207,7 @@ void ClientSession::handle_peer_down(Now now, const NodeId& node, Outbox& out) {
   p.place_again(now, line, out);
 }
 
-void ClientSession::handle_message(Now now, const NodeId& from, Message message, Outbox& out) {
+void ClientSession::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
   Parts& p = *parts_;
   p.silence.note_heard(from);
   if (auto* replies = std::get_if<MultiGetReply>(&message.body)) {

@@ -127,7 +127,7 @@ class ClientSession final : public Greeter {
 
   void handle_peer_up(Now now, const Hello& hello, Outbox& out);
   void handle_peer_down(Now now, const NodeId& node, Outbox& out);
-  void handle_message(Now now, const NodeId& from, Message message, Outbox& out);
+  void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out);
   void handle_timer(Now now, TimerId timer, Outbox& out);
 
  private:

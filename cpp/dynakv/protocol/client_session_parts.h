@@ -92,7 +92,7 @@ struct OwnerRead {
   GetRequest question;
   std::vector<NodeId> awaited;
   /// These have the object that is in the reply.
-  std::vector<NodeId> agreed;
+  ShortList<NodeId> agreed;
   GetReply reply;
   /// The operation has ended. Owners that answer later are only compared.
   bool is_answered = false;

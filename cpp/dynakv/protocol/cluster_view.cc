@@ -52,29 +52,27 @@ std::vector<NodeId> ClusterView::other_owners(Slot slot, int n) const {
 }
 
 Route ClusterView::route_to(const KeyRef& key, QuorumMode mode) const {
-  Route route;
-  route.token = key.token;
-  route.layout = stamp();
-  route.bucket = layout_->properties_of(key.bucket);
-  const QuorumMode wanted = mode == QuorumMode::bucket_default ? route.bucket.mode : mode;
-  route.is_sloppy = wanted == QuorumMode::sloppy;
-  const auto nodes = ring_->walk(key.slot());
-  const auto owner_count = std::min(nodes.size(), static_cast<std::size_t>(route.bucket.n));
-  route.owners.reserve(owner_count);
-  route.fallbacks.reserve(nodes.size() - owner_count);
+  const BucketProperties& bucket = layout_->properties_of(key.bucket);
   const BucketProperties& other_bucket = layout_->other_properties_of(key.bucket);
-  route.other_r = other_bucket.r;
-  route.other_w = other_bucket.w;
+  const QuorumMode wanted = mode == QuorumMode::bucket_default ? bucket.mode : mode;
+  Route route{.token = key.token,
+              .layout = stamp(),
+              .bucket = bucket,
+              .other_r = other_bucket.r,
+              .other_w = other_bucket.w,
+              .is_sloppy = wanted == QuorumMode::sloppy};
   const auto others = ring_->others(key.slot(), other_bucket.n);
-  if (!canary(Canary::coming_owners_are_skipped)) {
+  if (!others.empty() && !canary(Canary::coming_owners_are_skipped)) {
     route.others = other_owners(key.slot(), other_bucket.n);
   }
-  for (const std::uint16_t member : nodes) {
-    if (route.owners.size() < owner_count) {
-      route.owners.push_back(ring_->node(member));
-    } else if (std::find(others.begin(), others.end(), member) == others.end()) {
-      route.fallbacks.push_back(ring_->node(member));
-    }
+  const auto owners = ring_->owners(key.slot(), route.bucket.n);
+  route.owners.reserve(owners.size());
+  for (const std::uint16_t member : owners) route.owners.push_back(ring_->node(member));
+  const auto rest = ring_->walk(key.slot()).subspan(owners.size());
+  route.fallbacks.reserve(rest.size());
+  for (const std::uint16_t member : rest) {
+    if (std::ranges::find(others, member) != others.end()) continue;
+    route.fallbacks.push_back(ring_->node(member));
   }
   put_near_first(route.owners);
   put_near_first(route.fallbacks);

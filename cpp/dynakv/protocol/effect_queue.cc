@@ -27,8 +27,9 @@ class ByteCounter {
   void count(const Bounded<String>& field) {
     bytes_ += field.bytes.size();
   }
-  template <typename T>
-  void count(const std::vector<T>& items) {
+  template <List Items>
+  void count(const Items& items) {
+    using T = typename Items::value_type;
     bytes_ += items.size() * sizeof(T);
     if constexpr (!std::is_trivially_copyable_v<T>) {
       for (const T& item : items) count(item);

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "dynakv/base/bytes.h"
+#include "dynakv/base/short_bytes.h"
 #include "dynakv/base/types.h"
 
 namespace dynakv {
@@ -22,8 +22,8 @@ struct LayoutStamp {
 /// What every message between nodes about one key begins with. NodeCore checks it before any
 /// machine sees the message.
 struct Envelope {
-  Bytes bucket;
-  Bytes key;
+  ShortBytes bucket;
+  ShortBytes key;
   LayoutStamp layout;
 };
 

@@ -42,4 +42,10 @@ std::string_view name_of(ExplainKind kind) {
   return "";
 }
 
+void Explainer::add(Instant now, ExplainEvent event) {
+  if (record_->events.size() >= kEventCountMax) return;
+  event.at_us = static_cast<std::uint32_t>((now - record_->begun_at).nanoseconds / 1000);
+  record_->events.push_back(event);
+}
+
 }  // namespace dynakv

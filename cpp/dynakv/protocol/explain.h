@@ -105,11 +105,11 @@ class Explainer {
   bool is_on() const { return record_ != nullptr; }
   /// `owner`: of hints.
   void note(Instant now, ExplainKind kind, const NodeId& node, const NodeId& owner = {}) {
-    add(now, {.kind = kind, .node = node, .owner = owner});
+    if (is_on()) add(now, {.kind = kind, .node = node, .owner = owner});
   }
   /// What a copy of `node` brought.
   void note(Instant now, ExplainKind kind, const NodeId& node, CopyKind copy) {
-    add(now, {.kind = kind, .node = node, .copy = copy});
+    if (is_on()) add(now, {.kind = kind, .node = node, .copy = copy});
   }
   void set_request(RequestId request) {
     if (record_) record_->request = request;
@@ -120,11 +120,7 @@ class Explainer {
   /// Enough for the largest N with every fallback asked, answered and repaired.
   static constexpr std::size_t kEventCountMax = 256;
 
-  void add(Instant now, ExplainEvent event) {
-    if (!record_ || record_->events.size() >= kEventCountMax) return;
-    event.at_us = static_cast<std::uint32_t>((now - record_->begun_at).nanoseconds / 1000);
-    record_->events.push_back(event);
-  }
+  void add(Instant now, ExplainEvent event);
 
   std::unique_ptr<Explain> record_;
 };

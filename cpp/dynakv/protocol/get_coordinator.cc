@@ -52,22 +52,18 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
   }
   const RequestId flight_id = ids_.next(identity_.progress());
   explain.set_request(flight_id);
-  const auto at = in_flight_.add(flight_id);
-  Flight& flight = at->second;
-  flight.client = routed.origin();
-  flight.deadline = now.steady + head.time_left;
-  flight.settle_at = now.steady + options_.hint_timeout;
-  flight.wake_at = std::min(flight.deadline, flight.settle_at);
-  flight.repair = repair_of(request, bucket);
-  flight.request = std::move(request);
-  flight.r = r;
   QuorumGroups groups;
   if (r == QuorumSize::each_majority()) groups = route.read_groups(r, self);
   const bool is_joint = groups.count() > 1;
-  flight.phase =
-      ReadPhase(bucket.kind, is_joint ? groups.required_in_all() : reach.required, route.owners);
+  const auto at = in_flight_.add(flight_id, routed.origin(), std::move(request), std::move(route),
+                                 is_joint ? groups.required_in_all() : reach.required);
+  Flight& flight = at->second;
+  flight.deadline = now.steady + flight.request.head.time_left;
+  flight.settle_at = now.steady + options_.hint_timeout;
+  flight.wake_at = std::min(flight.deadline, flight.settle_at);
+  flight.repair = repair_of(flight.request, flight.route.bucket);
+  flight.r = r;
   if (is_joint) flight.phase.set_groups(std::move(groups));
-  flight.route = std::move(route);
   flight.explain = std::move(explain);
   const bool local_ok = read_local(now, flight);
   spare_owners(now, flight);
@@ -82,6 +78,13 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
 bool GetCoordinator::read_local(Now now, Flight& flight) {
   const NodeId& self = identity_.id();
   if (flight.phase.is_asked(self)) {
+    RecentObject* own = flight.explain.is_on() ? nullptr : objects_.recent(flight.key_ref());
+    if (own && own->is_plain(flight.route.bucket.kind) &&
+        identity_.copy_counts(flight.route.slot())) {
+      own->note_use();
+      flight.phase.add_plain_local(self, own->encoded(), own->digest());
+      return true;
+    }
     auto local = objects_.load_encoded(flight.key_ref());
     if (local && !identity_.copy_counts(flight.route.slot())) flight.phase.set_incomplete(self);
     return flight.phase.add_local(now, self, std::move(local), flight.explain);
@@ -129,9 +132,8 @@ void GetCoordinator::ask(Now now, Flights::iterator at, bool local_ok, Outbox& o
   ShortList<NodeId> asked;
   int lost = 0;
   for (const NodeId& owner : flight.route.owners) {
-    const auto& spared = flight.spared;
-    const bool is_spared = std::find(spared.begin(), spared.end(), owner) != spared.end();
-    if (owner == identity_.id() || is_spared) continue;
+    if (owner == identity_.id()) continue;
+    if (std::ranges::find(flight.spared, owner) != flight.spared.end()) continue;
     if (peers_.is_usable(owner)) {
       asked.push_back(owner);
       flight.explain.note(now.steady, ExplainKind::sent, owner);
@@ -142,6 +144,7 @@ void GetCoordinator::ask(Now now, Flights::iterator at, bool local_ok, Outbox& o
   }
   // Without a good copy of our own there is nothing to compare a digest with.
   if (!asked.empty()) out.send(asked, id, ReplicaGet{flight.envelope(), local_ok});
+  if (lost == 0) return;  // those that were spared are usable
   // Fallbacks are asked before the owners are given up, so that the quorum is not out of reach.
   if (flight.route.is_sloppy) {
     for (; lost > 0; --lost) ask_fallback(now, id, flight, out);
@@ -174,7 +177,7 @@ void GetCoordinator::ask_fallback(Now now, RequestId id, Flight& flight, Outbox&
   }
 }
 
-void GetCoordinator::handle_message(Now now, const Origin& from, ReplicaGetReply reply,
+void GetCoordinator::handle_message(Now now, const Origin& from, ReplicaGetReply&& reply,
                                     Outbox& out) {
   const auto at = in_flight_.find(from.request);
   if (at == in_flight_.end() || !at->second.is_asked(from.node)) return;
@@ -315,7 +318,8 @@ void GetCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
 
 void GetCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
-  set_bytes(flight, flight.phase.bytes() + flight.shown.size() + flight.reply.object.size());
+  set_bytes(flight, flight.phase.bytes() + flight.shown.size() +
+                        (flight.reply ? flight.reply->object.size() : 0));
   if (flight.stage == Stage::repairing) return continue_repairing(now, at, out);
   if (flight.stage == Stage::reading) {
     if (!flight.spared.empty() && flight.phase.lacks_without(flight.spared.size())) {
@@ -336,7 +340,7 @@ void GetCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
 
 void GetCoordinator::forget_if_done(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
-  if (!flight.phase.owners_pending().empty()) {
+  if (flight.phase.has_owners_pending()) {
     if (flight.wake_at < flight.settle_at) {
       // A client's short deadline is no reason to leave behind owners that are merely slower.
       sometimes(Sometimes::hurried_read_settled_later);
@@ -350,19 +354,18 @@ void GetCoordinator::forget_if_done(Now now, Flights::iterator at, Outbox& out) 
 }
 
 GetReply GetCoordinator::make_reply(Now now, const Flight& flight) const {
-  GetReply reply;
-  reply.object = flight.phase.encoded(now.wall);
-  reply.answered = flight.phase.owners_answered();
-  reply.fallbacks = flight.phase.fallbacks_answered();
-  reply.all_answered = flight.phase.all_owners_answered() && !flight.route.is_partial;
-  reply.is_strict = flight.phase.is_strict();
-  reply.forgotten = fence_.forgotten(flight.key_ref());
-  return reply;
+  const ReadPhase& phase = flight.phase;
+  return {.object = phase.encoded(now.wall),
+          .answered = phase.owners_answered(),
+          .fallbacks = phase.fallbacks_answered(),
+          .all_answered = phase.all_owners_answered() && !flight.route.is_partial,
+          .is_strict = phase.is_strict(),
+          .forgotten = fence_.forgotten(flight.key_ref())};
 }
 
 void GetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
   GetReply reply =
-      flight.stage == Stage::repairing ? std::move(flight.reply) : make_reply(now, flight);
+      flight.stage == Stage::repairing ? std::move(*flight.reply) : make_reply(now, flight);
   if (flight.stage == Stage::reading) note_planned_repair(now, flight);
   flight.stage = Stage::replied;
   ++replied_count_;

@@ -15,6 +15,7 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "dynakv/base/id_map.h"
@@ -72,7 +73,7 @@ class GetCoordinator final : public Machine {
   void add_keys_in_flight(KeySet& keys) const override;
   void add_to(Counters& counters) const override;
 
-  void handle_message(Now now, const Origin& from, ReplicaGetReply reply, Outbox& out);
+  void handle_message(Now now, const Origin& from, ReplicaGetReply&& reply, Outbox& out);
   /// An owner holds what it was sent in repair.
   void handle_message(Now now, const Origin& from, const ReplicaPutReply& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
@@ -87,6 +88,12 @@ class GetCoordinator final : public Machine {
     replied,
   };
   struct Flight {
+    Flight(const Origin& from, GetRequest&& asked, Route&& way, int required)
+        : client(from),
+          request(std::move(asked)),
+          route(std::move(way)),
+          phase(route.bucket.kind, required, route.owners) {}
+
     Origin client;
     GetRequest request;
     Route route;
@@ -103,7 +110,7 @@ class GetCoordinator final : public Machine {
     /// How many of the route's fallbacks have been tried.
     std::size_t fallbacks_used = 0;
     /// While repairing: the reply, what it shows with expired values, and which nodes hold that.
-    GetReply reply;
+    std::unique_ptr<GetReply> reply;
     Bytes shown;
     Hash128 shown_digest;
     std::vector<NodeId> holders;

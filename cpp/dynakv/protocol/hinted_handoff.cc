@@ -24,8 +24,7 @@ std::optional<Hint> HintedHandoff::Delivery::take_answered(RequestId id) {
   return hint;
 }
 
-void HintedHandoff::arm(Now now, Outbox& out) {
-  if (is_armed_ || hints_.totals().empty()) return;
+void HintedHandoff::set_timer(Now now, Outbox& out) {
   is_armed_ = true;
   out.set_timer(kHandoffTimer, now.steady + options_.retry_pause);
 }

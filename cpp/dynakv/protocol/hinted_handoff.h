@@ -47,7 +47,9 @@ class HintedHandoff final : public Machine {
         options_(needs.options) {}
 
   /// Makes sure that the hints that are kept now are delivered in time.
-  void arm(Now now, Outbox& out);
+  void arm(Now now, Outbox& out) {
+    if (!is_armed_ && !hints_.totals().empty()) set_timer(now, out);
+  }
 
   MachineInputs inputs() const override {
     return {.timers = {TimerKind::hinted_handoff}, .waiter = Waiter::hinted_handoff};
@@ -64,6 +66,8 @@ class HintedHandoff final : public Machine {
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
 
  private:
+  void set_timer(Now now, Outbox& out);
+
   struct Refusal {
     Duration pause;
     Instant until;

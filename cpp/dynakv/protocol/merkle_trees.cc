@@ -21,6 +21,16 @@ ObjectMark mark_of(const KeyRef& key, const Hash128& object) {
   return {static_cast<std::uint32_t>(context_scope(key)), object.low};
 }
 
+/// Equal objects of two keys must not cancel each other out, so an entry depends on this as well.
+std::uint64_t tree_name_of(const KeyRef& key) { return to_number(key.token) ^ hash64(key.bucket); }
+
+/// What an object of this digest adds to its slot's tree; zero for none.
+Hash128 entry_of(std::uint64_t name, const Hash128& object) {
+  if (object == Hash128{}) return {};
+  const std::uint64_t high = hash64_of_pair(name, object.high);
+  return {high, object.low + high};
+}
+
 void apply_change(SlotTree& tree, Token token, const Hash128& before, const Hash128& after) {
   if (before == Hash128{}) return tree.add(token, after);
   if (after == Hash128{}) return tree.remove(token, before);
@@ -96,7 +106,7 @@ void MerkleTrees::grow_some(ScanLimit limit) {
     if (!parts) continue;
     const KeyRef key(parts->bucket, parts->key);
     SlotTree& tree = growth_->trees[view_.layout().copies_of(key.bucket)];
-    tree.add(key.token, entry_of(key, digest_of_object(object)));
+    tree.add(key.token, entry_of(tree_name_of(key), digest_of_object(object)));
   }
   if (!limit.is_reached_by(*records)) {
     return replace_trees(slot, std::exchange(growth_, std::nullopt)->trees);
@@ -142,7 +152,7 @@ void MerkleTrees::add(const ObjectKeyParts& parts, BytesView object) {
   if (tree.count() == 0 && last != nullptr && last->count() > SlotTree::kEntriesPerLeafMax) {
     tree = SlotTree::for_entries(last->count());
   }
-  tree.add(key.token, entry_of(key, digest_of_object(object)));
+  tree.add(key.token, entry_of(tree_name_of(key), digest_of_object(object)));
   if (tree.is_crowded()) crowded_.set(to_number(parts.slot));
 }
 
@@ -151,14 +161,6 @@ bool MerkleTrees::follows(Slot slot, BytesView store_key) const {
   // What is still to be read is read as it is then.
   const bool is_unread = reading_ && store_key >= reading_->next && to_number(slot) < reading_->end;
   return !is_unread;
-}
-
-Hash128 MerkleTrees::entry_of(const KeyRef& key, const Hash128& object) {
-  if (object == Hash128{}) return {};
-  // Equal objects of two keys must not cancel each other out.
-  const std::uint64_t name = to_number(key.token) ^ hash64(key.bucket);
-  const std::uint64_t high = hash64_of_pair(name, object.high);
-  return {high, object.low + high};
 }
 
 void MerkleTrees::expect(Slot slot) const {
@@ -171,10 +173,13 @@ void MerkleTrees::note_change(const KeyRef& key, const Hash128& before, const Ha
   if (canary(Canary::trees_miss_changes)) return;
   const int n = view_.layout().copies_of(key.bucket);
   SlotTree& tree = tree_of(n, key.slot());
-  apply_change(tree, key.token, before, after);
+  const std::uint64_t name = tree_name_of(key);
+  const Hash128 old_entry = entry_of(name, before);
+  const Hash128 new_entry = entry_of(name, after);
+  apply_change(tree, key.token, old_entry, new_entry);
   if (tree.is_crowded()) crowded_.set(to_number(key.slot()));
   if (growth_ && growth_->slot == key.slot() && object_key(key) < growth_->next) {
-    apply_change(growth_->trees[n], key.token, before, after);
+    apply_change(growth_->trees[n], key.token, old_entry, new_entry);
   }
 }
 

@@ -81,11 +81,9 @@ class MerkleTrees {
 
   /// Whether note_change() wants to hear of this object.
   bool follows(Slot slot, BytesView store_key) const;
-  /// What an object of this digest (digest_of_object()) adds to its slot's tree; zero for none.
-  static Hash128 entry_of(const KeyRef& key, const Hash128& object);
   /// A change in the slot will soon be noted; the processor fetches its trees meanwhile.
   void expect(Slot slot) const;
-  /// An object was stored or erased: its entries before and after.
+  /// An object was stored or erased: its digests (digest_of_object()) before and after.
   void note_change(const KeyRef& key, const Hash128& before, const Hash128& after);
 
   /// The range, or the leaf that it is in.

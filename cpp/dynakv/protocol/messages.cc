@@ -30,7 +30,7 @@ const LayoutStamp* stamp_of(const Body& body) {
 
 Message alone(const MultiGet& of, SingleGet get) {
   GetRequest request = of.terms;
-  request.head.key = BytesView(get.key);
+  request.head.key = std::move(get.key);
   return {get.id, std::move(request)};
 }
 

@@ -16,6 +16,7 @@
 #include "dynakv/base/hash.h"
 #include "dynakv/base/result.h"
 #include "dynakv/base/short_bytes.h"
+#include "dynakv/base/short_list.h"
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
 #include "dynakv/domain/bucket.h"
@@ -96,8 +97,8 @@ struct Refusal {
 
 /// What every data request says about itself.
 struct RequestHead {
-  Bytes bucket;
-  Bytes key;
+  ShortBytes bucket;
+  ShortBytes key;
   LayoutVersion layout{};
   /// Time left of the request's deadline when it was sent; expired work is dropped unexecuted.
   Duration time_left;
@@ -126,7 +127,7 @@ struct GetReply {
   /// The joined object in its byte form; empty when the key was never written.
   Bytes object;
   /// The owners whose answers are in the object.
-  std::vector<NodeId> answered;
+  ShortList<NodeId> answered;
   /// Fallbacks whose hints are in the object; they counted towards R only in sloppy mode.
   std::vector<NodeId> fallbacks;
   /// True when every owner answered, so that nothing that exists can be missing.
@@ -203,7 +204,7 @@ struct WriteReply {
   /// Nil counter for a delete of siblings, which makes no event.
   Dot dot;
   /// The owners that hold it durably, the coordinator first.
-  std::vector<NodeId> acked;
+  ShortList<NodeId> acked;
   /// The nodes that hold it durably as a hint, and for which owner.
   std::vector<StandIn> hinted;
   /// W was met by owners alone.
@@ -441,6 +442,12 @@ struct Body : AnyMessage {
   Body& operator=(const Body&);
   Body& operator=(Body&&) noexcept;
   ~Body();
+};
+
+/// A row of the table.
+template <typename M>
+concept MessageType = std::is_same_v<M, std::decay_t<M>> && requires(AnyMessage any) {
+  any.template emplace<M>();
 };
 
 inline const MessageRow& row_of(const Body& body) { return kMessageRows[body.index()]; }

@@ -100,7 +100,7 @@ std::size_t MultiGetCoordinator::take_on(Now now, const NodeId& client, MultiGet
   reading_count_ += count;
   const RequestId id = ids_.next(identity_.progress());
   for (const Question& question : flight.questions) {
-    ReplicaMultiGet asked{view_.stamp(), flight.terms.head.bucket, {}};
+    ReplicaMultiGet asked{view_.stamp(), Bytes(flight.terms.head.bucket), {}};
     asked.keys.reserve(question.gets.size());
     for (const std::uint32_t place : question.gets) {
       asked.keys.push_back({flight.gets[place].request.key});
@@ -199,7 +199,7 @@ void MultiGetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
     SingleGetReply& single = replies.replies.emplace_back();
     single.id = get.request.id;
     single.reply.object = object->encoded();
-    single.reply.answered.assign(get.answered.begin(), get.answered.end());
+    single.reply.answered = get.answered;
     single.reply.all_answered = get.answered.size() == flight.owner_count;
     single.reply.is_strict = true;
     single.reply.forgotten = fence_.forgotten(key);

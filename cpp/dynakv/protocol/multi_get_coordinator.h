@@ -59,6 +59,7 @@ class MultiGetCoordinator final : public Machine {
 
   /// Requests that are to be answered alone, and who sent them.
   std::vector<std::pair<NodeId, Message>> take_left_alone() { return std::exchange(alone_, {}); }
+  bool has_left_alone() const { return !alone_.empty(); }
 
  private:
   enum class Stage : std::uint8_t { reading, replied, left_alone };

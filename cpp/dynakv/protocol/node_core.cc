@@ -59,13 +59,8 @@ Machine* NodeCore::Parts::machine_for(const Message& message) const {
   return by_waiter[static_cast<std::uint8_t>(RequestIds::waiter_of(message.id))];
 }
 
-Status NodeCore::Parts::check(const NodeId& from, const Body& body) const {
-  const Sender sender = view.has_member(from) ? Sender::member : Sender::node;
-  if (!row_of(body).may_come_from(sender)) {
-    return fail(ErrorCode::auth, "only members may send replica requests");
-  }
-  const LayoutStamp* stamp = stamp_of(body);
-  return stamp == nullptr ? Status{} : view.check(*stamp);
+bool NodeCore::Parts::may_send(const NodeId& from, const Body& body) const {
+  return row_of(body).may_come_from(view.has_member(from) ? Sender::member : Sender::node);
 }
 
 void NodeCore::Parts::follow(Now now, Outbox& out) {
@@ -102,12 +97,16 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
 
 void NodeCore::Parts::follow_request(Now now, Outbox& out) {
   recovery.follow(now, out);  // it may have met damage
-  for (auto& [from, request] : multi_gets.take_left_alone()) {
-    handle_request(now, from, std::move(request), out);
-  }
+  if (multi_gets.has_left_alone()) begin_left_alone(now, out);
   // Whoever kept a hint, it goes home some time; and a tombstone goes some time.
   handoff.arm(now, out);
   reaper.arm(now, out);
+}
+
+void NodeCore::Parts::begin_left_alone(Now now, Outbox& out) {
+  for (auto& [from, request] : multi_gets.take_left_alone()) {
+    handle_request(now, from, std::move(request), out);
+  }
 }
 
 void NodeCore::Parts::follow_layout(Now now, const LayoutNews& news, Outbox& out) {
@@ -248,23 +247,15 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
   Parts& p = *parts_;
   if (p.identity.failure()) return;
   p.gossip.note_heard(now, from);
-  const bool is_request = data_head_of(message.body) != nullptr;
+  const bool is_request = std::holds_alternative<GetRequest>(message.body) ||
+                          std::holds_alternative<WriteRequest>(message.body);
   if (is_request || is_part_of_request(message.body)) p.foreground.note_request(now.steady);
   if (auto* multi_get = std::get_if<MultiGet>(&message.body)) {
     p.handle_multi_get(now, from, std::move(*multi_get), out);
     return p.follow_request(now, out);
   }
   if (const auto* request = std::get_if<StatusRequest>(&message.body)) {
-    StatusReply reply = p.status(now);
-    if (!request->key.empty() && p.view.has_layout()) {
-      reply.holding = p.reaper.holding_of(now, {request->bucket, request->key}, p.keys_in_flight());
-    } else if (!request->bucket.empty()) {
-      const auto has_any = has_objects_of(p.store, request->bucket);
-      reply.holding.copy = !has_any   ? CopyState::damaged
-                           : *has_any ? CopyState::value
-                                      : CopyState::none;
-    }
-    return out.send(from, message.id, std::move(reply));
+    return p.answer_status(now, {from, message.id}, *request, out);
   }
   if (is_request) {
     if (p.admission.is_repeated(from, message.id)) return;
@@ -274,19 +265,40 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
   p.receive(now, from, std::move(message), out);
 }
 
+void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusRequest& request,
+                                    Outbox& out) {
+  StatusReply reply = status(now);
+  if (!request.key.empty() && view.has_layout()) {
+    reply.holding = reaper.holding_of(now, {request.bucket, request.key}, keys_in_flight());
+  } else if (!request.bucket.empty()) {
+    const auto has_any = has_objects_of(store, request.bucket);
+    reply.holding.copy = !has_any   ? CopyState::damaged
+                         : *has_any ? CopyState::value
+                                    : CopyState::none;
+  }
+  out.answer(from, std::move(reply));
+}
+
+void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, Outbox& out) {
+  const bool is_request = by_request[message.body.index()] != nullptr;
+  if (!is_request) return;
+  if (!may_send(from, message.body)) {
+    return out.send(from, message.id,
+                    ReplicaError{{ErrorCode::auth, "only members may send replica requests"}});
+  }
+  const LayoutStamp& stamp = *stamp_of(message.body);
+  const bool is_early = view.has_layout() && stamp.version > view.version();
+  if (is_early && early.keep(from, message)) return gossip.ask_for_layout(now, from, out);
+  // A relay asks for another node, which has given this id out.
+  const auto* relayed = std::get_if<RelayedPut>(&message.body);
+  const NodeId& asker = relayed != nullptr ? relayed->coordinator : from;
+  out.send(asker, message.id, ReplicaError{view.check(stamp).error()});
+}
+
 void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Outbox& out) {
-  if (const Status good = check(from, message.body); !good) {
-    const bool is_request = by_request[message.body.index()] != nullptr;
-    if (!is_request) return;
-    const LayoutStamp* stamp = stamp_of(message.body);
-    const bool is_early = good.error().code == ErrorCode::stale_layout && view.has_layout() &&
-                          stamp->version > view.version();
-    if (is_early && early.keep(from, message)) return gossip.ask_for_layout(now, from, out);
-    // A relay asks for another node, which has given this id out.
-    const auto* relayed = std::get_if<RelayedPut>(&message.body);
-    const bool is_relayed = relayed != nullptr && good.error().code != ErrorCode::auth;
-    const NodeId& asker = is_relayed ? relayed->coordinator : from;
-    return out.send(asker, message.id, ReplicaError{good.error()});
+  const LayoutStamp* stamp = stamp_of(message.body);
+  if (!may_send(from, message.body) || (stamp != nullptr && !view.check(*stamp))) {
+    return turn_away(now, from, message, out);
   }
   Machine* machine = machine_for(message);
   if (machine == nullptr) return;

@@ -71,14 +71,19 @@ struct NodeCore::Parts {
   void handle_request(Now now, const NodeId& from, Message&& message, Outbox& out);
   /// Gets that came together: those that are not so usual are read one by one.
   void handle_multi_get(Now now, const NodeId& from, MultiGet request, Outbox& out);
-  /// What no machine need ask of another node's message: that its sender may send it (the table of
-  /// messages says who may; only the layout knows members, B49), and that both sides know the same
-  /// layouts. Errors: auth, stale_layout.
-  Status check(const NodeId& from, const Body& body) const;
+  /// The table of messages says who may send what; only the layout knows members (B49).
+  bool may_send(const NodeId& from, const Body& body) const;
+  /// No machine sees a message that its sender may not send, or sent under other layouts. A request
+  /// is refused (auth, stale_layout), or waits for the newer layout.
+  [[gnu::cold]] void turn_away(Now now, const NodeId& from, Message& message, Outbox& out);
+  [[gnu::cold]] void answer_status(Now now, const Origin& from, const StatusRequest& request,
+                                   Outbox& out);
   /// Brings what one machine has decided to those whom it concerns. Called after each of them.
   void follow(Now now, Outbox& out);
   /// The part of it that a get or a write can lead to: they decide nothing about the cluster.
   void follow_request(Now now, Outbox& out);
+  /// Gets that came together, and cannot be answered so, begin one by one.
+  [[gnu::noinline]] void begin_left_alone(Now now, Outbox& out);
   /// What gossip heard of this very node, from a peer.
   void follow_own_state(const NodeId& from);
   /// Where the members are said to be now, tried while nobody is connected: all may have moved

@@ -5,9 +5,9 @@
 // return is noticed. Writes that are out at a silent node stay out: to repeat them is not safe.
 #pragma once
 
-#include <map>
 #include <vector>
 
+#include "dynakv/base/flat_map.h"
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
 
@@ -18,20 +18,23 @@ class NodeSilence {
   explicit NodeSilence(Duration silent_after) : silent_after_(silent_after) {}
 
   void note_asked(Instant now, const NodeId& node) {
-    unanswered_.try_emplace(node, Asked{now, now});
+    Asked& asked = nodes_[node];
+    if (!asked.is_waited_for) asked = {true, now, now};
   }
-  void note_heard(const NodeId& node) { unanswered_.erase(node); }
-  void forget(const NodeId& node) { unanswered_.erase(node); }
+  void note_heard(const NodeId& node) {
+    if (Asked* asked = nodes_.find(node)) asked->is_waited_for = false;
+  }
+  void forget(const NodeId& node) { nodes_.erase(node); }
 
   bool is_silent(Instant now, const NodeId& node) const {
-    const auto at = unanswered_.find(node);
-    return at != unanswered_.end() && now - at->second.since >= silent_after_;
+    const Asked* asked = nodes_.find(node);
+    return asked != nullptr && is_silent(now, *asked);
   }
   /// Silent nodes that have not been asked for a second; this call marks them as asked.
   std::vector<NodeId> to_be_probed(Instant now) {
     std::vector<NodeId> nodes;
-    for (auto& [node, asked] : unanswered_) {
-      if (now - asked.since < silent_after_ || now - asked.probed_at < seconds(1)) continue;
+    for (auto [node, asked] : nodes_) {
+      if (!is_silent(now, asked) || now - asked.probed_at < seconds(1)) continue;
       asked.probed_at = now;
       nodes.push_back(node);
     }
@@ -40,12 +43,18 @@ class NodeSilence {
 
  private:
   struct Asked {
+    bool is_waited_for = false;
     /// The first request since the node's last message.
     Instant since;
     Instant probed_at;
   };
+
+  bool is_silent(Instant now, const Asked& asked) const {
+    return asked.is_waited_for && now - asked.since >= silent_after_;
+  }
+
   Duration silent_after_;
-  std::map<NodeId, Asked> unanswered_;
+  FlatMap<NodeId, Asked> nodes_;
 };
 
 }  // namespace dynakv

@@ -36,15 +36,21 @@ ObjectTable::ObjectTable(const Needs& needs)
       recent_(needs.options.cache_bytes, needs.options.cache_item_bytes_max) {}
 
 ObjectTable::Place ObjectTable::find(const KeyRef& key) {
+  RecentObject* recent = recent_.find(key);
+  if (recent != nullptr) return {key, recent->store_key(), recent};
   write_object_key(key, store_key_);
-  return {store_key_, recent_.find(key)};
+  return {key, store_key_};
 }
 
-Result<BytesView> ObjectTable::view(const KeyRef& key, Place& place, Bytes& read) {
-  if (place.recent != nullptr) {
-    place.recent->note_use();
-    return place.recent->encoded();
-  }
+Result<BytesView> ObjectTable::view(Place& place) {
+  if (place.recent == nullptr) return read(place);
+  place.recent->note_use();
+  return place.recent->encoded();
+}
+
+Result<BytesView> ObjectTable::read(Place& place) {
+  const KeyRef& key = place.key;
+  Bytes& read = place.read;
   auto stored = store_.get(Space::objects, place.store_key);
   if (!stored && canary(Canary::read_error_is_absent)) return BytesView(read);
   if (!stored) {
@@ -63,26 +69,23 @@ Whereabouts ObjectTable::look_for(const KeyRef& key) {
   if (RecentObject* known = recent(key); known != nullptr || recent_.is_off()) return {known};
   Place place = find(key);
   if (store_.is_slow(place.store_key)) return {.is_on_disk = true};
-  Bytes read;
   // Whoever reads the object alone meets the error, if there is one.
-  (void)view(key, place, read);
+  (void)view(place);
   // It is needed again when the answers come.
   if (place.recent != nullptr) place.recent->note_use();
   return {place.recent};
 }
 
 Result<Bytes> ObjectTable::load_encoded(const KeyRef& key) {
-  Bytes read;
   Place place = find(key);
-  const auto stored = view(key, place, read);
+  const auto stored = view(place);
   if (!stored) return fail(stored.error());
-  return stored->data() == read.data() ? std::move(read) : Bytes(*stored);
+  return stored->data() == place.read.data() ? std::move(place.read) : Bytes(*stored);
 }
 
 Result<Hash128> ObjectTable::digest(const KeyRef& key) {
-  Bytes read;
   Place place = find(key);
-  const auto stored = view(key, place, read);
+  const auto stored = view(place);
   if (!stored) return fail(stored.error());
   return place.recent != nullptr ? place.recent->digest() : digest_of_object(*stored);
 }
@@ -149,12 +152,6 @@ bool ObjectTable::can_be_scanned(Slot slot) {
   }
 }
 
-Result<Object> ObjectTable::load(const KeyRef& key, ObjectKind kind) {
-  Bytes read;
-  Place place = find(key);
-  return decode(key, kind, view(key, place, read));
-}
-
 Result<Object> ObjectTable::decode(const KeyRef& key, ObjectKind kind,
                                    const Result<BytesView>& stored) {
   if (!stored && stored.error().code != ErrorCode::corruption) return fail(stored.error());
@@ -176,7 +173,8 @@ Result<Object> ObjectTable::decode(const KeyRef& key, ObjectKind kind,
   return object;
 }
 
-Hash128 ObjectTable::note_change(const KeyRef& key, const Place& place, BytesView encoded) {
+Hash128 ObjectTable::note_change(const Place& place, BytesView encoded) {
+  const KeyRef& key = place.key;
   if (!trees_.follows(key.slot(), place.store_key)) {
     last_read_key_.clear();
     return {};
@@ -194,14 +192,14 @@ Hash128 ObjectTable::note_change(const KeyRef& key, const Place& place, BytesVie
     before = digest_of_object(**stored);
   }
   const Hash128 after = digest_of_object(encoded);
-  trees_.note_change(key, MerkleTrees::entry_of(key, before), MerkleTrees::entry_of(key, after));
+  trees_.note_change(key, before, after);
   if (place.store_key == last_read_key_) last_digest_ = after;
   return after;
 }
 
 void ObjectTable::erase(const KeyRef& key) {
   const Place place = find(key);
-  note_change(key, place, {});
+  note_change(place, {});
   store_.erase(Space::objects, place.store_key);
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
   if (place.recent != nullptr) recent_.erase(place.recent);
@@ -213,14 +211,16 @@ void ObjectTable::erase(const KeyRef& key, BytesView stored) {
   erase(key);
 }
 
-void ObjectTable::save(const KeyRef& key, Place& place, const NewObject& object) {
+void ObjectTable::save(Place& place, const NewObject& object) {
+  const KeyRef& key = place.key;
   const BytesView encoded = object.encoded;
   tombstones_.note(key.slot(), object.outline);
-  const Hash128 digest = note_change(key, place, encoded);
+  const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
   if (place.recent == nullptr && object.demand == Demand::rare) return;
   place.recent = recent_.set(place.recent, key, encoded, digest);
+  if (place.recent != nullptr) place.recent->note_outline(object.outline);
 }
 
 Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView encoded,
@@ -234,16 +234,21 @@ Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView
 
   // A delete of an absent key by a writer that had seen nothing leaves no state.
   if (incoming->is_absent()) return std::move(incoming->context);
-  Bytes read;
   Place place = find(key);
-  const auto stored = view(key, place, read);
+  const auto stored = view(place);
   if (stored && takes_its_place(*incoming, *stored)) {
-    save(key, place, {*incoming, encoded, demand});
+    save(place, {*incoming, encoded, demand});
     return std::move(incoming->context);
   }
-  const auto local = decode(key, kind, stored);
+  return join(place, stored, {*incoming, encoded, demand});
+}
+
+Result<Context> ObjectTable::join(Place& place, const Result<BytesView>& stored,
+                                  const NewObject& incoming) {
+  const KeyRef& key = place.key;
+  const auto local = decode(key, incoming.outline.kind, stored);
   if (!local) return fail(local.error());
-  Object joined = decode_object(encoded).value();
+  Object joined = decode_object(incoming.encoded).value();
   if (!canary(Canary::overwrite_not_join)) joined.join(*local);
   if (canary(Canary::replica_counts_too) && joined != *local && !joined.siblings().empty()) {
     const Payload payload = joined.siblings().back().payload;
@@ -252,7 +257,7 @@ Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView
   }
   sometimes(Sometimes::replica_joined_siblings, joined.siblings().size() > 1);
   sometimes(Sometimes::replica_put_was_old, joined == *local);
-  if (joined != *local) save(key, place, {joined, encode_object(joined), demand});
+  if (joined != *local) save(place, {joined, encode_object(joined), incoming.demand});
   return joined.context();
 }
 

@@ -50,15 +50,33 @@ class ObjectTable {
   /// digest_of_object() it. Errors: as load_encoded().
   Result<Hash128> digest(const KeyRef& key);
 
-  /// The object, to be changed and saved; one without context and siblings when the key was never
-  /// written, or when its copy is damaged.
-  /// Errors: corruption (the stored object is of another kind), storage.
-  Result<Object> load(const KeyRef& key, ObjectKind kind);
-
   /// Stores an object, which is also given in its byte form, with the current step.
   void save(const KeyRef& key, const ObjectOutline& object, BytesView encoded) {
     Place place = find(key);
-    save(key, place, {object, encoded, Demand::soon});
+    save(place, object, encoded);
+  }
+
+  // To change an object: find() it, view() and perhaps decode() it, and save() it in its place.
+
+  /// Where a key's object is. Valid until another key is looked for, or this one is saved.
+  struct Place {
+    const KeyRef& key;
+    BytesView store_key;
+    /// Null when the object is not in memory.
+    RecentObject* recent = nullptr;
+    /// What view() has read from the store.
+    Bytes read;
+  };
+  Place find(const KeyRef& key);
+  Place find(const KeyRef&&) = delete;
+  /// As load_encoded(), but without a copy. Valid as long as the place.
+  Result<BytesView> view(Place& place);
+  /// The object that view() has returned; one without context and siblings when the key was never
+  /// written, or when its copy is damaged.
+  /// Errors: corruption (the stored object is of another kind), storage.
+  Result<Object> decode(const KeyRef& key, ObjectKind kind, const Result<BytesView>& stored);
+  void save(Place& place, const ObjectOutline& object, BytesView encoded) {
+    save(place, {object, encoded, Demand::soon});
   }
 
   /// Forgets the key with the current step, as if it had never been written. REQUIRES: nothing that
@@ -111,12 +129,6 @@ class ObjectTable {
  private:
   enum class Demand : std::uint8_t { soon, rare };
 
-  /// Where a key's object is. Valid until another key is looked for.
-  struct Place {
-    BytesView store_key;
-    /// Null when the object is not in memory.
-    RecentObject* recent = nullptr;
-  };
   struct NewObject {
     const ObjectOutline& outline;
     BytesView encoded;
@@ -125,18 +137,15 @@ class ObjectTable {
 
   /// A read has met damage.
   void meet_damage(const KeyRef& key, BytesView store_key);
-  Place find(const KeyRef& key);
-  /// See load_encoded(): a view of what is in memory, or else of `read`, where it goes. It is valid
-  /// until the table changes. REQUIRES: `read` is empty.
-  Result<BytesView> view(const KeyRef& key, Place& place, Bytes& read);
-  /// See load(). `stored`: what view() has returned.
-  Result<Object> decode(const KeyRef& key, ObjectKind kind, const Result<BytesView>& stored);
-  void save(const KeyRef& key, Place& place, const NewObject& object);
+  [[gnu::noinline]] Result<BytesView> read(Place& place);
+  void save(Place& place, const NewObject& object);
   Result<Context> merge(const KeyRef& key, ObjectKind kind, BytesView encoded, Demand demand);
+  /// The rest of merge(), where the incoming object cannot simply take the stored one's place.
+  Result<Context> join(Place& place, const Result<BytesView>& stored, const NewObject& incoming);
   bool can_be_scanned(Slot slot);
   /// Tells the trees of an object that is about to be stored, or erased (empty). Returns its
   /// digest, or zero when the trees do not follow it.
-  Hash128 note_change(const KeyRef& key, const Place& place, BytesView encoded);
+  Hash128 note_change(const Place& place, BytesView encoded);
 
   Store& store_;
   ActorTable& actors_;

@@ -23,8 +23,8 @@ std::vector<Effect> Outbox::take() {
   counted_ = bytes_ = 0;
   std::vector<Effect> taken = std::exchange(effects_, {});
   // Of the next steps, some have as many: these need not move while the list grows.
-  usual_count_ = std::max(taken.size(), usual_count_ - usual_count_ / 8);
-  effects_.reserve(usual_count_);
+  usual_count_ = std::max(taken.size(), usual_count_ - (usual_count_ + 31) / 32);
+  effects_.reserve(usual_count_ + usual_count_ / 4);
   return taken;
 }
 
@@ -42,6 +42,19 @@ void Outbox::send(std::span<const NodeId> to, RequestId id, Body&& body) {
   effects_.emplace_back(std::in_place_type<Send>, ShortList<NodeId>(to.begin(), to.end()), id,
                         std::move(body));
 }
+
+template <MessageType M>
+void Outbox::send(std::span<const NodeId> to, RequestId id, M&& fields) {
+  if (to.empty()) return;
+  Send& send =
+      std::get<Send>(effects_.emplace_back(std::in_place_type<Send>, id, std::move(fields)));
+  for (const NodeId& node : to) send.to.push_back(node);
+}
+
+#define DYNAKV_SEND(type, number, who, too_large) \
+  template void Outbox::send(std::span<const NodeId>, RequestId, type&&);
+DYNAKV_MESSAGES(DYNAKV_SEND)
+#undef DYNAKV_SEND
 
 void Outbox::answer(const Origin& origin, Body&& body) {
   send(origin.node, origin.request, std::move(body));

@@ -19,6 +19,8 @@ namespace dynakv {
 struct Send {
   Send(ShortList<NodeId>&& nodes, RequestId id, Body&& body)
       : to(std::move(nodes)), message{id, std::move(body)} {}
+  template <MessageType M>
+  Send(RequestId id, M&& fields) : message{id, std::move(fields)} {}
 
   ShortList<NodeId> to;
   Message message;
@@ -72,6 +74,13 @@ class Outbox {
   void send(const NodeId& to, RequestId id, Body&& body);
   void send(std::span<const NodeId> to, RequestId id, Body&& body);
   void answer(const Origin& origin, Body&& body);
+  /// The same for a message of a known type. It goes straight to its place, not by way of a Body.
+  template <MessageType M>
+  void send(std::span<const NodeId> to, RequestId id, M&& fields);
+  template <MessageType M>
+  void answer(const Origin& origin, M&& fields) {
+    send({&origin.node, 1}, origin.request, std::move(fields));
+  }
   void set_timer(TimerId timer, Instant at);
   void cancel_timer(TimerId timer);
   void reply(OperationId operation, Reply::Outcome&& outcome);

@@ -43,6 +43,12 @@ Status PeerRuns::load() {
 PeerRuns::Run* PeerRuns::remember(const NodeId& peer, const Progress& progress) {
   if (progress.incarnation == 0) return nullptr;  // before its first start
   Runs& runs = runs_[peer];
+  if (runs.empty() || !runs.back().last.is_of_run(progress)) return remember_among(runs, progress);
+  runs.back().last.step = std::max(runs.back().last.step, progress.step);
+  return &runs.back();
+}
+
+PeerRuns::Run* PeerRuns::remember_among(Runs& runs, const Progress& progress) {
   auto at = std::find_if(runs.rbegin(), runs.rend(), [&](const Run& run) {
               return run.last.is_of_run(progress) || run.last < progress;
             }).base();

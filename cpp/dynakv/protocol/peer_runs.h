@@ -61,6 +61,8 @@ class PeerRuns {
 
   /// The run's entry; null when the run is older than all that are remembered.
   Run* remember(const NodeId& peer, const Progress& progress);
+  /// The same where it is not of the newest run that is known.
+  [[gnu::noinline]] static Run* remember_among(Runs& runs, const Progress& progress);
 
   Store& store_;
   FlatMap<NodeId, Runs> runs_;

@@ -7,6 +7,7 @@
 #include <span>
 #include <vector>
 
+#include "dynakv/base/find_sorted.h"
 #include "dynakv/base/types.h"
 
 namespace dynakv {
@@ -18,7 +19,7 @@ class Reachability {
     if (at == up_.end() || *at != node) up_.insert(at, node);
   }
   void set_down(const NodeId& node) { std::erase(up_, node); }
-  bool is_up(const NodeId& node) const { return std::binary_search(up_.begin(), up_.end(), node); }
+  bool is_up(const NodeId& node) const { return find_sorted(up_, node) != up_.end(); }
   /// In their order.
   const std::vector<NodeId>& up() const { return up_; }
 
@@ -29,7 +30,9 @@ class Reachability {
       suspects_.erase(node);
     }
   }
-  bool is_suspect(const NodeId& node) const { return suspects_.contains(node); }
+  bool is_suspect(const NodeId& node) const {
+    return !suspects_.empty() && suspects_.contains(node);
+  }
   const std::set<NodeId>& suspects() const { return suspects_; }
 
   /// Connected, and not suspected.

@@ -18,12 +18,6 @@ ReadPhase::ReadPhase(ObjectKind kind, int required, const std::vector<NodeId>& o
 
 void ReadPhase::ask_fallback(const NodeId& node) { tally_.ask(node); }
 
-bool ReadPhase::is_owner(const NodeId& node) const {
-  const auto end = tally_.asked().begin() + static_cast<std::ptrdiff_t>(owner_count_);
-  return std::any_of(tally_.asked().begin(), end,
-                     [&](const QuorumTally::Asked& asked) { return asked.node == node; });
-}
-
 QuorumState ReadPhase::state() const {
   if (groups_.count() == 0) return tally_.state();
   JointCount count(groups_);
@@ -45,7 +39,7 @@ void ReadPhase::set_incomplete(const NodeId& owner) {
 }
 
 bool ReadPhase::is_incomplete(const NodeId& owner) const {
-  return std::find(incomplete_.begin(), incomplete_.end(), owner) != incomplete_.end();
+  return std::ranges::find(incomplete_, owner) != incomplete_.end();
 }
 
 void ReadPhase::add_answer(const NodeId& owner, const Hash128& digest) {
@@ -56,11 +50,11 @@ void ReadPhase::add_answer(const NodeId& owner, const Hash128& digest) {
   }
   // An owner whose copy changed meanwhile may answer with a second digest.
   if (!tally_.add_success(owner)) return;
-  if (is_owner(owner)) answers_.emplace_back(owner, digest);
+  if (!has_fallbacks() || is_owner(owner)) answers_.emplace_back(owner, digest);
 }
 
 bool ReadPhase::is_known(const Hash128& digest) const {
-  return std::find(known_digests_.begin(), known_digests_.end(), digest) != known_digests_.end();
+  return std::ranges::find(known_digests_, digest) != known_digests_.end();
 }
 
 Status ReadPhase::add_object(const NodeId& owner, Bytes encoded) {
@@ -100,7 +94,8 @@ CopyKind ReadPhase::compare(const Hash128& digest) const {
   return digest == digest_of_object(joined_encoded()) ? CopyKind::equal : CopyKind::behind;
 }
 
-bool ReadPhase::add_reply(Now now, const NodeId& from, ReplicaGetReply reply, Explainer& explain) {
+bool ReadPhase::add_reply(Now now, const NodeId& from, ReplicaGetReply&& reply,
+                          Explainer& explain) {
   if (reply.is_incomplete) set_incomplete(from);
   if (!reply.object.empty() || reply.digest == Hash128{}) {
     const CopyKind copy = explain.is_on() ? compare(reply.object) : CopyKind::none;
@@ -129,6 +124,12 @@ bool ReadPhase::add_local(Now now, const NodeId& self, Result<Bytes> encoded, Ex
   }
   explain.note(now.steady, is_good ? ExplainKind::answered : ExplainKind::failed, self, copy);
   return is_good;
+}
+
+void ReadPhase::add_plain_local(const NodeId& self, BytesView encoded, const Hash128& digest) {
+  joined_.add_plain(encoded);
+  known_digests_.push_back(digest);
+  add_answer(self, digest);
 }
 
 bool ReadPhase::add_digest(const NodeId& owner, const Hash128& digest) {
@@ -181,16 +182,15 @@ bool ReadPhase::is_strict() const {
                              : static_cast<int>(answers_.size()) >= tally_.required();
 }
 
-std::vector<NodeId> ReadPhase::owners_answered() const {
-  std::vector<NodeId> nodes;
-  nodes.reserve(answers_.size());
+ShortList<NodeId> ReadPhase::owners_answered() const {
+  ShortList<NodeId> nodes;
   for (const auto& [owner, digest] : answers_) nodes.push_back(owner);
   return nodes;
 }
 
 std::vector<NodeId> ReadPhase::fallbacks_answered() const {
   std::vector<NodeId> nodes;
-  if (tally_.asked().size() == owner_count_) return nodes;
+  if (!has_fallbacks()) return nodes;
   for (const NodeId& node : tally_.succeeded()) {
     if (!is_owner(node)) nodes.push_back(node);
   }
@@ -204,6 +204,11 @@ ShortList<NodeId> ReadPhase::owners_pending() const {
     if (owner.answer == QuorumTally::Answer::pending) nodes.push_back(owner.node);
   }
   return nodes;
+}
+
+bool ReadPhase::has_owners_pending() const {
+  if (!has_fallbacks()) return !tally_.all_answered();
+  return !owners_pending().empty();
 }
 
 std::vector<NodeId> ReadPhase::owners_differing() const {

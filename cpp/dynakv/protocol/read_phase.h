@@ -48,10 +48,13 @@ class ReadPhase {
   bool is_incomplete(const NodeId& owner) const;
 
   /// Takes an answer, and notes what it brought. True when the node's full object is needed.
-  [[nodiscard]] bool add_reply(Now now, const NodeId& from, ReplicaGetReply reply,
+  [[nodiscard]] bool add_reply(Now now, const NodeId& from, ReplicaGetReply&& reply,
                                Explainer& explain);
   /// The same for the copy of this very node; false when it cannot be read.
   bool add_local(Now now, const NodeId& self, Result<Bytes> encoded, Explainer& explain);
+  /// The same as the first answer, for a copy that need not be checked or hashed again: see
+  /// RecentObject::is_plain().
+  void add_plain_local(const NodeId& self, BytesView encoded, const Hash128& digest);
 
   /// An owner's full object in its byte form (empty = never written). Errors: corruption; the
   /// owner then counts as failed.
@@ -77,10 +80,11 @@ class ReadPhase {
   /// R was met by owners alone.
   bool is_strict() const;
   /// Owners and fallbacks whose answers are in the join.
-  std::vector<NodeId> owners_answered() const;
+  ShortList<NodeId> owners_answered() const;
   std::vector<NodeId> fallbacks_answered() const;
   /// Owners that have not answered and have not failed.
   ShortList<NodeId> owners_pending() const;
+  bool has_owners_pending() const;
   /// Owners whose answer was less than this; `digest` is that of the joined object.
   std::vector<NodeId> owners_behind(const Hash128& digest) const;
   /// Owners whose digest differs and whose object has not come yet: less, more, or something else.
@@ -97,7 +101,8 @@ class ReadPhase {
   CopyKind compare(BytesView encoded) const;
   CopyKind compare(const Hash128& digest) const;
   bool is_known(const Hash128& digest) const;
-  bool is_owner(const NodeId& node) const;
+  bool is_owner(const NodeId& node) const { return tally_.is_among_first(node, owner_count_); }
+  bool has_fallbacks() const { return tally_.asked().size() > owner_count_; }
   void add_answer(const NodeId& owner, const Hash128& digest);
   void resolve_waiting();
 

@@ -106,7 +106,7 @@ bool GetCoordinator::is_held(const Flight& flight) const {
 void GetCoordinator::begin_repairing(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
   flight.stage = Stage::repairing;
-  flight.reply = make_reply(now, flight);
+  flight.reply = std::make_unique<GetReply>(make_reply(now, flight));
   flight.shown = flight.phase.joined_encoded();
   flight.shown_digest = digest_of_object(flight.shown);
   continue_repairing(now, at, out);
@@ -119,7 +119,7 @@ void GetCoordinator::continue_repairing(Now now, Flights::iterator at, Outbox& o
   std::vector<NodeId> behind = flight.shown.empty()
                                    ? std::vector<NodeId>{}
                                    : flight.phase.owners_behind(flight.shown_digest);
-  std::vector<NodeId> answered = flight.phase.owners_answered();
+  ShortList<NodeId> answered = flight.phase.owners_answered();
   for (const auto& [owner, digest] : flight.others_have) {
     answered.push_back(owner);
     if (!flight.shown.empty() && digest != flight.shown_digest) behind.push_back(owner);

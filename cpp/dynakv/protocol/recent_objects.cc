@@ -31,14 +31,18 @@ const Hash128& RecentObject::digest() {
   return digest_;
 }
 
+void RecentObject::note_outline(const ObjectOutline& outline) {
+  const bool is_special = outline.has_lifetime || outline.is_absent();
+  const bool is_register = outline.kind == ObjectKind::last_write_wins;
+  content_ = is_special    ? Content::special
+             : is_register ? Content::last_write_wins
+                           : Content::siblings;
+}
+
 bool RecentObject::is_plain(ObjectKind kind) {
   if (content_ == Content::unknown) {
-    const auto outline = decode_outline(encoded());
-    const bool is_special = !outline || outline->has_lifetime;
-    const bool is_register = outline && outline->kind == ObjectKind::last_write_wins;
-    content_ = is_special    ? Content::special
-               : is_register ? Content::last_write_wins
-                             : Content::siblings;
+    content_ = Content::special;
+    if (const auto outline = decode_outline(encoded())) note_outline(*outline);
   }
   return content_ ==
          (kind == ObjectKind::last_write_wins ? Content::last_write_wins : Content::siblings);

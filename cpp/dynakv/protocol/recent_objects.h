@@ -29,8 +29,11 @@ class RecentObject {
   BytesView encoded() const { return {bytes() + key_size_, size_}; }
   /// digest_of_object() it, which is computed when it is first asked for.
   const Hash128& digest();
-  /// It is of this kind, and none of its values has a lifetime: so it can be shown as it is.
+  /// It is of this kind, was written, and none of its values has a lifetime: so it can be shown as
+  /// it is.
   bool is_plain(ObjectKind kind);
+  /// Who has just stored it knows that without another look at its bytes.
+  void note_outline(const ObjectOutline& outline);
   /// It is not among the next to go.
   void note_use() { is_used_ = true; }
 
@@ -60,7 +63,7 @@ class RecentObject {
   std::uint32_t room_;
   std::uint16_t key_size_;
   bool is_used_ = false;
-  /// What decode_outline() said, once is_plain() has asked for it.
+  /// What its outline says; unknown until somebody asks or tells.
   enum class Content : std::uint8_t { unknown, special, siblings, last_write_wins };
   Content content_ = Content::unknown;
 };

@@ -25,6 +25,10 @@ class RepeatFilter {
   static constexpr std::size_t kWindow = 4096;
   static constexpr std::size_t kSenderCountMax = 4096;
 
+  RepeatFilter() = default;
+  RepeatFilter(const RepeatFilter&) = delete;
+  RepeatFilter& operator=(const RepeatFilter&) = delete;
+
   /// True when this request of the sender was seen before. Remembers it.
   bool is_repeated(const NodeId& sender, RequestId id) {
     Window& window = window_of(sender);
@@ -53,6 +57,12 @@ class RepeatFilter {
   };
 
   Window& window_of(const NodeId& sender) {
+    // Requests come in runs.
+    if (last_ == nullptr || order_.front() != sender) last_ = &bring_to_front(sender);
+    return *last_;
+  }
+
+  Window& bring_to_front(const NodeId& sender) {
     const auto [at, is_new] = windows_.try_emplace(sender);
     if (is_new) {
       order_.push_front(sender);
@@ -70,6 +80,8 @@ class RepeatFilter {
   std::map<NodeId, Window> windows_;
   /// Last heard of first.
   std::list<NodeId> order_;
+  /// Of the first of them.
+  Window* last_ = nullptr;
 };
 
 }  // namespace dynakv

@@ -32,9 +32,8 @@ void Replica::add_to(Counters& counters) const {
   counters["replica_puts"] += put_count_;
 }
 
-Result<ReplicaGetReply> Replica::read(const ReplicaGet& get) {
+Status Replica::read(const ReplicaGet& get, ReplicaGetReply& reply) {
   const KeyRef key = key_of(get.envelope);
-  ReplicaGetReply reply;
   if (get.digest_only) {
     const auto digest = objects_.digest(key);
     if (!digest) return fail(digest.error());
@@ -47,15 +46,16 @@ Result<ReplicaGetReply> Replica::read(const ReplicaGet& get) {
   }
   // After the read, which may have found damage.
   reply.is_incomplete = !identity_.copy_counts(key.slot());
-  return reply;
+  return {};
 }
 
 void Replica::handle_message(Now, const Origin& from, const ReplicaGet& get, Outbox& out) {
   ++get_count_;
-  auto reply = read(get);
-  sometimes(Sometimes::damaged_copy_answered_error, !reply);
-  if (!reply) return out.answer(from, ReplicaError{reply.error()});
-  out.answer(from, std::move(*reply));
+  ReplicaGetReply reply;
+  const Status good = read(get, reply);
+  sometimes(Sometimes::damaged_copy_answered_error, !good);
+  if (!good) return out.answer(from, ReplicaError{good.error()});
+  out.answer(from, std::move(reply));
 }
 
 void Replica::handle_message(Now, const Origin& from, const ReplicaMultiGet& get, Outbox& out) {

@@ -44,7 +44,7 @@ class Replica final : public Machine {
 
  private:
   /// What this node's copy answers. Errors: corruption, storage.
-  Result<ReplicaGetReply> read(const ReplicaGet& get);
+  Status read(const ReplicaGet& get, ReplicaGetReply& reply);
   ObjectKind kind_of(const KeyRef& key) const;
   /// Refuses a copy of what others own: nobody would read it here. True when it did.
   bool refuse_not_owned(const Origin& from, const KeyRef& key, Outbox& out) const;

@@ -7,22 +7,23 @@
 
 namespace dynakv {
 
-Replication::Replication(bool is_sloppy, const QuorumGroups& owners)
-    : is_sloppy_(is_sloppy), held_by_owners_(owners), held_by_any_(owners) {
-  copies_.reserve(owners.members().size());
-  acked_.reserve(owners.members().size());
+void Replication::begin(bool is_sloppy, const QuorumGroups& owners) {
+  is_sloppy_ = is_sloppy;
+  is_exhausted_ = false;
+  held_by_any_ = held_by_owners_ = JointCount(owners);
+  copies_.clear();
+  acked_.clear();
+  hinted_.clear();
   for (const auto& [node, groups] : owners.members()) copies_.push_back({node, node, groups});
 }
 
 Replication::Copy* Replication::find(const NodeId& node) {
-  const auto at = std::find_if(copies_.begin(), copies_.end(),
-                               [&](const Copy& copy) { return copy.node == node; });
+  const auto at = std::ranges::find(copies_, node, &Copy::node);
   return at == copies_.end() ? nullptr : &*at;
 }
 
 bool Replication::is_asked(const NodeId& node) const {
-  return std::any_of(copies_.begin(), copies_.end(),
-                     [&](const Copy& copy) { return copy.node == node; });
+  return std::ranges::find(copies_, node, &Copy::node) != copies_.end();
 }
 
 NodeId Replication::owner_awaited_at(const NodeId& node) const {
@@ -88,6 +89,7 @@ std::vector<NodeId> Replication::waiting_owners() const {
 }
 
 QuorumState Replication::state() const {
+  if (counted().state() == QuorumState::met) return QuorumState::met;
   JointCount count = counted();
   for (const Copy& copy : copies_) {
     if (counts(copy) && copy.is_open()) count.add_open(copy.groups);
@@ -107,8 +109,7 @@ bool Replication::is_settled(const Copy& copy) const {
 }
 
 bool Replication::is_settled() const {
-  return std::all_of(copies_.begin(), copies_.end(),
-                     [this](const Copy& copy) { return is_settled(copy); });
+  return std::ranges::all_of(copies_, [this](const Copy& copy) { return is_settled(copy); });
 }
 
 std::vector<NodeId> Replication::unsettled_owners() const {

@@ -22,7 +22,9 @@ class Replication {
   /// Of no owner, until there is something to count.
   Replication() = default;
   /// Every owner is waited for at first.
-  Replication(bool is_sloppy, const QuorumGroups& owners);
+  Replication(bool is_sloppy, const QuorumGroups& owners) { begin(is_sloppy, owners); }
+  /// The same in place: all that was counted is forgotten.
+  void begin(bool is_sloppy, const QuorumGroups& owners);
 
   /// `node`, which is asked to keep a hint for `owner`, is waited for too.
   /// REQUIRES: `node` is not asked yet.
@@ -58,7 +60,7 @@ class Replication {
   /// The quorum is met by owners alone.
   bool is_strict() const { return held_by_owners_.state() == QuorumState::met; }
   /// In the order of their answers.
-  const std::vector<NodeId>& acked() const { return acked_; }
+  const ShortList<NodeId>& acked() const { return acked_; }
   const std::vector<StandIn>& hinted() const { return hinted_; }
 
  private:
@@ -87,7 +89,7 @@ class Replication {
   JointCount held_by_owners_;
   /// By owners, and as hints.
   JointCount held_by_any_;
-  std::vector<NodeId> acked_;
+  ShortList<NodeId> acked_;
   std::vector<StandIn> hinted_;
 };
 

@@ -72,7 +72,7 @@ ErrorReply quorum_not_met(const Replication& copies, bool timed_out,
   reply.in_doubt = true;
   reply.required = static_cast<std::uint16_t>(copies.required());
   reply.received = static_cast<std::uint16_t>(copies.held_count());
-  reply.acked = copies.acked();
+  reply.acked.assign(copies.acked().begin(), copies.acked().end());
   reply.node_errors = std::move(node_errors);
   return not_met(std::move(reply), timed_out);
 }

@@ -22,18 +22,15 @@ struct Counting {
   int (*enough)(QuorumSize size, int n);
 };
 
-int enough(QuorumSize size, int n) { return size.resolve(n).value_or(n); }
+int enough(QuorumSize size, int n) { return size.count_of(n); }
 int enough_to_meet(QuorumSize size, int n) { return n - enough(size, n) + 1; }
 
-/// Adds the groups in which these owners count: one, or one for each datacenter that matters.
-void add_groups(const Route& route, const Nodes& owners, const Counting& counting,
-                QuorumGroups& groups) {
+[[gnu::noinline]] void add_groups_by_datacenter(const Route& route, const Nodes& owners,
+                                                const Counting& counting, QuorumGroups& groups) {
   const QuorumSize size = counting.size;
   const auto add = [&](const Nodes& part) {
     groups.add(part, counting.enough(size, static_cast<int>(part.size())));
   };
-  if (owners.empty()) return;
-  if (!size.is_by_datacenter() || route.datacenters.empty()) return add(owners);
   std::map<std::uint16_t, Nodes> parts;
   for (const NodeId& owner : owners) parts[*route.datacenter_of(owner)].push_back(owner);
   if (size == QuorumSize::each_majority()) {
@@ -43,6 +40,16 @@ void add_groups(const Route& route, const Nodes& owners, const Counting& countin
   const auto here = route.datacenter_of(counting.coordinator);
   add(here && parts.contains(*here) ? parts.at(*here) : owners);
   groups.add_uncounted(owners);
+}
+
+/// Adds the groups in which these owners count: one, or one for each datacenter that matters.
+void add_groups(const Route& route, const Nodes& owners, const Counting& counting,
+                QuorumGroups& groups) {
+  if (owners.empty()) return;
+  if (counting.size.is_by_datacenter() && !route.datacenters.empty()) {
+    return add_groups_by_datacenter(route, owners, counting, groups);
+  }
+  groups.add(owners, counting.enough(counting.size, static_cast<int>(owners.size())));
 }
 
 }  // namespace
@@ -112,8 +119,8 @@ int usable_count(const Route& route, const Reachability& peers, const NodeId& se
   const int owners = peers.usable_count(route.owners, self);
   if (!route.is_sloppy) return owners;
   const auto& fallbacks = route.fallbacks;
-  const bool is_in_walk = route.is_owner(self) ||
-                          std::find(fallbacks.begin(), fallbacks.end(), self) != fallbacks.end();
+  const bool is_in_walk =
+      route.is_owner(self) || std::ranges::find(fallbacks, self) != fallbacks.end();
   return owners + peers.usable_count(fallbacks, self) + (is_in_walk ? 0 : 1);
 }
 

@@ -43,11 +43,11 @@ struct Route {
 
   Slot slot() const { return slot_of(token); }
   bool is_owner(const NodeId& node) const {
-    return std::find(owners.begin(), owners.end(), node) != owners.end();
+    return std::ranges::find(owners, node) != owners.end();
   }
   /// It is to have a copy of what is written.
   bool is_holder(const NodeId& node) const {
-    return is_owner(node) || std::find(others.begin(), others.end(), node) != others.end();
+    return is_owner(node) || std::ranges::find(others, node) != others.end();
   }
   /// Nothing for who is neither an owner nor one of the others, and where there is one datacenter.
   std::optional<std::uint16_t> datacenter_of(const NodeId& node) const;
@@ -64,7 +64,7 @@ struct Route {
 
   KeyRef key_in(BytesView bucket_name, BytesView key) const { return {bucket_name, key, token}; }
   /// What messages to these nodes about the key begin with.
-  Envelope envelope(const KeyRef& key) const { return {Bytes(key.bucket), Bytes(key.key), layout}; }
+  Envelope envelope(const KeyRef& key) const { return {key.bucket, key.key, layout}; }
 };
 
 /// What a coordinator is about to wait for.

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -28,6 +29,7 @@
 namespace dynakv {
 
 enum class Space : std::uint8_t { objects = 0, hints = 1, node_state = 2 };
+inline constexpr std::array kSpaces = {Space::objects, Space::hints, Space::node_state};
 
 /// How much a scan returns; it counts down with each record that is taken.
 class ScanLimit {

@@ -1,7 +1,9 @@
 #include "dynakv/protocol/store_keys.h"
 
 #include <algorithm>
+#include <bit>
 #include <concepts>
+#include <cstring>
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/bucket.h"
@@ -13,9 +15,9 @@ namespace {
 /// Returns the place behind the number.
 template <std::unsigned_integral T>
 char* write_big_endian(char* at, T value) {
-  for (std::size_t i = sizeof(T); i-- > 0; value = static_cast<T>(std::uint64_t{value} >> 8)) {
-    at[i] = static_cast<char>(value & 0xff);
-  }
+  static_assert(std::endian::native == std::endian::little);
+  const auto swapped = static_cast<T>(__builtin_bswap64(value) >> (64 - 8 * sizeof(T)));
+  std::memcpy(at, &swapped, sizeof(T));
   return at + sizeof(T);
 }
 
@@ -76,7 +78,8 @@ bool is_object_key_of(const KeyRef& key, BytesView store_key) {
   // Slot and token follow from the key.
   return store_key.size() == kObjectKeyBytesMin + bucket.size() + key.key.size() &&
          static_cast<std::uint8_t>(store_key[kBeforeBucket - 1]) == bucket.size() &&
-         store_key.substr(kBeforeBucket).starts_with(bucket) && store_key.ends_with(key.key);
+         std::equal(bucket.begin(), bucket.end(), store_key.begin() + kBeforeBucket) &&
+         std::equal(key.key.begin(), key.key.end(), store_key.end() - key.key.size());
 }
 
 Bytes place_behind(const KeyRef& key) { return object_key(key) + '\0'; }

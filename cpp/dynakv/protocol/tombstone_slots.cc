@@ -31,7 +31,10 @@ Status TombstoneSlots::load() {
 }
 
 void TombstoneSlots::note(Slot slot, const ObjectOutline& object) {
-  if (!needs_reaping(object)) return;
+  if (needs_reaping(object)) add(slot);
+}
+
+[[gnu::noinline]] void TombstoneSlots::add(Slot slot) {
   if (!slots_.insert(to_number(slot)).second) return;
   store_.put(Space::node_state, numbered_key(kTombstonePrefix, to_number(slot)), {});
 }

@@ -40,6 +40,8 @@ class TombstoneSlots {
   std::optional<Slot> next(std::uint32_t from) const;
 
  private:
+  void add(Slot slot);
+
   Store& store_;
   const ReapOptions& options_;
   std::set<std::uint16_t> slots_;

@@ -50,7 +50,7 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
   if (reach.alive < reach.required) return refuse(reach, need.is_strict);
 
   // The bucket's own R is known to fit N: the layout was validated.
-  const int r = bucket.r.resolve(bucket.n).value_or(bucket.n);
+  const int r = bucket.r.count_of(bucket.n);
   const bool must_read = request.precondition != Precondition::none;
   if (request.kind == WriteKind::merge && !route.is_holder(self)) {
     // The actor of a hint vouches for nothing that was made elsewhere.
@@ -62,17 +62,15 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
     if (!route.is_owner(self) || owners_alive < r) return refuse({r, owners_alive}, true);
   }
   const RequestId flight_id = ids_.next(identity_.progress());
-  const auto at = in_flight_.add(flight_id);
+  const auto at =
+      in_flight_.add(flight_id, routed.origin(), std::move(request), std::move(routed.route));
   Flight& flight = at->second;
-  flight.client = routed.origin();
-  flight.deadline = now.steady + request.head.time_left;
+  flight.deadline = now.steady + flight.request.head.time_left;
   flight.wake_at = std::min(flight.deadline, now.steady + options_.hint_timeout);
   flight.w = w;
-  flight.is_owner = route.is_holder(self);
-  if (request.head.explain) flight.explain = begin_explain(now, self, route, need);
+  flight.is_owner = flight.route.is_holder(self);
+  if (flight.request.head.explain) flight.explain = begin_explain(now, self, flight.route, need);
   flight.explain.set_request(flight_id);
-  flight.request = std::move(request);
-  flight.route = std::move(routed.route);
   deadlines_.add(flight.wake_at, flight_id, out);
   if (must_read) {
     begin_reading(now, at, r, out);
@@ -84,7 +82,7 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
 
 void WriteCoordinator::begin_reading(Now now, Flights::iterator at, int r, Outbox& out) {
   auto& [id, flight] = *at;
-  flight.reading.emplace(flight.kind(), r, flight.route.owners);
+  flight.reading = std::make_unique<ReadPhase>(flight.kind(), r, flight.route.owners);
   auto local = objects_.load_encoded(flight.key_ref());
   if (!identity_.copy_counts(flight.route.slot())) flight.reading->set_incomplete(identity_.id());
   const bool local_ok =
@@ -121,12 +119,12 @@ void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox
     reply(now, flight, std::move(error), out);
     return forget(at);
   }
-  flight.found = std::move(found);
+  flight.found = std::make_unique<Object>(std::move(found));
   flight.reading.reset();
   store(now, at, *seen, out);
 }
 
-void WriteCoordinator::handle_message(Now now, const Origin& from, ReplicaGetReply reply,
+void WriteCoordinator::handle_message(Now now, const Origin& from, ReplicaGetReply&& reply,
                                       Outbox& out) {
   const auto at = in_flight_.find(from.request);
   if (at == in_flight_.end() || !at->second.reading) return;
@@ -295,13 +293,7 @@ void WriteCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
       case QuorumState::waiting:
         return;
       case QuorumState::met:
-        flight.explain.note(now.steady, ExplainKind::quorum_met, identity_.id());
-        sometimes(Sometimes::write_met_despite_failures, !flight.node_errors.empty());
-        sometimes(Sometimes::write_met_with_fallback, !flight.copies.is_strict());
-        flight.reply.acked = flight.copies.acked();
-        flight.reply.hinted = flight.copies.hinted();
-        flight.reply.is_strict = flight.copies.is_strict();
-        reply(now, flight, std::move(flight.reply), out);
+        reply_success(now, flight, out);
         break;
       case QuorumState::failed:
         sometimes(Sometimes::write_failed_short_of_quorum);
@@ -332,13 +324,28 @@ void WriteCoordinator::reply_failure(Now now, Flight& flight, bool timed_out, Ou
   reply(now, flight, std::move(error), out);
 }
 
-void WriteCoordinator::reply(Now now, Flight& flight, Body&& body, Outbox& out) {
+void WriteCoordinator::reply_success(Now now, Flight& flight, Outbox& out) {
+  WriteReply& reply = flight.reply;
+  flight.explain.note(now.steady, ExplainKind::quorum_met, identity_.id());
+  reply.acked = flight.copies.acked();
+  if (!flight.copies.hinted().empty()) reply.hinted = flight.copies.hinted();
+  reply.is_strict = flight.copies.is_strict();
+  sometimes(Sometimes::write_met_despite_failures, !flight.node_errors.empty());
+  sometimes(Sometimes::write_met_with_fallback, !reply.is_strict);
+  reply.explain = note_replied(now, flight);
+  out.answer(flight.client, std::move(reply));
+}
+
+void WriteCoordinator::reply(Now now, Flight& flight, ErrorReply&& error, Outbox& out) {
+  error.explain = note_replied(now, flight);
+  out.answer(flight.client, std::move(error));
+}
+
+ExplainRecord WriteCoordinator::note_replied(Now now, Flight& flight) {
   flight.is_replied = true;
   ++replied_count_;
   flight.explain.note(now.steady, ExplainKind::replied, identity_.id());
-  if (auto* written = std::get_if<WriteReply>(&body)) written->explain = flight.explain.record();
-  if (auto* error = std::get_if<ErrorReply>(&body)) error->explain = flight.explain.record();
-  out.answer(flight.client, std::move(body));
+  return flight.explain.record();
 }
 
 void WriteCoordinator::forget(Flights::iterator at) {

@@ -15,7 +15,7 @@
 // request had seen, and its own dot (DESIGN §4).
 #pragma once
 
-#include <optional>
+#include <memory>
 #include <span>
 #include <utility>
 
@@ -72,12 +72,15 @@ class WriteCoordinator final : public Machine {
   void add_keys_in_flight(KeySet& keys) const override;
   void add_to(Counters& counters) const override;
 
-  void handle_message(Now now, const Origin& from, ReplicaGetReply reply, Outbox& out);
+  void handle_message(Now now, const Origin& from, ReplicaGetReply&& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaPutReply& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
 
  private:
   struct Flight {
+    Flight(const Origin& from, WriteRequest&& asked, Route&& way)
+        : client(from), request(std::move(asked)), route(std::move(way)) {}
+
     Origin client;
     WriteRequest request;
     Route route;
@@ -92,9 +95,9 @@ class WriteCoordinator final : public Machine {
     NodeId hinted_for;
     bool is_replied = false;
     /// While the precondition's quorum read goes on; nothing is stored yet.
-    std::optional<ReadPhase> reading;
+    std::unique_ptr<ReadPhase> reading;
     /// What that read brought. The write goes on top of it.
-    std::optional<Object> found;
+    std::unique_ptr<Object> found;
     Replication copies;
     /// How many of the route's fallbacks have been tried.
     std::size_t fallbacks_used = 0;
@@ -106,7 +109,7 @@ class WriteCoordinator final : public Machine {
     HybridTime stamp;
     /// The object that a fallback wrote. Its own hint may come home, and be forgotten here, before
     /// it asks another node to stand in.
-    Object written;
+    std::unique_ptr<Object> written;
     WriteReply reply;
     Explainer explain;
     /// Its part of in_flight_bytes().
@@ -128,9 +131,10 @@ class WriteCoordinator final : public Machine {
   /// Joins the write into this node's copy and sends it on.
   void store(Now now, Flights::iterator flight, const Context& seen, Outbox& out);
   /// The write is in this node's copy, or in its hint: sends it to the owners, and waits for them.
-  void send_copies(Now now, Flights::iterator flight, Bytes object, Outbox& out);
+  void send_copies(Now now, Flights::iterator flight, Bytes&& object, Outbox& out);
   /// Sends it to these owners: to those in another datacenter by way of one of them.
-  void send_to(std::span<const NodeId> owners, Flights::iterator flight, Bytes object, Outbox& out);
+  void send_to(std::span<const NodeId> owners, Flights::iterator flight, Bytes&& object,
+               Outbox& out);
   /// A relay may have kept the write to itself: who waits for it behind one gets it from here.
   void send_past_relays(Flights::iterator flight, Outbox& out);
   /// False, and nothing is sent, when this node has the write no more.
@@ -138,6 +142,13 @@ class WriteCoordinator final : public Machine {
   /// The local half of store(): the new object in its byte form. Errors: nothing was stored.
   Result<Bytes> apply_as_owner(Now now, Flight& flight, const Context& seen);
   Result<Bytes> apply_as_fallback(Now now, Flight& flight, const Context& seen);
+  struct OwnCopy {
+    ObjectTable::Place& place;
+    SimpleObject& object;
+  };
+  /// The usual case of apply_as_owner(). REQUIRES: replaces_all().
+  Bytes replace_as_owner(Now now, Flight& flight, const Context& seen, OwnCopy own);
+  Dot next_dot_of(Slot slot, const Context& stored);
   /// Finds a node to keep a hint for each owner that failed or is silent.
   void stand_in(Now now, Flights::iterator flight, Outbox& out);
   bool send_hint(Now now, Flights::iterator flight, const NodeId& owner, Outbox& out);
@@ -155,7 +166,10 @@ class WriteCoordinator final : public Machine {
   Result<Object> known_as_fallback(const Flight& flight);
   void advance(Now now, Flights::iterator flight, Outbox& out);
   /// Replies; the flight goes on until its copies are settled.
-  void reply(Now now, Flight& flight, Body&& body, Outbox& out);
+  void reply(Now now, Flight& flight, ErrorReply&& error, Outbox& out);
+  void reply_success(Now now, Flight& flight, Outbox& out);
+  /// Returns the decision record for the reply.
+  ExplainRecord note_replied(Now now, Flight& flight);
   void reply_failure(Now now, Flight& flight, bool timed_out, Outbox& out);
   /// Its time is over: it gets its reply, and what it still owes is left to hints.
   void end(Now now, Flights::iterator flight, Outbox& out);

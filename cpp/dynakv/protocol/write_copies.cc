@@ -36,10 +36,10 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
   send_copies(now, at, std::move(*encoded), out);
 }
 
-void WriteCoordinator::send_copies(Now now, Flights::iterator at, Bytes object, Outbox& out) {
+void WriteCoordinator::send_copies(Now now, Flights::iterator at, Bytes&& object, Outbox& out) {
   Flight& flight = at->second;
   const QuorumGroups groups = flight.route.write_groups(flight.w, identity_.id());
-  flight.copies = Replication(flight.route.is_sloppy, groups);
+  flight.copies.begin(flight.route.is_sloppy, groups);
   if (!flight.is_owner && flight.copies.is_asked(flight.hinted_for)) {
     // The owner's place: the hint that this node has written.
     flight.copies.add_failed(flight.hinted_for);
@@ -63,11 +63,11 @@ void WriteCoordinator::send_copies(Now now, Flights::iterator at, Bytes object, 
     }
   }
   send_to(others, at, std::move(object), out);
-  stand_in(now, at, out);
+  if (!flight.node_errors.empty()) stand_in(now, at, out);
   advance(now, at, out);
 }
 
-void WriteCoordinator::send_to(std::span<const NodeId> owners, Flights::iterator at, Bytes object,
+void WriteCoordinator::send_to(std::span<const NodeId> owners, Flights::iterator at, Bytes&& object,
                                Outbox& out) {
   auto& [id, flight] = *at;
   ReplicaPut put{flight.envelope(), std::move(object), flight.actor, identity_.promise_step()};
@@ -146,7 +146,15 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
     return fail(ErrorCode::disk_full,
                 "the coordinator's disk is nearly full; nothing was stored; free space on it");
   }
-  auto loaded = objects_.load(flight.key_ref(), flight.kind());
+  const KeyRef key = flight.key_ref();
+  ObjectTable::Place place = objects_.find(key);
+  const Result<BytesView> stored = objects_.view(place);
+  SimpleObject simple;
+  if (stored && flight.kind() == ObjectKind::siblings && !flight.found &&
+      decode_simple_object(*stored, simple) && replaces_all(flight.request, seen, simple)) {
+    return replace_as_owner(now, flight, seen, {place, simple});
+  }
+  auto loaded = objects_.decode(key, flight.kind(), stored);
   if (!loaded) return fail(loaded.error());
   Object& object = *loaded;
   sometimes(Sometimes::delete_of_unwritten_key, !is_put && object.is_absent());
@@ -154,20 +162,11 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
   actors_.check_against(slot, seen);
   actors_.check_against(slot, object.context());
   // An earlier try may have come to another owner, and a register's newer stamp as well.
-  if (flight.found) object.join(*std::exchange(flight.found, std::nullopt));
+  if (flight.found) object.join(*std::exchange(flight.found, nullptr));
 
   const ObjectOutline before(object);
   object.expire(now.wall);
-  const auto next_dot = [&] {
-    Dot dot = actors_.next_dot(slot);
-    if (canary(Canary::counter_of_key)) {
-      dot.counter = object.context().highest_counter_of(dot.actor) + 1;
-    }
-    if (canary(Canary::actor_named_by_node)) {
-      dot.actor = static_cast<ActorId>(identity_.id().low + to_number(slot));
-    }
-    return dot;
-  };
+  const auto next_dot = [&] { return next_dot_of(slot, object.context()); };
   const WriteEvent event{flight.request, seen, next_dot};
   const auto added = events_.add(now, event, object);
   if (!added) return fail(added.error());
@@ -175,7 +174,7 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
   if (!added->dot) actors_.check_against(slot, object.context());
   Bytes encoded = encode_object(object);
   // A delete of an absent key by a writer that had seen nothing leaves no state.
-  if (!object.is_absent()) objects_.save(flight.key_ref(), object, encoded);
+  if (!object.is_absent()) objects_.save(place, object, encoded);
   flight.actor = actors_.actor_of(slot);
   flight.stamp = newest_stamp(object);
   flight.reply.context = reply_context(added->seen, added->dot, before, object);
@@ -183,6 +182,32 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
   sometimes(Sometimes::context_with_gap, !flight.reply.context.isolated().empty());
   if (added->dot) flight.reply.dot = *added->dot;
   return encoded;
+}
+
+Bytes WriteCoordinator::replace_as_owner(Now now, Flight& flight, const Context& seen,
+                                         OwnCopy own) {
+  const Slot slot = flight.route.slot();
+  actors_.check_against(slot, seen);
+  actors_.check_against(slot, own.object.context);
+  const Dot dot = next_dot_of(slot, own.object.context);
+  replace_all(now, {flight.request, seen, [dot] { return dot; }}, own.object);
+  Bytes encoded = encode_object(own.object);
+  objects_.save(own.place, own.object.outline(), encoded);
+  flight.actor = actors_.actor_of(slot);
+  // Nothing in it is unread: see reply_context().
+  flight.reply.context = std::move(own.object.context);
+  sometimes(Sometimes::context_with_gap, !flight.reply.context.isolated().empty());
+  flight.reply.dot = dot;
+  return encoded;
+}
+
+Dot WriteCoordinator::next_dot_of(Slot slot, const Context& stored) {
+  Dot dot = actors_.next_dot(slot);
+  if (canary(Canary::counter_of_key)) dot.counter = stored.highest_counter_of(dot.actor) + 1;
+  if (canary(Canary::actor_named_by_node)) {
+    dot.actor = static_cast<ActorId>(identity_.id().low + to_number(slot));
+  }
+  return dot;
 }
 
 Result<Bytes> WriteCoordinator::apply_as_fallback(Now now, Flight& flight, const Context& seen) {
@@ -205,7 +230,7 @@ Result<Bytes> WriteCoordinator::apply_as_fallback(Now now, Flight& flight, const
   flight.reply.has_siblings = draft->object.siblings().size() > 1;
   if (added->dot) flight.reply.dot = *added->dot;
   Bytes encoded = encode_object(draft->object);
-  flight.written = draft->object;
+  flight.written = std::make_unique<Object>(draft->object);
   flight.stamp = newest_stamp(draft->object);
   hints_.save(std::move(*draft));
   return encoded;
@@ -304,7 +329,7 @@ bool WriteCoordinator::has_write(const Flight& flight, BytesView own) {
 
 Result<Object> WriteCoordinator::known_as_fallback(const Flight& flight) {
   auto object = hints_.find(flight.route.owners, flight.key_ref(), flight.kind());
-  if (object) object->join(flight.written);
+  if (object) object->join(*flight.written);
   return object;
 }
 

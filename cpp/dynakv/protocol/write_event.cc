@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "dynakv/domain/object_format.h"
+#include "dynakv/base/check.h"
 #include "dynakv/domain/reader_view.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/sometimes.h"
@@ -29,7 +29,34 @@ HybridTime stamp_for(Now now, const Object& object) {
   return stamp_after(now.wall, object.siblings().front().payload.written_at);
 }
 
+/// Zero: never.
+std::int64_t expiry_of(const WriteRequest& request, WallTime wall) {
+  if (request.ttl <= Duration{}) return 0;
+  return wall.milliseconds + std::max<std::int64_t>(request.ttl.milliseconds(), 1);
+}
+
 }  // namespace
+
+bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object) {
+  if (request.kind != WriteKind::put) return false;
+  const std::optional<SiblingView>& old = object.sibling;
+  return !old ||
+         (seen.covers(old->dot) && (request.write_id == 0 || old->write_id != request.write_id));
+}
+
+void replace_all(Now now, const WriteEvent& event, SimpleObject& object) {
+  const WriteRequest& request = event.request;
+  const Dot dot = event.next_dot();
+  object.context.join(event.seen);
+  DYNAKV_CHECK(object.context.highest_counter_of(dot.actor) < dot.counter);
+  object.context.advance(dot);
+  object.sibling = {.dot = dot,
+                    .written_at = HybridTime::from_wall(now.wall),
+                    .expires_at_ms = expiry_of(request, now.wall),
+                    .write_id = request.write_id,
+                    .content_type = request.content_type,
+                    .value = request.value};
+}
 
 Result<Context> check_precondition(const WriteRequest& request, const Object& found,
                                    WallTime wall) {
@@ -117,12 +144,9 @@ Result<AddedEvent> EventMaker::add(Now now, const WriteEvent& event, Object& obj
     object.put_deletion(dot, written_at, request.write_id);
     return AddedEvent{dot, event.seen};
   }
-  Payload payload{std::move(request.value), request.content_type, written_at, 0, request.write_id};
-  if (request.ttl > Duration{}) {
-    payload.expires_at_ms =
-        now.wall.milliseconds + std::max<std::int64_t>(request.ttl.milliseconds(), 1);
-  }
-  object.put(event.seen, dot, std::move(payload));
+  object.put(event.seen, dot,
+             {std::move(request.value), request.content_type, written_at,
+              expiry_of(request, now.wall), request.write_id});
   return AddedEvent{dot, event.seen};
 }
 

@@ -9,6 +9,7 @@
 #include "dynakv/base/time.h"
 #include "dynakv/domain/hybrid_clock.h"
 #include "dynakv/domain/object.h"
+#include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/messages.h"
 #include "dynakv/protocol/options.h"
 
@@ -39,6 +40,14 @@ struct AddedEvent {
 /// what a get calls absent; a condition that held for an earlier try of this write holds still.
 /// Errors: condition_failed.
 Result<Context> check_precondition(const WriteRequest& request, const Object& found, WallTime wall);
+
+/// Whether the write is a new put that has seen the object's value, if there is one. Most writes
+/// are: they leave nothing of the object but its context, and cannot be refused.
+bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object);
+
+/// Does to the object what EventMaker::add() does, without a copy of the old value or the new one.
+/// The object then refers to the request. REQUIRES: replaces_all().
+void replace_all(Now now, const WriteEvent& event, SimpleObject& object);
 
 class EventMaker {
  public:

@@ -13,6 +13,10 @@ namespace {
 /// Of each flow and key: how far back a client may take a context from.
 constexpr std::size_t kReadsKept = 4;
 
+SimKey key_named_in(const Envelope& envelope) {
+  return {Bytes(envelope.key), Bytes(envelope.bucket)};
+}
+
 }  // namespace
 
 Oracle::Oracle(Simulation& simulation, const Plan& plan) : simulation_(simulation), plan_(plan) {}
@@ -52,11 +56,11 @@ void Oracle::message_sent(int from, const Message& message) {
     check_sent_context(*request, write);
     note_sent_context(*request, write);
   } else if (const auto* put = std::get_if<ReplicaPut>(&message.body)) {
-    object_sent({put->envelope.key, put->envelope.bucket}, put->object);
+    object_sent(key_named_in(put->envelope), put->object);
   } else if (const auto* relayed = std::get_if<RelayedPut>(&message.body)) {
-    object_sent({relayed->envelope.key, relayed->envelope.bucket}, relayed->object);
+    object_sent(key_named_in(relayed->envelope), relayed->object);
   } else if (const auto* hint = std::get_if<HintPut>(&message.body)) {
-    object_sent({hint->envelope.key, hint->envelope.bucket}, hint->object);
+    object_sent(key_named_in(hint->envelope), hint->object);
   } else if (const auto* reaping = std::get_if<ReapRequest>(&message.body)) {
     note_reaped(*reaping);
   } else if (const auto* digest = std::get_if<GossipDigest>(&message.body)) {

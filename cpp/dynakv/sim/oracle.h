@@ -18,6 +18,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -251,7 +252,7 @@ class Oracle {
   int quorum_of(const Started& started) const;
   /// Where a majority of the owners has taken part in a request that counts by datacenters. Of one
   /// that does not, none: it promises nothing to those that do.
-  Datacenters datacenters_of(const Started& started, const std::vector<NodeId>& owners) const;
+  Datacenters datacenters_of(const Started& started, std::span<const NodeId> owners) const;
   MemoryStore disk_of(int node) const;
   /// The record of that node, or null when there is none.
   const Bytes* record_of(int node, Space space, const Bytes& key) const;

@@ -98,7 +98,8 @@ bool is_true_by_any(const Nodes& owners,
 
 }  // namespace
 
-Oracle::Datacenters Oracle::datacenters_of(const Started& started, const Nodes& nodes) const {
+Oracle::Datacenters Oracle::datacenters_of(const Started& started,
+                                           std::span<const NodeId> nodes) const {
   const QuorumSize size = size_of(started);
   Datacenters found;
   if (size == QuorumSize::each_majority()) {

@@ -138,6 +138,9 @@ void read_object(BytesView input) {
   const auto object = decode_object(input);
   const auto outline = decode_outline(input);
   DYNAKV_CHECK(object.has_value() == outline.has_value());
+  if (SimpleObject simple; !input.empty() && decode_simple_object(input, simple)) {
+    DYNAKV_CHECK(object && encode_object(simple) == input);
+  }
   if (!object) return;
   DYNAKV_CHECK(encode_object(*object) == input);
   Object joined = *object;

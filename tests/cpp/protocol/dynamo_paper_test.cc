@@ -198,7 +198,7 @@ TEST_F(DynamoPaper, ASloppyQuorumTakesTheFirstHealthyNodes) {
   cluster.crash(nodes[1]);
   const Reply reply = cluster.put(0, "k", "v", with_quorum(3));
   const auto& written = std::get<WriteReply>(reply.outcome);
-  EXPECT_EQ(written.acked, (std::vector{cluster.id(nodes[0]), cluster.id(nodes[2])}));
+  EXPECT_EQ(written.acked, (ShortList<NodeId>{cluster.id(nodes[0]), cluster.id(nodes[2])}));
   ASSERT_EQ(written.hinted.size(), 1u);
   EXPECT_EQ(written.hinted[0].node, cluster.id(nodes[3]));
   EXPECT_FALSE(written.is_strict);

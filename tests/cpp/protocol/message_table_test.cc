@@ -12,7 +12,7 @@ namespace dynakv {
 namespace {
 
 TEST(MessageTable, ARequestThatIsTooLargeFailsAtWhoSentIt) {
-  for (const Body& body : {Body(WriteRequest{}), Body(GetRequest{})}) {
+  for (const Body& body : {Body(std::in_place_type<WriteRequest>), Body(GetRequest{})}) {
     const auto answer = answer_to_too_large(body);
     ASSERT_TRUE(answer.has_value());
     EXPECT_TRUE(answer->is_for_sender);

@@ -50,6 +50,11 @@ class Objects : public ::testing::Test {
     table.emplace(ObjectTable::Needs{store, actors, incomplete, trees, tombstones, options});
   }
   Bytes load(BytesView key) { return table->load_encoded({"b", key}).value(); }
+  Result<Object> load_object(ObjectKind kind) {
+    const KeyRef key("b", "k");
+    ObjectTable::Place place = table->find(key);
+    return table->decode(key, kind, table->view(place));
+  }
   void save(BytesView key, BytesView encoded) { table->save({"b", key}, Object(), encoded); }
   /// What the store has, past the memory.
   std::optional<Bytes> stored(BytesView key) {
@@ -82,7 +87,7 @@ class Objects : public ::testing::Test {
 TEST_F(Objects, AKeyThatWasNeverWrittenIsEmptyAndNoError) {
   start(1 << 20);
   EXPECT_EQ(load("k"), "");
-  const auto object = table->load({"b", "k"}, ObjectKind::last_write_wins);
+  const auto object = load_object(ObjectKind::last_write_wins);
   ASSERT_TRUE(object.has_value());
   EXPECT_TRUE(object->is_absent());
   EXPECT_EQ(object->kind(), ObjectKind::last_write_wins);
@@ -331,22 +336,21 @@ TEST_F(Objects, B1AMalformedObjectIsDamageAndRetiresTheActor) {
   start(1 << 20);
   const Dot before = actors.next_dot(slot("k"));
   save("k", "no object");
-  EXPECT_TRUE(table->load({"b", "k"}, ObjectKind::siblings)->is_absent());
+  EXPECT_TRUE(load_object(ObjectKind::siblings)->is_absent());
   EXPECT_TRUE(incomplete.contains(slot("k")));
   const Dot after = actors.next_dot(slot("k"));
   EXPECT_NE(after.actor, before.actor);
   // Damage that is found in the store, not in memory, is the same.
   start(0);
-  EXPECT_TRUE(table->load({"b", "k"}, ObjectKind::siblings)->is_absent());
+  EXPECT_TRUE(load_object(ObjectKind::siblings)->is_absent());
   EXPECT_NE(actors.next_dot(slot("k")).actor, after.actor);
 }
 
 TEST_F(Objects, AnObjectOfAnotherConflictPolicyIsCorruption) {
   start(1 << 20);
   save("k", object_with("v"));
-  EXPECT_TRUE(table->load({"b", "k"}, ObjectKind::siblings).has_value());
-  EXPECT_EQ(table->load({"b", "k"}, ObjectKind::last_write_wins).error().code,
-            ErrorCode::corruption);
+  EXPECT_TRUE(load_object(ObjectKind::siblings).has_value());
+  EXPECT_EQ(load_object(ObjectKind::last_write_wins).error().code, ErrorCode::corruption);
 }
 
 TEST_F(Objects, ADamagedSlotLeavesTheActorsOfOthersAlone) {

@@ -185,7 +185,8 @@ TEST_F(OwnerReads, GoOnElsewhereAtOnceWhenTooFewOwnersCount) {
     ASSERT_EQ(changed.size(), 2u);
     for (const auto& envelope : changed) {
       Outbox out;
-      cluster().client(kReader).handle_message(cluster().now, envelope.from, envelope.message, out);
+      cluster().client(kReader).handle_message(cluster().now, envelope.from,
+                                               Message(envelope.message), out);
       cluster().take_effects(envelope.to, out);
     }
     cluster().run();

@@ -29,7 +29,7 @@ TEST(Replication, AWriteWaitsForWOwners) {
   EXPECT_TRUE(copies.add_held(kC));
   EXPECT_EQ(copies.state(), QuorumState::met);
   EXPECT_TRUE(copies.is_strict());
-  EXPECT_EQ(copies.acked(), (Nodes{kA, kC}));
+  EXPECT_EQ(copies.acked(), (ShortList<NodeId>{kA, kC}));
   EXPECT_EQ(copies.waiting_owners(), Nodes{kB});
 }
 
@@ -68,7 +68,7 @@ TEST(Replication, TheFirstAnswerOfANodeStands) {
   EXPECT_TRUE(copies.add_failed(kB));
   EXPECT_FALSE(copies.add_failed(kB));
   EXPECT_FALSE(copies.add_held(kB));
-  EXPECT_EQ(copies.acked(), Nodes{kA});
+  EXPECT_EQ(copies.acked(), ShortList<NodeId>{kA});
 }
 
 TEST(Replication, AStrictWriteFailsAsSoonAsTooFewOwnersAreLeft) {

@@ -291,7 +291,7 @@ TEST(Requests, I12AReadThatWritesOfItsFlowOvertakeIsAskedAgain) {
     cluster.put(0, "k", std::to_string(i), session);
     const CoreCluster::Envelope answer = std::exchange(late, {}).front();
     Outbox out;
-    cluster.client(0).handle_message(cluster.now, answer.from, answer.message, out);
+    cluster.client(0).handle_message(cluster.now, answer.from, Message(answer.message), out);
     cluster.take_effects(answer.to, out);
   }
   cluster.filter = {};

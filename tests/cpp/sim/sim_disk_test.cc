@@ -17,7 +17,6 @@
 namespace dynakv {
 namespace {
 
-constexpr Space kSpaces[] = {Space::objects, Space::hints, Space::node_state};
 constexpr char kProgram[] = "build/dev/bin/dynakv_sim_tests";
 
 using State = std::map<std::pair<Space, Bytes>, Bytes>;
