@@ -120,18 +120,29 @@ TEST(ObjectFormat, EveryByteChangedIsRefusedOrReadInItsOnlyForm) {
 
 TEST(ObjectFormat, RandomBytesAreRefusedOrReadInTheirOnlyForm) {
   Random random(3);
+  int read_count = 0;
   for (int run = 0; run < 100'000; ++run) {
-    Bytes bytes = Bytes("\1\0", 2) + random.bytes(random.below(60));
-    // Small numbers make believable counts.
-    for (std::size_t i = 2; i < bytes.size(); ++i) {
-      if (random.chance(2, 3)) bytes[i] = static_cast<char>(random.below(3));
+    // Bytes that are all random are hardly ever an object.
+    Bytes bytes = encode_object(run % 8 == 0 ? random_register(random) : random_object(random));
+    for (std::uint64_t i = random.below(4); i > 0; --i) {
+      const std::size_t at = random.below(bytes.size());
+      // Small numbers make believable counts.
+      bytes[at] = static_cast<char>(random.below(random.chance(2, 3) ? 3 : 256));
     }
+    if (random.chance(1, 10)) bytes.resize(1 + random.below(bytes.size() + 2));
     const Result<Object> decoded = decode_object(bytes);
     ASSERT_EQ(decode_outline(bytes).has_value(), decoded.has_value());
-    if (decoded) {
-      ASSERT_EQ(encode_object(*decoded), bytes);
-    }
+    SimpleObject simple;
+    const bool is_simple = decode_simple_object(bytes, simple);
+    ASSERT_EQ(is_simple, decoded && decoded->kind() == ObjectKind::siblings &&
+                             decoded->siblings().size() <= 1);
+    if (!decoded) continue;
+    ++read_count;
+    ASSERT_EQ(encode_object(*decoded), bytes);
+    ASSERT_TRUE(!is_simple || encode_object(simple) == bytes);
   }
+  EXPECT_GT(read_count, 30'000);
+  EXPECT_LT(read_count, 70'000);
 }
 
 /// `more`: how many events follow each isolated one.
