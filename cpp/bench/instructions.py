@@ -1,10 +1,12 @@
 """Counts the instructions of fixed workloads, and compares them with those that were kept.
 
-Usage: instructions.py dynakv_bench [--keep]
+Usage: instructions.py dynakv_bench [--keep | --goals]
 
 Valgrind counts the same on a busy machine as on an idle one. Each workload runs twice, with few
 operations and with many, so that what it needs to begin falls out. Figures depend on the compiler
-and its options: keep those of the dev preset on Debian 12, which `./dev test` compares with.
+and its options: keep those of the dev preset on Debian 12, which `./dev test` compares with. That
+build checks each index into a list. The goals are for the build that users get, which does not:
+`--goals` compares with them instead.
 """
 
 from __future__ import annotations
@@ -35,6 +37,8 @@ WORKLOADS = {
     "simulated_seed": (0, 1),
 }
 TOLERANCE = 0.03
+GOALS = {"put_n1": 5_500, "get_n1": 3_500, "put_n3": 15_000, "get_n3": 8_000}
+TREES_GOAL = 0.03
 
 
 def count(program: str, workload: str, operations: int) -> int:
@@ -61,6 +65,28 @@ def toolchain() -> str:
     return f"{platform.machine()}, compiler {version}"
 
 
+def trees_share(found: dict[str, int]) -> float:
+    """Return what Merkle trees add to a put, as a part of one without them."""
+    return found["put_n3"] / found["put_n3_without_trees"] - 1
+
+
+def print_goals(found: dict[str, int]) -> None:
+    """Print the figures beside their goals."""
+
+    def verdict(value: float, goal: float) -> str:
+        return "reached" if value <= goal else "not reached"
+
+    print(f"instructions of one operation, with the benchmark's own; {toolchain()}")
+    for name, figure in found.items():
+        goal = f"  goal <= {GOALS[name]:,}: {verdict(figure, GOALS[name])}" if name in GOALS else ""
+        print(f"{name:<22}{figure:>14,}{goal}")
+    trees = trees_share(found)
+    print(
+        f"{'trees in a put':<22}{trees:>14.1%}  goal <= {TREES_GOAL:.0%}:",
+        verdict(trees, TREES_GOAL),
+    )
+
+
 def main(program: str, *options: str) -> int:
     """Print the figures; 1 when one has changed too much."""
     if shutil.which("valgrind") is None:
@@ -69,6 +95,9 @@ def main(program: str, *options: str) -> int:
         found = dict(
             zip(WORKLOADS, pool.map(lambda name: each(program, name), WORKLOADS), strict=True)
         )
+    if "--goals" in options:
+        print_goals(found)
+        return 0
     kept = json.loads(KEPT.read_text()) if KEPT.exists() else {}
     here = toolchain()
     is_same = kept.get("toolchain") == here
@@ -82,8 +111,7 @@ def main(program: str, *options: str) -> int:
         if abs(change) > TOLERANCE:
             verdict, status = "  keep the new figure, when it is meant, with --keep", 1
         print(f"{name:<22}{instructions:>14,}{change:>+8.1%}{verdict}")
-    trees = found["put_n3"] / found["put_n3_without_trees"] - 1
-    print(f"Merkle trees add {trees:.1%} to a put")
+    print(f"Merkle trees add {trees_share(found):.1%} to a put")
     if "--keep" in options:
         KEPT.write_text(json.dumps({"toolchain": here, "instructions": found}, indent=2) + "\n")
         return 0

@@ -1,12 +1,14 @@
 """Writes docs/benchmarks.md from the benchmarks that were kept last: ``./dev bench page``.
 
 Each run keeps its rows in build/bench, in a file that is named after its time and its commit. A row
-that was measured several times is shown as it was last.
+that was measured several times is shown as it was last. A long benchmark that has not run here
+keeps the section that the page has.
 """
 
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +17,7 @@ KEPT = ROOT / "build" / "bench"
 PAGE = ROOT / "docs" / "benchmarks.md"
 HEAD = """# Benchmarks
 
-What `./dev bench` measured last on one machine. `./dev bench page` writes this page.
+What `./dev bench` measured last. `./dev bench page` writes this page.
 Figures differ from machine to machine, and ratios less, because both sides take turns in one run.
 """
 TABLE = """
@@ -28,6 +30,7 @@ makes a store of it. Each cell is a median, and the range of the rounds.
 |---|---|---|---|---|---|
 """
 OTHERS = {
+    "instructions": "Instructions",
     "python": "Python, beside redis-py",
     "peers": "Beside etcd, Redis and Cassandra",
     "disk": "Data larger than memory",
@@ -59,6 +62,18 @@ def line_of(row: dict[str, Any], commit: str) -> str:
     return f"| {row['name']}: {row['what']} | {rate} | {compared} | {ratio} | {goal} | {commit} |"
 
 
+def section_of(name: str, machine: str, before: str) -> str:
+    """Return what a long benchmark measured last: here, or else as the page `before` has it."""
+    heading = f"\n## {OTHERS[name]}\n"
+    kept = sorted(KEPT.glob(f"*.{name}.txt"))
+    if not kept:
+        found = re.search(re.escape(heading) + r".*?\n```\n", before, re.DOTALL)
+        return found[0] if found else ""
+    text = kept[-1].read_text().strip()
+    commit = kept[-1].name.split(".")[0].rpartition("-")[2]
+    return f"{heading}\n`./dev bench {name}`, commit {commit}; {machine}:\n\n```text\n{text}\n```\n"
+
+
 def main() -> None:
     """Write the page."""
     lines: dict[str, str] = {}
@@ -73,14 +88,8 @@ def main() -> None:
     if not lines:
         raise SystemExit("no benchmark was kept; run ./dev bench first")
     page = f"{HEAD}\nThe machine: {machine}.\n{TABLE}" + "\n".join(lines.values()) + "\n"
-    for name, title in OTHERS.items():
-        kept = sorted(KEPT.glob(f"*.{name}.txt"))
-        if kept:
-            text = kept[-1].read_text().strip()
-            commit = kept[-1].name.split(".")[0].rpartition("-")[2]
-            page += (
-                f"\n## {title}\n\n`./dev bench {name}`, commit {commit}:\n\n```text\n{text}\n```\n"
-            )
+    before = PAGE.read_text() if PAGE.exists() else ""
+    page += "".join(section_of(name, machine, before) for name in OTHERS)
     PAGE.write_text(page)
     print(f"{len(lines)} rows in {PAGE.relative_to(ROOT)}")
 
