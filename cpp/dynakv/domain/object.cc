@@ -166,6 +166,13 @@ bool ObjectOutline::replaces(const Context& older) const {
          std::ranges::none_of(dots, [&](const Dot& dot) { return older.covers(dot); });
 }
 
+bool ObjectOutline::includes(const ObjectOutline& other) const {
+  const auto is_gone_there = [&](const Dot& dot) {
+    return other.context.covers(dot) && !std::ranges::binary_search(other.dots, dot);
+  };
+  return context.descends(other.context) && std::ranges::none_of(dots, is_gone_there);
+}
+
 Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectOutline& before,
                       const Object& after) {
   const auto& found = before.dots;

@@ -134,6 +134,9 @@ struct ObjectOutline {
   /// False says nothing. So a copy that is newer in all takes the old one's place, which need not
   /// be read.
   bool replaces(const Context& older) const;
+  /// Whether a join with that object would leave this one as it is. Contexts alone cannot tell: a
+  /// delete may leave the context as it was. REQUIRES: both are of the kind `siblings`.
+  bool includes(const ObjectOutline& other) const;
 };
 
 /// The context that a put's or delete's reply carries: what the request had seen (`seen`), plus its

@@ -176,11 +176,8 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
   // A delete of an absent key by a writer that had seen nothing leaves no state.
   if (!object.is_absent()) objects_.save(place, object, encoded);
   flight.actor = actors_.actor_of(slot);
-  flight.stamp = newest_stamp(object);
-  flight.reply.context = reply_context(added->seen, added->dot, before, object);
-  flight.reply.has_siblings = object.siblings().size() > 1;
+  note_event(flight, *added, before, object);
   sometimes(Sometimes::context_with_gap, !flight.reply.context.isolated().empty());
-  if (added->dot) flight.reply.dot = *added->dot;
   return encoded;
 }
 
@@ -199,6 +196,18 @@ Bytes WriteCoordinator::replace_as_owner(Now now, Flight& flight, const Context&
   sometimes(Sometimes::context_with_gap, !flight.reply.context.isolated().empty());
   flight.reply.dot = dot;
   return encoded;
+}
+
+void WriteCoordinator::note_event(Flight& flight, const AddedEvent& added,
+                                  const ObjectOutline& before, const Object& after) {
+  flight.stamp = newest_stamp(after);
+  flight.reply.context = reply_context(added.seen, added.dot, before, after);
+  flight.reply.has_siblings = after.siblings().size() > 1;
+  if (added.dot) {
+    flight.reply.dot = *added.dot;
+  } else {
+    flight.left = std::make_unique<ObjectOutline>(after);
+  }
 }
 
 Dot WriteCoordinator::next_dot_of(Slot slot, const Context& stored) {
@@ -226,12 +235,9 @@ Result<Bytes> WriteCoordinator::apply_as_fallback(Now now, Flight& flight, const
   const WriteEvent event{flight.request, seen, next_dot};
   const auto added = events_.add(now, event, draft->object);
   if (!added) return fail(added.error());
-  flight.reply.context = reply_context(added->seen, added->dot, before, draft->object);
-  flight.reply.has_siblings = draft->object.siblings().size() > 1;
-  if (added->dot) flight.reply.dot = *added->dot;
+  note_event(flight, *added, before, draft->object);
   Bytes encoded = encode_object(draft->object);
   flight.written = std::make_unique<Object>(draft->object);
-  flight.stamp = newest_stamp(draft->object);
   hints_.save(std::move(*draft));
   return encoded;
 }
@@ -320,11 +326,9 @@ bool WriteCoordinator::has_write(const Flight& flight, BytesView own) {
     const auto object = decode_object(own);
     return object && newest_stamp(*object) >= flight.stamp;
   }
-  const auto head = decode_object_head(own);
-  if (!head) return false;
-  const Dot& event = flight.reply.dot;  // none for a delete
-  return event.counter != 0 ? head->context.covers(event)
-                            : head->context.descends(flight.reply.context);
+  const auto outline = decode_outline(own);
+  if (!outline) return false;
+  return flight.left ? outline->includes(*flight.left) : outline->context.covers(flight.reply.dot);
 }
 
 Result<Object> WriteCoordinator::known_as_fallback(const Flight& flight) {

@@ -118,6 +118,23 @@ TEST(ObjectFormat, EveryByteChangedIsRefusedOrReadInItsOnlyForm) {
   }
 }
 
+TEST(ObjectOutline, IncludesJustWhatAJoinWouldNotChange) {
+  Random random(4);
+  for (int run = 0; run < 20'000; ++run) {
+    const Object other = random_object(random);
+    Object object = random_object(random);
+    // Few would have seen all of the other one by chance. These have, but may not have its deletes.
+    if (run % 2 == 0) {
+      Context both = object.context();
+      both.join(other.context());
+      object = *Object::from_parts(object.kind(), both, object.siblings());
+    }
+    Object joined = object;
+    joined.join(other);
+    ASSERT_EQ(ObjectOutline(object).includes(other), joined == object) << run;
+  }
+}
+
 TEST(ObjectFormat, RandomBytesAreRefusedOrReadInTheirOnlyForm) {
   Random random(3);
   int read_count = 0;

@@ -123,6 +123,43 @@ TEST_F(HintsWithoutMemory, I9AHintThatLacksTheWriteDoesNotCount) {
   write_and_lose(other);  // seed 501040
 }
 
+class LostDelete : public HintsWithoutMemory {
+ protected:
+  /// Begins to delete a key past one of its owners. Then the coordinator's copy is damaged, and an
+  /// older one takes its place: it has the same context, and the value too.
+  OperationId delete_and_lose(int w) {
+    put("k", "v", quorum(3));
+    MemoryStore& own = *cluster.node(nodes_[0]).store;
+    const Bytes store_key = object_key({"default", "k"});
+    const Bytes older = own.get(Space::objects, store_key)->value();
+    cluster.filter = [this](const NodeId&, const NodeId& to, const Message& message) {
+      return to != cluster.id(nodes_[2]) || !std::holds_alternative<ReplicaPut>(message.body);
+    };
+    WriteOperation removal = CoreCluster::put_of("k", "", quorum(w));
+    removal.kind = WriteKind::remove;
+    const OperationId open = cluster.begin_write(0, std::move(removal));
+    cluster.run();
+    EXPECT_EQ(copy_of(nodes_[0], "k"), Values{});
+    own.put(Space::objects, store_key, older);
+    return open;
+  }
+
+  const std::vector<int> nodes_ = walk("k");
+};
+
+TEST_F(LostDelete, I9AHintThatLacksItDoesNotCount) {
+  const Reply reply = cluster.finish(delete_and_lose(3));
+  ASSERT_TRUE(std::holds_alternative<ErrorReply>(reply.outcome));
+  EXPECT_TRUE(std::get<ErrorReply>(reply.outcome).in_doubt);
+}
+
+TEST_F(LostDelete, AfterTheReplyTheCoordinatorGoesOnOwingIt) {
+  ASSERT_EQ(CoreCluster::error_of(cluster.finish(delete_and_lose(2))), std::nullopt);
+  for (int i = 0; i < 10; ++i) cluster.advance(milliseconds(100));
+  EXPECT_EQ(counter(nodes_[3], "hints_stored"), 0u);
+  EXPECT_EQ(counter(nodes_[0], "hints_pending"), 1u);
+}
+
 class RegisterHints : public HintsWithoutMemory {
  protected:
   RegisterHints() : HintsWithoutMemory({.kind = ObjectKind::last_write_wins}) {}
