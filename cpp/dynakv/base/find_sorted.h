@@ -1,5 +1,5 @@
 // Each message looks its sender up in several sorted tables, and most clusters have few members. A
-// binary search of three ids takes three times the instructions of a look at each.
+// binary search of three ids takes twice the instructions of a look at each.
 #pragma once
 
 #include <algorithm>

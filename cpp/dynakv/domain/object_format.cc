@@ -3,7 +3,7 @@
 #include <utility>
 
 // Each put reads objects five times, field by field. The functions that it calls for that are
-// flattened: calls were half of their instructions.
+// flattened, so that the reader stays in registers.
 
 namespace dynakv {
 namespace {

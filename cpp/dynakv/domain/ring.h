@@ -43,7 +43,7 @@ class Ring {
   /// Member indices, all different, min(kWalkLength, members) of them: the first N are the owners
   /// for a bucket with that N, the rest the fallbacks in order.
   std::span<const std::uint16_t> walk(Slot slot) const {
-    return {&table_[to_number(slot) * walk_length_], walk_length_};
+    return std::span(table_).subspan(to_number(slot) * walk_length_, walk_length_);
   }
 
   /// The member that an index of a walk means; indices count the members in order of their ids.

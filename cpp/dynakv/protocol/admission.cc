@@ -57,8 +57,8 @@ bool Admission::is_repeated(const NodeId& from, RequestId id) {
 
 std::optional<Admitted> Admission::admit(const NodeId& from, Message& message,
                                          const InFlight& in_flight, Outbox& out) {
-  // One object from here to the caller: each move of a route costs a third of what it does to find
-  // it.
+  // One object from here to the caller: a route has four lists, and each move of it
+  // moves and ends all of them.
   std::optional<Admitted> admitted;
   if (const Status good = decide(message, in_flight, admitted); !good) {
     admitted.reset();
