@@ -41,7 +41,7 @@ void SocketOutput::take(std::size_t count) {
   if (taken_ == bytes.size()) {
     taken_ = 0;
     if (bytes.capacity() > kOutputKeptMax) {
-      Bytes().swap(bytes);  // an assignment would keep the memory
+      release(bytes);
     } else {
       bytes.clear();
     }

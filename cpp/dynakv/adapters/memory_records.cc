@@ -9,7 +9,7 @@ namespace {
 
 /// The next version of an object is often a little larger: another writer has its place in the
 /// context.
-Bytes copy_with_room(BytesView value) {
+[[gnu::noinline]] Bytes copy_with_room(BytesView value) {
   constexpr std::size_t kRoomBytes = 24;
   Bytes copy;
   copy.reserve(value.size() + kRoomBytes);
@@ -38,12 +38,12 @@ const Bytes* MemoryRecords::find(BytesView key) const {
   return found != nullptr ? &(*found)->second : nullptr;
 }
 
-void MemoryRecords::add(BytesView key, std::uint64_t hash, Bytes value) {
+[[gnu::noinline]] void MemoryRecords::add(BytesView key, std::uint64_t hash, Bytes value) {
   bytes_ += key.size() + value.size();
   index_.insert(hash, map_.emplace(key, std::move(value)).first);
 }
 
-void MemoryRecords::apply(const PendingChange& change) {
+[[gnu::flatten]] void MemoryRecords::apply(const PendingChange& change) {
   const auto& [key, value, is_erased, hash] = change;
   if (is_erased) return void(exchange(key, std::nullopt));
   const Map::iterator* found = search(key, hash);
@@ -57,7 +57,8 @@ void MemoryRecords::apply(const PendingChange& change) {
   }
 }
 
-std::optional<Bytes> MemoryRecords::exchange(BytesView key, std::optional<Bytes> value) {
+[[gnu::noinline]] std::optional<Bytes> MemoryRecords::exchange(BytesView key,
+                                                               std::optional<Bytes> value) {
   const std::uint64_t hash = hash64(key);
   const Map::iterator* found = search(key, hash);
   if (found == nullptr) {

@@ -48,8 +48,9 @@ bool MemoryStore::has_pending() const { return !pending_.is_empty(); }
 std::size_t MemoryStore::pending_bytes() const {
   std::size_t bytes = 0;
   for (const Space space : kSpaces) {
-    for (const PendingChange& change : pending_.all(space))
+    for (const PendingChange& change : pending_.all(space)) {
       bytes += change.key.size() + change.value.size();
+    }
   }
   return bytes;
 }

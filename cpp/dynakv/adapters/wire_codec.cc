@@ -227,9 +227,8 @@ void FrameReader::begin_skipping(const Header& header) {
   const BytesView body = BytesView(rest_).substr(kFrameHeaderBytes);
   const std::uint32_t crc = crc32c(body, crc32c(BytesView(rest_).substr(0, kCrcOffset)));
   skipped_ = {header, header.length - body.size(), crc};
-  // An assignment would keep their memory.
-  Bytes().swap(rest_);
-  Bytes().swap(parts_);
+  release(rest_);
+  release(parts_);
 }
 
 Result<bool> FrameReader::skip() {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -45,6 +46,12 @@ inline void overwrite(Bytes& target, BytesView bytes) {
   } else if (!bytes.empty()) {
     std::memcpy(target.data(), bytes.data(), bytes.size());
   }
+}
+
+/// Empties the bytes, and gives their memory back. An assignment would keep it.
+inline void release(Bytes& bytes) {
+  std::destroy_at(&bytes);
+  std::construct_at(&bytes);
 }
 
 /// A short, printable form for messages: printable ASCII unchanged, other bytes as \xNN. Longer

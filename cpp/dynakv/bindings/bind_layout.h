@@ -11,7 +11,7 @@ namespace dynakv {
 
 struct GivenProperties {
   BucketProperties defaults;
-  std::map<Bytes, BucketProperties> buckets;
+  BucketMap buckets;
 };
 
 /// From {"n": "3", …} and {b"bucket": {"conflict": "lww"}}. Throws ConfigError.

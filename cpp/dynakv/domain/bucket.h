@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,6 +40,9 @@ struct BucketProperties {
 
   bool operator==(const BucketProperties&) const = default;
 };
+
+/// By the names of the buckets, which need no copy to be looked up.
+using BucketMap = std::map<Bytes, BucketProperties, std::less<>>;
 
 /// Three in each of three datacenters.
 inline constexpr int kReplicasMax = 9;

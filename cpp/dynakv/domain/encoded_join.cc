@@ -20,7 +20,7 @@ Status EncodedJoin::add(Bytes encoded) {
   Object both = object();
   both.join(decode_object(encoded).value());
   joined_ = std::move(both);
-  Bytes().swap(only_);  // an assignment would keep the memory
+  release(only_);
   return {};
 }
 

@@ -31,11 +31,10 @@ void QuorumGroups::add_uncounted(std::span<const NodeId> nodes) {
   for (const NodeId& node : nodes) (void)member(node);
 }
 
-JointCount::JointCount(const QuorumGroups& groups) : group_count_(groups.count()) {
-  for (std::size_t group = 0; group < group_count_; ++group) {
-    const int spared = canary(DomainCanary::quorum_one_too_few) ? 1 : 0;
-    required_[group] = static_cast<std::uint8_t>(groups.required(group) - spared);
-  }
+JointCount::JointCount(const QuorumGroups& groups)
+    : group_count_(groups.count()), required_(groups.required_) {
+  if (!canary(DomainCanary::quorum_one_too_few)) return;
+  for (std::size_t group = 0; group < group_count_; ++group) --required_[group];
 }
 
 QuorumState JointCount::state() const {

@@ -55,6 +55,8 @@ class QuorumGroups {
   const ShortList<Member>& members() const { return members_; }
 
  private:
+  friend class JointCount;
+
   Member& member(const NodeId& node);
 
   std::size_t count_ = 0;

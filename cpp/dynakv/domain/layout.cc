@@ -189,9 +189,7 @@ SlotMove read_move(const Layout& layout, ByteReader& in) {
   return move;
 }
 
-using Buckets = std::map<Bytes, BucketProperties>;
-
-void write_buckets(Buckets::const_iterator first, const Buckets& buckets, ByteWriter& out) {
+void write_buckets(BucketMap::const_iterator first, const BucketMap& buckets, ByteWriter& out) {
   out.varint(static_cast<std::size_t>(std::distance(first, buckets.end())));
   for (; first != buckets.end(); ++first) {
     out.string(first->first);
@@ -200,7 +198,8 @@ void write_buckets(Buckets::const_iterator first, const Buckets& buckets, ByteWr
 }
 
 /// Adds them to those that are there.
-void read_buckets(std::size_t member_count, std::uint8_t format, ByteReader& in, Buckets& buckets) {
+void read_buckets(std::size_t member_count, std::uint8_t format, ByteReader& in,
+                  BucketMap& buckets) {
   const std::size_t count = in.count(kBucketBytesMin);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
     Bytes name(in.string());
@@ -273,27 +272,14 @@ std::string name_in(const Layout* layout, const NodeId& id) {
   return member != nullptr ? member->name : to_string(id);
 }
 
-const BucketProperties& Layout::properties_of(BytesView bucket) const {
-  if (buckets.size() == 1) return defaults();
-  const auto at = buckets.find(Bytes(bucket));
+const BucketProperties& Layout::look_up(BytesView bucket) const {
+  const auto at = buckets.find(bucket);
   return at != buckets.end() ? at->second : defaults();
 }
 
 const BucketProperties* Layout::find_resized(BytesView bucket) const {
-  if (move.buckets.empty()) return nullptr;
-  const auto own = buckets.find(Bytes(bucket));
-  const auto at = move.buckets.find(own != buckets.end() ? own->first : Bytes(kOtherBuckets));
+  const auto at = move.buckets.find(buckets.contains(bucket) ? bucket : kOtherBuckets);
   return at != move.buckets.end() ? &at->second : nullptr;
-}
-
-const BucketProperties& Layout::other_properties_of(BytesView bucket) const {
-  const BucketProperties* resized = find_resized(bucket);
-  return resized != nullptr ? *resized : properties_of(bucket);
-}
-
-int Layout::copies_of(BytesView bucket) const {
-  const int n = properties_of(bucket).n;
-  return move.buckets.empty() ? n : std::max(n, other_properties_of(bucket).n);
 }
 
 std::set<int> Layout::copy_counts() const {
@@ -303,7 +289,7 @@ std::set<int> Layout::copy_counts() const {
 }
 
 Result<Layout> unplanned_layout(std::vector<Member> members, BucketProperties defaults,
-                                std::map<Bytes, BucketProperties> buckets) {
+                                BucketMap buckets) {
   if (members.empty() || members.size() > kMemberCountMax) {
     return fail(ErrorCode::invalid_argument,
                 "a cluster of " + std::to_string(members.size()) + " members; use 1 to 4096");
@@ -336,7 +322,7 @@ Result<Layout> unplanned_layout(std::vector<Member> members, BucketProperties de
 }
 
 Result<Layout> first_layout(std::vector<Member> members, BucketProperties defaults,
-                            std::map<Bytes, BucketProperties> buckets) {
+                            BucketMap buckets) {
   auto layout = unplanned_layout(std::move(members), defaults, std::move(buckets));
   if (!layout) return layout;
   const Hash128 hash = digest_of(*layout);

@@ -5,6 +5,7 @@
 // field that changes placement or semantics, but no addresses: a changed address does not matter.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -64,7 +65,7 @@ struct SlotMove {
   /// those before while `switched`.
   Assignment others;
   /// The properties that buckets have among these owners, where N changes (bucket_copies.h).
-  std::map<Bytes, BucketProperties> buckets;
+  BucketMap buckets;
   /// The last layout before the last move began; 0: nothing ever moved. Who knows this one, or a
   /// later one, has missed no earlier move.
   LayoutVersion begun_from{};
@@ -80,7 +81,7 @@ struct Layout {
   NodeId cluster;
   std::vector<Member> members;
   /// Those with properties of their own, and kOtherBuckets, which is always there.
-  std::map<Bytes, BucketProperties> buckets{{Bytes(kOtherBuckets), {}}};
+  BucketMap buckets{{Bytes(kOtherBuckets), {}}};
   /// The owners that were planned. None in the first layout of a single datacenter with a host for
   /// each node, and until members change: all nodes compute the same ones from the members
   /// (placement.h).
@@ -92,13 +93,22 @@ struct Layout {
   const Member* find_by_name(const std::string& name) const;
   const BucketProperties& defaults() const { return buckets.begin()->second; }
   /// The bucket's own properties, or the defaults.
-  const BucketProperties& properties_of(BytesView bucket) const;
+  const BucketProperties& properties_of(BytesView bucket) const {
+    return buckets.size() == 1 ? defaults() : look_up(bucket);
+  }
   /// Those that it has among the other owners while slots move.
-  const BucketProperties& other_properties_of(BytesView bucket) const;
+  const BucketProperties& other_properties_of(BytesView bucket) const {
+    return is_resizing(bucket) ? *find_resized(bucket) : properties_of(bucket);
+  }
   /// Whether its N changes now.
-  bool is_resizing(BytesView bucket) const { return find_resized(bucket) != nullptr; }
+  bool is_resizing(BytesView bucket) const {
+    return !move.buckets.empty() && find_resized(bucket) != nullptr;
+  }
   /// So many owners of each slot hold the bucket's keys: its N, or the larger one while N changes.
-  int copies_of(BytesView bucket) const;
+  int copies_of(BytesView bucket) const {
+    const int n = properties_of(bucket).n;
+    return is_resizing(bucket) ? std::max(n, find_resized(bucket)->n) : n;
+  }
   /// The same of all buckets, each number once.
   std::set<int> copy_counts() const;
   /// The largest of them.
@@ -107,6 +117,7 @@ struct Layout {
   bool operator==(const Layout&) const = default;
 
  private:
+  const BucketProperties& look_up(BytesView bucket) const;
   /// In `move`; null when its N stays.
   const BucketProperties* find_resized(BytesView bucket) const;
 };
@@ -119,19 +130,19 @@ struct FirstCluster {
   /// Ids are nil where they are not known yet.
   std::vector<Member> members;
   BucketProperties defaults;
-  std::map<Bytes, BucketProperties> buckets;
+  BucketMap buckets;
 };
 
 /// A layout of these members, sorted, in which nobody owns anything yet.
 /// Errors: invalid_argument for no members, a name or id twice, a capacity out of range, or bucket
 /// properties that do not fit the number of members.
 Result<Layout> unplanned_layout(std::vector<Member> members, BucketProperties defaults,
-                                std::map<Bytes, BucketProperties> buckets);
+                                BucketMap buckets);
 
 /// The first layout of a cluster. The cluster's id is made from the members' ids, so that all first
 /// members compute the same layout on their own. Errors: as for unplanned_layout().
 Result<Layout> first_layout(std::vector<Member> members, BucketProperties defaults,
-                            std::map<Bytes, BucketProperties> buckets);
+                            BucketMap buckets);
 
 /// Covers all but the addresses, which say nothing about the data.
 Hash128 digest_of(const Layout& layout);

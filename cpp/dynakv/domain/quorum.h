@@ -66,7 +66,6 @@ enum class QuorumState : std::uint8_t { waiting, met, failed };
 
 class QuorumTally {
  public:
-  QuorumTally() = default;
   /// REQUIRES: `asked` names distinct nodes, as many as `required` or more.
   QuorumTally(int required, const std::vector<NodeId>& asked);
 

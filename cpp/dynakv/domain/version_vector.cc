@@ -24,12 +24,13 @@ std::uint64_t VersionVector::search(ActorId actor) const {
 }
 
 void VersionVector::advance_within(const Dot& dot) {
-  const auto at = std::lower_bound(entries_.begin(), entries_.end(), dot.actor, actor_less);
-  if (at->actor != dot.actor) {
-    entries_.insert(at, dot);
-  } else {
-    at->counter = std::max(at->counter, dot.counter);
-  }
+  const auto at = find_sorted(entries_, dot.actor, &Dot::actor);
+  if (at == entries_.end()) return insert(dot);
+  at->counter = std::max(at->counter, dot.counter);
+}
+
+void VersionVector::insert(const Dot& dot) {
+  entries_.insert(std::lower_bound(entries_.begin(), entries_.end(), dot.actor, actor_less), dot);
 }
 
 void VersionVector::join(const VersionVector& other) {

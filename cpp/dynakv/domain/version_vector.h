@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "dynakv/base/find_sorted.h"
 #include "dynakv/base/short_list.h"
 #include "dynakv/domain/dot.h"
 
@@ -19,7 +20,8 @@ class VersionVector {
  public:
   /// The highest counter known of `actor`; 0 when it is unknown.
   std::uint64_t counter_of(ActorId actor) const {
-    if (entries_.size() > kFewEntries) return search(actor);
+    // Not by find_sorted(): inlined at each use, its search costs a put 90 instructions more.
+    if (entries_.size() > kFewItems) return search(actor);
     for (const Dot& entry : entries_) {
       if (entry.actor == actor) return entry.counter;
     }
@@ -52,11 +54,11 @@ class VersionVector {
   bool operator==(const VersionVector&) const = default;
 
  private:
-  /// So many are looked through sooner than they are searched.
-  static constexpr std::size_t kFewEntries = 8;
   std::uint64_t search(ActorId actor) const;
   /// REQUIRES: the dot's actor does not come after all others.
   void advance_within(const Dot& dot);
+  /// REQUIRES: its actor has no entry.
+  [[gnu::noinline]] void insert(const Dot& dot);
 
   ShortList<Dot> entries_;
 };

@@ -115,8 +115,7 @@ Member Node::member() const {
   return {id(), options.name, address(), options.zone, options.capacity_percent};
 }
 
-Status Node::bootstrap(std::vector<Member> members, BucketProperties defaults,
-                       std::map<Bytes, BucketProperties> buckets) {
+Status Node::bootstrap(std::vector<Member> members, BucketProperties defaults, BucketMap buckets) {
   for (const Member& member : members) {
     if (const Status valid = validate_advertised(member.address); !valid) return valid;
   }

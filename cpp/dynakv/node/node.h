@@ -78,8 +78,7 @@ class Node {
   /// after this has returned; see wait_ready().
   /// Errors: invalid_argument (see first_layout, NodeCore::adopt_layout and form_cluster), closed,
   /// storage.
-  Status bootstrap(std::vector<Member> members, BucketProperties defaults,
-                   std::map<Bytes, BucketProperties> buckets);
+  Status bootstrap(std::vector<Member> members, BucketProperties defaults, BucketMap buckets);
 
   /// Waits until the node may coordinate writes and at least `connected_peer_count` of its peers
   /// are connected. Errors: timeout; closed, or what made the node fail.

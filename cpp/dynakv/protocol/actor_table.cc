@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/base/buffered_writer.h"
 #include "dynakv/base/byte_io.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/sometimes.h"
@@ -53,12 +54,11 @@ Dot ActorTable::next_dot(Slot slot) {
     ++minted_count_;
   }
   ++row.counter;
-  move(slot);
+  move(slot, row);
   return {row.actor, row.counter};
 }
 
-void ActorTable::move(Slot slot) {
-  Row& row = made_row_of(slot);
+void ActorTable::move(Slot slot, Row& row) {
   if (row.moved) return;
   row.moved = true;
   moved_.push_back(slot);
@@ -69,13 +69,13 @@ void ActorTable::end_step() {
   const std::uint64_t sequence = ++sequence_;
   std::vector<Slot>& place = journal_[sequence % kJournalLength];
   for (const Slot slot : place) {
-    const Row& row = row_of(slot);
+    Row& row = made_row_of(slot);
     const bool only_here = row.sequence + kJournalLength == sequence;
     sometimes(Sometimes::journal_place_carried_on, only_here && row.actor != ActorId{});
-    if (only_here && row.actor != ActorId{}) move(slot);
+    if (only_here && row.actor != ActorId{}) move(slot, row);
   }
   Bytes value;
-  ByteWriter out(value);
+  BufferedWriter out(&value);
   out.fixed(sequence);
   for (const Slot slot : moved_) {
     Row& row = made_row_of(slot);
@@ -85,7 +85,10 @@ void ActorTable::end_step() {
     out.fixed(to_number(row.actor));
     out.fixed(row.counter);
   }
-  place = std::exchange(moved_, {});
+  out.flush();
+  // The next step has about as many. The place keeps no more room than it needs.
+  place = std::vector(moved_);
+  moved_.clear();
   if (!canary(Canary::counter_not_stored) || sequence == 1) {
     store_.put(Space::node_state, actor_journal_key(sequence % kJournalLength), value);
   }
@@ -97,7 +100,7 @@ void ActorTable::end_step() {
   row.actor = ActorId{};
   row.counter = 0;
   ++retired_count_;
-  move(slot);
+  move(slot, row);
 }
 
 void ActorTable::retire_all() {

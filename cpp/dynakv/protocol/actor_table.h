@@ -89,7 +89,7 @@ class ActorTable {
     if (!chunk) chunk = std::make_unique<Chunk>();
     return (*chunk)[to_number(slot) % kChunkRows];
   }
-  void move(Slot slot);
+  void move(Slot slot, Row& row);
   Status load_record(BytesView value);
 
   Store& store_;

@@ -46,10 +46,10 @@ void admit_doubt(const ClientFlight& flight, ErrorReply& error) {
 
 KeyRef key_of(const ClientFlight& flight) {
   if (const auto* get = std::get_if<GetOperation>(&flight.what)) {
-    return {get->bucket, get->key, flight.token};
+    return {get->bucket, get->key, flight.token, flight.bucket_hash};
   }
   const auto& write = std::get<WriteOperation>(flight.what);
-  return {write.bucket, write.key, flight.token};
+  return {write.bucket, write.key, flight.token, flight.bucket_hash};
 }
 
 Status ClientSession::Parts::check_new(const ClientFlight& flight, Duration timeout) const {
@@ -284,7 +284,7 @@ void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetRe
     }
     return finish(flight, behind_its_flow(), out);
   }
-  memory.set(flow, flight.scope, std::move(context));
+  if (seen == nullptr || *seen != context) memory.set(flow, flight.scope, std::move(context));
   finish(flight, std::move(reply), out);
 }
 

@@ -137,6 +137,7 @@ void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Out
 const Context* ClientSession::Parts::aim_at(const KeyRef& key, FlowId flow, ClientFlight& flight) {
   view.expect(key.slot());
   flight.token = key.token;
+  flight.bucket_hash = key.bucket_hash;
   flight.scope = context_scope(key);
   return flow == FlowId{} ? nullptr : memory.find(flow, flight.scope);
 }

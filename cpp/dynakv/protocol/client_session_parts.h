@@ -39,9 +39,10 @@ struct ClientFlight {
   OperationId operation{};
   AnyOperation what;
   Instant deadline;
-  /// Of a get or a write: the hash of its key, and what its contexts are bound to. Of a scan: where
-  /// it begins.
+  /// Of a get or a write: the hashes of its key and bucket, and what its contexts are bound to. Of
+  /// a scan: the token where it begins.
   Token token{};
+  std::uint64_t bucket_hash = 0;
   std::uint64_t scope = 0;
   /// Tries that count: not those that were refused for their layout.
   int attempts = 0;

@@ -56,6 +56,7 @@ Route ClusterView::route_to(const KeyRef& key, QuorumMode mode) const {
   const BucketProperties& other_bucket = layout_->other_properties_of(key.bucket);
   const QuorumMode wanted = mode == QuorumMode::bucket_default ? bucket.mode : mode;
   Route route{.token = key.token,
+              .bucket_hash = key.bucket_hash,
               .layout = stamp(),
               .bucket = bucket,
               .other_r = other_bucket.r,
@@ -74,16 +75,18 @@ Route ClusterView::route_to(const KeyRef& key, QuorumMode mode) const {
     if (std::ranges::find(others, member) != others.end()) continue;
     route.fallbacks.push_back(ring_->node(member));
   }
+  if (ring_->has_datacenters()) add_datacenters(route);
+  return route;
+}
+
+void ClusterView::add_datacenters(Route& route) const {
   put_near_first(route.owners);
   put_near_first(route.fallbacks);
-  if (ring_->has_datacenters()) {
-    for (const auto* group : {&route.owners, &route.others}) {
-      for (const NodeId& node : *group) {
-        route.datacenters.push_back(ring_->datacenter_of(*ring_->index_of(node)));
-      }
+  for (const auto* group : {&route.owners, &route.others}) {
+    for (const NodeId& node : *group) {
+      route.datacenters.push_back(ring_->datacenter_of(*ring_->index_of(node)));
     }
   }
-  return route;
 }
 
 bool ClusterView::coordinates(const NodeId& self, const Route& route) const {

@@ -72,6 +72,8 @@ class ClusterView : public Reachability {
  private:
   /// Puts those at home first; the rest stays in order.
   void put_near_first(std::vector<NodeId>& nodes) const;
+  /// The same for a route, which also learns where its owners are.
+  [[gnu::noinline]] void add_datacenters(Route& route) const;
 
   std::optional<Layout> layout_;
   std::shared_ptr<const Ring> ring_;

@@ -25,7 +25,7 @@ class Forwarder final : public Machine {
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
-  std::size_t in_flight() const override { return in_flight_.size(); }
+  MachineLoad in_flight() const override { return {in_flight_.size()}; }
 
   /// Replies of the owner.
   void handle_message(Now now, const Origin& from, GetReply reply, Outbox& out);

@@ -50,6 +50,7 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
     refusal.explain = explain_refusal(std::move(explain), now, route, peers_);
     return out.answer(routed.origin(), std::move(refusal));
   }
+  if (reach.required == 1 && answer_alone(routed, out)) return;
   const RequestId flight_id = ids_.next(identity_.progress());
   explain.set_request(flight_id);
   QuorumGroups groups;
@@ -73,15 +74,46 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
   advance(now, at, out);
 }
 
+bool GetCoordinator::answer_alone(const RoutedRequest& routed, Outbox& out) {
+  const auto& request = std::get<GetRequest>(routed.message.body);
+  const Route& route = routed.route;
+  const ReadRepair repair = repair_of(request, route.bucket);
+  const bool is_only_owner = route.owners.size() == 1;
+  const bool repairs_nobody =
+      repair == ReadRepair::off || (repair == ReadRepair::background && is_only_owner);
+  if (!repairs_nobody || request.head.explain ||
+      r_of(request, route.bucket) == QuorumSize::each_majority()) {
+    return false;
+  }
+  const KeyRef key = route.key_in(request.head.bucket, request.head.key);
+  const RecentObject* own = route.is_owner(identity_.id()) ? plain_copy(key, route) : nullptr;
+  if (own == nullptr) return false;
+  sometimes(Sometimes::read_needed_nobody_else);
+  out.answer(routed.origin(), GetReply{.object = Bytes(own->encoded()),
+                                       .answered = {identity_.id()},
+                                       .all_answered = is_only_owner && !route.is_partial,
+                                       .is_strict = true,
+                                       .forgotten = fence_.forgotten(key)});
+  return true;
+}
+
+RecentObject* GetCoordinator::plain_copy(const KeyRef& key, const Route& route) {
+  RecentObject* own = objects_.recent(key);
+  if (!own || !own->is_plain(route.bucket.kind) || !identity_.copy_counts(key.slot())) {
+    return nullptr;
+  }
+  own->note_use();
+  return own;
+}
+
 /// This node's own copy or, where it is no owner, the hints that it keeps. True when the owners'
 /// digests can be compared with it.
 bool GetCoordinator::read_local(Now now, Flight& flight) {
   const NodeId& self = identity_.id();
   if (flight.phase.is_asked(self)) {
-    RecentObject* own = flight.explain.is_on() ? nullptr : objects_.recent(flight.key_ref());
-    if (own && own->is_plain(flight.route.bucket.kind) &&
-        identity_.copy_counts(flight.route.slot())) {
-      own->note_use();
+    RecentObject* own =
+        flight.explain.is_on() ? nullptr : plain_copy(flight.key_ref(), flight.route);
+    if (own != nullptr) {
       flight.phase.add_plain_local(self, own->encoded(), own->digest());
       return true;
     }

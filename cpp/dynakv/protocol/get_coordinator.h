@@ -68,8 +68,7 @@ class GetCoordinator final : public Machine {
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
-  std::size_t in_flight() const override { return in_flight_.size() - replied_count_; }
-  std::size_t in_flight_bytes() const override { return bytes_; }
+  MachineLoad in_flight() const override { return {in_flight_.size() - replied_count_, bytes_}; }
   void add_keys_in_flight(KeySet& keys) const override;
   void add_to(Counters& counters) const override;
 
@@ -122,7 +121,7 @@ class GetCoordinator final : public Machine {
     /// Replied, and nothing is left to do but to wait for these.
     bool is_settled = false;
     Explainer explain;
-    /// Its part of in_flight_bytes().
+    /// Its part of in_flight().bytes.
     std::size_t bytes = 0;
 
     bool is_asked(const NodeId& node) const {
@@ -137,6 +136,11 @@ class GetCoordinator final : public Machine {
   };
   using Flights = IdMap<RequestId, Flight>;
 
+  /// Replies at once to a read at R=1 that this node's copy is enough for, and that would repair
+  /// nobody. False: it is not such a one.
+  bool answer_alone(const RoutedRequest& routed, Outbox& out);
+  /// This node's copy, if it is in memory, counts, and can be shown as it is; else null.
+  RecentObject* plain_copy(const KeyRef& key, const Route& route);
   bool read_local(Now now, Flight& flight);
   /// Where nothing is repaired, more answers than R are of no use: chooses whom not to ask yet.
   void spare_owners(Now now, Flight& flight) const;

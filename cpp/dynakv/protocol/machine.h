@@ -56,7 +56,7 @@ struct MachineInputs {
   /// Replies to what the machine asked.
   std::optional<Waiter> waiter;
   std::vector<BodyKind> requests;
-  /// Clients' requests wait here: only then Machine::in_flight() and its bytes are counted.
+  /// Clients' requests wait here: only then Machine::in_flight() is counted.
   bool keeps_requests = false;
 };
 
@@ -67,6 +67,14 @@ struct RoutedRequest {
   Route& route;
 
   Origin origin() const { return {from, message.id}; }
+};
+
+/// What a machine has taken on and not finished.
+struct MachineLoad {
+  /// Clients' requests that wait for their reply here.
+  std::size_t requests = 0;
+  /// Of the values that are kept for requests, answered or not.
+  std::size_t bytes = 0;
 };
 
 class ClusterView;
@@ -109,14 +117,11 @@ class Machine {
   /// The process ends with this step: ends what is under way, and stores what it still owes others.
   virtual void stop(Now, Outbox&) {}
 
-  /// Clients' requests that wait for their reply here.
-  virtual std::size_t in_flight() const { return 0; }
-  /// Bytes of the values that are kept for requests, answered or not.
-  virtual std::size_t in_flight_bytes() const { return 0; }
+  virtual MachineLoad in_flight() const { return {}; }
   /// Adds the keys of which the machine may still send or store an object that it read before.
   virtual void add_keys_in_flight(KeySet&) const {}
   /// Nothing is under way that a process about to end should wait for.
-  virtual bool is_settled() const { return in_flight() == 0; }
+  virtual bool is_settled() const { return in_flight().requests == 0; }
   /// Adds what the machine counted, each under its own name.
   virtual void add_to(Counters&) const {}
 };

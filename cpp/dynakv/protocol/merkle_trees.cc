@@ -22,7 +22,7 @@ ObjectMark mark_of(const KeyRef& key, const Hash128& object) {
 }
 
 /// Equal objects of two keys must not cancel each other out, so an entry depends on this as well.
-std::uint64_t tree_name_of(const KeyRef& key) { return to_number(key.token) ^ hash64(key.bucket); }
+std::uint64_t tree_name_of(const KeyRef& key) { return to_number(key.token) ^ key.bucket_hash; }
 
 /// What an object of this digest adds to its slot's tree; zero for none.
 Hash128 entry_of(std::uint64_t name, const Hash128& object) {
@@ -56,7 +56,7 @@ void MerkleTrees::begin_reading() {
 
 void MerkleTrees::read_all_anew() {
   if (!has_begun_) return;
-  pages_.clear();
+  pages_ = {};
   to_be_remade_.clear();
   crowded_.reset();
   growth_.reset();
@@ -67,9 +67,11 @@ void MerkleTrees::read_all_anew() {
 SlotTree& MerkleTrees::tree_of(int n, Slot slot) {
   const std::uint16_t number = to_number(slot);
   std::unique_ptr<Page>& page = pages_[n][number / kSlotsPerPage];
-  if (!page) page = std::make_unique<Page>();
+  if (!page) make(page);
   return (*page)[number % kSlotsPerPage];
 }
+
+void MerkleTrees::make(std::unique_ptr<Page>& page) { page = std::make_unique<Page>(); }
 
 const SlotTree* MerkleTrees::find(const Pages& pages, Slot slot) const {
   const std::uint16_t number = to_number(slot);
@@ -207,8 +209,8 @@ std::optional<std::uint64_t> MerkleTrees::sure_digest_of(Slot slot,
   if (!is_sure(slot)) return std::nullopt;
   const int n_min = shared.n_min(slot);
   Hash128 digest;
-  for (auto trees = pages_.lower_bound(n_min); trees != pages_.end(); ++trees) {
-    const SlotTree* tree = find(trees->second, slot);
+  for (const auto& [n, pages] : pages_) {
+    const SlotTree* tree = n >= n_min ? find(pages, slot) : nullptr;
     if (tree != nullptr) digest ^= tree->digest();
   }
   return digest.low;

@@ -21,6 +21,7 @@
 #include <optional>
 #include <set>
 
+#include "dynakv/base/flat_map.h"
 #include "dynakv/base/result.h"
 #include "dynakv/domain/key_ref.h"
 #include "dynakv/domain/merkle_tree.h"
@@ -137,6 +138,7 @@ class MerkleTrees {
   };
 
   SlotTree& tree_of(int n, Slot slot);
+  [[gnu::noinline]] static void make(std::unique_ptr<Page>& page);
   const SlotTree* find(const Pages& pages, Slot slot) const;
   void add(const ObjectKeyParts& parts, BytesView object);
   /// By N: empty trees, with leaves for as many objects as the slot has.
@@ -147,7 +149,7 @@ class MerkleTrees {
   const ClusterView& view_;
   bool has_begun_ = false;
   /// By N.
-  std::map<int, Pages> pages_;
+  FlatMap<int, Pages> pages_;
   std::optional<Reading> reading_;
   /// Slots whose trees should be made anew.
   std::set<Slot> to_be_remade_;

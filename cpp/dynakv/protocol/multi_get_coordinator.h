@@ -51,7 +51,7 @@ class MultiGetCoordinator final : public Machine {
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
-  std::size_t in_flight() const override { return reading_count_; }
+  MachineLoad in_flight() const override { return {reading_count_}; }
   void add_to(Counters& counters) const override;
 
   void handle_message(Now now, const Origin& from, const ReplicaMultiGetReply& reply, Outbox& out);

@@ -450,8 +450,9 @@ std::size_t NodeCore::in_flight_bytes() const { return parts_->in_flight().bytes
 InFlight NodeCore::Parts::in_flight() const {
   InFlight sum{0, waiting_bytes};
   for (const Machine* machine : with_requests) {
-    sum.requests += machine->in_flight();
-    sum.bytes += machine->in_flight_bytes();
+    const MachineLoad load = machine->in_flight();
+    sum.requests += load.requests;
+    sum.bytes += load.bytes;
   }
   return sum;
 }

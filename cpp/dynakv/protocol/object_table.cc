@@ -175,25 +175,30 @@ Result<Object> ObjectTable::decode(const KeyRef& key, ObjectKind kind,
 
 Hash128 ObjectTable::note_change(const Place& place, BytesView encoded) {
   const KeyRef& key = place.key;
-  if (!trees_.follows(key.slot(), place.store_key)) {
-    last_read_key_.clear();
-    return {};
-  }
+  const bool is_followed = trees_.follows(key.slot(), place.store_key);
+  if (is_followed && place.recent == nullptr) return note_change_of_stored(place, encoded);
+  last_read_key_.clear();  // it may be this one
+  if (!is_followed) return {};
+  const Hash128 after = digest_of_object(encoded);
+  trees_.note_change(key, place.recent->digest(), after);
+  return after;
+}
+
+Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded) {
+  const bool was_last_read = place.store_key == last_read_key_;
   Hash128 before;
-  if (place.recent != nullptr) {
-    before = place.recent->digest();
-  } else if (place.store_key == last_read_key_) {
+  if (was_last_read) {
     before = last_digest_;
   } else if (const auto stored = store_.get(Space::objects, place.store_key); !stored) {
     // Nobody can say any more what the trees have counted.
-    trees_.read_anew(key.slot());
+    trees_.read_anew(place.key.slot());
     return {};
   } else if (*stored) {
     before = digest_of_object(**stored);
   }
   const Hash128 after = digest_of_object(encoded);
-  trees_.note_change(key, before, after);
-  if (place.store_key == last_read_key_) last_digest_ = after;
+  trees_.note_change(place.key, before, after);
+  if (was_last_read) last_digest_ = after;
   return after;
 }
 

@@ -146,6 +146,8 @@ class ObjectTable {
   /// Tells the trees of an object that is about to be stored, or erased (empty). Returns its
   /// digest, or zero when the trees do not follow it.
   Hash128 note_change(const Place& place, BytesView encoded);
+  /// The same where the trees follow it, and the old object is not in memory.
+  [[gnu::noinline]] Hash128 note_change_of_stored(const Place& place, BytesView encoded);
 
   Store& store_;
   ActorTable& actors_;

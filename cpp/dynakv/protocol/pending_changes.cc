@@ -22,7 +22,7 @@ PendingChange& PendingChanges::OfSpace::change_of(BytesView key) {
   return change;
 }
 
-void PendingChanges::put(Space space, BytesView key, BytesView value) {
+[[gnu::flatten]] void PendingChanges::put(Space space, BytesView key, BytesView value) {
   PendingChange& change = of(space).change_of(key);
   overwrite(change.value, value);
   change.is_erased = false;
@@ -76,9 +76,8 @@ void PendingChanges::OfSpace::clear() {
   }
   for (PendingChange& change : std::span(changes).first(count)) {
     if (change.key.capacity() + change.value.capacity() <= kKeptBytesMax) continue;
-    // An assignment would keep their memory.
-    Bytes().swap(change.key);
-    Bytes().swap(change.value);
+    release(change.key);
+    release(change.value);
   }
   count = 0;
   by_hash.clear();

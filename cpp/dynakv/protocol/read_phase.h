@@ -33,7 +33,6 @@ Hash128 digest_of_object(BytesView encoded);
 
 class ReadPhase {
  public:
-  ReadPhase() = default;
   ReadPhase(ObjectKind kind, int required, const std::vector<NodeId>& owners);
   /// Each of several groups must have answered, and only owners count.
   void set_groups(QuorumGroups groups) { groups_ = std::move(groups); }

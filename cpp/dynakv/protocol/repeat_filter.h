@@ -62,7 +62,7 @@ class RepeatFilter {
     return *last_;
   }
 
-  Window& bring_to_front(const NodeId& sender) {
+  [[gnu::noinline]] Window& bring_to_front(const NodeId& sender) {
     const auto [at, is_new] = windows_.try_emplace(sender);
     if (is_new) {
       order_.push_front(sender);

@@ -72,6 +72,7 @@ QuorumGroups Route::read_groups(QuorumSize r, const NodeId& self) const {
 QuorumGroups Route::write_groups(QuorumSize w, const NodeId& self) const {
   QuorumGroups groups;
   add_groups(*this, owners, {w, self, enough}, groups);
+  if (others.empty()) return groups;
   add_groups(*this, others, {size_of_others(w, bucket.w, other_w), self, enough}, groups);
   return groups;
 }

@@ -21,7 +21,9 @@
 namespace dynakv {
 
 struct Route {
+  /// Both as in the KeyRef that it was found for.
   Token token{};
+  std::uint64_t bucket_hash = 0;
   /// The layouts under which the route was found.
   LayoutStamp layout;
   BucketProperties bucket;
@@ -62,7 +64,9 @@ struct Route {
   /// it has none, the same route.
   Route nearby(const NodeId& self) const;
 
-  KeyRef key_in(BytesView bucket_name, BytesView key) const { return {bucket_name, key, token}; }
+  KeyRef key_in(BytesView bucket_name, BytesView key) const {
+    return {bucket_name, key, token, bucket_hash};
+  }
   /// What messages to these nodes about the key begin with.
   Envelope envelope(const KeyRef& key) const { return {key.bucket, key.key, layout}; }
 };

@@ -52,7 +52,7 @@ class ScanCoordinator final : public Machine {
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
-  std::size_t in_flight() const override { return in_flight_.size(); }
+  MachineLoad in_flight() const override { return {in_flight_.size()}; }
   void add_to(Counters& counters) const override { counters["scans"] += scan_count_; }
 
   void handle_message(Now now, const Origin& from, ScanRequest request, Outbox& out);

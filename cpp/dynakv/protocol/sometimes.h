@@ -38,6 +38,7 @@ namespace dynakv {
   X(write_met_with_fallback,      "a sloppy write met W only with a hint")                        \
   X(read_met_with_fallback,       "a sloppy read met R only with a fallback's hint")              \
   X(read_asked_fallback,          "a read asked a fallback for its hints")                        \
+  X(read_needed_nobody_else,      "a read was answered at once from its coordinator's copy")     \
   X(read_asked_spared_owner,      "a read without repair needed more owners than it had asked")   \
   X(fallback_coordinated,         "a fallback coordinated a write: no owner could be reached")    \
   X(owner_was_behind,             "an owner was slow and got no hint: it still acknowledged")     \

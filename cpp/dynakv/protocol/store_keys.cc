@@ -70,7 +70,7 @@ void write_object_key(const KeyRef& key, Bytes& out) {
 }
 
 std::uint64_t object_key_hash(const KeyRef& key) {
-  return to_number(key.token) + hash64(stored_bucket_of(key));
+  return to_number(key.token) + (canary(Canary::buckets_share_records) ? 0 : key.bucket_hash);
 }
 
 bool is_object_key_of(const KeyRef& key, BytesView store_key) {

@@ -1,6 +1,7 @@
 #include "dynakv/protocol/write_coordinator.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "dynakv/protocol/canary.h"
@@ -71,13 +72,15 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
   flight.is_owner = flight.route.is_holder(self);
   if (flight.request.head.explain) flight.explain = begin_explain(now, self, flight.route, need);
   flight.explain.set_request(flight_id);
-  deadlines_.add(flight.wake_at, flight_id, out);
   if (must_read) {
     begin_reading(now, at, r, out);
     continue_after_read(now, at, out);
   } else {
     store(now, at, flight.request.context, out);
   }
+  // The write of a single owner has ended by now. Any other is still the newest.
+  const bool goes_on = !in_flight_.empty() && std::prev(in_flight_.end())->first == flight_id;
+  if (goes_on) deadlines_.add(flight.wake_at, flight_id, out);
 }
 
 void WriteCoordinator::begin_reading(Now now, Flights::iterator at, int r, Outbox& out) {
@@ -327,7 +330,7 @@ void WriteCoordinator::reply_failure(Now now, Flight& flight, bool timed_out, Ou
 void WriteCoordinator::reply_success(Now now, Flight& flight, Outbox& out) {
   WriteReply& reply = flight.reply;
   flight.explain.note(now.steady, ExplainKind::quorum_met, identity_.id());
-  reply.acked = flight.copies.acked();
+  for (const NodeId& owner : flight.copies.acked()) reply.acked.push_back(owner);
   if (!flight.copies.hinted().empty()) reply.hinted = flight.copies.hinted();
   reply.is_strict = flight.copies.is_strict();
   sometimes(Sometimes::write_met_despite_failures, !flight.node_errors.empty());

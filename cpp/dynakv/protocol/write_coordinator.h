@@ -66,8 +66,7 @@ class WriteCoordinator final : public Machine {
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   void stop(Now now, Outbox& out) override;
-  std::size_t in_flight() const override { return in_flight_.size() - replied_count_; }
-  std::size_t in_flight_bytes() const override { return bytes_; }
+  MachineLoad in_flight() const override { return {in_flight_.size() - replied_count_, bytes_}; }
   bool is_settled() const override { return in_flight_.empty(); }
   void add_keys_in_flight(KeySet& keys) const override;
   void add_to(Counters& counters) const override;
@@ -114,7 +113,7 @@ class WriteCoordinator final : public Machine {
     std::unique_ptr<Object> written;
     WriteReply reply;
     Explainer explain;
-    /// Its part of in_flight_bytes().
+    /// Its part of in_flight().bytes.
     std::size_t bytes = 0;
 
     KeyRef key_ref() const { return route.key_in(request.head.bucket, request.head.key); }

@@ -32,7 +32,7 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
   }
   // From here on the value is in the messages that carry it. A fallback keeps what it wrote.
   set_bytes(flight, flight.is_owner ? 0 : encoded->size());
-  Bytes().swap(flight.request.value);  // an assignment would keep the memory
+  release(flight.request.value);
   send_copies(now, at, std::move(*encoded), out);
 }
 
@@ -62,7 +62,7 @@ void WriteCoordinator::send_copies(Now now, Flights::iterator at, Bytes&& object
       flight.explain.note(now.steady, ExplainKind::skipped, owner);
     }
   }
-  send_to(others, at, std::move(object), out);
+  if (!others.empty()) send_to(others, at, std::move(object), out);
   if (!flight.node_errors.empty()) stand_in(now, at, out);
   advance(now, at, out);
 }
@@ -184,15 +184,16 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
 Bytes WriteCoordinator::replace_as_owner(Now now, Flight& flight, const Context& seen,
                                          OwnCopy own) {
   const Slot slot = flight.route.slot();
-  actors_.check_against(slot, seen);
-  actors_.check_against(slot, own.object.context);
-  const Dot dot = next_dot_of(slot, own.object.context);
-  replace_all(now, {flight.request, seen, [dot] { return dot; }}, own.object);
+  Context& known = own.object.context;
+  known.join(seen);
+  actors_.check_against(slot, known);
+  const Dot dot = next_dot_of(slot, known);
+  replace_all(now, flight.request, dot, own.object);
   Bytes encoded = encode_object(own.object);
   objects_.save(own.place, own.object.outline(), encoded);
   flight.actor = actors_.actor_of(slot);
   // Nothing in it is unread: see reply_context().
-  flight.reply.context = std::move(own.object.context);
+  flight.reply.context = std::move(known);
   sometimes(Sometimes::context_with_gap, !flight.reply.context.isolated().empty());
   flight.reply.dot = dot;
   return encoded;

@@ -44,10 +44,7 @@ bool replaces_all(const WriteRequest& request, const Context& seen, const Simple
          (seen.covers(old->dot) && (request.write_id == 0 || old->write_id != request.write_id));
 }
 
-void replace_all(Now now, const WriteEvent& event, SimpleObject& object) {
-  const WriteRequest& request = event.request;
-  const Dot dot = event.next_dot();
-  object.context.join(event.seen);
+void replace_all(Now now, const WriteRequest& request, const Dot& dot, SimpleObject& object) {
   DYNAKV_CHECK(object.context.highest_counter_of(dot.actor) < dot.counter);
   object.context.advance(dot);
   object.sibling = {.dot = dot,

@@ -46,8 +46,9 @@ Result<Context> check_precondition(const WriteRequest& request, const Object& fo
 bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object);
 
 /// Does to the object what EventMaker::add() does, without a copy of the old value or the new one.
-/// The object then refers to the request. REQUIRES: replaces_all().
-void replace_all(Now now, const WriteEvent& event, SimpleObject& object);
+/// The object then refers to the request. REQUIRES: replaces_all(), and the object's context has
+/// been joined with what the writer had seen.
+void replace_all(Now now, const WriteRequest& request, const Dot& dot, SimpleObject& object);
 
 class EventMaker {
  public:

@@ -29,7 +29,7 @@ struct SimulationOptions {
   int node_count = 5;
   std::uint64_t seed = 0;
   BucketProperties defaults;
-  std::map<Bytes, BucketProperties> buckets;
+  BucketMap buckets;
   std::vector<std::string> zones;         // one for each node; empty = all alike
   std::vector<std::uint32_t> capacities;  // percent, one for each node; empty = all alike
   ProtocolOptions protocol;

@@ -22,7 +22,7 @@ ErrorCode refusal_of(const Body& body) { return std::get<ErrorReply>(body).error
 
 class Comparisons : public ::testing::Test {
  protected:
-  void start(std::map<Bytes, BucketProperties> buckets = {}) {
+  void start(BucketMap buckets = {}) {
     BucketProperties properties;
     properties.w = QuorumSize::count(1);
     properties.read_repair = ReadRepair::off;

@@ -117,6 +117,19 @@ TEST_F(Trees, I18SayWhatAScanSaysWhateverIsWrittenWhileTheyAreRead) {
   }
 }
 
+TEST_F(Trees, I18FollowAnObjectThatLeavesTheMemoryBetweenTwoChanges) {
+  trees_.begin_reading();
+  while (!trees_.is_complete()) trees_.read_some(100);
+  const KeyRef key("default", "k");
+  ASSERT_TRUE(objects_->load_encoded(key));
+  save(key, 1);
+  Object large;
+  large.put({}, test::dot(1, 2), test::payload(Bytes(2 * options_.cache_item_bytes_max, 'v')));
+  objects_->save(key, large, encode_object(large));
+  save(key, 3);
+  expect_as_read_anew();
+}
+
 TEST_F(Trees, OfASlotThatGrowsAreReadAnewWithMoreLeaves) {
   const Slot slot{7};
   (void)crowd(slot);

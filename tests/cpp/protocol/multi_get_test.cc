@@ -18,7 +18,7 @@ class ManyGets : public ::testing::Test {
   void start(BucketProperties properties = {}, int node_count = 3) {
     ProtocolOptions protocol;
     protocol.anti_entropy.is_on = false;
-    cluster_.emplace(node_count, properties, std::map<Bytes, BucketProperties>{}, protocol);
+    cluster_.emplace(node_count, properties, BucketMap{}, protocol);
     for (int i = 0; i < 30; ++i) {
       keys.push_back("k" + std::to_string(i));
       cluster().put(0, keys.back(), "v" + std::to_string(i));

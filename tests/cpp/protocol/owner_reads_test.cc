@@ -21,7 +21,7 @@ class OwnerReads : public ::testing::Test {
   void start(BucketProperties properties = {}, Bytes value = "old") {
     ProtocolOptions protocol;
     protocol.anti_entropy.is_on = false;
-    cluster_.emplace(3, properties, std::map<Bytes, BucketProperties>{}, protocol);
+    cluster_.emplace(3, properties, BucketMap{}, protocol);
     cluster().put(0, "k", value);
     // Until it has seen some, a client takes values for large.
     for (int i = 0; i < 40; ++i) cluster().get(kReader, "k");

@@ -22,7 +22,7 @@ class Repairs : public ::testing::Test {
     ProtocolOptions protocol;
     protocol.hints.bytes_max = 0;  // so that only reads can repair
     protocol.anti_entropy.is_on = false;
-    cluster_.emplace(3, properties, std::map<Bytes, BucketProperties>{}, protocol);
+    cluster_.emplace(3, properties, BucketMap{}, protocol);
     const Ring ring = Ring::build(cluster().layout);
     owners = ring.preference_list(slot_of(token_of_key("k")), 3);
   }
@@ -151,6 +151,38 @@ TEST_F(Repairs, SwitchedOffAReadAsksOnlyAsManyOwnersAsItNeeds) {
   EXPECT_EQ(asked_by_a_read_of(2), 1u);
   silent = *asked.begin();
   EXPECT_EQ(asked_by_a_read_of(2), 2u);
+}
+
+// Who wants a decision record is never answered at once, so that is the general way.
+TEST(ReadsOfOneCopy, AreAnsweredAsInTheGeneralWay) {
+  for (const int n : {1, 3}) {
+    for (const ReadRepair mode : {ReadRepair::off, ReadRepair::background, ReadRepair::blocking}) {
+      const QuorumSize one = QuorumSize::count(1);
+      CoreCluster cluster(3, {.n = n, .r = one, .w = one, .read_repair = mode});
+      cluster.put(0, "lasting", "v");
+      WriteOperation brief = CoreCluster::put_of("expired", "v");
+      brief.ttl = milliseconds(1);
+      cluster.write(0, brief);
+      cluster.advance(milliseconds(10));
+      for (const char* key : {"lasting", "expired", "absent"}) {
+        const auto quick = std::get<GetReply>(cluster.get(1, key).outcome);
+        const auto general = std::get<GetReply>(cluster.get(1, key, {.explain = true}).outcome);
+        EXPECT_EQ(quick.object, general.object) << n << key;
+        if (n > 1 && mode != ReadRepair::off) continue;  // whoever is first has answered
+        EXPECT_EQ(quick.answered, general.answered) << n << key;
+        EXPECT_EQ(quick.all_answered, general.all_answered) << n << key;
+        EXPECT_EQ(quick.is_strict, general.is_strict) << n << key;
+      }
+    }
+  }
+}
+
+TEST_F(Repairs, AReadOfOneCopyStillRepairsTheOthers) {
+  start(ReadRepair::background);
+  put_at_one("v");
+  cluster().get(1, "k", {.quorum = QuorumSize::count(1)});
+  cluster().run();
+  EXPECT_EQ(holders_of("v"), 3);
 }
 
 TEST_F(Repairs, OneRequestMaySayOtherwiseThanItsBucket) {

@@ -37,7 +37,8 @@ TEST(WriteEvent, APutOnTheBytesIsTheSameAsAnyOtherI3) {
     ASSERT_EQ(decode_simple_object(stored, simple), object.siblings().size() <= 1) << i;
     if (object.siblings().size() > 1 || !replaces_all(write, write.context, simple)) continue;
     replaced_count += simple.sibling ? 1 : 0;
-    replace_all(now, event, simple);
+    simple.context.join(write.context);
+    replace_all(now, write, event.next_dot(), simple);
     const Bytes encoded = encode_object(simple);
 
     const ObjectOutline before(object);

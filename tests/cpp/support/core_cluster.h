@@ -47,8 +47,7 @@ struct NodeZones {
 class CoreCluster {
  public:
   explicit CoreCluster(const NodeZones& zones, BucketProperties defaults = {},
-                       std::map<Bytes, BucketProperties> buckets = {},
-                       ProtocolOptions protocol_options = {})
+                       BucketMap buckets = {}, ProtocolOptions protocol_options = {})
       : protocol(protocol_options) {
     const int node_count = static_cast<int>(zones.names.size());
     std::vector<Member> members;
