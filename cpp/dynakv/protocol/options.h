@@ -305,7 +305,7 @@ struct ClientOptions {
   /// Further tries as a share of all operations, and how many more may come at once.
   int retry_percent = 10;
   int retry_burst = 16384;
-  /// Contexts remembered over all flows, some 60 bytes each; long ones count for more. The least
+  /// Contexts remembered over all flows, some 65 bytes each; long ones count for more. The least
   /// recently used goes first (DESIGN §10). What was forgotten becomes a sibling when it is put
   /// again: a load of a million keys should not come to that.
   std::size_t session_context_count_max = std::size_t{1} << 20;

@@ -14,15 +14,27 @@ std::size_t dot_count(const Context& context) {
   return count;
 }
 
+/// One of the free places, or a new one at the end.
+template <typename Items>
+std::uint32_t take_place_in(Items& items, std::vector<std::uint32_t>& free) {
+  if (free.empty()) {
+    items.emplace_back();
+    return static_cast<std::uint32_t>(items.size() - 1);
+  }
+  const std::uint32_t place = free.back();
+  free.pop_back();
+  return place;
+}
+
 }  // namespace
 
 const Context* SessionMemory::find(FlowId flow, std::uint64_t scope) {
   if (size_ == 0 || flow == FlowId{}) return nullptr;
-  const Place place = index_[index_of(flow, scope)];
+  const Place place = index_[index_of(flow, scope)].place;
   if (place == kNone) return nullptr;
   Entry& entry = entries_[place];
   entry.was_used = true;
-  if (entry.form == Form::several_dots) return &several_.at(place);
+  if (entry.form == Form::several_dots) return &several_[entry.dot.counter];
   found_ = Context{};
   if (entry.form == Form::vector_dot) {
     found_.advance(entry.dot);
@@ -35,8 +47,7 @@ const Context* SessionMemory::find(FlowId flow, std::uint64_t scope) {
 void SessionMemory::set(FlowId flow, std::uint64_t scope, Context context) {
   if (flow == FlowId{} || count_max_ == 0) return;
   grow_index();
-  const std::size_t at = index_of(flow, scope);
-  const Place known = index_[at];
+  const Place known = index_[index_of(flow, scope)].place;
   if (context.empty()) {
     if (known != kNone) erase(known);
     return;
@@ -48,12 +59,13 @@ void SessionMemory::set(FlowId flow, std::uint64_t scope, Context context) {
   }
   const std::size_t dots = dot_count(context);
   make_room(dots == 1 ? 1 : dots + 1, kNone);
-  const Place place = take_place();
+  const Place place = take_place_in(entries_, free_);
   Entry& entry = entries_[place];
   entry.flow = flow;
   entry.scope = scope;
   entry.was_used = false;
-  index_[index_of(flow, scope)] = place;  // what was evicted may have moved it
+  // What was evicted may have moved its cell.
+  index_[index_of(flow, scope)] = {place, hash_of(flow, scope)};
   ++size_;
   link(place);
   hold(place, std::move(context));
@@ -63,11 +75,13 @@ void SessionMemory::hold(Place place, Context context) {
   Entry& entry = entries_[place];
   count_ -= weight_of(place);
   const bool has_several = dot_count(context) > 1;
-  if (entry.form == Form::several_dots && !has_several) several_.erase(place);
+  const bool had_several = entry.form == Form::several_dots;
+  if (had_several && !has_several) drop_several(entry);
   const auto& in_vector = context.vector().entries();
   if (has_several) {
+    if (!had_several) entry.dot.counter = take_place_in(several_, free_several_);
     entry.form = Form::several_dots;
-    several_.insert_or_assign(place, std::move(context));
+    several_[entry.dot.counter] = std::move(context);
   } else if (!in_vector.empty()) {
     entry.form = Form::vector_dot;
     entry.dot = in_vector.front();
@@ -79,9 +93,16 @@ void SessionMemory::hold(Place place, Context context) {
   count_ += weight_of(place);
 }
 
+void SessionMemory::drop_several(const Entry& entry) {
+  const auto place = static_cast<Place>(entry.dot.counter);
+  // To assign an empty one would keep the memory of a long one.
+  const Context dropped = std::move(several_[place]);
+  free_several_.push_back(place);
+}
+
 std::size_t SessionMemory::weight_of(Place place) const {
   const Entry& entry = entries_[place];
-  if (entry.form == Form::several_dots) return dot_count(several_.at(place)) + 1;
+  if (entry.form == Form::several_dots) return dot_count(several_[entry.dot.counter]) + 1;
   return entry.dot.counter == 0 ? 0 : 1;
 }
 
@@ -97,53 +118,42 @@ void SessionMemory::make_room(std::size_t weight, Place kept) {
   }
 }
 
-std::size_t SessionMemory::home_of(FlowId flow, std::uint64_t scope) const {
+std::uint32_t SessionMemory::hash_of(FlowId flow, std::uint64_t scope) {
   // A scope is a hash already.
-  const std::uint64_t hash = scope ^ (to_number(flow) * 0x9e3779b97f4a7c15U);
-  return static_cast<std::size_t>(hash) & (index_.size() - 1);
+  return static_cast<std::uint32_t>(scope ^ (to_number(flow) * 0x9e3779b97f4a7c15U));
 }
 
 std::size_t SessionMemory::index_of(FlowId flow, std::uint64_t scope) const {
-  std::size_t at = home_of(flow, scope);
-  while (index_[at] != kNone) {
-    const Entry& entry = entries_[index_[at]];
+  const std::uint32_t hash = hash_of(flow, scope);
+  std::size_t at = wrap(hash);
+  for (; index_[at].place != kNone; at = wrap(at + 1)) {
+    if (index_[at].hash != hash) continue;
+    const Entry& entry = entries_[index_[at].place];
     if (entry.flow == flow && entry.scope == scope) break;
-    at = (at + 1) & (index_.size() - 1);
   }
   return at;
 }
 
 void SessionMemory::grow_index() {
   if ((size_ + 1) * 4 <= index_.size() * 3) return;
-  index_.assign(index_.empty() ? kFirstIndexSize : index_.size() * 2, kNone);
-  for (std::size_t place = 0; place < entries_.size(); ++place) {
-    const Entry& entry = entries_[place];
-    if (entry.flow == FlowId{}) continue;
-    index_[index_of(entry.flow, entry.scope)] = static_cast<Place>(place);
+  const std::size_t size = index_.empty() ? kFirstIndexSize : index_.size() * 2;
+  for (const Cell& cell : std::exchange(index_, std::vector<Cell>(size))) {
+    if (cell.place == kNone) continue;
+    std::size_t at = wrap(cell.hash);
+    while (index_[at].place != kNone) at = wrap(at + 1);
+    index_[at] = cell;
   }
 }
 
 void SessionMemory::remove_from_index(std::size_t at) {
-  const std::size_t mask = index_.size() - 1;
   std::size_t hole = at;
-  for (at = (at + 1) & mask; index_[at] != kNone; at = (at + 1) & mask) {
-    const Entry& entry = entries_[index_[at]];
+  for (at = wrap(at + 1); index_[at].place != kNone; at = wrap(at + 1)) {
     // It stays when its home is behind the hole: it would not be found in front of it.
-    if (((at - home_of(entry.flow, entry.scope)) & mask) < ((at - hole) & mask)) continue;
+    if (wrap(at - index_[at].hash) < wrap(at - hole)) continue;
     index_[hole] = index_[at];
     hole = at;
   }
-  index_[hole] = kNone;
-}
-
-SessionMemory::Place SessionMemory::take_place() {
-  if (free_.empty()) {
-    entries_.emplace_back();
-    return static_cast<Place>(entries_.size() - 1);
-  }
-  const Place place = free_.back();
-  free_.pop_back();
-  return place;
+  index_[hole] = {};
 }
 
 void SessionMemory::link(Place place) {
@@ -171,7 +181,7 @@ void SessionMemory::erase(Place place) {
   Entry& entry = entries_[place];
   remove_from_index(index_of(entry.flow, entry.scope));
   count_ -= weight_of(place);
-  if (entry.form == Form::several_dots) several_.erase(place);
+  if (entry.form == Form::several_dots) drop_several(entry);
   entry = Entry{};
   --size_;
   free_.push_back(place);

@@ -5,7 +5,8 @@
 // chance, which moves nothing when an entry is used). Forgetting is safe: a flow that remembers
 // nothing is concurrent with everything, and makes a sibling instead of destroying what it did not
 // read. But people load a million keys and then load them again. So entries are small: most
-// contexts are one dot, which an entry holds itself, and the index is a table of places.
+// contexts are one dot, which an entry holds itself. The index is a table of places, each with half
+// of its hash, so that a search looks at no other entry than the one that it finds.
 //
 // At the bound a read of a new key costs no allocation and touches few cache lines. Linked lists
 // and new nodes cost a read 5 µs of 17.
@@ -13,8 +14,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
-#include <unordered_map>
 #include <vector>
 
 #include "dynakv/domain/context.h"
@@ -49,6 +50,7 @@ class SessionMemory {
     /// Zero: the entry is free.
     FlowId flow{};
     std::uint64_t scope = 0;
+    /// Of several dots: its counter is their place in `several_`.
     Dot dot;
     /// The other entries of its flow.
     Place previous = kNone;
@@ -57,17 +59,24 @@ class SessionMemory {
     bool was_used = false;
   };
 
-  std::size_t home_of(FlowId flow, std::uint64_t scope) const;
+  struct Cell {
+    Place place = kNone;
+    std::uint32_t hash = 0;
+  };
+
+  static std::uint32_t hash_of(FlowId flow, std::uint64_t scope);
+  std::size_t wrap(std::size_t at) const { return at & (index_.size() - 1); }
   /// Where the index has the entry, or would have it.
   std::size_t index_of(FlowId flow, std::uint64_t scope) const;
   void grow_index();
   void remove_from_index(std::size_t at);
 
   void hold(Place place, Context context);
+  /// The entry has several dots no more.
+  void drop_several(const Entry& entry);
   std::size_t weight_of(Place place) const;
   /// Evicts until so much more fits, but never `kept`.
   void make_room(std::size_t weight, Place kept);
-  Place take_place();
   void link(Place place);
   void unlink(Place place);
   void erase(Place place);
@@ -79,8 +88,10 @@ class SessionMemory {
   std::vector<Place> free_;
   std::size_t hand_ = 0;
   /// Open addressing; its size is a power of two.
-  std::vector<Place> index_;
-  std::unordered_map<Place, Context> several_;  // lookup only
+  std::vector<Cell> index_;
+  /// A deque, because a vector that grows would need the room twice.
+  std::deque<Context> several_;
+  std::vector<Place> free_several_;
   /// The last entry that each flow made; none is empty.
   std::map<FlowId, Place> flows_;
   Context found_;
