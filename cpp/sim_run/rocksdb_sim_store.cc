@@ -6,6 +6,7 @@
 
 #include "dynakv/adapters/rocksdb_store.h"
 #include "dynakv/base/check.h"
+#include "dynakv/protocol/options.h"
 #include "sim_run/memory_env.h"
 #include "sim_run/memory_files.h"
 
@@ -88,6 +89,7 @@ class RocksDbSimStore final : public SimStore {
     options.directory = kDirectory;
     options.boot_id = boot_id;
     options.block_cache_bytes = 0;  // memory would hide damage
+    options.small_object_bytes_max = ObjectTableOptions().cache_item_bytes_max;
     options.memtable_bytes = kMemtableBytes;
     options.reserve_bytes = kReserveBytes;
     options.log_zero_bytes = log_zero_bytes_;

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "dynakv/adapters/rocksdb_batch.h"
+#include "dynakv/adapters/rocksdb_fetched.h"
 #include "dynakv/adapters/rocksdb_health.h"
 #include "dynakv/adapters/rocksdb_log_env.h"
 #include "dynakv/adapters/rocksdb_log_gaps.h"
@@ -36,6 +37,12 @@ void stop_counting_on_this_thread() {
   done = true;
 }
 
+/// Fetched objects that nobody has taken yet may have this part of the block cache's bytes.
+constexpr std::size_t kFetchedShare = 16;
+/// Where the tables have so many times the bytes of the block cache, a block is pushed out long
+/// before another of its objects is asked for.
+constexpr std::uint64_t kCacheUselessRatio = 8;
+
 }  // namespace
 
 struct RocksDbStore::Parts {
@@ -50,6 +57,7 @@ struct RocksDbStore::Parts {
   Status flush(bool waits);
   /// After each change of the set of tables, on RocksDB's threads.
   void note_tables();
+  void note_size();
 
   RocksDbOptions options;
   RocksDbLogEnv log_env{env(), options.log_zero_bytes};
@@ -71,6 +79,10 @@ struct RocksDbStore::Parts {
   /// What is_slow() has found, for the next get() of the same step. Later changes are in `pending`,
   /// which is asked first.
   std::optional<std::pair<Bytes, std::optional<Bytes>>> found;
+  RocksDbFetched fetched{options.block_cache_bytes / kFetchedShare};
+  /// Both tell fetch() whether to leave blocks in the cache.
+  std::atomic<bool> is_far_larger_than_cache{false};
+  std::atomic<bool> last_fetched_was_small{false};
   PendingChanges pending;
   RocksDbBatch batch;
 };
@@ -90,11 +102,18 @@ void RocksDbStore::Parts::note_tables() {
   const Status noted = extent ? mark->note_manifest(*extent) : Status(fail(extent.error()));
   if (!noted) health->note_failure(noted.error());
   const std::lock_guard lock(closing);
+  if (families.empty()) return;
+  note_size();
   std::string young;
-  if (pace && !families.empty() &&
-      db->GetProperty(&family(Space::objects), "rocksdb.num-files-at-level0", &young)) {
+  if (pace && db->GetProperty(&family(Space::objects), "rocksdb.num-files-at-level0", &young)) {
     pace->note_young_tables(std::stoi(young));
   }
+}
+
+void RocksDbStore::Parts::note_size() {
+  std::uint64_t bytes = 0;
+  if (!db->GetIntProperty(&family(Space::objects), "rocksdb.live-sst-files-size", &bytes)) return;
+  is_far_larger_than_cache = bytes / kCacheUselessRatio > options.block_cache_bytes;
 }
 
 Status RocksDbStore::Parts::open_database() {
@@ -132,6 +151,7 @@ Status RocksDbStore::Parts::open_database() {
   if (!extent) return fail(extent.error());
   if (Status begun = mark->begin(sequence, *extent); !begun) return begun;
   ahead = std::make_unique<RocksDbReadAhead>(*db, family(Space::objects));
+  note_size();
   is_open = true;
   return {};
 }
@@ -156,8 +176,11 @@ Result<std::unique_ptr<RocksDbStore>> RocksDbStore::open(RocksDbOptions options)
 
 Result<std::optional<Bytes>> RocksDbStore::get(Space space, BytesView key) {
   if (const PendingChange* change = parts_->pending.find(space, key)) return change->record();
-  if (space == Space::objects && parts_->found && parts_->found->first == key) {
-    return std::exchange(parts_->found, std::nullopt)->second;
+  if (space == Space::objects) {
+    if (parts_->found && parts_->found->first == key) {
+      return std::exchange(parts_->found, std::nullopt)->second;
+    }
+    if (auto fetched = parts_->fetched.take(key)) return fetched;
   }
   stop_counting_on_this_thread();
   Bytes value;
@@ -203,6 +226,10 @@ void RocksDbStore::finish_reads() { parts_->ahead->read_waiting(); }
 
 bool RocksDbStore::is_slow(BytesView object_key) {
   if (parts_->pending.find(Space::objects, object_key) != nullptr) return false;
+  if (auto fetched = parts_->fetched.take(object_key)) {
+    parts_->found.emplace(object_key, std::move(fetched));
+    return false;
+  }
   stop_counting_on_this_thread();
   rocksdb::ReadOptions options = read_options();
   options.read_tier = rocksdb::kBlockCacheTier;
@@ -218,11 +245,27 @@ bool RocksDbStore::is_slow(BytesView object_key) {
 }
 
 void RocksDbStore::fetch(BytesView object_key) {
+  Parts& p = *parts_;
   stop_counting_on_this_thread();
-  // Into RocksDB's cache. Whoever asks for the object meets the error, if there is one.
   rocksdb::PinnableSlice value;
-  parts_->db->Get(read_options(), &parts_->family(Space::objects), slice_of(object_key), &value)
-      .PermitUncheckedError();
+  const auto read = [&](bool fills_cache) {
+    rocksdb::ReadOptions options = read_options();
+    options.fill_cache = fills_cache;
+    value.Reset();
+    return p.db->Get(options, &p.family(Space::objects), slice_of(object_key), &value);
+  };
+  const RocksDbFetched::Ticket ticket = p.fetched.begin(object_key);
+  // Nobody knows yet how large the object is; most are like the last one.
+  const bool fills_cache = !p.is_far_larger_than_cache || !p.last_fetched_was_small;
+  const rocksdb::Status status = read(fills_cache);
+  const std::size_t bytes_max = p.options.small_object_bytes_max;
+  const bool is_small = bytes_max > 0 && value.size() <= bytes_max;
+  p.last_fetched_was_small.store(is_small, std::memory_order_relaxed);
+  if (is_small && status.ok()) return p.fetched.keep(object_key, ticket, value.ToString());
+  // Whoever asks finds the answer in RocksDB's cache, or meets the error. That a key is absent,
+  // no other memory keeps.
+  p.fetched.give_up(object_key, ticket);
+  if (!fills_cache && (status.ok() || status.IsNotFound())) read(true).PermitUncheckedError();
 }
 
 StoreCondition RocksDbStore::condition() const { return parts_->health->condition(*parts_->db); }
@@ -247,6 +290,7 @@ Status RocksDbStore::write_step() {
   std::ranges::transform(objects, keys.begin(), &PendingChange::key);
   const AnnouncedKeys announced(keys);
   const rocksdb::Status status = parts_->db->Write(rocksdb::WriteOptions(), &batch);
+  parts_->fetched.note_written(objects);
   if (const auto failure = health.failure()) return fail(*failure);  // the listener came first
   if (is_no_space(status)) {
     health.note_refusal();

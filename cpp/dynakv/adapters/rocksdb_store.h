@@ -45,6 +45,10 @@ struct RocksDbOptions {
   /// Bytes of data and index blocks kept in memory.
   std::size_t block_cache_bytes = std::size_t{64} << 20;
 
+  /// Whoever uses the store keeps objects up to this size in a memory of its own; 0: none. fetch()
+  /// hands these over directly, and leaves only the others in the block cache of a large store.
+  std::size_t small_object_bytes_max = 0;
+
   /// Bytes of a memtable of objects; up to three exist. Larger ones were not faster (PERFORMANCE
   /// §1), and the log, and so a restart, grows with them. Hints get a quarter, node state a
   /// sixteenth.

@@ -212,7 +212,7 @@ TYPED_TEST(StoreContract, AgreesWithAMapOverManyRandomSteps) {
     ASSERT_EQ(this->scan(first, last, count_max), expected) << first << " to " << last;
     // What is read ahead changes no answer, whenever it is read.
     const Bytes asked = key();
-    if (this->store().is_slow(asked) && random.chance(1, 2)) this->store().fetch(asked);
+    if (this->store().is_slow(asked) || random.chance(1, 2)) this->store().fetch(asked);
     if (random.chance(1, 2)) {
       const Bytes begin = key();
       const Bytes middle = std::max(begin, key());
