@@ -123,6 +123,29 @@ TEST_F(HintsWithoutMemory, I9AHintThatLacksTheWriteDoesNotCount) {
   write_and_lose(other);  // seed 501040
 }
 
+TEST_F(HintsWithoutMemory, I9AHintThatLacksAMergedObjectDoesNotCount) {
+  const std::vector<int> nodes = walk("k");
+  put("k", "v", quorum(3));
+  MemoryStore& own = *cluster.node(nodes[0]).store;
+  const Bytes store_key = object_key({"default", "k"});
+  const Bytes older = own.get(Space::objects, store_key)->value();
+  // Its context is that of the older copy, but the value is gone.
+  Object restored = decode_object(older).value();
+  restored.remove(Context(restored.context()));
+  cluster.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
+    return to != cluster.id(nodes[2]) || !std::holds_alternative<ReplicaPut>(message.body);
+  };
+  WriteOperation merge = CoreCluster::put_of("k", encode_object(restored), quorum(3));
+  merge.kind = WriteKind::merge;
+  const OperationId open = cluster.begin_write(0, std::move(merge));
+  cluster.run();
+  ASSERT_EQ(copy_of(nodes[0], "k"), Values{});
+  own.put(Space::objects, store_key, older);
+  const Reply reply = cluster.finish(open);
+  ASSERT_TRUE(std::holds_alternative<ErrorReply>(reply.outcome));
+  EXPECT_TRUE(std::get<ErrorReply>(reply.outcome).in_doubt);
+}
+
 class LostDelete : public HintsWithoutMemory {
  protected:
   /// Begins to delete a key past one of its owners. Then the coordinator's copy is damaged, and an
