@@ -20,7 +20,7 @@ class VersionVector {
  public:
   /// The highest counter known of `actor`; 0 when it is unknown.
   std::uint64_t counter_of(ActorId actor) const {
-    // Not by find_sorted(): inlined at each use, its search costs a put 90 instructions more.
+    // Not by find_sorted(): with its search inlined at each use, a put took more instructions.
     if (entries_.size() > kFewItems) return search(actor);
     for (const Dot& entry : entries_) {
       if (entry.actor == actor) return entry.counter;
