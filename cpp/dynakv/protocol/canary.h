@@ -9,6 +9,8 @@ namespace dynakv {
 /// X(name, what it breaks)
 #define DYNAKV_CANARY_TABLE(X)                                                                    \
   X(overwrite_not_join,         "I6: a replica stores what it is sent without joining")           \
+  X(replica_misses_delete,      "I9: a replica takes a copy with an equal context for its own")   \
+  X(read_misses_delete,         "I10: a read takes copies with equal contexts for equal")         \
   X(replica_counts_too,         "B13: each replica makes an event of what it is sent")            \
   X(repeats_executed,           "B10: a request that arrives twice is coordinated twice")         \
   X(retry_is_new_event,         "B11: a write that is tried again is another event")              \

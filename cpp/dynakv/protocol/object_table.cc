@@ -253,6 +253,9 @@ Result<Context> ObjectTable::join(Place& place, const Result<BytesView>& stored,
   const KeyRef& key = place.key;
   const auto local = decode(key, incoming.outline.kind, stored);
   if (!local) return fail(local.error());
+  if (canary(Canary::replica_misses_delete) && local->context() == incoming.outline.context) {
+    return local->context();
+  }
   Object joined = decode_object(incoming.encoded).value();
   if (!canary(Canary::overwrite_not_join)) joined.join(*local);
   if (canary(Canary::replica_counts_too) && joined != *local && !joined.siblings().empty()) {

@@ -64,6 +64,10 @@ Status ReadPhase::add_object(const NodeId& owner, Bytes encoded) {
     return {};
   }
   const Hash128 digest = digest_of_object(encoded);
+  if (canary(Canary::read_misses_delete)) {
+    const auto head = decode_object_head(encoded);
+    if (head && head->context == joined_.object().context()) encoded.clear();
+  }
   if (!is_known(digest)) {
     if (const Status added = joined_.add(std::move(encoded)); !added) {
       add_failure(owner, ErrorCode::corruption);

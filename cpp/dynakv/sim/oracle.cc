@@ -353,8 +353,9 @@ void Oracle::check_not_behind(const Started& started, const GetReply& reply, con
     // A recovery looks for what the bucket's own W acknowledged.
     if (counted_a_forgetful_copy(started, reply, acked.in.empty() && acked.w < default_w)) continue;
     if (acked.is_strict && reply.is_strict) {
-      report("I10", "a read of " + started.key.text() + " began after " +
-                        to_string(acked.reached.dot) + " was acknowledged and did not see it");
+      const std::string what = acked.reached.left ? "a delete" : to_string(acked.reached.dot);
+      report("I10", "a read of " + started.key.text() + " began after " + what +
+                        " was acknowledged and did not see it");
     }
   }
   if (bucket.read_repair != ReadRepair::blocking || !reply.is_strict) return;
@@ -368,12 +369,32 @@ void Oracle::check_not_behind(const Started& started, const GetReply& reply, con
       report("I11", "a read of " + started.key.text() + " went back behind an earlier one");
     }
   }
-  Reached reached{object.context(), {}, {}};
-  if (is_register(started.key) && !object.siblings().empty()) {
-    reached.stamp = object.siblings().front().payload.written_at;
-    reached.dot = object.siblings().front().dot;
+  shown_[started.key].push_back({simulation_.now(), r, in, reached_by_read(started.key, object)});
+}
+
+const Sibling* Oracle::Reached::find_gone(const Object& object) const {
+  if (!left) return nullptr;
+  for (const Sibling& sibling : object.siblings()) {
+    if (covered.covers(sibling.dot) && !left->contains(sibling.dot)) return &sibling;
   }
-  shown_[started.key].push_back({simulation_.now(), r, in, std::move(reached)});
+  return nullptr;
+}
+
+Oracle::Reached Oracle::reached_by_read(const SimKey& key, const Object& shown) const {
+  Reached reached{.covered = shown.context()};
+  if (is_register(key)) {
+    if (shown.siblings().empty()) return reached;
+    reached.stamp = shown.siblings().front().payload.written_at;
+    reached.dot = shown.siblings().front().dot;
+    return reached;
+  }
+  std::set<Dot>& left = reached.left.emplace();
+  for (const Sibling& sibling : shown.siblings()) left.insert(sibling.dot);
+  // A node whose clock is behind still shows these.
+  for (const auto& [dot, event] : histories_.at(key).events) {
+    if (may_have_expired(event)) left.insert(dot);
+  }
+  return reached;
 }
 
 void Oracle::check_write(const Started& started, const WriteReply& reply) {
@@ -396,6 +417,8 @@ void Oracle::check_write(const Started& started, const WriteReply& reply) {
   if (reply.dot.counter != 0) {
     note_event(started.key, reply.dot, started.value);
     reached.covered.add_isolated(reply.dot);
+  } else {
+    reached.left.emplace();
   }
   Write& write = writes_[started.value];
   note_told_read(reply, write);

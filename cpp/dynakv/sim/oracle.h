@@ -138,6 +138,12 @@ class Oracle {
     /// A register forgets its context: it goes by these.
     HybridTime stamp;
     Dot dot;  // nil counter for a delete of siblings
+    /// Of a delete or a read of siblings: of the covered events, only these still had their values.
+    /// A delete makes no event, so contexts cannot tell who has it.
+    std::optional<std::set<Dot>> left;
+
+    /// A value of the object that was gone by then; null when it has none.
+    const Sibling* find_gone(const Object& object) const;
   };
   struct Acked {
     Instant begun;
@@ -201,6 +207,7 @@ class Oracle {
   bool is_behind_damage(int node, const SimKey& key) const;
   bool is_promised(const Started& read, const Acked& acked, const Datacenters& in) const;
   void check_not_behind(const Started& started, const GetReply& reply, const Object& object);
+  Reached reached_by_read(const SimKey& key, const Object& shown) const;
   /// One of the nodes that were counted may have forgotten without knowing it.
   bool counted_a_forgetful_copy(const Started& started, const GetReply& reply,
                                 bool also_recovered) const;

@@ -430,24 +430,18 @@ void Oracle::check_key_at_end(const SimKey& key) {
       sometimes(SimSometimes::acked_write_lost, !has_reached(key, object, acked.reached));
       continue;
     }
-    if (!has_reached(key, object, acked.reached)) {
-      report("I1", "the copies of " + key.text() + " together have forgotten " +
-                       to_string(acked.reached.dot));
-      continue;
-    }
-    if (is_register(key)) continue;
-    const auto& [covered, stamp, dot] = acked.reached;
-    if (dot.counter == 0) {
-      for (const Sibling& sibling : object.siblings()) {
-        if (covered.covers(sibling.dot)) {
-          report("I2", sibling.payload.value + " of " + key.text() + " is back after its delete");
-        }
-      }
-      continue;
-    }
     const auto& siblings = object.siblings();
-    const bool held = std::any_of(siblings.begin(), siblings.end(),
-                                  [&, d = dot](const Sibling& s) { return s.dot == d; });
+    if (const Sibling* back = acked.reached.find_gone(object)) {
+      report("I2", back->payload.value + " of " + key.text() + " is back after its delete");
+      continue;
+    }
+    const Dot& dot = acked.reached.dot;
+    if (!has_reached(key, object, acked.reached)) {
+      report("I1", "the copies of " + key.text() + " together have forgotten " + to_string(dot));
+      continue;
+    }
+    if (is_register(key) || dot.counter == 0) continue;
+    const bool held = std::ranges::find(siblings, dot, &Sibling::dot) != siblings.end();
     const Event& event = history.events.at(dot);
     if (!held && !may_be_gone(history, event)) {
       report("I1", "the acknowledged " + event.value + " of " + key.text() + " is lost");

@@ -9,7 +9,9 @@
 namespace dynakv {
 
 bool Oracle::has_reached(const SimKey& key, const Object& object, const Reached& reached) const {
-  if (object.kind() == ObjectKind::siblings) return has_seen(key, object, reached.covered);
+  if (object.kind() == ObjectKind::siblings) {
+    return has_seen(key, object, reached.covered) && reached.find_gone(object) == nullptr;
+  }
   if (object.siblings().empty()) return reached.dot.counter == 0;
   const Sibling& winner = object.siblings().front();
   return std::tie(winner.payload.written_at, winner.dot) >= std::tie(reached.stamp, reached.dot);

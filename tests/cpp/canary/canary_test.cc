@@ -70,9 +70,30 @@ TEST_P(CanaryTest, IsCaught) {
   FAIL() << GetParam()->breaks << ": not caught within " << kSeedBudget << " seeds";
 }
 
+bool is_ever_reported(const std::string& invariant) {
+  for (std::uint64_t seed = 1; seed <= kSeedBudget; ++seed) {
+    if (what_catches(seed).starts_with(invariant + ":")) return true;
+  }
+  return false;
+}
+
+// A delete leaves the context as it was. The oracle must notice at once that one is missing: by the
+// end of a run, anti-entropy has mostly brought it.
+TEST_F(CanaryTest, I9AnOwnerThatAcknowledgesADeleteWithoutHavingItIsCaught) {
+  planted_canary = &row_of(Canary::replica_misses_delete);
+  EXPECT_TRUE(is_ever_reported("I9"));
+}
+
+TEST_F(CanaryTest, I10AReadThatShowsADeletedValueIsCaught) {
+  planted_canary = &row_of(Canary::read_misses_delete);
+  EXPECT_TRUE(is_ever_reported("I10"));
+}
+
 // Those that take a removed member, a day or an exact course of events are planted in the other
-// files of this folder.
+// files of this folder. The first two have their tests above.
 const CanaryRow* const kPlantedElsewhere[] = {
+    &row_of(Canary::replica_misses_delete),
+    &row_of(Canary::read_misses_delete),
     &row_of(DomainCanary::removed_member_returns),
     &row_of(DomainCanary::late_incarnation_wins),
     &row_of(Canary::incarnation_from_clock),
@@ -119,7 +140,7 @@ std::vector<const CanaryRow*> caught_by_runs() {
 INSTANTIATE_TEST_SUITE_P(Zoo, CanaryTest, ::testing::ValuesIn(caught_by_runs()),
                          [](const auto& row) { return std::string(row.param->name); });
 
-TEST(CanaryTest, TheCodeAsItIsPassesTheSameSeeds) {
+TEST_F(CanaryTest, TheCodeAsItIsPassesTheSameSeeds) {
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
     const RunResult result = run_plan(draw_plan(seed, small_plans(seed)));
     for (const Violation& violation : result.violations) {
