@@ -277,7 +277,7 @@ const BucketProperties& Layout::look_up(BytesView bucket) const {
   return at != buckets.end() ? at->second : defaults();
 }
 
-const BucketProperties* Layout::find_resized(BytesView bucket) const {
+const BucketProperties* Layout::look_up_resized(BytesView bucket) const {
   const auto at = move.buckets.find(buckets.contains(bucket) ? bucket : kOtherBuckets);
   return at != move.buckets.end() ? &at->second : nullptr;
 }

@@ -98,16 +98,16 @@ struct Layout {
   }
   /// Those that it has among the other owners while slots move.
   const BucketProperties& other_properties_of(BytesView bucket) const {
-    return is_resizing(bucket) ? *find_resized(bucket) : properties_of(bucket);
+    const BucketProperties* resized = find_resized(bucket);
+    return resized != nullptr ? *resized : properties_of(bucket);
   }
   /// Whether its N changes now.
-  bool is_resizing(BytesView bucket) const {
-    return !move.buckets.empty() && find_resized(bucket) != nullptr;
-  }
+  bool is_resizing(BytesView bucket) const { return find_resized(bucket) != nullptr; }
   /// So many owners of each slot hold the bucket's keys: its N, or the larger one while N changes.
   int copies_of(BytesView bucket) const {
     const int n = properties_of(bucket).n;
-    return is_resizing(bucket) ? std::max(n, find_resized(bucket)->n) : n;
+    const BucketProperties* resized = find_resized(bucket);
+    return resized != nullptr ? std::max(n, resized->n) : n;
   }
   /// The same of all buckets, each number once.
   std::set<int> copy_counts() const;
@@ -119,7 +119,10 @@ struct Layout {
  private:
   const BucketProperties& look_up(BytesView bucket) const;
   /// In `move`; null when its N stays.
-  const BucketProperties* find_resized(BytesView bucket) const;
+  const BucketProperties* find_resized(BytesView bucket) const {
+    return move.buckets.empty() ? nullptr : look_up_resized(bucket);
+  }
+  const BucketProperties* look_up_resized(BytesView bucket) const;
 };
 
 /// A member's name, or its id when the layout does not know it. `layout` may be null.
