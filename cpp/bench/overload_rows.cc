@@ -141,6 +141,8 @@ Outcome load(const Replicas& replicas, Putters& putters, double per_second) {
 }
 
 struct Aftermath {
+  /// Until the nodes have no request and no hint left. A storm of retries would show here.
+  double work_seconds = 0;
   /// Until a client that asks one thing after the other waits at most twice as long as at rest.
   double seconds = 0;
   /// The p99 of its usual half second until then, ms.
@@ -149,13 +151,16 @@ struct Aftermath {
 
 Aftermath wait_until_calm(const Replicas& replicas, double p99_at_rest) {
   const double begun = wall_seconds_now();
+  wait_until("the nodes have no work left",
+             [&] { return replicas.sum_of("in_flight") + replicas.sum_of("hints_pending") == 0; });
+  const double work_seconds = wall_seconds_now() - begun;
   std::vector<float> p99s;
   wait_until("the nodes are as quick as before", [&] {
     Foreground foreground(replicas.addresses());
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
     return p99s.emplace_back(foreground.p99()) <= 2 * p99_at_rest;
   });
-  return {wall_seconds_now() - begun, quantile(p99s, 500)};
+  return {work_seconds, wall_seconds_now() - begun, quantile(p99s, 500)};
 }
 
 }  // namespace
@@ -180,6 +185,7 @@ void run_overload_rows(Report& report) {
        kGoodputGoal);
   tell("p99 of those that are done", flood.p99_ms, "ms",
        static_cast<double>(kTimeout.nanoseconds) / 1e6);
+  tell("no request and no hint is left after", calm.work_seconds, "s", kCalmGoal);
   tell("all is as before after", calm.seconds, "s", kCalmGoal);
   std::printf("    until then p99 is %.1f ms, and %.1f ms at rest\n", calm.p99, p99_at_rest);
   // Compactions go on after any load. This tells them apart from what an overload leaves behind.

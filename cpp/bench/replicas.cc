@@ -64,7 +64,8 @@ void Foreground::run(const std::stop_token& stop) {
                                              .value = "v",
                                              .options = {.flow = FlowId{1}}});
     } else {
-      operations.emplace_back(GetOperation{.bucket = Bytes(kDefaultBucket), .key = key});
+      operations.emplace_back(GetOperation{
+          .bucket = Bytes(kDefaultBucket), .key = key, .options = {.flow = FlowId{1}}});
     }
     const double begun = wall_seconds_now();
     const auto batch = client_->submit(std::move(operations));
