@@ -22,6 +22,9 @@ constexpr std::size_t kMemtableBytesMin = 64 << 10;
 /// Tables reach the disk in pieces of this size, so that syncs of the log come in between: with 1
 /// MiB at a time, one sync in a hundred took 2.5 ms instead of 0.7.
 constexpr std::size_t kTableWriteBytes = 128 << 10;
+/// Compactions read so much at a time. That saves an eighth of their processor time; 2 MiB saved
+/// no more.
+constexpr std::size_t kTableReadBytes = 128 << 10;
 /// A new key asks up to a dozen filters under load. Each sends 0.2 % of them to the disk in vain;
 /// with the usual 10 bits, 1 %.
 constexpr int kFilterBitsPerKey = 14;
@@ -85,6 +88,7 @@ rocksdb::DBOptions database_options(const RocksDbOptions& options) {
   db.max_total_wal_size = std::max(options.memtable_bytes, kMemtableBytesMin) * 4;
   db.bytes_per_sync = kTableWriteBytes;
   db.writable_file_max_buffer_size = kTableWriteBytes;
+  db.compaction_readahead_size = kTableReadBytes;
   // One writer: nothing is gained by filling a memtable concurrently.
   db.allow_concurrent_memtable_write = false;
   db.enable_write_thread_adaptive_yield = false;

@@ -24,6 +24,7 @@
 #include "dynakv/adapters/rocksdb_scan.h"
 #include "dynakv/adapters/rocksdb_setup.h"
 #include "dynakv/adapters/rocksdb_status.h"
+#include "dynakv/adapters/rocksdb_table_env.h"
 
 namespace dynakv {
 namespace {
@@ -60,7 +61,8 @@ struct RocksDbStore::Parts {
   void note_size();
 
   RocksDbOptions options;
-  RocksDbLogEnv log_env{env(), options.log_zero_bytes};
+  RocksDbTableEnv table_env{env()};
+  RocksDbLogEnv log_env{table_env, options.log_zero_bytes};
   std::optional<RocksDbThreads> threads;
   RocksDbLogGaps log_gaps;
   std::unique_ptr<RocksDbMark> mark;

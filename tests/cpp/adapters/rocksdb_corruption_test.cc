@@ -131,6 +131,44 @@ TEST_F(RocksDbCorruption, AFlippedByteOfATableIsNeverAWrongValueNorAbsence) {
   EXPECT_GT(noticed_count, 80);
 }
 
+/// A table loses its end while the store is open, at so many tenths of its size.
+class RocksDbShortTable : public RocksDbCorruption, public testing::WithParamInterface<int> {
+ protected:
+  void SetUp() override {
+    write_table();
+    RocksDbOptions with_env = options();
+    with_env.env = &env_;
+    store_ = open_or_die(with_env);
+    const std::string table = file("", ".sst");
+    const auto tenths = static_cast<std::size_t>(GetParam());
+    std::filesystem::resize_file(table, std::filesystem::file_size(table) * tenths / 10);
+  }
+
+  FaultyEnv env_;  // does not rest after a failed compaction
+  std::unique_ptr<RocksDbStore> store_;
+};
+
+TEST_P(RocksDbShortTable, B43AScanThatReadsAheadFails) {
+  const auto scan = [](Scanner& scanner) { return scanner.scan(Space::objects, "a", "z", kKeys); };
+  ASSERT_TRUE(store_->read_ahead({.rehearse = scan, .is_sequential = true}));
+  store_->finish_reads();
+  const auto scanned = scan(*store_);
+  ASSERT_FALSE(scanned);
+  EXPECT_EQ(scanned.error().code, ErrorCode::corruption);
+}
+
+TEST_P(RocksDbShortTable, B43ACompactionFails) {
+  // The first ones may be moved to the level below without being read.
+  for (int table = 0; table < 2 * kLevel0Tables; ++table) {
+    store_->put(Space::objects, key_of(0), value_of(0));
+    if (!store_->write_step() || !store_->flush()) break;
+  }
+  ASSERT_TRUE(wait_until([&] { return store_->condition() == StoreCondition::failed; }));
+  EXPECT_GT(refused(*store_, kKeys), 0);
+}
+
+INSTANTIATE_TEST_SUITE_P(At, RocksDbShortTable, testing::Values(0, 1, 3, 5, 7));
+
 // RocksDB 7.8.3 loses the error of a table's first block when an iterator comes from the table
 // before it in the same level (rocksdb#11782): the table's keys read as absent (seed 9010103).
 TEST_F(RocksDbCorruption, AScanDoesNotPassOverADamagedTableAmongOthersOfItsLevel) {
