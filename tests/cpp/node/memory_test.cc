@@ -147,6 +147,9 @@ class MemoryAtStart : public Memory {
       ASSERT_TRUE(hints.keep({}, {1, 2}, {"default", key}, object).has_value());
       ASSERT_TRUE((*store)->write_step().has_value());
     }
+    // Else the start replays the logs of up to three of this store's large memtables. How many is a
+    // race with RocksDB's threads, and each adds 20 to 30 MiB.
+    ASSERT_TRUE((*store)->flush().has_value());
   }
 };
 
@@ -157,7 +160,7 @@ TEST_F(MemoryAtStart, DoesNotGrowWithTheHintsSlow) {
   const PeakGrowth growth;
   ASSERT_NO_FATAL_FAILURE(cluster_.restart(0));
   EXPECT_EQ(counter("hints_pending"), 128u);
-  EXPECT_LT(growth.bytes(), 96 * kMiB);  // much of it is RocksDB's own
+  EXPECT_LT(growth.bytes(), 64 * kMiB);  // half of the hints
 }
 
 }  // namespace
