@@ -25,7 +25,7 @@ using dynakv::bench::Report;
                "dynakv_bench: %s\n"
                "usage: dynakv_bench [--quick] [--rounds N] [--only NAME] [--json] [--keep FILE]\n"
                "  --quick        a tenth of the operations, and keeps rounds that others disturb\n"
-               "  --rounds N     rounds of each row, at least 1 (5)\n"
+               "  --rounds N     rounds of each row, at least 1 (5); more decide a close goal\n"
                "  --only NAME    rows whose names contain NAME, or just those of a list: put,get\n"
                "  --json         one object with all rows, instead of text\n"
                "  --keep FILE    writes that object there as well\n",

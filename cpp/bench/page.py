@@ -24,11 +24,14 @@ TABLE = """
 ## Beside the floor
 
 The floor does the same work with the same messages on bare RocksDB and sockets, and none of what
-makes a store of it. Each cell is a median, and the range of the rounds.
+makes a store of it. Each cell is a median, and the range of the rounds. "Its median" says
+where the median of the ratio lies, with a confidence of 90 %. A goal within that interval is
+undecided; `--rounds N` narrows it.
 
-| row | a second | compared with | ratio | goal | commit |
-|---|---|---|---|---|---|
+| row | a second | compared with | ratio | rounds | its median | goal | commit |
+|---|---|---|---|---|---|---|---|
 """
+VERDICTS = {"reached": "reached", "undecided": "*undecided*", "not reached": "**not reached**"}
 OTHERS = {
     "instructions": "Instructions",
     "python": "Python, beside redis-py",
@@ -53,13 +56,17 @@ def text_of(spread: list[float]) -> str:
 
 def line_of(row: dict[str, Any], commit: str) -> str:
     """Return a row of the table."""
-    compared, ratio, goal = row.get("floor_name", ""), "", ""
-    if "ratio" in row:
-        ratio = text_of(row["ratio"])
-    if "goal" in row:
-        goal = f"{row['goal']:g}, " + ("reached" if row["reached"] else "**not reached**")
-    rate = text_of(row["store"]["per_second"])
-    return f"| {row['name']}: {row['what']} | {rate} | {compared} | {ratio} | {goal} | {commit} |"
+    cells = [
+        f"{row['name']}: {row['what']}",
+        text_of(row["store"]["per_second"]),
+        row.get("floor_name", ""),
+        text_of(row["ratio"]) if "ratio" in row else "",
+        str(row["rounds"]),
+        " .. ".join(map(digits_of, row.get("median_within", ()))),
+        f"{row['goal']:g}: {VERDICTS[row['verdict']]}" if "verdict" in row else "",
+        commit,
+    ]
+    return f"| {' | '.join(cells)} |"
 
 
 def section_of(name: str, machine: str, before: str) -> str:

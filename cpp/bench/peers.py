@@ -40,6 +40,7 @@ import aetcd
 import cassandra_nodes
 import dynakv
 import redis.asyncio
+import verdict
 from cassandra import ConsistencyLevel
 from cassandra.cluster import EXEC_PROFILE_DEFAULT, Cluster, ExecutionProfile
 from cassandra.policies import RoundRobinPolicy, TokenAwarePolicy
@@ -388,7 +389,7 @@ def print_goal(what: str, our_rates: list[float], their_rates: list[float], goal
     least, most = min(our_rates) / max(their_rates), max(our_rates) / min(their_rates)
     print(
         f"{what:<46}{ratio:>7.2f} [{least:.2f} .. {most:.2f}]"
-        f"  goal >= {goal:g}: {'reached' if ratio >= goal else 'NOT reached'}"
+        f"  goal >= {goal:g}: {verdict.verdict_on(goal, (least, most))}"
     )
 
 

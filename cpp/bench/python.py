@@ -22,6 +22,7 @@ from dataclasses import dataclass
 import dynakv
 import redis
 import redis.asyncio
+import verdict
 
 KEYS = [f"key{i}" for i in range(1000)]
 VALUE = b"x" * 100
@@ -55,10 +56,11 @@ def measure(row: Row, rounds: int) -> None:
     ours, theirs = (statistics.median(rates) for rates in zip(*pairs, strict=True))
     ratios = [ours / theirs for ours, theirs in pairs]
     ratio = statistics.median(ratios)
+    interval = verdict.median_interval(ratios)
     print(
         f"{row.name:<28}{ours:>9,.0f} /s {theirs:>9,.0f} /s"
         f"{ratio:>7.2f} [{min(ratios):.2f} .. {max(ratios):.2f}]"
-        f"  goal >= {row.goal:.2f}: {'reached' if ratio >= row.goal else 'NOT reached'}",
+        f"  goal >= {row.goal:.2f}: {verdict.verdict_on(row.goal, interval)}",
         flush=True,
     )
 

@@ -9,6 +9,8 @@
 #include <thread>
 #include <utility>
 
+#include "bench/verdict.h"
+
 namespace dynakv::bench {
 namespace {
 
@@ -60,16 +62,23 @@ double p50_of(const Sample& sample) { return sample.p50_us; }
 double p99_of(const Sample& sample) { return sample.p99_us; }
 
 template <typename Get>
-Spread ratio_of(const Row& row, Get get) {
+std::vector<double> ratios_of(const Row& row, Get get) {
   std::vector<double> ratios;
   for (std::size_t i = 0; i < row.stores.size(); ++i) {
     ratios.push_back(get(row.stores[i]) / get(row.floors[i]));
   }
-  return spread_of(std::move(ratios));
+  return ratios;
 }
 
-bool reaches(const RowPlan& plan, double ratio) {
-  return plan.compare == Compare::rate ? ratio >= *plan.goal : ratio <= *plan.goal;
+/// Those that the goal is about.
+std::vector<double> main_ratios_of(const Row& row) {
+  return ratios_of(row, row.plan.compare == Compare::rate ? rate_of : p50_of);
+}
+
+/// REQUIRES: the row has a goal.
+const char* verdict_of(const Row& row) {
+  return verdict_on({*row.plan.goal, row.plan.compare == Compare::rate},
+                    median_interval(main_ratios_of(row)));
 }
 
 void print_samples(const std::string& label, const std::vector<Sample>& samples) {
@@ -101,14 +110,16 @@ std::string json_row(const Row& row) {
                      ",\"operations\":" + std::to_string(row.stores.front().operations) +
                      ",\"store\":" + json_samples(row.stores);
   if (plan.floor) {
-    const bool by_rate = plan.compare == Compare::rate;
-    const Spread ratio = by_rate ? ratio_of(row, rate_of) : ratio_of(row, p50_of);
+    const std::vector<double> ratios = main_ratios_of(row);
     text += ",\"floor_name\":" + quoted(plan.floor_name) +
-            ",\"floor\":" + json_samples(row.floors) + ",\"ratio\":" + json_of(ratio) +
-            ",\"cpu_ratio\":" + json_of(ratio_of(row, cpu_of));
+            ",\"floor\":" + json_samples(row.floors) + ",\"ratio\":" + json_of(spread_of(ratios)) +
+            ",\"cpu_ratio\":" + json_of(spread_of(ratios_of(row, cpu_of)));
+    if (const auto interval = median_interval(ratios)) {
+      text += ",\"median_within\":[" + format("%.6g", interval->low) + "," +
+              format("%.6g", interval->high) + "]";
+    }
     if (plan.goal) {
-      text += ",\"goal\":" + format("%.3g", *plan.goal) +
-              ",\"reached\":" + (reaches(plan, ratio.median) ? "true" : "false");
+      text += ",\"goal\":" + format("%.3g", *plan.goal) + ",\"verdict\":" + quoted(verdict_of(row));
     }
   }
   return text + "}";
@@ -184,13 +195,17 @@ void Report::print(const Row& row) const {
   print_samples(plan.floor ? "DynaKV" : "", row.stores);
   if (plan.floor) {
     const bool by_rate = plan.compare == Compare::rate;
-    const Spread ratio = by_rate ? ratio_of(row, rate_of) : ratio_of(row, p50_of);
+    const std::vector<double> ratios = main_ratios_of(row);
     std::printf("    %-30s %s", by_rate ? "ratio of rates" : "ratio of medians",
-                text_of(ratio).c_str());
-    std::printf("   of CPU %s", text_of(ratio_of(row, cpu_of)).c_str());
+                text_of(spread_of(ratios)).c_str());
+    std::printf("   of CPU %s", text_of(spread_of(ratios_of(row, cpu_of))).c_str());
+    if (const auto interval = median_interval(ratios)) {
+      std::printf("\n    %-30s %s .. %s", "its median, 90 % sure", number(interval->low).c_str(),
+                  number(interval->high).c_str());
+    }
     if (plan.goal) {
       std::printf("   goal %s %s: %s", by_rate ? ">=" : "<=", number(*plan.goal).c_str(),
-                  reaches(plan, ratio.median) ? "reached" : "NOT reached");
+                  verdict_of(row));
     }
     std::printf("\n");
   }
