@@ -12,13 +12,15 @@ namespace {
 
 constexpr std::uint64_t kShardKeys = 100'000;
 constexpr int kShardInFlight = 192;
+/// It fills the keys too, so that each later put replaces what is there.
+constexpr FlowId kShardFlow{1};
 
 /// Nodes that hold each key once, so that one of them can be compared with two.
 struct Shards {
   explicit Shards(int count)
       : cluster(directory.path(), NodeOptions{}, {.nodes = count, .copies = 1}),
-        client(cluster.connect(kShardKeys)) {
-    StoreLoad fill;
+        client(cluster.connect(10 * kShardKeys)) {
+    StoreLoad fill{.flow = kShardFlow};
     fill.load.operations = fill.load.keys = kShardKeys;
     fill.load.distribution = FloorDistribution::kSequential;
     fill.load.in_flight = kShardInFlight;
@@ -26,7 +28,7 @@ struct Shards {
   }
 
   Sample run(FloorKind kind, std::uint64_t count, int round) const {
-    StoreLoad load{.flow = FlowId{1}};
+    StoreLoad load{.flow = kShardFlow};
     load.load.operations = count;
     load.load.keys = kShardKeys;
     load.load.kind = kind;

@@ -13,6 +13,9 @@ namespace dynakv::bench {
 namespace {
 
 constexpr Duration kStartPatience = seconds(30);
+/// An object has the bytes of fewer values. Puts of one key that meet in flight leave a sibling or
+/// two; with more, a row would measure the siblings.
+constexpr std::size_t kValuesPerObjectMax = 8;
 
 std::string text_of(const Error& error) { return error.message; }
 
@@ -45,6 +48,9 @@ class Workload {
       }
       const std::uint64_t number = numbers[static_cast<std::size_t>(to_number(reply.operation))];
       require(is_right(reply, number), "a wrong reply");
+      const auto* got = std::get_if<GetReply>(&reply.outcome);
+      require(got == nullptr || got->object.size() < kValuesPerObjectMax * load_.load.value_bytes,
+              "siblings pile up: the puts before this row lacked their contexts");
     }
   }
 
