@@ -9,7 +9,12 @@
 
 namespace dynakv {
 
+#ifdef __SANITIZE_THREAD__
+/// Hints of 7 MiB took 36 s to come home here, and over a minute beside a build.
+inline constexpr Duration kTestTimeout = seconds(180);
+#else
 inline constexpr Duration kTestTimeout = seconds(20);
+#endif
 
 /// Asks again and again until it is true or the time is over.
 inline bool wait_until(const std::function<bool()>& is_true, Duration timeout = kTestTimeout) {
