@@ -22,7 +22,7 @@ QuorumState ReadPhase::state() const {
   if (groups_.count() == 0) return tally_.state();
   JointCount count(groups_);
   for (const auto& [owner, in] : groups_.members()) {
-    const auto has_answered = [&](const auto& answer) { return answer.first == owner; };
+    const auto has_answered = [&node = owner](const auto& each) { return each.first == node; };
     if (std::any_of(answers_.begin(), answers_.end(), has_answered)) count.add_yes(in);
     if (tally_.is_pending(owner)) count.add_open(in);
   }

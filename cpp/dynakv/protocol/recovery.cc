@@ -285,7 +285,8 @@ void Recovery::merge_some(Now now, Source& source, Outbox& out) {
 }
 
 SlotSet Recovery::take(const Arrived& arrived, Source& source) const {
-  const auto& [question, page, merged_count, is_merged] = arrived;
+  const auto& question = arrived.question;
+  const auto& page = arrived.page;
   if (question.from.key.empty()) source.is_part_merged = source.is_part_whole = true;
   const auto incomplete = set_of(page.incomplete);
   // What the slot has in this page, and had in the pages before.

@@ -95,7 +95,8 @@ void WriteCoordinator::send_to(std::span<const NodeId> owners, Flights::iterator
 }
 
 void WriteCoordinator::send_past_relays(Flights::iterator at, Outbox& out) {
-  auto& [id, flight] = *at;
+  const RequestId id = at->first;
+  auto& flight = at->second;
   std::vector<NodeId> left = std::exchange(flight.relayed, {});
   std::erase_if(
       left, [&](const NodeId& owner) { return flight.copies.owner_awaited_at(owner) != owner; });

@@ -403,8 +403,8 @@ void Oracle::check_end() {
 void Oracle::note_points_at_end() const {
   for (const auto& [name, bucket] : placed().buckets) {
     const int before = simulation_.layout().properties_of(name).n;
-    const bool has_keys = std::any_of(histories_.begin(), histories_.end(), [&](const auto& key) {
-      return key.first.bucket == name && !key.second.acked.empty();
+    const bool has_keys = std::ranges::any_of(histories_, [&wanted = name](const auto& key) {
+      return key.first.bucket == wanted && !key.second.acked.empty();
     });
     sometimes(SimSometimes::bucket_got_more_copies, has_keys && bucket.n > before);
     sometimes(SimSometimes::bucket_got_fewer_copies, has_keys && bucket.n < before);

@@ -75,8 +75,8 @@ bool is_true_of(const Claimed& claimed, const Simulation::Placement& placement,
   }
   bool is_strict = true;
   for (const auto& [group, required] : groups) {
-    const auto is_in_group = [&](const NodeId& node) {
-      return std::find(group.begin(), group.end(), node) != group.end();
+    const auto is_in_group = [&nodes = group](const NodeId& node) {
+      return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
     };
     const auto acked = std::count_if(reply.acked.begin(), reply.acked.end(), is_in_group);
     const auto hinted = std::count_if(reply.hinted.begin(), reply.hinted.end(),
