@@ -1,11 +1,10 @@
 // Whether the rounds of a benchmark show that a goal is reached.
 //
-// Why: on a shared machine, rounds differ by more than many a ratio differs from its goal. A median
-// alone is then on either side by chance.
+// Why: on a shared machine, the noise is often larger than the distance to a goal. A median alone
+// is then on either side by chance.
 //
-// Source: Le Boudec, Performance Evaluation of Computer and Communication Systems, theorem 2.1. It
-// takes the rounds for independent, and assumes nothing about their distribution. verdict.py is the
-// same for the benchmarks in Python.
+// Source: the sign test. It assumes that rounds are independent, and nothing about their
+// distribution. verdict.py is the same for the benchmarks in Python.
 #pragma once
 
 #include <algorithm>
