@@ -7,7 +7,8 @@
 
 namespace dynakv {
 
-/// Asks the processor to fetch these bytes. They need not exist, and nothing else changes.
+/// Asks the processor to fetch these bytes. They need not exist, and nothing else changes. But an
+/// address that no page has, such as null, costs a walk through the page tables each time.
 [[gnu::always_inline]] inline void prefetch(const void* first, std::size_t bytes = 1) {
   constexpr std::size_t kLineBytes = 64;
   const auto at = reinterpret_cast<std::uintptr_t>(first);

@@ -20,7 +20,8 @@ void* SpareBlocks::take(std::size_t size) {
   if (size > kBlockBytesMax || by_size_[size] == nullptr) return nullptr;
   bytes_ -= size;
   Block* next = by_size_[size]->next;
-  prefetch(next);  // it may be in the cache of the core that this thread had before
+  // It may be in the cache of the core that this thread had before.
+  if (next != nullptr) prefetch(next);
   return std::exchange(by_size_[size], next);
 }
 
