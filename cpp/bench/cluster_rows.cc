@@ -272,18 +272,21 @@ void run_durability_row(Report& report, const Pair& pair) {
 }
 
 /// What Merkle trees cost a put on real nodes, where each compares them with the others all along.
-void run_trees_row(Report& report, const Pair& pair) {
+void run_put_trees_row(Report& report) {
   if (!report.wants("put_trees")) return;
   NodeOptions options;
+  // Not the nodes of the other rows: they have more keys by now.
+  const OtherNodes with(options);
   options.protocol.anti_entropy.is_on = false;
   const OtherNodes without(options);
-  const std::uint64_t puts = report.options().count(60'000);
+  const std::uint64_t puts = 4'000;
   report.run({.name = "put_trees",
               .what = "put as above, with Merkle trees against without",
               .goal = 1 / 1.03,
               .floor_name = "no trees",
               .floor = puts_to(without.store, puts),
-              .store = puts_to(pair.store, puts)});
+              .store = puts_to(with.store, puts),
+              .round_factor = kShortRounds});
 }
 
 /// What it costs that all connections are encrypted.
@@ -347,7 +350,7 @@ void run_cluster_rows(Report& report) {
     run_many_row(report, pair, kind, count);
   }
   run_durability_row(report, pair);
-  run_trees_row(report, pair);
+  run_put_trees_row(report);
   run_tls_rows(report, pair);
   run_context_row(report, pair.store);
 }

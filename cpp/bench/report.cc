@@ -163,8 +163,9 @@ void Report::run(const RowPlan& plan) {
   Row row{.plan = plan};
   if (plan.floor) (void)plan.floor(0);
   (void)plan.store(0);
-  const int tries_max = options_.rounds * kTriesForEachRound;
-  for (int round = 1; static_cast<int>(row.stores.size()) < options_.rounds; ++round) {
+  const int rounds = options_.rounds * (options_.quick ? 1 : plan.round_factor);
+  const int tries_max = rounds * kTriesForEachRound;
+  for (int round = 1; static_cast<int>(row.stores.size()) < rounds; ++round) {
     const double others = cpu_seconds_of_others();
     const double begin = wall_seconds_now();
     Sample floor;
@@ -174,7 +175,7 @@ void Report::run(const RowPlan& plan) {
         (cpu_seconds_of_others() - others) / std::max(wall_seconds_now() - begin, 1e-3);
     const bool noisy = foreign > kForeignCoresMax;
     const int tries_left = tries_max - round;
-    const int missing = options_.rounds - static_cast<int>(row.stores.size());
+    const int missing = rounds - static_cast<int>(row.stores.size());
     if (noisy && !options_.quick && tries_left >= missing) {
       ++row.rounds_done_again;
       continue;
@@ -191,6 +192,7 @@ void Report::print(const Row& row) const {
   if (options_.json) return;
   const RowPlan& plan = row.plan;
   std::printf("%s: %s\n", plan.name.c_str(), plan.what.c_str());
+  if (plan.round_factor > 1) std::printf("    in %zu short rounds\n", row.stores.size());
   if (plan.floor) print_samples(plan.floor_name, row.floors);
   print_samples(plan.floor ? "DynaKV" : "", row.stores);
   if (plan.floor) {

@@ -53,7 +53,14 @@ struct RowPlan {
   /// Called with the round's number, 0 for the one that is thrown away.
   std::function<Sample(int)> floor;
   std::function<Sample(int)> store;
+  /// So many times as many rounds as other rows have. The machine's speed drifts, so many short
+  /// rounds tell more than a few long ones. But then each side shares the other's flushes and
+  /// compactions: that is fair only where both have the same.
+  int round_factor = 1;
 };
+
+/// RowPlan::round_factor where the goal is near, and the store is compared with itself.
+inline constexpr int kShortRounds = 60;
 
 struct Row {
   RowPlan plan;

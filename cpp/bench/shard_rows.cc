@@ -56,10 +56,11 @@ void run_shard_rows(Report& report) {
          .goal = 1,
          .floor_name = "one shard",
          .floor = [&, kind, count](int round) { return one.run(kind, count, round); },
-         .store = [&, kind, count](int round) { return two.run(kind, count, round); }});
+         .store = [&, kind, count](int round) { return two.run(kind, count, round); },
+         .round_factor = kind == FloorKind::kGet ? kShortRounds : 1});
   };
   row("shards_put", FloorKind::kPut, report.options().count(60'000));
-  row("shards_get", FloorKind::kGet, report.options().count(200'000));
+  row("shards_get", FloorKind::kGet, 20'000);
 }
 
 }  // namespace dynakv::bench
