@@ -16,6 +16,7 @@
 #include "dynakv/adapters/rocksdb_health.h"
 #include "dynakv/adapters/rocksdb_log_env.h"
 #include "dynakv/adapters/rocksdb_log_gaps.h"
+#include "dynakv/adapters/rocksdb_lookups.h"
 #include "dynakv/adapters/rocksdb_manifest.h"
 #include "dynakv/adapters/rocksdb_mark.h"
 #include "dynakv/adapters/rocksdb_memtable.h"
@@ -56,6 +57,7 @@ struct RocksDbStore::Parts {
   }
   Status open_database();
   Status flush(bool waits);
+  void fetch(BytesView object_key);
   /// After each change of the set of tables, on RocksDB's threads.
   void note_tables();
   void note_size();
@@ -78,10 +80,9 @@ struct RocksDbStore::Parts {
   /// What is above serves its threads until it is gone.
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<RocksDbReadAhead> ahead;
-  /// What is_slow() has found, for the next get() of the same step. Later changes are in `pending`,
-  /// which is asked first.
-  std::optional<std::pair<Bytes, std::optional<Bytes>>> found;
   RocksDbFetched fetched{options.block_cache_bytes / kFetchedShare};
+  /// Later changes are in `pending`, which is asked first.
+  std::optional<RocksDbLookups> lookups;
   /// Both tell fetch() whether to leave blocks in the cache.
   std::atomic<bool> is_far_larger_than_cache{false};
   std::atomic<bool> last_fetched_was_small{false};
@@ -153,6 +154,7 @@ Status RocksDbStore::Parts::open_database() {
   if (!extent) return fail(extent.error());
   if (Status begun = mark->begin(sequence, *extent); !begun) return begun;
   ahead = std::make_unique<RocksDbReadAhead>(*db, family(Space::objects));
+  lookups.emplace(*db, family(Space::objects), fetched);
   note_size();
   is_open = true;
   return {};
@@ -179,10 +181,7 @@ Result<std::unique_ptr<RocksDbStore>> RocksDbStore::open(RocksDbOptions options)
 Result<std::optional<Bytes>> RocksDbStore::get(Space space, BytesView key) {
   if (const PendingChange* change = parts_->pending.find(space, key)) return change->record();
   if (space == Space::objects) {
-    if (parts_->found && parts_->found->first == key) {
-      return std::exchange(parts_->found, std::nullopt)->second;
-    }
-    if (auto fetched = parts_->fetched.take(key)) return fetched;
+    if (auto known = parts_->lookups->take(key)) return std::move(*known);
   }
   stop_counting_on_this_thread();
   Bytes value;
@@ -226,48 +225,52 @@ bool RocksDbStore::has_reads() const { return parts_->ahead->has_waiting(); }
 
 void RocksDbStore::finish_reads() { parts_->ahead->read_waiting(); }
 
-bool RocksDbStore::is_slow(BytesView object_key) {
-  if (parts_->pending.find(Space::objects, object_key) != nullptr) return false;
-  if (auto fetched = parts_->fetched.take(object_key)) {
-    parts_->found.emplace(object_key, std::move(fetched));
-    return false;
-  }
+void RocksDbStore::expect(std::span<const Bytes> object_keys) {
   stop_counting_on_this_thread();
-  rocksdb::ReadOptions options = read_options();
-  options.read_tier = rocksdb::kBlockCacheTier;
-  Bytes value;
-  const rocksdb::Status status =
-      parts_->db->Get(options, &parts_->family(Space::objects), slice_of(object_key), &value);
-  if (status.ok()) {
-    parts_->found.emplace(object_key, std::move(value));
-  } else if (status.IsNotFound()) {
-    parts_->found.emplace(object_key, std::nullopt);
-  }
-  return status.IsIncomplete();
+  parts_->lookups->expect(object_keys);
 }
 
-void RocksDbStore::fetch(BytesView object_key) {
-  Parts& p = *parts_;
+bool RocksDbStore::is_slow(BytesView object_key) {
+  if (parts_->pending.find(Space::objects, object_key) != nullptr) return false;
   stop_counting_on_this_thread();
+  return parts_->lookups->is_slow(object_key);
+}
+
+void RocksDbStore::fetch(std::span<const Bytes> object_keys) {
+  if (object_keys.empty()) return;
+  stop_counting_on_this_thread();
+  // The first one is waited for in any case, so it is looked up only once.
+  std::vector<BytesView> awaited{object_keys.front()};
+  for (const Bytes& key : object_keys.subspan(1)) {
+    ReadsWithoutWaiting reads(ReadsWithoutWaiting::Reach::system);
+    parts_->fetch(key);
+    if (reads.has_put_off_any()) awaited.push_back(key);
+  }
+  for (const BytesView key : awaited) parts_->fetch(key);
+}
+
+void RocksDbStore::Parts::fetch(BytesView object_key) {
   rocksdb::PinnableSlice value;
   const auto read = [&](bool fills_cache) {
-    rocksdb::ReadOptions options = read_options();
-    options.fill_cache = fills_cache;
+    rocksdb::ReadOptions how = read_options();
+    how.fill_cache = fills_cache;
     value.Reset();
-    return p.db->Get(options, &p.family(Space::objects), slice_of(object_key), &value);
+    return db->Get(how, &family(Space::objects), slice_of(object_key), &value);
   };
-  const RocksDbFetched::Ticket ticket = p.fetched.begin(object_key);
+  const RocksDbFetched::Ticket ticket = fetched.begin(object_key);
   // Nobody knows yet how large the object is; most are like the last one.
-  const bool fills_cache = !p.is_far_larger_than_cache || !p.last_fetched_was_small;
+  const bool fills_cache = !is_far_larger_than_cache || !last_fetched_was_small;
   const rocksdb::Status status = read(fills_cache);
-  const std::size_t bytes_max = p.options.small_object_bytes_max;
+  if (!status.ok() && !status.IsNotFound()) {
+    return fetched.give_up(object_key, ticket);  // whoever asks meets the error, if it lasts
+  }
+  const std::size_t bytes_max = options.small_object_bytes_max;
   const bool is_small = bytes_max > 0 && value.size() <= bytes_max;
-  p.last_fetched_was_small.store(is_small, std::memory_order_relaxed);
-  if (is_small && status.ok()) return p.fetched.keep(object_key, ticket, value.ToString());
-  // Whoever asks finds the answer in RocksDB's cache, or meets the error. That a key is absent,
-  // no other memory keeps.
-  p.fetched.give_up(object_key, ticket);
-  if (!fills_cache && (status.ok() || status.IsNotFound())) read(true).PermitUncheckedError();
+  last_fetched_was_small.store(is_small, std::memory_order_relaxed);
+  if (is_small && status.ok()) return fetched.keep(object_key, ticket, value.ToString());
+  // Whoever asks finds the answer in RocksDB's cache. That a key is absent, no other memory keeps.
+  fetched.give_up(object_key, ticket);
+  if (!fills_cache) read(true).PermitUncheckedError();
 }
 
 StoreCondition RocksDbStore::condition() const { return parts_->health->condition(*parts_->db); }
@@ -275,8 +278,8 @@ StoreCondition RocksDbStore::condition() const { return parts_->health->conditio
 bool RocksDbStore::has_pending() const { return !parts_->pending.is_empty(); }
 
 Status RocksDbStore::write_step() {
-  // Whoever asked for it has had it by now, or does not want it; it may be large.
-  parts_->found.reset();
+  // Also when nothing is written: whoever wanted an answer has had it by now, and it may be large.
+  parts_->lookups->forget();
   RocksDbHealth& health = *parts_->health;
   if (const auto failure = health.failure()) return fail(*failure);
   if (!has_pending()) return {};

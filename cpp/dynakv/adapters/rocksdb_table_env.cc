@@ -7,26 +7,52 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/adapters/rocksdb_system_table.h"
+
 namespace dynakv {
 namespace {
 
+constinit thread_local ReadsWithoutWaiting* reads_without_waiting = nullptr;
+
 class TableFile final : public rocksdb::RandomAccessFileWrapper {
  public:
-  TableFile(std::unique_ptr<rocksdb::RandomAccessFile> file, std::string path, std::uint64_t size)
+  /// `of_system` is the same file, or null where it is of another kind.
+  TableFile(std::unique_ptr<rocksdb::RandomAccessFile> file, const RocksDbSystemTable* of_system,
+            std::string path, std::uint64_t size)
       : RandomAccessFileWrapper(file.get()),
         file_(std::move(file)),
+        of_system_(of_system),
         path_(std::move(path)),
         size_(size) {}
 
   rocksdb::Status Read(std::uint64_t offset, std::size_t bytes, rocksdb::Slice* result,
                        char* scratch) const override {
+    if (ReadsWithoutWaiting* reads = reads_without_waiting) {
+      const bool asks_system = reads->reach() == ReadsWithoutWaiting::Reach::system;
+      if (asks_system && of_system_ != nullptr &&
+          of_system_->read_at_once(offset, bytes, scratch)) {
+        *result = {scratch, bytes};
+        return rocksdb::Status::OK();
+      }
+      if (!asks_system || file_->Prefetch(offset, bytes).ok()) {
+        reads->note_put_off();
+        *result = {};
+        return rocksdb::Status::TryAgain();
+      }
+    }
     rocksdb::Status status = file_->Read(offset, bytes, result, scratch);
     if (!status.ok() || result->size() == bytes || offset + result->size() >= size_) return status;
     return rocksdb::Status::Corruption(path_ + " has become shorter since it was opened");
   }
 
+  /// The base class hands each to Read(); the wrapper would go past that.
+  rocksdb::Status MultiRead(rocksdb::ReadRequest* reads, std::size_t count) override {
+    return RandomAccessFile::MultiRead(reads, count);
+  }
+
  private:
   const std::unique_ptr<rocksdb::RandomAccessFile> file_;
+  const RocksDbSystemTable* const of_system_;
   const std::string path_;
   const std::uint64_t size_;
 };
@@ -40,10 +66,14 @@ class TableOpener final : public rocksdb::EnvWrapper {
   rocksdb::Status NewRandomAccessFile(const std::string& path,
                                       std::unique_ptr<rocksdb::RandomAccessFile>* file,
                                       const rocksdb::EnvOptions& options) override {
+    auto own = target() == Env::Default() ? RocksDbSystemTable::open(path) : nullptr;
+    const RocksDbSystemTable* of_system = own.get();
+    std::unique_ptr<rocksdb::RandomAccessFile> opened = std::move(own);
+    rocksdb::Status status;
+    if (opened == nullptr) status = EnvWrapper::NewRandomAccessFile(path, &opened, options);
     std::uint64_t size = 0;
-    rocksdb::Status status = EnvWrapper::NewRandomAccessFile(path, file, options);
     if (status.ok()) status = GetFileSize(path, &size);
-    if (status.ok()) *file = std::make_unique<TableFile>(std::move(*file), path, size);
+    if (status.ok()) *file = std::make_unique<TableFile>(std::move(opened), of_system, path, size);
     return status;
   }
 };
@@ -69,6 +99,12 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
 };
 
 }  // namespace
+
+ReadsWithoutWaiting::ReadsWithoutWaiting(Reach reach) : reach_(reach) {
+  reads_without_waiting = this;
+}
+
+ReadsWithoutWaiting::~ReadsWithoutWaiting() { reads_without_waiting = nullptr; }
 
 RocksDbTableEnv::RocksDbTableEnv(rocksdb::Env& base) : EnvWrapper(&base) {
   file_system_ = std::make_shared<TableFileSystem>(base);

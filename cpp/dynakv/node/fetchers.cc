@@ -1,15 +1,18 @@
 #include "dynakv/node/fetchers.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace dynakv {
 
-Fetchers::Fetchers(int thread_count, std::function<void(BytesView)> fetch,
-                   std::function<void()> notify)
-    : fetch_(std::move(fetch)), notify_(std::move(notify)) {
-  for (int i = 0; i < thread_count; ++i) {
-    helpers_.push_back(std::make_unique<Helper>(
-        "dynakv fetch", [this] { return work(); }, notify_));
+Fetchers::Fetchers(int thread_count, FetchAll fetch, std::function<void()> notify)
+    : fetch_(std::move(fetch)),
+      notify_(std::move(notify)),
+      fetchers_(static_cast<std::size_t>(thread_count)) {
+  for (Fetcher& fetcher : fetchers_) {
+    fetcher.helper = std::make_unique<Helper>(
+        "dynakv fetch", [this, &fetcher] { return work(fetcher); }, notify_);
   }
 }
 
@@ -20,21 +23,14 @@ Fetchers::~Fetchers() {
 
 void Fetchers::add(StepRunner::Fetch wish) {
   const std::lock_guard lock(mutex_);
-  missing_.emplace(wish.id, wish.keys.size());
-  for (Bytes& key : wish.keys) waiting_.push_back({wish.id, std::move(key)});
+  waiting_.push_back(std::move(wish));
 }
 
 Status Fetchers::advance() {
-  std::size_t waiting = 0;
-  {
-    const std::lock_guard lock(mutex_);
-    waiting = waiting_.size();
-  }
-  for (const auto& helper : helpers_) {
-    if (const auto result = helper->take_result(); result && !*result) return *result;
-    if (helper->is_busy() || waiting == 0) continue;
-    helper->request();
-    --waiting;
+  for (Fetcher& fetcher : fetchers_) {
+    Helper& helper = *fetcher.helper;
+    if (const auto result = helper.take_result(); result && !*result) return *result;
+    if (!helper.is_busy() && take_batch(fetcher)) helper.request();
   }
   return {};
 }
@@ -44,20 +40,27 @@ std::vector<std::uint64_t> Fetchers::take_ended() {
   return std::exchange(ended_, {});
 }
 
-Status Fetchers::work() {
-  std::unique_lock lock(mutex_);
-  while (!waiting_.empty()) {
-    const Wanted next = std::move(waiting_.front());
-    waiting_.pop_front();
-    lock.unlock();
-    fetch_(next.key);
-    lock.lock();
-    if (--missing_.at(next.wish) > 0) continue;
-    missing_.erase(next.wish);
-    ended_.push_back(next.wish);
-    if (ended_.size() == 1) notify_();
+bool Fetchers::take_batch(Fetcher& fetcher) {
+  fetcher.wishes.clear();
+  fetcher.keys.clear();
+  const std::lock_guard lock(mutex_);
+  for (; !waiting_.empty() && fetcher.keys.size() < kFetchBatchCount; waiting_.pop_front()) {
+    fetcher.wishes.push_back(waiting_.front().id);
+    std::ranges::move(waiting_.front().keys, std::back_inserter(fetcher.keys));
   }
-  return {};
+  return !fetcher.wishes.empty();
+}
+
+Status Fetchers::work(Fetcher& fetcher) {
+  for (;;) {
+    fetch_(fetcher.keys);
+    {
+      const std::lock_guard lock(mutex_);
+      ended_.insert(ended_.end(), fetcher.wishes.begin(), fetcher.wishes.end());
+    }
+    if (!take_batch(fetcher)) return {};  // the helper notifies
+    notify_();
+  }
 }
 
 }  // namespace dynakv

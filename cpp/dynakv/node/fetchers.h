@@ -1,5 +1,8 @@
 // Threads that fetch objects from the disk for a node's loop, so that the loop can go on.
 //
+// Wishes that wait are fetched together, so that the disk has all their reads at a time. None waits
+// for others to come, nor for a thread while one is free.
+//
 // Threads: all calls belong to one thread; the work is done on others.
 #pragma once
 
@@ -7,9 +10,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <vector>
 
 #include "dynakv/node/helper.h"
@@ -19,12 +22,16 @@ namespace dynakv {
 
 /// Threads of a node. More would gain little: most disks are busy then.
 inline constexpr int kFetcherCount = 4;
+/// A thread takes no further wish once it has so many objects: each waits for all the others.
+inline constexpr std::size_t kFetchBatchCount = 32;
 
 class Fetchers {
  public:
+  using FetchAll = std::function<void(std::span<const Bytes> object_keys)>;
+
   /// `fetch` is called on all of them at a time. `notify` is called on one when it has ended
   /// something after a take_ended().
-  Fetchers(int thread_count, std::function<void(BytesView)> fetch, std::function<void()> notify);
+  Fetchers(int thread_count, FetchAll fetch, std::function<void()> notify);
   /// Waits for what has begun, and drops the rest.
   ~Fetchers();
 
@@ -36,23 +43,24 @@ class Fetchers {
   std::vector<std::uint64_t> take_ended();
 
  private:
-  /// The threads share the objects of one wish.
-  struct Wanted {
-    std::uint64_t wish = 0;
-    Bytes key;
+  /// A thread, and what it fetches next. That is the thread's own while it is busy.
+  struct Fetcher {
+    std::vector<std::uint64_t> wishes;
+    std::vector<Bytes> keys;
+    std::unique_ptr<Helper> helper;
   };
 
-  Status work();
+  /// False when nothing waits.
+  bool take_batch(Fetcher& fetcher);
+  Status work(Fetcher& fetcher);
 
-  const std::function<void(BytesView)> fetch_;
+  const FetchAll fetch_;
   const std::function<void()> notify_;
   std::mutex mutex_;
-  std::deque<Wanted> waiting_;
-  /// How many objects each wish still waits for.
-  std::map<std::uint64_t, std::size_t> missing_;
+  std::deque<StepRunner::Fetch> waiting_;
   std::vector<std::uint64_t> ended_;
   /// Last: they use the others.
-  std::vector<std::unique_ptr<Helper>> helpers_;
+  std::vector<Fetcher> fetchers_;
 };
 
 }  // namespace dynakv

@@ -147,15 +147,32 @@ void Links::handle_bytes(ConnectionId connection, BytesView bytes) {
   link.bytes_received += bytes.size();
   link.reader.feed(bytes, handler_.has_room());
   for (;;) {
-    auto next = link.reader.next();
-    if (!next) {
+    const Result<bool> has_more = read_ahead(link);
+    if (ahead_.size() > 1) handler_.expect(ahead_);
+    const bool is_there = std::ranges::all_of(ahead_, [&](Message& message) {
+      ++counters_.messages_received;
+      return handle_message(link, std::move(message));
+    });
+    ahead_.clear();
+    if (!is_there) return;
+    if (!has_more) {
       ++counters_.protocol_errors;
-      return refuse(link, {next.error(), {}});
+      return refuse(link, {has_more.error(), {}});
     }
-    if (!next->has_value()) return end_input(link);
-    ++counters_.messages_received;
-    if (!handle_message(link, std::move(**next))) return;
+    if (!*has_more) return end_input(link);
   }
+}
+
+Result<bool> Links::read_ahead(Link& link) {
+  // Until the handshake has ended, each message decides what the next one may be.
+  const std::size_t count_max = link.handshake.is_ready() ? kMessagesAheadMax : 1;
+  while (ahead_.size() < count_max) {
+    auto next = link.reader.next();
+    if (!next) return fail(next.error());
+    if (!next->has_value()) return false;
+    ahead_.push_back(std::move(**next));
+  }
+  return true;
 }
 
 void Links::end_input(Link& link) {

@@ -55,6 +55,10 @@ inline constexpr Duration kRedialPauseMax = seconds(1);
 /// kRedialPauseMax.
 inline constexpr Duration kContactPause = milliseconds(100);
 
+/// Messages that are decoded before the first of them is handled. RocksDB looks up so many
+/// together.
+inline constexpr std::size_t kMessagesAheadMax = 32;
+
 class LinksHandler {
  public:
   virtual ~LinksHandler() = default;
@@ -66,6 +70,8 @@ class LinksHandler {
   /// The dialled link to a node works in both directions, or has ended.
   virtual void handle_peer_up(const Hello& hello) = 0;
   virtual void handle_peer_down(const NodeId& peer) = 0;
+  /// These have come together, and are about to be handled.
+  virtual void expect(std::span<const Message>) {}
   virtual void handle_peer_message(const NodeId& from, Message&& message) = 0;
   /// Whether the client who has shown this may come in, behind TLS, and then whether it may send
   /// this. It is told the error.
@@ -194,6 +200,9 @@ class Links final : private TransportHandler {
   void handle_bytes(ConnectionId connection, BytesView bytes) override;
   void handle_closed(ConnectionId connection, const std::string& reason) override;
 
+  /// Decodes the next few messages into `ahead_`. False when more bytes are needed. Errors: as for
+  /// FrameReader::next(); the messages before it are good.
+  Result<bool> read_ahead(Link& link);
   /// Its input was read to the end.
   void end_input(Link& link);
   void count_input(Link& link, std::size_t bytes) {
@@ -237,6 +246,8 @@ class Links final : private TransportHandler {
   LinkCounters counters_;
   std::size_t input_bytes_ = 0;
   LinkFaults faults_;
+  /// Decoded, and not yet handled.
+  std::vector<Message> ahead_;
   /// Reused for messages that go to several peers.
   Bytes frame_;
   /// Last: its end may not call into what is gone already.

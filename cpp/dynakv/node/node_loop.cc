@@ -88,7 +88,7 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
         },
         wake);
     fetchers_ = std::make_unique<Fetchers>(
-        kFetcherCount, [this](BytesView object_key) { store_->fetch(object_key); }, wake);
+        kFetcherCount, [this](std::span<const Bytes> keys) { store_->fetch(keys); }, wake);
   }
   links_.set_faults(options_.link_faults);
   follow_peers();

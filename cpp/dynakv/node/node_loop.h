@@ -99,6 +99,7 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   void handle_refusal(const Refusal& refusal) override;
   void handle_peer_up(const Hello& hello) override;
   void handle_peer_down(const NodeId& peer) override;
+  void expect(std::span<const Message> messages) override { runner_->expect(messages); }
   void handle_peer_message(const NodeId& from, Message&& message) override;
   Status check_client(const ClientProof& proof) override;
   Status check_client(const ClientProof& proof, const Body& body) override;

@@ -19,22 +19,6 @@ bool is_part_of_request(const Body& body) {
          std::holds_alternative<ReplicaMultiGet>(body);
 }
 
-/// The key of the object that the receiver of this reads, or joins something into.
-std::optional<KeyRef> object_read_by(const Body& body) {
-  return std::visit(
-      [](const auto& message) -> std::optional<KeyRef> {
-        using M = std::decay_t<decltype(message)>;
-        if constexpr (std::is_same_v<M, GetRequest> || std::is_same_v<M, WriteRequest>) {
-          return KeyRef(message.head.bucket, message.head.key);
-        } else if constexpr (std::is_same_v<M, ReplicaGet> || std::is_base_of_v<ReplicaPut, M>) {
-          return KeyRef(message.envelope.bucket, message.envelope.key);
-        } else {
-          return std::nullopt;
-        }
-      },
-      body);
-}
-
 }  // namespace
 
 void NodeCore::Parts::route_to(Machine& machine) {
@@ -228,21 +212,6 @@ std::optional<ReadAhead> NodeCore::reads_of(Now now, const NodeId& from,
   return parts_->scans.reads_of(now, message);
 }
 
-bool NodeCore::needs_object(const Message& message, Bytes& store_key) const {
-  const auto key = object_read_by(message.body);
-  if (!key) return false;
-  // All of these wait for memory together with the lookup below.
-  parts_->view.expect(key->slot());
-  if (std::holds_alternative<WriteRequest>(message.body) ||
-      std::holds_alternative<ReplicaPut>(message.body)) {
-    parts_->actors.expect(key->slot());
-    parts_->trees.expect(key->slot());
-  }
-  if (has_in_memory(*key)) return false;
-  write_object_key(*key, store_key);
-  return true;
-}
-
 void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
   Parts& p = *parts_;
   if (p.identity.failure()) return;
@@ -321,22 +290,6 @@ void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet req
   for (SingleGet& get : request.gets) {
     handle_request(now, from, alone(request, std::move(get)), out);
   }
-}
-
-void NodeCore::expect(const MultiGet& request) {
-  std::vector<KeyRef> keys;
-  keys.reserve(request.gets.size());
-  for (const SingleGet& get : request.gets) keys.emplace_back(request.terms.head.bucket, get.key);
-  parts_->objects.expect(keys);
-}
-
-bool NodeCore::has_in_memory(const KeyRef& key) const {
-  return parts_->objects.recent(key) != nullptr;
-}
-
-Whereabouts NodeCore::look_for(const KeyRef& key) {
-  parts_->view.expect(key.slot());
-  return parts_->objects.look_for(key);
 }
 
 void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& message, Outbox& out) {

@@ -101,7 +101,8 @@ class NodeCore {
   /// Whether the message reads one object that is not in memory. Its key in the store is then
   /// `store_key`.
   bool needs_object(const Message& message, Bytes& store_key) const;
-  /// These gets will soon be handed in; the processor fetches what they look up meanwhile.
+  /// These will soon be handed in: what they look up is looked up together.
+  void expect(std::span<const Message> messages);
   void expect(const MultiGet& request);
   bool has_in_memory(const KeyRef& key) const;
   /// See ObjectTable::look_for().
@@ -142,6 +143,9 @@ class NodeCore {
   std::map<std::string, std::uint64_t> counters() const;
 
  private:
+  /// The processor fetches what is known of the slot, as far as this message needs it.
+  void expect_slot(const Body& body, Slot slot) const;
+
   struct Parts;
   std::unique_ptr<Parts> parts_;
 };

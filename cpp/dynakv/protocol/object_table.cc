@@ -65,6 +65,11 @@ Result<BytesView> ObjectTable::read(Place& place) {
   return BytesView(read);
 }
 
+void ObjectTable::expect(std::span<const KeyRef> keys) {
+  const std::vector<Bytes> missing = recent_.expect(keys);
+  if (missing.size() > 1) store_.expect(missing);
+}
+
 Whereabouts ObjectTable::look_for(const KeyRef& key) {
   if (RecentObject* known = recent(key); known != nullptr || recent_.is_off()) return {known};
   Place place = find(key);

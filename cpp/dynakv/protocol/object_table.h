@@ -111,8 +111,8 @@ class ObjectTable {
   RecentObject* at_hand(const KeyRef& key) { return look_for(key).recent; }
   /// The same, with the reason where there is none.
   Whereabouts look_for(const KeyRef& key);
-  /// recent() will soon be asked for these: see RecentObjects::expect().
-  void expect(std::span<const KeyRef> keys) const { recent_.expect(keys); }
+  /// These will soon be read. Lookups that are made together wait for memory together.
+  void expect(std::span<const KeyRef> keys);
 
   /// A scan met something in the slot that it cannot read.
   void note_damage(Slot slot);

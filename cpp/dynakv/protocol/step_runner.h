@@ -57,6 +57,9 @@ class StepRunner final : public Greeter {
   /// Begins the first step. Errors: as NodeCore::start.
   Status start(Now now, const StartEvidence& evidence);
 
+  /// These will be the next inputs. Only speed depends on it.
+  void expect(std::span<const Message> messages) { core_.expect(messages); }
+
   // Inputs. Each belongs to the step that is under way, and begins one where there is none.
   void handle_message(Now now, const NodeId& from, Message&& message);
   void handle_peer_up(Now now, const Hello& hello);

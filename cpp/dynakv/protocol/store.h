@@ -19,6 +19,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -103,6 +104,9 @@ class Store : public Scanner {
     return false;
   }
 
+  /// These objects will soon be asked for, in about this order. Only speed depends on it.
+  virtual void expect(std::span<const Bytes> object_keys) { (void)object_keys; }
+
   /// Whether get() of this object would wait for the disk.
   virtual bool is_slow(BytesView object_key) {
     (void)object_key;
@@ -129,9 +133,9 @@ class DurableStore : public Store {
 
   /// Whether is_slow() may ever say so.
   virtual bool is_on_disk() const { return false; }
-  /// Soon after that, get() of the object seldom waits for the disk. May be called from other
+  /// Soon after that, get() of these objects seldom waits for the disk. May be called from other
   /// threads while the store is used.
-  virtual void fetch(BytesView object_key) { (void)object_key; }
+  virtual void fetch(std::span<const Bytes> object_keys) { (void)object_keys; }
 
   /// Makes a copy of everything that was written before, in a directory that does not exist yet.
   /// May be called from another thread while the store is used. REQUIRES: is_on_disk(). Errors:

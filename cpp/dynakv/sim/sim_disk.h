@@ -63,6 +63,8 @@ class SimDisk final : public DurableStore {
   /// `store` may be null; then there is only the model.
   explicit SimDisk(std::unique_ptr<SimStore> store = nullptr) : store_(std::move(store)) {}
 
+  bool has_store() const { return store_ != nullptr; }
+
   /// A process begins to use the disk. Errors: the store refuses its files.
   Status open(const std::string& boot_id);
   /// It ends properly; the pending batch is lost.
@@ -77,8 +79,9 @@ class SimDisk final : public DurableStore {
   bool has_reads() const override;
   void finish_reads() override;
   bool is_on_disk() const override { return true; }
+  void expect(std::span<const Bytes> object_keys) override;
   bool is_slow(BytesView object_key) override;
-  void fetch(BytesView object_key) override;
+  void fetch(std::span<const Bytes> object_keys) override;
   StoreCondition condition() const override;
 
   bool has_pending() const override { return written_.has_pending(); }

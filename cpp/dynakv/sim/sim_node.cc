@@ -112,6 +112,7 @@ void SimNode::run_step(std::uint64_t run) {
   if (is_paused_) return;
   const Now now = world_.now_at(index_);
   sometimes(SimSometimes::step_took_inputs, inbox_.size() >= 3);
+  if (disk_.has_store()) expect_inbox();
   bool is_round = false;
   while (!inbox_.empty()) {
     Input input = std::move(inbox_.front());
@@ -126,6 +127,14 @@ void SimNode::run_step(std::uint64_t run) {
   if (world_.is_tracing()) remark_beliefs(now, is_round);
   finish_step();
   if (runner_ && !inbox_.empty() && !step_is_scheduled_) schedule_step({});
+}
+
+void SimNode::expect_inbox() {
+  std::vector<Message> messages;
+  for (const Input& input : inbox_) {
+    if (const auto* sent = std::get_if<FromPeer>(&input)) messages.push_back(sent->message);
+  }
+  runner_->expect(messages);
 }
 
 void SimNode::remark_beliefs(Now now, bool is_round) {
@@ -207,7 +216,7 @@ void SimNode::begin_reads() {
     const Duration delay = slowed(exponential(random_, options_.sync_delay_mean));
     world_.events().schedule_in(delay, [this, fetch = std::move(*fetch), run = run_] {
       if (!runner_ || run != run_) return;
-      for (const Bytes& key : fetch.keys) disk_.fetch(key);
+      disk_.fetch(fetch.keys);
       add_input(FetchEnded{fetch.id});
     });
   }

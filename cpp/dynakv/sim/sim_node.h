@@ -104,6 +104,8 @@ class SimNode {
   void add_input(Input input);
   void schedule_step(Duration delay);
   void run_step(std::uint64_t run);
+  /// As a real node does. Only a real store does anything with it.
+  void expect_inbox();
   /// Mostly zero; else up to a bound, in `permille` thousandths of the cases.
   Duration draw_lateness(std::uint32_t permille);
   void handle(Now now, Input& input);

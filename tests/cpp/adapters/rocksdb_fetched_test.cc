@@ -77,8 +77,9 @@ class Fetching : public testing::Test {
   static Bytes key_of(int number) {
     return std::to_string(number % 100) + "/" + std::to_string(number / 100);
   }
+  void fetch(int number) { store_->fetch(std::array{key_of(number)}); }
   bool stays_in_cache(int number) {
-    store_->fetch(key_of(number));
+    fetch(number);
     EXPECT_FALSE(store_->is_slow(key_of(number)));
     EXPECT_TRUE(store_->get(Space::objects, key_of(number))->has_value());
     return !store_->is_slow(key_of(number));
@@ -108,7 +109,7 @@ TEST_F(Fetching, ALargeStoreLeavesInTheCacheThatAKeyIsAbsent) {
   ASSERT_TRUE(store_->flush());
   (void)stays_in_cache(10);
   ASSERT_TRUE(store_->is_slow(key_of(30)));
-  store_->fetch(key_of(30));
+  fetch(30);
   EXPECT_FALSE(store_->is_slow(key_of(30)));
 }
 
@@ -116,7 +117,7 @@ TEST_F(Fetching, I20WhatCannotBeReadIsNotHandedOverAsAbsent) {
   fill(100);
   const std::string table = find_file(directory_.path(), "", ".sst");
   write_file(table, Bytes(read_file(table).size(), '\0'));
-  store_->fetch(key_of(10));
+  fetch(10);
   const auto read = store_->get(Space::objects, key_of(10));
   ASSERT_FALSE(read.has_value());
   EXPECT_EQ(read.error().code, ErrorCode::corruption);
@@ -127,7 +128,7 @@ TEST_F(Fetching, AGetSeesTheLastWriteWhateverOtherThreadsFetch) {
   std::array<std::jthread, 2> fetchers;
   for (std::jthread& fetcher : fetchers) {
     fetcher = std::jthread([this](const std::stop_token& stop) {
-      while (!stop.stop_requested()) store_->fetch(key_of(10));
+      while (!stop.stop_requested()) store_->fetch(std::array{key_of(20), key_of(10)});
     });
   }
   for (int version = 0; version < 3000; ++version) {
@@ -135,6 +136,7 @@ TEST_F(Fetching, AGetSeesTheLastWriteWhateverOtherThreadsFetch) {
     ASSERT_TRUE(store_->write_step());
     for (int look = 0; look < 3; ++look) {
       if (look == 1) (void)store_->is_slow(key_of(10));
+      if (look == 2) store_->expect(std::array{key_of(10), key_of(20)});
       ASSERT_EQ(store_->get(Space::objects, key_of(10))->value(), std::to_string(version));
     }
   }

@@ -211,8 +211,9 @@ TYPED_TEST(StoreContract, AgreesWithAMapOverManyRandomSteps) {
     }
     ASSERT_EQ(this->scan(first, last, count_max), expected) << first << " to " << last;
     // What is read ahead changes no answer, whenever it is read.
-    const Bytes asked = key();
-    if (this->store().is_slow(asked) || random.chance(1, 2)) this->store().fetch(asked);
+    const std::array asked{key(), key(), key()};
+    if (this->store().is_slow(asked[0]) || random.chance(1, 2)) this->store().fetch(asked);
+    if (random.chance(1, 2)) this->store().expect(std::array{key(), key(), key(), key()});
     if (random.chance(1, 2)) {
       const Bytes begin = key();
       const Bytes middle = std::max(begin, key());
@@ -276,7 +277,7 @@ TEST(RocksDbStore, SaysWhichObjectsWaitForTheDisk) {
   store = open_or_die(small_options(directory.path()));
   EXPECT_FALSE(store->is_slow("absent")) << "the filter says so";
   EXPECT_TRUE(store->is_slow("a"));
-  store->fetch("a");
+  store->fetch(std::array{Bytes("a")});
   EXPECT_FALSE(store->is_slow("a"));
   // What it found on the way is not an answer for later.
   store->put(Space::objects, "a", "new");

@@ -18,8 +18,9 @@ TEST(Fetchers, FetchEachObjectOnceAndSeveralAtATime) {
   std::atomic<int> at_once = 0;
   std::atomic<int> count = 0;
   std::atomic<int> notes = 0;
-  const auto fetch = [&](BytesView) {
-    ++count;
+  const auto fetch = [&](std::span<const Bytes> keys) {
+    EXPECT_LE(keys.size(), kFetchBatchCount);
+    count += static_cast<int>(keys.size());
     // The first ones go on when all threads are here.
     ++at_once;
     EXPECT_TRUE(wait_until([&] { return at_once >= kThreads; }));
@@ -44,22 +45,26 @@ TEST(Fetchers, FetchEachObjectOnceAndSeveralAtATime) {
   EXPECT_EQ(count, static_cast<int>(kWishes));
 }
 
-TEST(Fetchers, ShareTheObjectsOfOneWishWhichEndsWithTheLast) {
+TEST(Fetchers, TakeWhatWaitsTogetherAndLetLaterWishesGoPast) {
   std::atomic<bool> may_end = false;
-  const auto fetch = [&](BytesView key) {
-    EXPECT_TRUE(wait_until([&] { return key != "slow" || may_end; }));
+  const auto fetch = [&](std::span<const Bytes> keys) {
+    if (keys.front() != "slow") return;
+    EXPECT_TRUE(std::ranges::equal(keys, std::vector<Bytes>{"slow", "a", "b"}));
+    EXPECT_TRUE(wait_until([&] { return may_end.load(); }));
   };
   Fetchers fetchers(2, fetch, [] {});
-  fetchers.add({1, {"slow", "a", "b"}});
-  fetchers.add({2, {"c"}});
+  fetchers.add({1, {"slow", "a"}});
+  fetchers.add({2, {"b"}});
+  EXPECT_TRUE(fetchers.advance());
+  fetchers.add({3, {"c"}});
   EXPECT_TRUE(fetchers.advance());
   std::vector<std::uint64_t> ended;
   const auto has_ended = [&] { return !(ended = fetchers.take_ended()).empty(); };
   EXPECT_TRUE(wait_until(has_ended));
-  EXPECT_EQ(ended, std::vector<std::uint64_t>{2});
+  EXPECT_EQ(ended, std::vector<std::uint64_t>{3});
   may_end = true;
   EXPECT_TRUE(wait_until(has_ended));
-  EXPECT_EQ(ended, std::vector<std::uint64_t>{1});
+  EXPECT_EQ(ended, (std::vector<std::uint64_t>{1, 2}));
 }
 
 }  // namespace

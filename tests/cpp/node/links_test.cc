@@ -53,6 +53,7 @@ class Side final : private LinksHandler, private Greeter {
   void handle_peer_down(const NodeId& peer) override {
     events.push_back("down n" + std::to_string(peer.low));
   }
+  void expect(std::span<const Message> messages) override { expected.push_back(messages.size()); }
   void handle_peer_message(const NodeId& from, Message&&) override { heard_from.push_back(from); }
   void handle_dial_failed(const std::string&, const std::string& reason) override {
     dial_failure = reason;
@@ -64,6 +65,7 @@ class Side final : private LinksHandler, private Greeter {
  public:
   std::vector<std::string> events;
   std::vector<NodeId> heard_from;
+  std::vector<std::size_t> expected;
   std::string refused;
   std::string dial_failure;
   std::string address;
@@ -140,6 +142,18 @@ TEST_F(LinksTest, ATargetIsDialledAndMessagesPassOnceBothHaveSaidHello) {
 
 // I26: anybody can say the id of another. A node that came back after a loss of power says it too,
 // while its old link still looks alive.
+TEST_F(LinksTest, MessagesThatComeTogetherAreAnnouncedAndThoseBeforeGarbageCount) {
+  const auto a = side(kA);
+  const auto b = side(kB);
+  a->links.set_targets({{kB, b->address}});
+  ASSERT_TRUE(turns_until([&] { return a->links.is_up(kB); }));
+  for (std::size_t i = 0; i < kMessagesAheadMax + 3; ++i) a->sends(kB, StatusRequest{});
+  a->links.output(kB)->append(kFrameHeaderBytes, 'x');
+  ASSERT_TRUE(turns_until([&] { return b->links.counters().protocol_errors == 1; }));
+  EXPECT_EQ(b->heard_from.size(), kMessagesAheadMax + 3);
+  EXPECT_EQ(b->expected, (std::vector<std::size_t>{kMessagesAheadMax, 3}));
+}
+
 TEST_F(LinksTest, WhoSaysAnIdAgainEndsNoLinkAndIsAnsweredWhereNobodyWasDialled) {
   const auto a = side(kA);
   const auto b = side(kB);
