@@ -48,7 +48,9 @@ class CountingStore final : public DurableStore {
   bool is_on_disk() const override { return store_.is_on_disk(); }
   void expect(std::span<const Bytes> object_keys) override { store_.expect(object_keys); }
   bool is_slow(BytesView object_key) override { return store_.is_slow(object_key); }
-  void fetch(std::span<const Bytes> object_keys) override { store_.fetch(object_keys); }
+  std::size_t fetch(std::span<const Bytes> object_keys) override {
+    return store_.fetch(object_keys);
+  }
   StoreCondition condition() const override {
     return beside_work([this] { return store_.condition(); });
   }

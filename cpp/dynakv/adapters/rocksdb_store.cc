@@ -57,7 +57,8 @@ struct RocksDbStore::Parts {
   }
   Status open_database();
   Status flush(bool waits);
-  void fetch(BytesView object_key);
+  /// Returns the object's size; 0 where none was read.
+  std::size_t fetch(BytesView object_key);
   /// After each change of the set of tables, on RocksDB's threads.
   void note_tables();
   void note_size();
@@ -236,20 +237,22 @@ bool RocksDbStore::is_slow(BytesView object_key) {
   return parts_->lookups->is_slow(object_key);
 }
 
-void RocksDbStore::fetch(std::span<const Bytes> object_keys) {
-  if (object_keys.empty()) return;
+std::size_t RocksDbStore::fetch(std::span<const Bytes> object_keys) {
+  if (object_keys.empty()) return 0;
   stop_counting_on_this_thread();
   // The first one is waited for in any case, so it is looked up only once.
   std::vector<BytesView> awaited{object_keys.front()};
+  std::size_t bytes = 0;
   for (const Bytes& key : object_keys.subspan(1)) {
     ReadsWithoutWaiting reads(ReadsWithoutWaiting::Reach::system);
-    parts_->fetch(key);
+    bytes += parts_->fetch(key);
     if (reads.has_put_off_any()) awaited.push_back(key);
   }
-  for (const BytesView key : awaited) parts_->fetch(key);
+  for (const BytesView key : awaited) bytes += parts_->fetch(key);
+  return bytes;
 }
 
-void RocksDbStore::Parts::fetch(BytesView object_key) {
+std::size_t RocksDbStore::Parts::fetch(BytesView object_key) {
   rocksdb::PinnableSlice value;
   const auto read = [&](bool fills_cache) {
     rocksdb::ReadOptions how = read_options();
@@ -262,15 +265,21 @@ void RocksDbStore::Parts::fetch(BytesView object_key) {
   const bool fills_cache = !is_far_larger_than_cache || !last_fetched_was_small;
   const rocksdb::Status status = read(fills_cache);
   if (!status.ok() && !status.IsNotFound()) {
-    return fetched.give_up(object_key, ticket);  // whoever asks meets the error, if it lasts
+    fetched.give_up(object_key, ticket);  // whoever asks meets the error, if it lasts
+    return 0;
   }
   const std::size_t bytes_max = options.small_object_bytes_max;
   const bool is_small = bytes_max > 0 && value.size() <= bytes_max;
   last_fetched_was_small.store(is_small, std::memory_order_relaxed);
-  if (is_small && status.ok()) return fetched.keep(object_key, ticket, value.ToString());
-  // Whoever asks finds the answer in RocksDB's cache. That a key is absent, no other memory keeps.
-  fetched.give_up(object_key, ticket);
-  if (!fills_cache) read(true).PermitUncheckedError();
+  if (is_small && status.ok()) {
+    fetched.keep(object_key, ticket, value.ToString());
+  } else {
+    // Whoever asks finds the answer in RocksDB's cache. That a key is absent, no other memory
+    // keeps.
+    fetched.give_up(object_key, ticket);
+    if (!fills_cache) read(true).PermitUncheckedError();
+  }
+  return value.size();
 }
 
 StoreCondition RocksDbStore::condition() const { return parts_->health->condition(*parts_->db); }

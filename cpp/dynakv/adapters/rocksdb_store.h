@@ -95,7 +95,7 @@ class RocksDbStore final : public DurableStore {
   /// True also for what the system has in its cache of files: only RocksDB's own is looked at.
   bool is_slow(BytesView object_key) override;
   /// Asks the disk for all of them before it waits for any. May be called from other threads.
-  void fetch(std::span<const Bytes> object_keys) override;
+  std::size_t fetch(std::span<const Bytes> object_keys) override;
 
   /// `disk_full` ends by itself when space returns. It asks the file system only now and then.
   StoreCondition condition() const override;

@@ -44,7 +44,10 @@ bool Fetchers::take_batch(Fetcher& fetcher) {
   fetcher.wishes.clear();
   fetcher.keys.clear();
   const std::lock_guard lock(mutex_);
-  for (; !waiting_.empty() && fetcher.keys.size() < kFetchBatchCount; waiting_.pop_front()) {
+  const auto has_room = [&](std::size_t count) {
+    return count < kFetchBatchCount && count * usual_bytes_ < kFetchBatchBytes;
+  };
+  for (; !waiting_.empty() && has_room(fetcher.keys.size()); waiting_.pop_front()) {
     fetcher.wishes.push_back(waiting_.front().id);
     std::ranges::move(waiting_.front().keys, std::back_inserter(fetcher.keys));
   }
@@ -53,9 +56,10 @@ bool Fetchers::take_batch(Fetcher& fetcher) {
 
 Status Fetchers::work(Fetcher& fetcher) {
   for (;;) {
-    fetch_(fetcher.keys);
+    const std::size_t bytes = fetch_(fetcher.keys);
     {
       const std::lock_guard lock(mutex_);
+      usual_bytes_ = bytes / std::max<std::size_t>(1, fetcher.keys.size());
       ended_.insert(ended_.end(), fetcher.wishes.begin(), fetcher.wishes.end());
     }
     if (!take_batch(fetcher)) return {};  // the helper notifies

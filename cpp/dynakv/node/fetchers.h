@@ -24,10 +24,14 @@ namespace dynakv {
 inline constexpr int kFetcherCount = 4;
 /// A thread takes no further wish once it has so many objects: each waits for all the others.
 inline constexpr std::size_t kFetchBatchCount = 32;
+/// Nor once they have so many bytes, if they are like the last ones. Large objects would push each
+/// other out of the store's cache before the loop hears of them.
+inline constexpr std::size_t kFetchBatchBytes = 1u << 20;
 
 class Fetchers {
  public:
-  using FetchAll = std::function<void(std::span<const Bytes> object_keys)>;
+  /// See DurableStore::fetch().
+  using FetchAll = std::function<std::size_t(std::span<const Bytes> object_keys)>;
 
   /// `fetch` is called on all of them at a time. `notify` is called on one when it has ended
   /// something after a take_ended().
@@ -59,6 +63,8 @@ class Fetchers {
   std::mutex mutex_;
   std::deque<StepRunner::Fetch> waiting_;
   std::vector<std::uint64_t> ended_;
+  /// Of an object of the last batch, on average.
+  std::size_t usual_bytes_ = 0;
   /// Last: they use the others.
   std::vector<Fetcher> fetchers_;
 };

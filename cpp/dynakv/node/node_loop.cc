@@ -88,7 +88,7 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
         },
         wake);
     fetchers_ = std::make_unique<Fetchers>(
-        kFetcherCount, [this](std::span<const Bytes> keys) { store_->fetch(keys); }, wake);
+        kFetcherCount, [this](std::span<const Bytes> keys) { return store_->fetch(keys); }, wake);
   }
   links_.set_faults(options_.link_faults);
   follow_peers();

@@ -133,9 +133,12 @@ class DurableStore : public Store {
 
   /// Whether is_slow() may ever say so.
   virtual bool is_on_disk() const { return false; }
-  /// Soon after that, get() of these objects seldom waits for the disk. May be called from other
-  /// threads while the store is used.
-  virtual void fetch(std::span<const Bytes> object_keys) { (void)object_keys; }
+  /// Soon after that, get() of these objects seldom waits for the disk. Returns how many bytes they
+  /// have. May be called from other threads while the store is used.
+  virtual std::size_t fetch(std::span<const Bytes> object_keys) {
+    (void)object_keys;
+    return 0;
+  }
 
   /// Makes a copy of everything that was written before, in a directory that does not exist yet.
   /// May be called from another thread while the store is used. REQUIRES: is_on_disk(). Errors:

@@ -94,8 +94,8 @@ bool SimDisk::is_slow(BytesView object_key) {
   return opened_ != nullptr ? opened_->is_slow(object_key) : ++asked_count_ % 8 == 0;
 }
 
-void SimDisk::fetch(std::span<const Bytes> object_keys) {
-  if (opened_ != nullptr) opened_->fetch(object_keys);
+std::size_t SimDisk::fetch(std::span<const Bytes> object_keys) {
+  return opened_ != nullptr ? opened_->fetch(object_keys) : 0;
 }
 
 StoreCondition SimDisk::condition() const {

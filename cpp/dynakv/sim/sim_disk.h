@@ -81,7 +81,7 @@ class SimDisk final : public DurableStore {
   bool is_on_disk() const override { return true; }
   void expect(std::span<const Bytes> object_keys) override;
   bool is_slow(BytesView object_key) override;
-  void fetch(std::span<const Bytes> object_keys) override;
+  std::size_t fetch(std::span<const Bytes> object_keys) override;
   StoreCondition condition() const override;
 
   bool has_pending() const override { return written_.has_pending(); }

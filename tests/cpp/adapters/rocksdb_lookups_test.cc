@@ -97,7 +97,7 @@ class ObjectsTogether : public testing::Test {
 
 TEST_F(ObjectsTogether, TheDiskIsAskedForAllBeforeOneIsWaitedFor) {
   const Keys keys{"100", "150", "absent", "200", "250"};
-  store_->fetch(keys);
+  EXPECT_EQ(store_->fetch(keys), 4 * 200u);
   for (const Bytes& key : keys) EXPECT_TRUE(!store_->is_slow(key) && reads_rightly(key)) << key;
   EXPECT_EQ(table_calls, "ppprrrr");
 }

@@ -24,6 +24,7 @@ TEST(Fetchers, FetchEachObjectOnceAndSeveralAtATime) {
     // The first ones go on when all threads are here.
     ++at_once;
     EXPECT_TRUE(wait_until([&] { return at_once >= kThreads; }));
+    return keys.size();
   };
   Fetchers fetchers(kThreads, fetch, [&] { ++notes; });
   for (std::uint64_t id = 1; id <= kWishes; ++id) fetchers.add({id, {"key"}});
@@ -48,9 +49,10 @@ TEST(Fetchers, FetchEachObjectOnceAndSeveralAtATime) {
 TEST(Fetchers, TakeWhatWaitsTogetherAndLetLaterWishesGoPast) {
   std::atomic<bool> may_end = false;
   const auto fetch = [&](std::span<const Bytes> keys) {
-    if (keys.front() != "slow") return;
+    if (keys.front() != "slow") return keys.size();
     EXPECT_TRUE(std::ranges::equal(keys, std::vector<Bytes>{"slow", "a", "b"}));
     EXPECT_TRUE(wait_until([&] { return may_end.load(); }));
+    return keys.size();
   };
   Fetchers fetchers(2, fetch, [] {});
   fetchers.add({1, {"slow", "a"}});
@@ -65,6 +67,21 @@ TEST(Fetchers, TakeWhatWaitsTogetherAndLetLaterWishesGoPast) {
   may_end = true;
   EXPECT_TRUE(wait_until(has_ended));
   EXPECT_EQ(ended, (std::vector<std::uint64_t>{1, 2}));
+}
+
+TEST(Fetchers, TakeFewerAtATimeWhileObjectsAreLarge) {
+  std::vector<std::size_t> counts;
+  const auto fetch = [&](std::span<const Bytes> keys) {
+    counts.push_back(keys.size());
+    return counts.size() <= 2 ? keys.size() * kFetchBatchBytes / 2 : 0;
+  };
+  Fetchers fetchers(1, fetch, [] {});
+  const std::uint64_t wishes = kFetchBatchCount + 10;
+  for (std::uint64_t id = 1; id <= wishes; ++id) fetchers.add({id, {"key"}});
+  EXPECT_TRUE(fetchers.advance());
+  std::size_t ended = 0;
+  ASSERT_TRUE(wait_until([&] { return (ended += fetchers.take_ended().size()) >= wishes; }));
+  EXPECT_EQ(counts, (std::vector<std::size_t>{kFetchBatchCount, 2, 2, 6}));
 }
 
 }  // namespace
