@@ -104,7 +104,7 @@ class Store : public Scanner {
     return false;
   }
 
-  /// These objects will soon be asked for, in about this order. Only speed depends on it.
+  /// These objects will soon be asked for. Only speed depends on it.
   virtual void expect(std::span<const Bytes> object_keys) { (void)object_keys; }
 
   /// Whether get() of this object would wait for the disk.
