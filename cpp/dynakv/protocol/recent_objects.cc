@@ -1,6 +1,7 @@
 #include "dynakv/protocol/recent_objects.h"
 
 #include <algorithm>
+#include <cstring>
 #include <new>
 #include <utility>
 
@@ -14,15 +15,20 @@
 namespace dynakv {
 namespace {
 
-/// What an object costs beside its block: what the allocator adds, its part of the index, and up to
-/// two places in the list of all.
-constexpr std::size_t kOverheadBytes =
-    16 + HashIndex<RecentObject*>::kItemBytesMax + 2 * sizeof(void*);
+/// A sweep of one takes some microseconds.
+constexpr std::size_t kSegmentBytesMax = 64u << 10;
+/// In a small memory too, a sweep takes only a small part of the objects.
+constexpr std::size_t kSegmentCountMin = 16;
 /// Of a block: what is known of the object, a usual key, and the beginning of the context.
 constexpr std::size_t kLookedAtBytes = 128;
 /// The next version of an object is often a little larger: another writer has its place in the
 /// context.
 constexpr std::size_t room_for(std::size_t size) { return size + size / 8 + 16; }
+
+constexpr std::size_t block_bytes_for(std::size_t key_and_room) {
+  constexpr std::size_t kUnit = alignof(RecentObject);
+  return (sizeof(RecentObject) + key_and_room + kUnit - 1) / kUnit * kUnit;
+}
 
 }  // namespace
 
@@ -55,12 +61,10 @@ void RecentObject::assign(BytesView encoded, const Hash128& digest) {
   content_ = Content::unknown;
 }
 
-RecentObjects::~RecentObjects() {
-  for (RecentObject* object : objects_) ::operator delete(object);
-}
+std::size_t RecentObject::block_bytes() const { return block_bytes_for(key_size_ + room_); }
 
-std::size_t RecentObjects::cost_of(std::size_t key_size, std::size_t room) {
-  return sizeof(RecentObject) + key_size + room + kOverheadBytes;
+RecentObject* RecentObjects::Segment::at(std::size_t offset) const {
+  return std::launder(static_cast<RecentObject*>(static_cast<void*>(memory.get() + offset)));
 }
 
 RecentObject* RecentObjects::find(const KeyRef& key) const {
@@ -101,47 +105,86 @@ RecentObject* RecentObjects::set(RecentObject* known, const KeyRef& key, BytesVi
   }
   if (is_known) erase(known);
   write_object_key(key, store_key_);
-  const std::size_t cost = cost_of(store_key_.size(), room);
-  if (!is_small || cost > bytes_max_) return nullptr;
-  evict_until(bytes_max_ - cost);
-  bytes_ += cost;
-  void* block = ::operator new(sizeof(RecentObject) + store_key_.size() + room);
+  const std::size_t block_bytes = block_bytes_for(store_key_.size() + room);
+  if (!is_small || block_bytes + kIndexBytes > bytes_max_) return nullptr;
+  make_room(block_bytes);
+  Segment& newest = segments_.back();
+  char* block = newest.memory.get() + std::exchange(newest.end, newest.end + block_bytes);
   auto* object = new (block) RecentObject(object_key_hash(key), store_key_, room);
   object->assign(encoded, digest);
   object->is_used_ = is_known;
-  object->place_ = static_cast<std::uint32_t>(objects_.size());
-  objects_.push_back(object);
   index_.insert(object->hash_, object);
+  ++count_;
   return object;
 }
 
 void RecentObjects::erase(RecentObject* object) {
   index_.erase(object->hash_, object);
-  // The last one takes its place.
-  objects_[object->place_] = objects_.back();
-  objects_[object->place_]->place_ = object->place_;
-  objects_.pop_back();
-  bytes_ -= cost_of(object->key_size_, object->room_);
-  ::operator delete(object);
+  --count_;
+  object->is_erased_ = true;
+  hole_bytes_ += object->block_bytes();
 }
 
-void RecentObjects::evict_until(std::size_t bytes_max) {
-  while (bytes_ > bytes_max) {
-    // If there is none left, the count of bytes is wrong.
-    DYNAKV_CHECK(!objects_.empty());
-    if (hand_ >= objects_.size()) hand_ = 0;
-    // The hand goes on in any case: the newest object takes the place of one that is erased, and
-    // must have a whole round to be used in.
-    RecentObject* object = objects_[hand_++];
-    // Those that go next have long been out of the processor's caches.
-    if (hand_ + 4 < objects_.size()) {
-      prefetch(objects_[hand_ + 4], sizeof(RecentObject));
-      index_.expect(objects_[hand_ + 1]->hash_);
+std::vector<const RecentObject*> RecentObjects::all() const {
+  std::vector<const RecentObject*> objects;
+  for (const Segment& segment : segments_) {
+    for (std::size_t at = 0; at < segment.end; at += segment.at(at)->block_bytes()) {
+      if (!segment.at(at)->is_erased_) objects.push_back(segment.at(at));
     }
-    if (std::exchange(object->is_used_, false)) continue;
-    sometimes(Sometimes::object_evicted);
-    erase(object);
   }
+  return objects;
+}
+
+void RecentObjects::make_room(std::size_t block_bytes) {
+  const std::size_t size =
+      std::max(block_bytes, std::min(kSegmentBytesMax, bytes_max_ / kSegmentCountMin));
+  for (;;) {
+    const bool fits =
+        !segments_.empty() && segments_.back().end + block_bytes <= segments_.back().size;
+    if (!fits && hole_bytes_ > segment_bytes_ / 4) {
+      sweep(Unused::stay);
+    } else if (bytes() + kIndexBytes + (fits ? 0 : size) > bytes_max_) {
+      sweep(Unused::go);
+    } else if (fits) {
+      return;
+    } else {
+      segments_.push_back({std::make_unique_for_overwrite<char[]>(size), size});
+      segment_bytes_ += size;
+    }
+  }
+}
+
+void RecentObjects::sweep(Unused unused) {
+  // If there is none left, the count of bytes is wrong.
+  DYNAKV_CHECK(!segments_.empty());
+  Segment segment = std::move(segments_.front());
+  segments_.pop_front();
+  const std::size_t end = std::exchange(segment.end, 0);
+  // Their cells have long been out of the processor's caches.
+  for (std::size_t at = 0; at < end; at += segment.at(at)->block_bytes()) {
+    index_.expect(segment.at(at)->hash_);
+  }
+  for (std::size_t at = 0; at < end;) {
+    RecentObject* object = segment.at(at);
+    const std::size_t block_bytes = object->block_bytes();
+    if (unused == Unused::go && !object->is_erased_ && !std::exchange(object->is_used_, false)) {
+      sometimes(Sometimes::object_evicted);
+      erase(object);
+    }
+    if (object->is_erased_) {
+      hole_bytes_ -= block_bytes;
+    } else {
+      if (segment.end != at) {
+        index_.erase(object->hash_, object);
+        std::memmove(segment.memory.get() + segment.end, object, block_bytes);
+        index_.insert(segment.at(segment.end)->hash_, segment.at(segment.end));
+      }
+      segment.end += block_bytes;
+    }
+    at += block_bytes;
+  }
+  if (segment.end > 0) return segments_.push_back(std::move(segment));
+  segment_bytes_ -= segment.size;
 }
 
 }  // namespace dynakv

@@ -3,14 +3,19 @@
 // Each owner of a key looks here for every put and get, and a lookup mostly waits for memory. So an
 // object is one block that begins with its key, and the index leads straight to it.
 //
-// Invariant 1: what the blocks take, and their places in the table, is never more than `bytes_max`.
+// Blocks lie side by side in a ring of segments. As blocks of the allocator they would be mixed
+// with the short-lived ones of requests, and spread those over as many pages.
+//
+// Invariant 1: the segments and the index never take more than `bytes_max`.
 // Invariant 2: which objects go first depends only on the order of the calls. Source: CLOCK
-// (Corbató 1968).
+// (Corbató 1968), a segment at a time.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <memory>
 #include <span>
 #include <vector>
 
@@ -49,6 +54,8 @@ class RecentObject {
 
   /// REQUIRES: there is room for it.
   void assign(BytesView encoded, const Hash128& digest);
+  /// How far the next block of its segment is.
+  std::size_t block_bytes() const;
   const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
 
@@ -56,13 +63,13 @@ class RecentObject {
   std::uint64_t hash_;
   /// Zero: not known yet.
   Hash128 digest_;
-  /// Its place in RecentObjects::objects_.
-  std::uint32_t place_ = 0;
   std::uint32_t size_ = 0;
   /// How many bytes the object may have without another block.
   std::uint32_t room_;
   std::uint16_t key_size_;
   bool is_used_ = false;
+  /// Its block is a hole in its segment.
+  bool is_erased_ = false;
   /// What its outline says; unknown until somebody asks or tells.
   enum class Content : std::uint8_t { unknown, special, siblings, last_write_wins };
   Content content_ = Content::unknown;
@@ -80,7 +87,6 @@ class RecentObjects {
   /// `item_bytes_max`: larger objects are not kept.
   RecentObjects(std::size_t bytes_max, std::size_t item_bytes_max)
       : bytes_max_(bytes_max), item_bytes_max_(item_bytes_max) {}
-  ~RecentObjects();
   /// There is no room for any object.
   bool is_off() const { return bytes_max_ < sizeof(RecentObject); }
   RecentObjects(const RecentObjects&) = delete;
@@ -100,21 +106,37 @@ class RecentObjects {
   void erase(RecentObject* object);
 
   /// All of them, in no order that means anything.
-  const std::vector<RecentObject*>& all() const { return objects_; }
+  std::vector<const RecentObject*> all() const;
+  /// What counts against `bytes_max`.
+  std::size_t bytes() const { return segment_bytes_ + count_ * kIndexBytes; }
 
  private:
-  static std::size_t cost_of(std::size_t key_size, std::size_t room);
-  /// Makes room. REQUIRES: it can be made.
-  void evict_until(std::size_t bytes_max);
+  static constexpr std::size_t kIndexBytes = HashIndex<RecentObject*>::kItemBytesMax;
+
+  struct Segment {
+    RecentObject* at(std::size_t offset) const;
+
+    std::unique_ptr<char[]> memory;
+    std::size_t size = 0;
+    /// Behind its last block.
+    std::size_t end = 0;
+  };
+  enum class Unused : std::uint8_t { stay, go };
+
+  /// Afterwards the newest segment has room for such a block. REQUIRES: `bytes_max` has.
+  void make_room(std::size_t block_bytes);
+  /// Closes the holes of the oldest segment, which then is the newest, or gone.
+  void sweep(Unused unused);
 
   const std::size_t bytes_max_;
   const std::size_t item_bytes_max_;
-  std::size_t bytes_ = 0;
   HashIndex<RecentObject*> index_;
   Bytes store_key_;
-  // CLOCK eviction: the hand sweeps over them and takes the first not used since its last visit.
-  std::vector<RecentObject*> objects_;
-  std::size_t hand_ = 0;
+  /// The oldest comes first.
+  std::deque<Segment> segments_;
+  std::size_t segment_bytes_ = 0;
+  std::size_t hole_bytes_ = 0;
+  std::size_t count_ = 0;
 };
 
 }  // namespace dynakv
