@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/adapters/rocksdb_batch.h"
+#include "dynakv/adapters/rocksdb_memtable.h"
 #include "dynakv/adapters/rocksdb_setup.h"
 #include "dynakv/adapters/rocksdb_table_env.h"
 
@@ -33,6 +34,7 @@ void RocksDbLookups::expect(std::span<const Bytes> keys) {
     if (!object) others.push_back(slice_of(key));
     together_.push_back({key, object ? State::known : State::open, std::move(object)});
   }
+  const AnnouncedKeys announced(sorted);
   if (!others.empty()) look_up(others);
 }
 
@@ -56,7 +58,9 @@ void RocksDbLookups::look_up(std::span<const rocksdb::Slice> keys) {
     // Whoever asks meets the error, if it is one.
     if (!result.ok() && !result.IsNotFound() && !result.IsTryAgain()) continue;
     answer.state = result.IsTryAgain() ? State::on_disk : State::known;
-    if (result.ok()) answer.record = value.ToString();
+    if (result.ok()) {
+      answer.record = value.IsPinned() ? value.ToString() : std::move(*value.GetSelf());
+    }
     note_whether_on_disk(answer.state == State::on_disk);
   }
 }

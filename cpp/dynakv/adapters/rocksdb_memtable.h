@@ -1,4 +1,5 @@
-// RocksDB's memtables for objects, with a skip list for each slot (rocksdb_slot_lists.h).
+// RocksDB's memtables, with an index of hashes for gets (rocksdb_entry_index.h), and a skip list
+// for each slot for scans and flushes (rocksdb_slot_lists.h).
 //
 // Only the order in memory is ours: logs and tables are as with any other memtable, so releases
 // with and without it open each other's directories.
@@ -13,11 +14,12 @@
 
 namespace dynakv {
 
+/// For memtables of about so many bytes.
 /// REQUIRES: the column family orders its keys by their bytes, and one thread writes at a time.
-std::shared_ptr<rocksdb::MemTableRepFactory> new_slot_memtable_factory();
+std::shared_ptr<rocksdb::MemTableRepFactory> new_slot_memtable_factory(std::size_t bytes);
 
-/// While it lives, the next of these memtables that this thread writes to prepares for all the keys
-/// at once. RocksDB itself hands them over one by one. Only speed depends on it.
+/// While it lives, the next of these memtables that this thread reads or writes prepares for all
+/// the keys at once. RocksDB itself hands them over one by one. Only speed depends on it.
 class AnnouncedKeys {
  public:
   explicit AnnouncedKeys(std::span<const BytesView> keys);

@@ -28,6 +28,9 @@ constexpr std::size_t kTableReadBytes = 128 << 10;
 /// A new key asks up to a dozen filters under load. Each sends 0.2 % of them to the disk in vain;
 /// with the usual 10 bits, 1 %.
 constexpr int kFilterBitsPerKey = 14;
+/// A hash leads to so many keys of a block, which a lookup then reads one after the other. The
+/// usual 16 would save little room: keys here have only their first bytes in common.
+constexpr int kRestartInterval = 4;
 /// Half of RocksDB's default: each merge of level 0 writes all of this level anew.
 constexpr std::uint64_t kBaseLevelBytes = 128u << 20;
 
@@ -55,10 +58,13 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t memtable_bytes,
   table.block_cache = block_cache;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
   table.whole_key_filtering = true;
+  table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
+  table.block_restart_interval = kRestartInterval;
   rocksdb::ColumnFamilyOptions options;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.write_buffer_size = std::max(memtable_bytes, kMemtableBytesMin);
   options.max_write_buffer_number = 3;
+  options.memtable_factory = new_slot_memtable_factory(options.write_buffer_size);
   // Absent keys, the common case of a first put, cost 0.6 instead of 5.9 µs (PERFORMANCE §1).
   options.memtable_whole_key_filtering = true;
   options.memtable_prefix_bloom_size_ratio = 0.015;  // some 25 bits for an object of 100 bytes
@@ -116,20 +122,19 @@ RocksDbThreads::~RocksDbThreads() { --open_database_count; }
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const RocksDbOptions& options, const std::shared_ptr<rocksdb::Cache>& block_cache) {
   const std::size_t bytes = options.memtable_bytes;
-  rocksdb::ColumnFamilyOptions objects = family_options(bytes, block_cache);
-  objects.memtable_factory = new_slot_memtable_factory();
-  return {{"objects", objects},
+  return {{"objects", family_options(bytes, block_cache)},
           {"hints", family_options(bytes / 4, block_cache)},
           {"node_state", family_options(bytes / 16, block_cache)},
           {rocksdb::kDefaultColumnFamilyName, family_options(0, block_cache)}};
 }
 
 std::shared_ptr<rocksdb::Cache> new_block_cache(std::size_t bytes) {
-  // Few shards: an object larger than a shard is read twice, because what fetch() has brought is
-  // not kept, and joins may make it larger than any value (B42). HyperClock is 10 % faster but
-  // young in 7.8.
-  constexpr int kShardBits = 1;
-  return rocksdb::NewLRUCache(bytes, kShardBits);
+  // One shard: an object larger than a shard is read twice, because what fetch() has brought is not
+  // kept, and joins may make it larger than any value (B42). This cache needs no locks.
+  constexpr int kShardBits = 0;
+  const std::size_t block_bytes = rocksdb::BlockBasedTableOptions().block_size;
+  if (bytes < block_bytes) return rocksdb::NewLRUCache(bytes, kShardBits);  // the other throws at 0
+  return rocksdb::HyperClockCacheOptions(bytes, block_bytes, kShardBits).MakeSharedCache();
 }
 
 rocksdb::ReadOptions read_options() {

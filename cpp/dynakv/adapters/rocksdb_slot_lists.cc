@@ -10,11 +10,8 @@
 namespace dynakv {
 namespace {
 
-/// Of a usual entry, from its lowest link on: up to the end of its key, and all of it.
-constexpr std::size_t kEntryKeyBytes = 56;
-constexpr std::size_t kEntryBytes = 256;
-/// About as many lines as a processor fetches at a time.
-constexpr std::size_t kSearchesAtATime = 16;
+/// While one entry is linked, so many that follow are on their way from memory.
+constexpr std::size_t kEntriesAhead = 8;
 
 }  // namespace
 
@@ -31,12 +28,16 @@ EntryKey EntryKey::of_tagged(BytesView bytes) {
   return found;
 }
 
-SlotLists::Link& SlotLists::link_of(const char* entry, std::size_t level) {
-  return *(static_cast<Link*>(static_cast<void*>(const_cast<char*>(entry))) - 1 - level);
+SlotLists::~SlotLists() {
+  for (const GroupState& state : groups_) delete state.group.load();
 }
 
-void SlotLists::expect_after(const char* entry, std::size_t level, std::size_t bytes) {
-  if (const char* next = link_of(entry, level).load()) prefetch(&link_of(next, 0), bytes);
+SlotLists::Link& SlotLists::spare_link_of(const char* entry) {
+  return *(static_cast<Link*>(static_cast<void*>(const_cast<char*>(entry))) - 1);
+}
+
+SlotLists::Link& SlotLists::link_of(const char* entry, std::size_t level) {
+  return *(&spare_link_of(entry) - 1 - level);
 }
 
 std::size_t SlotLists::list_of(BytesView key) {
@@ -52,71 +53,56 @@ std::size_t SlotLists::draw_height() {
 
 char* SlotLists::place_in(char* memory, std::size_t height) {
   char* links = memory + -reinterpret_cast<std::uintptr_t>(memory) % alignof(Link);
-  char* entry = links + height * sizeof(Link);
-  // Until insert(), they say where they begin, and so how many they are.
+  char* entry = links + (height + 1) * sizeof(Link);
+  // Until link(), they say where they begin, and so how many they are.
   for (char* at = links; at != entry; at += sizeof(Link)) new (at) Link(links);
   return entry;
 }
 
-void SlotLists::insert(char* entry) {
+void SlotLists::insert(const char* entry) {
+  GroupState& state = groups_[list_of(EntryKey::of_entry(entry).key) / kGroupLists];
+  if (state.group.load() == nullptr) state.group = new Group;
+  const std::size_t count = state.added_count.load();
+  if (count - state.linked_count.load() == kQueueLength) link_waiting(state);
+  state.group.load()->queue[count % kQueueLength] = entry;
+  state.added_count.store(count + 1, std::memory_order_release);
+}
+
+void SlotLists::link_waiting(GroupState& state) {
+  Group& group = *state.group.load();
+  const std::lock_guard lock(group.linking);
+  const std::size_t end = state.added_count.load();
+  std::size_t ahead = state.linked_count.load();
+  for (std::size_t at = ahead; at != end; ++at) {
+    for (; ahead != end && ahead - at <= kEntriesAhead; ++ahead) {
+      prefetch(&link_of(group.queue[ahead % kQueueLength], 0), kUsualEntryBytes);
+    }
+    link(group, group.queue[at % kQueueLength]);
+  }
+  state.linked_count = end;
+}
+
+void SlotLists::link(Group& group, const char* entry) {
   const EntryKey key = EntryKey::of_entry(entry);
-  const std::size_t list = list_of(key.key);
-  std::unique_ptr<Group>& group = groups_[list / kGroupLists];
-  if (!group) group = std::make_unique<Group>();
+  const std::size_t list = list_of(key.key) % kGroupLists;
   Path path;
-  descend(group->heads[list % kGroupLists].entry(), &key, path);
-  const auto height = static_cast<std::size_t>(entry - link_of(entry, 0).load()) / sizeof(Link);
+  descend(group.heads[list].entry(), &key, path);
+  const auto height = static_cast<std::size_t>(entry - link_of(entry, 0).load()) / sizeof(Link) - 1;
   for (std::size_t level = 0; level < height; ++level) {
     Link& before = link_of(path[level], level);
     link_of(entry, level).store(before.load(), std::memory_order_relaxed);
     before.store(entry, std::memory_order_release);
   }
-  if (head_of(list) == nullptr) filled_[list / kGroupLists] |= 1ull << list % kGroupLists;
-}
-
-void SlotLists::expect(std::span<const BytesView> keys) const {
-  std::array<Search, kSearchesAtATime> searches;
-  std::size_t count = 0;
-  while (count > 0 || !keys.empty()) {
-    for (std::size_t i = count; i-- > 0;) {
-      if (!take_turn(searches[i])) searches[i] = searches[--count];
-    }
-    for (; count < searches.size() && !keys.empty(); keys = keys.subspan(1)) {
-      const char* head = head_of(list_of(keys.front()));
-      if (head == nullptr) continue;
-      prefetch(&link_of(head, 0));
-      searches[count++] = {keys.front(), head};
-    }
-  }
-}
-
-bool SlotLists::take_turn(Search& search) {
-  auto& [key, at, next, level] = search;
-  const char* too_far = next;
-  if (next != nullptr && EntryKey::of_entry(next).key < key) {
-    too_far = nullptr;
-    at = next;
-    next = link_of(at, level).load();
-  }
-  while (next == too_far) {
-    if (level == 0) return false;
-    next = link_of(at, --level).load();
-  }
-  prefetch(&link_of(next, level), level * sizeof(Link) + kEntryKeyBytes);
-  return true;
+  group.filled.store(group.filled.load() | 1ull << list, std::memory_order_release);
 }
 
 const char* SlotLists::descend(const char* head, const EntryKey* key, Path& path) {
   const char* at = head;
   const char* too_far = nullptr;
-  // These are a good part of all the entries that a search meets in a short list.
-  for (std::size_t level = 0; level < 3; ++level) expect_after(head, level, kEntryKeyBytes);
   for (std::size_t level = kHeightMax; level-- > 0;) {
     const char* next = link_of(at, level).load();
     while (next != too_far && (key == nullptr || EntryKey::of_entry(next) < *key)) {
       at = next;
-      expect_after(at, level, kEntryKeyBytes);
-      if (level > 0) expect_after(at, level - 1, kEntryKeyBytes);
       next = link_of(at, level).load();
     }
     // The levels below have it too, because an entry is linked from the lowest one up.
@@ -126,16 +112,25 @@ const char* SlotLists::descend(const char* head, const EntryKey* key, Path& path
   return too_far;
 }
 
+const SlotLists::Group* SlotLists::linked_group_of(std::size_t list) const {
+  GroupState& state = groups_[list / kGroupLists];
+  if (state.linked_count.load() != state.added_count.load()) link_waiting(state);
+  return state.group.load();
+}
+
 const char* SlotLists::head_of(std::size_t list) const {
-  const bool is_filled = (filled_[list / kGroupLists].load() >> list % kGroupLists & 1) != 0;
-  return is_filled ? groups_[list / kGroupLists]->heads[list % kGroupLists].entry() : nullptr;
+  const Group* group = linked_group_of(list);
+  const bool is_filled = group != nullptr && (group->filled.load() >> list % kGroupLists & 1) != 0;
+  return is_filled ? group->heads[list % kGroupLists].entry() : nullptr;
 }
 
 const char* SlotLists::first_from(std::size_t list) const {
   for (; list < kListCount; list += kGroupLists - list % kGroupLists) {
-    const std::uint64_t rest = filled_[list / kGroupLists].load() >> list % kGroupLists;
+    const Group* group = linked_group_of(list);
+    const std::uint64_t rest = group == nullptr ? 0 : group->filled.load() >> list % kGroupLists;
     if (rest == 0) continue;
-    return link_of(head_of(list + static_cast<std::size_t>(std::countr_zero(rest))), 0).load();
+    const std::size_t first = list % kGroupLists + static_cast<std::size_t>(std::countr_zero(rest));
+    return link_of(group->heads[first].entry(), 0).load();
   }
   return nullptr;
 }
@@ -153,10 +148,7 @@ const char* SlotLists::last_below(std::size_t list) const {
 
 const char* SlotLists::after(const char* entry) const {
   const char* next = link_of(entry, 0).load();
-  if (next == nullptr) next = first_from(list_of(EntryKey::of_entry(entry).key) + 1);
-  // A flush walks over all entries, and would wait for the memory of each.
-  if (next != nullptr) expect_after(next, 0, kEntryBytes);
-  return next;
+  return next != nullptr ? next : first_from(list_of(EntryKey::of_entry(entry).key) + 1);
 }
 
 const char* SlotLists::first_not_before(const EntryKey& key) const {

@@ -49,9 +49,8 @@ struct RocksDbOptions {
   /// hands these over directly, and leaves only the others in the block cache of a large store.
   std::size_t small_object_bytes_max = 0;
 
-  /// Bytes of a memtable of objects; up to three exist. Larger ones were not faster (PERFORMANCE
-  /// §1), and the log, and so a restart, grows with them. Hints get a quarter, node state a
-  /// sixteenth.
+  /// Bytes of a memtable of objects; up to three exist. The log, and so a restart, grows with them.
+  /// Hints get a quarter, node state a sixteenth.
   std::size_t memtable_bytes = std::size_t{64} << 20;
 
   /// Bytes a second that compactions write while the node is busy, because syncs of the log wait

@@ -69,8 +69,8 @@ struct NodeOptions {
   StorageKind storage = StorageKind::rocksdb;
   /// Blocks of RocksDB kept in memory, bytes.
   std::size_t block_cache_bytes = 64u << 20;
-  /// A memtable of RocksDB, bytes; larger ones are slower (PERFORMANCE §1).
-  std::size_t memtable_bytes = 32u << 20;
+  /// A memtable of RocksDB, bytes. With half as much, small puts took a tenth more CPU time.
+  std::size_t memtable_bytes = 64u << 20;
   /// Bytes a second that RocksDB's compactions write while clients use the node, or 0: no bound.
   /// Without one, syncs, and so writes, take several times as long while much data comes in. When
   /// compactions fall behind, they may write more.

@@ -149,6 +149,21 @@ TEST_F(ObjectsTogether, WhatIsBeyondTheBoundOnBytesIsReadAlone) {
   EXPECT_TRUE(reads_rightly("100"));
 }
 
+TEST(RocksDbBlockCache, MayHaveAnySize) {
+  for (const std::size_t bytes : {0u, 1u, 4095u, 4096u, 5000u, 20'000u}) {
+    const TempDirectory directory;
+    const auto store =
+        RocksDbStore::open({.directory = directory.path(), .block_cache_bytes = bytes}).value();
+    const auto value_at = [](std::size_t i) { return Bytes(i * i, 'v'); };
+    for (std::size_t i = 0; i < 200; ++i)
+      store->put(Space::objects, std::to_string(i), value_at(i));
+    ASSERT_TRUE(store->write_step() && store->flush());
+    for (std::size_t i = 0; i < 200; ++i) {
+      ASSERT_EQ(store->get(Space::objects, std::to_string(i)).value(), value_at(i)) << bytes;
+    }
+  }
+}
+
 // Keys repeat and change, and are in steps, memtables, cached blocks and tables of several levels.
 TEST_F(ObjectsTogether, NoAnswerChangesWhereverTheObjectsAre) {
   const auto key = [&] { return std::to_string(90 + random_.below(300)); };

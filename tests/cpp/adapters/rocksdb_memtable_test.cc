@@ -2,9 +2,11 @@
 #include "dynakv/adapters/rocksdb_memtable.h"
 
 #include <rocksdb/db.h>
+#include <rocksdb/merge_operator.h>
 
 #include <thread>
 
+#include "dynakv/adapters/rocksdb_slot_lists.h"
 #include "dynakv/base/random.h"
 #include "dynakv/protocol/store_keys.h"
 #include "tests/cpp/adapters/rocksdb_testing.h"
@@ -14,12 +16,24 @@
 namespace dynakv {
 namespace {
 
+/// With it, a get goes on to older entries of its key.
+class Appender final : public rocksdb::AssociativeMergeOperator {
+  const char* Name() const override { return "Appender"; }
+  bool Merge(const rocksdb::Slice&, const rocksdb::Slice* before, const rocksdb::Slice& more,
+             std::string* after, rocksdb::Logger*) const override {
+    *after = (before != nullptr ? before->ToString() : "") + more.ToString();
+    return true;
+  }
+};
+
 struct MemtableDb {
-  explicit MemtableDb(bool has_slot_lists) {
+  /// `bytes`: what our memtable expects; with few, many keys share a chain of its index.
+  explicit MemtableDb(bool has_slot_lists, std::size_t bytes = 1u << 20) {
     rocksdb::Options options;
     options.create_if_missing = true;
     options.allow_concurrent_memtable_write = false;
-    if (has_slot_lists) options.memtable_factory = new_slot_memtable_factory();
+    options.merge_operator = std::make_shared<Appender>();
+    if (has_slot_lists) options.memtable_factory = new_slot_memtable_factory(bytes);
     rocksdb::DB* opened = nullptr;
     EXPECT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
     db.reset(opened);
@@ -73,9 +87,12 @@ std::vector<Bytes> answers_of(const MemtableDb& store, Random random) {
     for (Bytes& other : others) other = draw_edge_key(random);
     const std::vector<BytesView> views(others.begin(), others.end());
     const AnnouncedKeys announced(views);
-    const bool erases = random.chance(1, 4);
-    EXPECT_TRUE(
-        (erases ? store.db->Delete({}, key) : store.db->Put({}, key, std::to_string(i))).ok());
+    const Bytes value = std::to_string(i);
+    const rocksdb::Status written = random.chance(1, 4)   ? store.db->Delete({}, key)
+                                    : random.chance(1, 4) ? store.db->Merge({}, key, value)
+                                                          : store.db->Put({}, key, value);
+    EXPECT_TRUE(written.ok());
+    answers.push_back(store.get(key));  // no scan has linked it yet
     if (i % 700 == 0) moments.emplace_back().snapshot = store.db->GetSnapshot();
     if (i == 2000) answers.push_back(store.db->Flush({}).ToString());
   }
@@ -86,10 +103,27 @@ std::vector<Bytes> answers_of(const MemtableDb& store, Random random) {
 TEST(SlotMemtable, AnswersAsThatOfRocksDbDoes) {
   for (std::uint64_t round = 1; round <= 3; ++round) {
     const std::uint64_t seed = test::seed_from_environment().value_or(round);
-    ASSERT_TRUE(answers_of(MemtableDb(true), Random(seed)) ==
+    const std::size_t bytes = kUsualEntryBytes << 6 * (round - 1);
+    ASSERT_TRUE(answers_of(MemtableDb(true, bytes), Random(seed)) ==
                 answers_of(MemtableDb(false), Random(seed)))
         << test::replay_command(seed, "dynakv_adapters_tests");
   }
+}
+
+TEST(SlotMemtable, LosesNothingWhenMoreWaitsThanAQueueHolds) {
+  const MemtableDb store(true);
+  std::vector<Bytes> keys;
+  for (std::size_t i = 0; i <= 2 * SlotLists::kQueueLength; ++i) {
+    keys.push_back(begin_of_slot(7) + std::to_string(i));
+    ASSERT_TRUE(store.db->Put({}, keys.back(), "v").ok());
+  }
+  std::sort(keys.begin(), keys.end());
+  std::vector<Bytes> found;
+  const auto cursor = store.cursor();
+  for (cursor->SeekToFirst(); cursor->Valid() && found.size() <= keys.size(); cursor->Next()) {
+    found.push_back(cursor->key().ToString());
+  }
+  EXPECT_TRUE(found == keys);
 }
 
 TEST(SlotMemtable, ShowsReadersAllThatWasWrittenWhileMoreComes) {
@@ -104,17 +138,22 @@ TEST(SlotMemtable, ShowsReadersAllThatWasWrittenWhileMoreComes) {
   const std::jthread writer([&] {
     for (; written < kCount; ++written) EXPECT_TRUE(store.db->Put({}, key_at(written), "v").ok());
   });
-  for (int known = 0; known < kCount;) {
-    known = written;
-    for (int i = std::max(0, known - 300); i < known; ++i) ASSERT_EQ(store.get(key_at(i)), "v");
-    std::vector<Bytes> keys;
-    const auto cursor = store.cursor();
-    for (cursor->SeekToFirst(); cursor->Valid(); cursor->Next()) {
-      keys.push_back(cursor->key().ToString());
+  const auto read = [&] {
+    for (int known = 0; known < kCount;) {
+      known = written;
+      for (int i = std::max(0, known - 300); i < known; ++i) ASSERT_EQ(store.get(key_at(i)), "v");
+      std::vector<Bytes> keys;
+      const auto cursor = store.cursor();
+      for (cursor->SeekToFirst(); cursor->Valid(); cursor->Next()) {
+        keys.push_back(cursor->key().ToString());
+      }
+      ASSERT_GE(std::ssize(keys), known);
+      ASSERT_TRUE(std::is_sorted(keys.begin(), keys.end()));
     }
-    ASSERT_GE(std::ssize(keys), known);
-    ASSERT_TRUE(std::is_sorted(keys.begin(), keys.end()));
-  }
+  };
+  // Both readers link what waits.
+  const std::jthread other_reader(read);
+  read();
 }
 
 // RocksDB frees neither the iterator of a get nor one that it takes to be in its arena.
