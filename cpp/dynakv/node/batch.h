@@ -24,7 +24,7 @@ struct Batch::Parts {
         tag(batch_tag),
         tagged(is_tagged) {}
 
-  /// The client's thread takes them when it starts them.
+  /// The client's thread takes or copies them when it starts them.
   std::vector<Operation> operations;
   std::vector<Reply> results;
   /// Of the first operation, once they are started; those of the others follow.

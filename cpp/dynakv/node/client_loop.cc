@@ -237,7 +237,12 @@ void ClientLoop::start(Batch::Parts& parts) {
   for (std::size_t i = 0; i < parts.operations.size(); ++i) {
     const OperationId id{++operation_count_};
     places_.add(id, Place{&parts, i});
-    session_.start(link_now(), id, std::move(parts.operations[i]), out_);
+    // A get is small. As a copy it leaves its key to the caller's thread, whose allocator is slow
+    // to use again what others have freed.
+    Operation& operation = parts.operations[i];
+    const bool is_get = std::holds_alternative<GetOperation>(operation);
+    session_.start(link_now(), id, is_get ? Operation(operation) : Operation(std::move(operation)),
+                   out_);
   }
 }
 

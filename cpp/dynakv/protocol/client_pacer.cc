@@ -60,13 +60,30 @@ NodeId ClientPacer::idlest_of(std::span<const NodeId> nodes, Kind kind) const {
   return idlest;
 }
 
+NodeId ClientPacer::in_burst_of(Instant now, std::span<const NodeId> nodes, Kind kind) const {
+  if (burst_.at != now || burst_.count >= kBurstCountMax) return {};
+  if (std::find(nodes.begin(), nodes.end(), burst_.node) == nodes.end()) return {};
+  const Lane* lane = find(burst_.node);
+  const bool takes_more = lane != nullptr && !lane->has_failed[static_cast<std::size_t>(kind)] &&
+                          used_bytes(*lane) < lane->window_bytes &&
+                          payload_bytes(*lane) < kBusyBytes;
+  return takes_more ? burst_.node : NodeId{};
+}
+
+void ClientPacer::note_in_burst(const NodeId& node, Instant now) {
+  if (burst_.node != node || burst_.at != now) burst_ = {node, now};
+  ++burst_.count;
+}
+
 void ClientPacer::note_read_sent(const NodeId& node, RequestId request, Times times) {
+  note_in_burst(node, times.sent_at);
   Lane& to = lane(node);
   to.add(request, {times, Kind::read, 0, used_bytes(to)});
 }
 
 void ClientPacer::note_write_sent(const NodeId& node, RequestId request, Times times,
                                   std::size_t bytes) {
+  note_in_burst(node, times.sent_at);
   Lane& to = lane(node);
   to.add(request, {times, Kind::write, bytes, used_bytes(to)});
 }

@@ -5,9 +5,9 @@
 // bytes out at a node: those of its requests and of the answers that it expects. The rest waits
 // here; what was never sent is never in doubt.
 //
-// Who could be asked as well as another is chosen by what it owes. Requests that follow the answers
-// of one node then go back to it together, so that nodes make fewer and larger steps. A node that
-// is busy with others gets fewer.
+// Who could be asked as well as another is chosen by what it owes: a node that is busy with others
+// gets fewer. But requests that begin at one moment go to one node where they can. So there are
+// fewer and larger messages, also between the nodes.
 //
 // A node that refuses requests as `overloaded` is sent fewer, until it takes them again: refusing
 // costs it time too. So is one whose answers get slow: requests wait in its sockets then, where it
@@ -49,6 +49,9 @@ inline constexpr std::size_t kSlowWindowBytesMin = 32 * kRequestOverheadBytes;
 inline constexpr std::size_t kSmallAnswerBytes = 4u << 10;
 /// A node that owes fewer answers is as good as idle.
 inline constexpr std::size_t kFewAnswers = 4;
+/// So many requests go to one node because they begin together. With more, the others would wait
+/// for their work.
+inline constexpr std::size_t kBurstCountMax = 64;
 /// An answer that has not come this long after its operation's deadline was lost.
 inline constexpr Duration kAnswerLostAfter = seconds(5);
 
@@ -74,6 +77,9 @@ class ClientPacer {
   /// and must not seem idle for it. So another than the first must have room, and have answered the
   /// last request of the kind without an error.
   NodeId idlest_of(std::span<const NodeId> nodes, Kind kind) const;
+  /// The one of these to which the last request went at this very moment, or nil. Nil also when it
+  /// has had enough, or its last answer of the kind was an error.
+  NodeId in_burst_of(Instant now, std::span<const NodeId> nodes, Kind kind) const;
   void note_read_sent(const NodeId& node, RequestId request, Times times);
   /// `bytes`: of the value.
   void note_write_sent(const NodeId& node, RequestId request, Times times, std::size_t bytes);
@@ -133,6 +139,14 @@ class ClientPacer {
     void remove(const Sent& sent);
   };
 
+  /// Requests that went to one node at one moment, and were the last ones.
+  struct Burst {
+    NodeId node;
+    Instant at;
+    std::size_t count = 0;
+  };
+
+  void note_in_burst(const NodeId& node, Instant now);
   /// False when the request was not out.
   bool end(Instant now, const NodeId& node, RequestId request, Answer answer);
   /// Lets more be out there after a timely answer, up to the client's window, and less after
@@ -157,6 +171,7 @@ class ClientPacer {
   /// Rises fast and falls slowly: too little costs a burst, too much only some concurrency.
   std::size_t expected_answer_bytes_ = kAnswerBytesFirst;
   std::map<NodeId, Lane> lanes_;
+  Burst burst_;
 };
 
 }  // namespace dynakv

@@ -1,12 +1,19 @@
 // Where a client's operations go: to which node each try is sent, what waits for room there, and
 // when it goes elsewhere.
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "dynakv/protocol/client_session_parts.h"
 #include "dynakv/protocol/sometimes.h"
 
 namespace dynakv {
+namespace {
+
+/// With fewer operations under way, a client's messages are small wherever they go.
+constexpr std::size_t kCrowdMin = 16;
+
+}  // namespace
 
 void ClientSession::Parts::attempt(Now now, ClientFlight& flight, Outbox& out) {
   if (ask_owners(now, flight, out)) return;
@@ -81,12 +88,15 @@ NodeId ClientSession::Parts::choose_target(Now now, const ClientFlight& flight) 
   };
   if (is_good(preferred)) return preferred;
   if (!std::holds_alternative<ScanOperation>(flight.what)) {
-    ShortList<NodeId> owners;
-    for (const NodeId& owner : view.near_owners(key_of(flight))) {
-      if (is_good(owner)) owners.push_back(owner);
-    }
+    const ShortList<NodeId> near = view.near_owners(key_of(flight));
     const bool is_read = std::holds_alternative<GetOperation>(flight.what);
     const auto kind = is_read ? ClientPacer::Kind::read : ClientPacer::Kind::write;
+    // A client with little to do stays with the first owner of each key.
+    const NodeId last =
+        crowd.size() >= kCrowdMin ? pacer.in_burst_of(now.steady, near, kind) : NodeId{};
+    if (!last.is_nil() && is_good(last)) return last;
+    ShortList<NodeId> owners;
+    std::copy_if(near.begin(), near.end(), std::back_inserter(owners), is_good);
     if (!owners.empty()) return pacer.idlest_of(owners, kind);
   }
   const std::vector<NodeId> walk = view.walk(slot_of(flight.token));

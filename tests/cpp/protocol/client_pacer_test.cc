@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <ranges>
+
 #include "dynakv/domain/object_format.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -196,6 +198,37 @@ TEST(ClientPacer, WhoRefusesIsNotTakenForIdle) {
   EXPECT_EQ(pacer.idlest_of(owners, ClientPacer::Kind::write), kNode);
 }
 
+TEST(ClientPacer, ABurstEndsWithItsMomentOrItsCount) {
+  ClientPacer pacer(kWindow);
+  const std::vector<NodeId> owners = {kNode, kOther};
+  const Instant now = Instant{} + seconds(1);
+  const auto kind = ClientPacer::Kind::write;
+  EXPECT_EQ(pacer.in_burst_of(now, owners, kind), NodeId{});
+  for (std::uint64_t i = 1; i < kBurstCountMax; ++i) {
+    pacer.note_write_sent(kOther, request(i), {now, now}, 100);
+    EXPECT_EQ(pacer.in_burst_of(now, owners, kind), kOther) << i;
+  }
+  EXPECT_EQ(pacer.in_burst_of(now + microseconds(1), owners, kind), NodeId{});
+  EXPECT_EQ(pacer.in_burst_of(now, std::vector{kNode}, kind), NodeId{}) << "it is no owner";
+  pacer.note_write_sent(kOther, request(kBurstCountMax), {now, now}, 100);
+  EXPECT_EQ(pacer.in_burst_of(now, owners, kind), NodeId{});
+}
+
+TEST(ClientPacer, NoBurstGoesToWhoFailsOrIsBusy) {
+  const std::vector<NodeId> owners = {kNode, kOther};
+  ClientPacer failing(kWindow);
+  failing.note_write_sent(kNode, request(1), {}, 0);
+  failing.note_failed({}, kNode, request(1));
+  EXPECT_EQ(failing.in_burst_of({}, owners, ClientPacer::Kind::write), NodeId{});
+  EXPECT_EQ(failing.in_burst_of({}, owners, ClientPacer::Kind::read), kNode);
+  ClientPacer busy(kWindow);
+  busy.note_write_sent(kNode, request(1), {}, kBusyBytes);
+  EXPECT_EQ(busy.in_burst_of({}, owners, ClientPacer::Kind::write), NodeId{});
+  ClientPacer full(kRequestOverheadBytes);
+  full.note_write_sent(kNode, request(1), {}, 0);
+  EXPECT_EQ(full.in_burst_of({}, owners, ClientPacer::Kind::write), NodeId{});
+}
+
 TEST(ClientPacer, CountsWhatHasEndedUntilItsAnswerIsLost) {
   ClientPacer pacer(kWindow);
   const Instant deadline = Instant{} + seconds(9);
@@ -222,11 +255,11 @@ class PacedClient : public ::testing::Test {
       return !holds_back_;
     };
   }
-  std::vector<OperationId> begin_writes(int count) {
+  std::vector<OperationId> begin_writes(int count, std::size_t bytes = 1u << 20) {
     std::vector<OperationId> operations;
     for (int i = 0; i < count; ++i) {
-      operations.push_back(cluster_.begin_write(
-          0, CoreCluster::put_of("k" + std::to_string(i), Bytes(1u << 20, 'x'))));
+      operations.push_back(
+          cluster_.begin_write(0, CoreCluster::put_of("k" + std::to_string(i), Bytes(bytes, 'x'))));
     }
     return operations;
   }
@@ -241,6 +274,19 @@ TEST_F(PacedClient, SendsABurstAsTheNodesTakeIt) {
     EXPECT_TRUE(std::holds_alternative<WriteReply>(cluster_.finish(operation).outcome));
   }
   EXPECT_EQ(sent_.total, 100);
+}
+
+TEST_F(PacedClient, ManySmallRequestsStayTogether) {
+  holds_back_ = true;
+  (void)cluster_.finish(begin_writes(60, 100).back());
+  EXPECT_EQ(sent_.total, 60);
+  EXPECT_GE(std::ranges::max(sent_.writes | std::views::values), 45);
+}
+
+TEST_F(PacedClient, AFewRequestsGoToTheFirstOwnersOfTheirKeys) {
+  holds_back_ = true;
+  (void)cluster_.finish(begin_writes(9, 100).back());
+  EXPECT_GT(sent_.writes.size(), 1u);
 }
 
 TEST_F(PacedClient, WhatWasNeverSentIsNeverInDoubt) {
