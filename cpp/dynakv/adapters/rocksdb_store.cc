@@ -44,6 +44,8 @@ constexpr std::size_t kFetchedShare = 16;
 /// Where the tables have so many times the bytes of the block cache, a block is pushed out long
 /// before another of its objects is asked for.
 constexpr std::uint64_t kCacheUselessRatio = 8;
+/// An object of more bytes gains little from a large memtable.
+constexpr std::size_t kSmallObjectBytes = 512;
 
 }  // namespace
 
@@ -57,6 +59,9 @@ struct RocksDbStore::Parts {
   }
   Status open_database();
   Status flush(bool waits);
+  /// Begins a flush after half a memtable of large objects. With whole ones, compactions get so
+  /// long that a node stays slow twice as long after an overload.
+  void flush_large_early(std::span<const PendingChange> written);
   /// Returns the object's size; 0 where none was read.
   std::size_t fetch(BytesView object_key);
   /// After each change of the set of tables, on RocksDB's threads.
@@ -89,6 +94,8 @@ struct RocksDbStore::Parts {
   std::atomic<bool> last_fetched_was_small{false};
   PendingChanges pending;
   RocksDbBatch batch;
+  /// Written since the last early flush.
+  std::size_t large_object_bytes = 0;
 };
 
 RocksDbStore::Parts::~Parts() {
@@ -315,9 +322,23 @@ Status RocksDbStore::write_step() {
     return fail(health.note_failure(noted.error()));
   }
   health.note_step(batch.GetDataSize());
+  parts_->flush_large_early(objects);
   parts_->pending.clear();
   parts_->batch.shrink();
   return {};
+}
+
+void RocksDbStore::Parts::flush_large_early(std::span<const PendingChange> written) {
+  for (const PendingChange& change : written) {
+    if (change.value.size() > kSmallObjectBytes) large_object_bytes += change.value.size();
+  }
+  if (large_object_bytes < options.memtable_bytes / 2) return;
+  large_object_bytes = 0;
+  rocksdb::FlushOptions how;
+  how.wait = false;
+  how.allow_write_stall = true;
+  // The step is written. A failure that matters reaches `health`, as that of any other flush does.
+  db->Flush(how, &family(Space::objects)).PermitUncheckedError();
 }
 
 Status RocksDbStore::sync() {

@@ -50,7 +50,7 @@ struct RocksDbOptions {
   std::size_t small_object_bytes_max = 0;
 
   /// Bytes of a memtable of objects; up to three exist. The log, and so a restart, grows with them.
-  /// Hints get a quarter, node state a sixteenth.
+  /// Large objects fill only half of it. Hints get a quarter, node state a sixteenth.
   std::size_t memtable_bytes = std::size_t{64} << 20;
 
   /// Bytes a second that compactions write while the node is busy, because syncs of the log wait

@@ -17,11 +17,11 @@ namespace dynakv {
 namespace {
 
 /// With it, a get goes on to older entries of its key.
-class Appender final : public rocksdb::AssociativeMergeOperator {
+class Appender final : public rocksdb::MergeOperator {
   const char* Name() const override { return "Appender"; }
-  bool Merge(const rocksdb::Slice&, const rocksdb::Slice* before, const rocksdb::Slice& more,
-             std::string* after, rocksdb::Logger*) const override {
-    *after = (before != nullptr ? before->ToString() : "") + more.ToString();
+  bool FullMergeV2(const MergeOperationInput& in, MergeOperationOutput* out) const override {
+    out->new_value = in.existing_value != nullptr ? in.existing_value->ToString() : "";
+    for (const rocksdb::Slice& more : in.operand_list) out->new_value += more.ToString();
     return true;
   }
 };

@@ -98,6 +98,33 @@ TEST_F(StorePace, TheStoreMayCloseWhileTablesAreWritten) {
   }
 }
 
+TEST(RocksDbStore, FlushesLargeObjectsAfterHalfAMemtable) {
+  constexpr std::size_t kMemtableBytes = 8u << 20;
+  const TempDirectory directory;
+  const auto store =
+      RocksDbStore::open({.directory = directory.path(), .memtable_bytes = kMemtableBytes}).value();
+  // A new memtable has a new log at once; its table comes later.
+  const auto newest_log = [&] { return find_files(directory.path(), "", ".log").back(); };
+  const auto write = [&](std::size_t bytes, std::size_t value_bytes) {
+    for (std::size_t i = 0; i < bytes / value_bytes; ++i) {
+      store->put(Space::objects, std::to_string(i), Bytes(value_bytes, 'v'));
+    }
+    ASSERT_TRUE(store->write_step());
+  };
+  const std::string first_log = newest_log();
+  write(kMemtableBytes / 2 + 1000, 500);
+  EXPECT_EQ(newest_log(), first_log);
+  ASSERT_TRUE(store->flush());
+  const std::string second_log = newest_log();
+  write(kMemtableBytes / 2 - 4096, 4096);
+  EXPECT_EQ(newest_log(), second_log);
+  write(4096, 4096);
+  const std::string third_log = newest_log();
+  EXPECT_NE(third_log, second_log);
+  write(4096, 4096);
+  EXPECT_EQ(newest_log(), third_log);
+}
+
 // All shards of a large machine used to share one thread of each kind.
 TEST(RocksDbThreads, GrowWithTheOpenDatabasesUpToHalfOfTheCores) {
   rocksdb::Env& env = *rocksdb::Env::Default();
