@@ -59,8 +59,8 @@ struct RocksDbStore::Parts {
   }
   Status open_database();
   Status flush(bool waits);
-  /// Begins a flush after half a memtable of large objects. With whole ones, compactions get so
-  /// long that a node stays slow twice as long after an overload.
+  /// Begins a flush after half a memtable of large objects. With whole ones, compactions are
+  /// longer, and slow a node down more after an overload.
   void flush_large_early(std::span<const PendingChange> written);
   /// Returns the object's size; 0 where none was read.
   std::size_t fetch(BytesView object_key);
