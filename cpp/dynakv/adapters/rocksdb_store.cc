@@ -44,7 +44,7 @@ constexpr std::size_t kFetchedShare = 16;
 /// Where the tables have so many times the bytes of the block cache, a block is pushed out long
 /// before another of its objects is asked for.
 constexpr std::uint64_t kCacheUselessRatio = 8;
-/// An object of more bytes gains little from a large memtable.
+/// Between the sizes that were measured: 100 bytes, and 4,000.
 constexpr std::size_t kSmallObjectBytes = 512;
 
 }  // namespace

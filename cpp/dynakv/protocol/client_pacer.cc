@@ -65,8 +65,7 @@ NodeId ClientPacer::in_burst_of(Instant now, std::span<const NodeId> nodes, Kind
   if (std::find(nodes.begin(), nodes.end(), burst_.node) == nodes.end()) return {};
   const Lane* lane = find(burst_.node);
   const bool takes_more = lane != nullptr && !lane->has_failed[static_cast<std::size_t>(kind)] &&
-                          used_bytes(*lane) < lane->window_bytes &&
-                          payload_bytes(*lane) < kBusyBytes;
+                          has_room(burst_.node) && !is_busy(burst_.node);
   return takes_more ? burst_.node : NodeId{};
 }
 

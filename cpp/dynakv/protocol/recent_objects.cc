@@ -15,7 +15,7 @@
 namespace dynakv {
 namespace {
 
-/// A sweep of one takes some microseconds.
+/// Some hundred usual objects, which a sweep takes together.
 constexpr std::size_t kSegmentBytesMax = 64u << 10;
 /// In a small memory too, a sweep takes only a small part of the objects.
 constexpr std::size_t kSegmentCountMin = 16;
