@@ -99,21 +99,22 @@ double alone(const std::vector<std::string>& stores, std::uint64_t keys, Random&
   return rate;
 }
 
-/// Gets keys at random, so many at a time with a pause between, as long as this lives.
+/// Gets keys at random, so many in each period, as long as this lives. It makes up for time that it
+/// has lost: else a node that is slow with these gets would have fewer, and look better for it.
 class ColdReader {
  public:
   struct Load {
     std::size_t keys_at_a_time;
-    std::chrono::milliseconds pause;
+    std::chrono::milliseconds period;
   };
   /// Each has keys of its own: those that another one has read may still be in memory.
   ColdReader(std::vector<std::string> contact_points, std::uint64_t keys, Load load, Random& seeds)
       : client_(good(Client::connect(std::move(contact_points), {}, kPatience), "no client")),
         thread_([this, keys, load, seed = seeds.next()](const std::stop_token& stop) {
           Random random(seed);
-          while (!stop.stop_requested()) {
+          for (auto next = std::chrono::steady_clock::now(); !stop.stop_requested();) {
             read_some(random, keys, load.keys_at_a_time);
-            std::this_thread::sleep_for(load.pause);
+            std::this_thread::sleep_until(next += load.period);
           }
         }) {}
 
@@ -156,16 +157,8 @@ double read_rate(const Replicas& replicas, std::uint64_t keys, Random& seeds) {
   });
 }
 
-/// Prints the median of the rounds and their range, and returns the former.
-double tell_rounds(const char* what, const std::vector<double>& values, int digits) {
-  const auto [median, least, most] = spread_of(values);
-  std::printf("    %-58s %10.*f [%.*f .. %.*f]\n", what, digits, median, digits, least, digits,
-              most);
-  return median;
-}
-
-/// 2,000 gets a second, and three times as many reads: neither disk nor cores are busy with it.
-constexpr ColdReader::Load kSomeLoad{8, std::chrono::milliseconds(4)};
+/// 1,333 gets a second, and three times as many reads: an eighth of what two cores can do.
+constexpr ColdReader::Load kSomeLoad{8, std::chrono::milliseconds(6)};
 
 }  // namespace
 
@@ -191,13 +184,13 @@ void run_disk_rows(Report& report) {
     const ColdReader reader(replicas.addresses(), keys, kSomeLoad, seeds);
     p99s_meanwhile.push_back(replicas.p99_at_rest(Foreground::What::gets));
   }
-  const double rate_alone = tell_rounds("objects a second, RocksDB alone", rates_alone, 0);
-  const double rate = tell_rounds("objects a second, the nodes", rates, 0);
-  tell("RocksDB alone reads so many times as many", rate_alone / rate, "x", kReadGoal);
-  const double p99 = tell_rounds("p99 of gets of a thousand hot keys, ms", p99s, 2);
-  const double meanwhile =
-      tell_rounds("the same while others read from the disk", p99s_meanwhile, 2);
-  tell("they take so many times as long", meanwhile / p99, "x", kHotGoal);
+  tell_rounds("objects a second, RocksDB alone", rates_alone, 0);
+  tell_rounds("objects a second, the nodes", rates, 0);
+  tell_rounds("RocksDB alone reads so many times as many", ratios_of(rates_alone, rates), 2,
+              kReadGoal);
+  tell_rounds("p99 of gets of a thousand hot keys, ms", p99s, 2);
+  tell_rounds("the same while others read from the disk", p99s_meanwhile, 2);
+  tell_rounds("they take so many times as long", ratios_of(p99s_meanwhile, p99s), 2, kHotGoal);
   replicas.stop();
 }
 

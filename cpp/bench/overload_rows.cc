@@ -1,9 +1,9 @@
 // Several times as many puts as three nodes can bear: how many are still done in time, how long
-// those take, and how soon all is as before. What the nodes lack here is the disk: clients on the
-// same machine leave them enough of the cores.
+// those take, and how soon all is as before. The clients share the cores with the nodes. With a
+// lower priority they would see their answers up to half a second late.
 #include <poll.h>
-#include <sys/resource.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <memory>
@@ -18,7 +18,6 @@ namespace dynakv::bench {
 namespace {
 
 constexpr int kClients = 8;
-constexpr int kClientNice = 10;
 constexpr std::size_t kValueBytes = 4000;
 constexpr std::uint64_t kKeysPerClient = 12'500;
 /// What each operation may take.
@@ -26,14 +25,15 @@ constexpr Duration kTimeout = seconds(1);
 constexpr double kOverload = 5;
 constexpr double kSeconds = 10;
 /// Before RocksDB merges as much as it takes in.
-constexpr int kWarmUps = 4;
+constexpr int kWarmUps = 3;
 /// Rate without overload against the rate with it; seconds until puts take as long as before.
 constexpr double kGoodputGoal = 1 / 0.8;
 constexpr double kCalmGoal = 5;
+/// Half seconds of which most must be calm. One alone may be so by chance.
+constexpr std::ptrdiff_t kCalmCount = 10;
 
 struct Outcome {
   double done_per_second = 0;
-  double failed_per_second = 0;
   /// Of those that were done.
   double p99_ms = 0;
 };
@@ -69,7 +69,6 @@ class Putter {
   }
 
   std::vector<float> latencies_ms;
-  std::uint64_t failed_count = 0;
 
  private:
   void put() {
@@ -93,8 +92,6 @@ class Putter {
       if (std::holds_alternative<WriteReply>(batch->results().front().outcome)) {
         const double begun = begun_at_[static_cast<std::size_t>(batch->tag())];
         latencies_ms.push_back(static_cast<float>((wall_seconds_now() - begun) * 1e3));
-      } else {
-        ++failed_count;
       }
     }
     in_air_ -= batches.size();
@@ -119,8 +116,6 @@ Outcome load(const Replicas& replicas, Putters& putters, double per_second) {
   std::vector<std::jthread> threads;
   for (std::uint64_t i = 0; i < kClients; ++i) {
     threads.emplace_back([&, i] {
-      // Elsewhere, clients would take no time from the nodes. The client's thread inherits this.
-      (void)::setpriority(PRIO_PROCESS, 0, kClientNice);
       if (!putters[i]) putters[i] = std::make_unique<Putter>(replicas.addresses(), i);
       per_second > 0 ? putters[i]->flood(per_second / kClients) : putters[i]->saturate();
     });
@@ -130,9 +125,7 @@ Outcome load(const Replicas& replicas, Putters& putters, double per_second) {
   Outcome outcome;
   for (const auto& putter : putters) {
     latencies.insert(latencies.end(), putter->latencies_ms.begin(), putter->latencies_ms.end());
-    outcome.failed_per_second += static_cast<double>(putter->failed_count) / kSeconds;
     putter->latencies_ms.clear();
-    putter->failed_count = 0;
   }
   require(!latencies.empty(), "nothing was done");
   outcome.done_per_second = static_cast<double>(latencies.size()) / kSeconds;
@@ -143,9 +136,10 @@ Outcome load(const Replicas& replicas, Putters& putters, double per_second) {
 struct Aftermath {
   /// Until the nodes have no request and no hint left. A storm of retries would show here.
   double work_seconds = 0;
-  /// Until a client that asks one thing after the other waits at most twice as long as at rest.
+  /// Until a client that asks one thing after the other has a p99 of at most twice that at rest,
+  /// and keeps it.
   double seconds = 0;
-  /// The p99 of its usual half second until then, ms.
+  /// The p99 of its usual half second then, ms.
   double p99 = 0;
 };
 
@@ -153,14 +147,20 @@ Aftermath wait_until_calm(const Replicas& replicas, double p99_at_rest) {
   const double begun = wall_seconds_now();
   wait_until("the nodes have no work left",
              [&] { return replicas.sum_of("in_flight") + replicas.sum_of("hints_pending") == 0; });
-  const double work_seconds = wall_seconds_now() - begun;
-  std::vector<float> p99s;
+  Aftermath aftermath{.work_seconds = wall_seconds_now() - begun};
+  std::vector<double> p99s, ends;
   wait_until("the nodes are as quick as before", [&] {
     Foreground foreground(replicas.addresses());
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
-    return p99s.emplace_back(foreground.p99()) <= 2 * p99_at_rest;
+    p99s.push_back(foreground.p99());
+    ends.push_back(wall_seconds_now() - begun);
+    if (std::ssize(p99s) < kCalmCount) return false;
+    const auto first = p99s.end() - kCalmCount;
+    aftermath.seconds = *(ends.end() - kCalmCount);
+    aftermath.p99 = spread_of({first, p99s.end()}).median;
+    return std::max(*first, aftermath.p99) <= 2 * p99_at_rest;
   });
-  return {work_seconds, wall_seconds_now() - begun, quantile(p99s, 500)};
+  return aftermath;
 }
 
 }  // namespace
@@ -173,26 +173,30 @@ void run_overload_rows(Report& report) {
   const double p99_at_rest = replicas.p99_at_rest();
   Putters putters;
   for (int i = 0; i < kWarmUps; ++i) (void)load(replicas, putters, 0);
-  const Outcome best = load(replicas, putters, 0);
-  std::printf("    64 at a time: %.0f a second, p99 %.1f ms\n", best.done_per_second, best.p99_ms);
-  const Outcome flood = load(replicas, putters, kOverload * best.done_per_second);
-  const Aftermath calm = wait_until_calm(replicas, p99_at_rest);
-  std::printf("    %.0f times as many: %.0f a second are done, and %.0f are not\n", kOverload,
-              flood.done_per_second, flood.failed_per_second);
-  std::printf("    %llu hints were made\n",
+  std::vector<double> bests, dones, p99s, work_seconds, seconds, p99s_after;
+  for (int round = 0; round < report.options().rounds; ++round) {
+    // Compactions have caught up somewhat since the last round.
+    (void)load(replicas, putters, 0);
+    bests.push_back(load(replicas, putters, 0).done_per_second);
+    const Outcome flood = load(replicas, putters, kOverload * bests.back());
+    const Aftermath calm = wait_until_calm(replicas, p99_at_rest);
+    dones.push_back(flood.done_per_second);
+    p99s.push_back(flood.p99_ms);
+    work_seconds.push_back(calm.work_seconds);
+    seconds.push_back(calm.seconds);
+    p99s_after.push_back(calm.p99 / p99_at_rest);
+  }
+  tell_rounds("done in a second, 64 at a time for each client", bests, 0);
+  tell_rounds("the same when five times as many come", dones, 0);
+  tell_rounds("without overload, so many times as many", ratios_of(bests, dones), 2, kGoodputGoal);
+  tell_rounds("p99 of those that are done, ms", p99s, 0,
+              static_cast<double>(kTimeout.milliseconds()));
+  tell_rounds("no request and no hint is left after, s", work_seconds, 1, kCalmGoal);
+  tell_rounds("p99 of other requests is at most twice that at rest after, s", seconds, 1,
+              kCalmGoal);
+  tell_rounds("then it is so many times that at rest", p99s_after, 2);
+  std::printf("    p99 at rest: %.1f ms; hints made in all rounds: %llu\n", p99_at_rest,
               static_cast<unsigned long long>(replicas.sum_of("hints_made")));
-  tell("without overload, so many times as many", best.done_per_second / flood.done_per_second, "x",
-       kGoodputGoal);
-  tell("p99 of those that are done", flood.p99_ms, "ms",
-       static_cast<double>(kTimeout.nanoseconds) / 1e6);
-  tell("no request and no hint is left after", calm.work_seconds, "s", kCalmGoal);
-  tell("all is as before after", calm.seconds, "s", kCalmGoal);
-  std::printf("    until then p99 is %.1f ms, and %.1f ms at rest\n", calm.p99, p99_at_rest);
-  // Compactions go on after any load. This tells them apart from what an overload leaves behind.
-  for (int i = 0; i < kWarmUps; ++i) (void)load(replicas, putters, 0);
-  const Aftermath usual = wait_until_calm(replicas, p99_at_rest);
-  std::printf("    after a full load that is no overload: %.2f s, with a p99 of %.1f ms\n",
-              usual.seconds, usual.p99);
   replicas.stop();
 }
 

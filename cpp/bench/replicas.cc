@@ -11,6 +11,7 @@
 #include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/store_keys.h"
 #include "dynakv/protocol/tombstone_slots.h"
+#include "bench/verdict.h"
 
 namespace dynakv::bench {
 namespace {
@@ -40,6 +41,22 @@ void tell(const char* what, double value, const char* unit, double goal) {
   std::printf("    %-58s %10.2f %-4s  goal <= %.2f: %s\n", what, value, unit, goal,
               value <= goal ? "reached" : "not reached");
   std::fflush(stdout);
+}
+
+void tell_rounds(const char* what, const std::vector<double>& values, int digits,
+                 std::optional<double> goal) {
+  const auto [median, least, most] = spread_of(values);
+  std::printf("    %-60s %8.*f [%.*f .. %.*f]", what, digits, median, digits, least, digits, most);
+  if (goal) {
+    std::printf("  goal <= %g: %s", *goal,
+                verdict_on({.value = *goal, .is_more_better = false}, median_interval(values)));
+  }
+  std::printf("\n");
+}
+
+std::vector<double> ratios_of(std::vector<double> values, const std::vector<double>& others) {
+  std::ranges::transform(values, others, values.begin(), std::divides());
+  return values;
 }
 
 Foreground::Foreground(std::vector<std::string> contact_points, What what)

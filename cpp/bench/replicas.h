@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -36,6 +37,12 @@ void wait_until(const char* what, const std::function<bool()>& condition);
 
 /// Prints a figure beside its goal.
 void tell(const char* what, double value, const char* unit, double goal);
+/// Prints the median of the rounds and their range, with so many digits after the point; and
+/// whether they show that it is at most `goal` (verdict.h).
+void tell_rounds(const char* what, const std::vector<double>& values, int digits,
+                 std::optional<double> goal = {});
+/// Round by round.
+std::vector<double> ratios_of(std::vector<double> values, const std::vector<double>& others);
 
 /// A client that puts and gets, or only gets, one operation at a time, as long as this lives. An
 /// operation that fails ends the benchmark.
