@@ -143,7 +143,8 @@ class NodeConfig:
         A put that would leave more is refused.
     compaction_rate_max : int
         Bytes a second that RocksDB merges at most while clients use the node, at least 1,000,000.
-        It merges faster when it falls behind what comes in. 0: always as fast as it can.
+        It merges faster when it falls behind what comes in, and at a quarter of the rate while
+        little comes in. 0: always as fast as it can.
     recovery_rate_max : int
         Bytes a second that the node copies from others at most while clients use it, when slots
         come to it or it has lost some. 0: as fast as it can.

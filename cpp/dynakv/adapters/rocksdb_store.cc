@@ -9,6 +9,7 @@
 #include <array>
 #include <atomic>
 #include <mutex>
+#include <thread>
 #include <utility>
 
 #include "dynakv/adapters/rocksdb_batch.h"
@@ -26,6 +27,7 @@
 #include "dynakv/adapters/rocksdb_setup.h"
 #include "dynakv/adapters/rocksdb_status.h"
 #include "dynakv/adapters/rocksdb_table_env.h"
+#include "dynakv/adapters/rocksdb_yield.h"
 
 namespace dynakv {
 namespace {
@@ -99,7 +101,7 @@ struct RocksDbStore::Parts {
 };
 
 RocksDbStore::Parts::~Parts() {
-  if (pace) pace->set_busy(false);  // RocksDB closes when its threads have written their tables
+  if (pace) pace->release();  // RocksDB closes when its threads have written their tables
   {
     const std::lock_guard lock(closing);
     for (rocksdb::ColumnFamilyHandle* handle : std::exchange(families, {})) {
@@ -134,9 +136,14 @@ Status RocksDbStore::Parts::open_database() {
   rocksdb::DBOptions setup = database_options(options);
   setup.env = &log_env;
   setup.wal_filter = &log_gaps;
+  block_cache = new_block_cache(options.block_cache_bytes);
+  std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
   if (options.compaction_rate_max > 0) {
     pace = std::make_shared<RocksDbPace>(options.compaction_rate_max);
     setup.rate_limiter = pace;
+    const auto yielding = new_yielding_collectors([this] { return pace->is_gentle(); },
+                                                  [] { std::this_thread::yield(); });
+    for (auto& space : spaces) space.options.table_properties_collector_factories = {yielding};
   }
   setup.create_if_missing = !mark->is_formatted();
   setup.create_missing_column_families = !mark->is_formatted();
@@ -145,10 +152,9 @@ Status RocksDbStore::Parts::open_database() {
     if (is_open) note_tables();
   }));
   if (options.env == nullptr) threads.emplace();
-  block_cache = new_block_cache(options.block_cache_bytes);
   rocksdb::DB* opened = nullptr;
-  const rocksdb::Status status = rocksdb::DB::Open(
-      setup, options.directory, column_families(options, block_cache), &families, &opened);
+  const rocksdb::Status status =
+      rocksdb::DB::Open(setup, options.directory, spaces, &families, &opened);
   if (!status.ok()) return fail(open_error(status, options.directory));
   db.reset(opened);
   const std::uint64_t sequence = db->GetLatestSequenceNumber();
@@ -322,6 +328,7 @@ Status RocksDbStore::write_step() {
     return fail(health.note_failure(noted.error()));
   }
   health.note_step(batch.GetDataSize());
+  if (parts_->pace) parts_->pace->note_written(batch.GetDataSize());
   parts_->flush_large_early(objects);
   parts_->pending.clear();
   parts_->batch.shrink();
@@ -377,8 +384,8 @@ std::uint64_t RocksDbStore::object_bytes() const {
   return sum;
 }
 
-void RocksDbStore::note_busy(bool is_busy) {
-  if (parts_->pace) parts_->pace->set_busy(is_busy);
+void RocksDbStore::note_busy(Instant now, bool is_busy) {
+  if (parts_->pace) parts_->pace->note_busy(now, is_busy);
 }
 
 std::map<std::string, std::uint64_t> RocksDbStore::gauges() const {

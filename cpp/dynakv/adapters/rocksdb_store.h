@@ -108,7 +108,7 @@ class RocksDbStore final : public DurableStore {
   Status save_copy(const std::string& directory) override;
   std::uint64_t object_bytes() const override;
   /// See RocksDbOptions::compaction_rate_max.
-  void note_busy(bool is_busy) override;
+  void note_busy(Instant now, bool is_busy) override;
 
   std::map<std::string, std::uint64_t> gauges() const override;
 

@@ -187,7 +187,7 @@ void NodeLoop::run_timers() {
 
 void NodeLoop::finish_step() {
   if (const Status ended = runner_->end_step(link_now()); !ended) stop_for_good(ended.error());
-  store_->note_busy(core().is_busy(link_now()));
+  store_->note_busy(link_now().steady, core().is_busy(link_now()));
   follow_peers();
   follow_users();
 }

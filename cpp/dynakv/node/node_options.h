@@ -73,7 +73,7 @@ struct NodeOptions {
   std::size_t memtable_bytes = 64u << 20;
   /// Bytes a second that RocksDB's compactions write while clients use the node, or 0: no bound.
   /// Without one, syncs, and so writes, take several times as long while much data comes in. When
-  /// compactions fall behind, they may write more.
+  /// compactions fall behind, they may write more. While little comes in, they write a quarter.
   std::int64_t compaction_rate_max = 64'000'000;
   ProtocolOptions protocol;
   /// `datacenter/rack`, for the layout that names this node.

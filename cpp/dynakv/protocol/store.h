@@ -26,6 +26,7 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/result.h"
+#include "dynakv/base/time.h"
 
 namespace dynakv {
 
@@ -155,7 +156,7 @@ class DurableStore : public Store {
   virtual std::map<std::string, std::uint64_t> gauges() const { return {}; }
 
   /// Whether clients use the node now: what the store does in the background may make way for them.
-  virtual void note_busy(bool is_busy) { (void)is_busy; }
+  virtual void note_busy(Instant /*now*/, bool /*is_busy*/) {}
 };
 
 }  // namespace dynakv

@@ -14,37 +14,75 @@ namespace dynakv {
 namespace {
 
 constexpr std::int64_t kRate = 1'000'000;
+/// Bytes a second that are written.
+constexpr std::size_t kLittle = kRate / RocksDbPace::kLittleShare * 9 / 10;
+constexpr std::size_t kMuch = kRate / RocksDbPace::kLittleShare * 11 / 10;
 
 class Pace : public ::testing::Test {
  protected:
-  /// Whether a background thread that writes has to keep to the rate.
-  bool is_bound(rocksdb::Env::IOPriority priority) {
+  /// How many times the bytes of a background thread count against the rate.
+  std::int64_t weight_of(rocksdb::Env::IOPriority priority = rocksdb::Env::IO_LOW) {
     const std::int64_t before = pace_.GetTotalRequests(rocksdb::Env::IO_TOTAL);
     pace_.Request(1, priority, nullptr);
-    return pace_.GetTotalRequests(rocksdb::Env::IO_TOTAL) > before;
+    return pace_.GetTotalRequests(rocksdb::Env::IO_TOTAL) - before;
+  }
+  /// Clients write so many bytes a second, for so long.
+  void write(std::size_t rate, Duration span) {
+    for (const Instant end = now_ + span; now_ < end;) {
+      now_ = now_ + milliseconds(10);
+      pace_.note_written(rate / 100);
+      pace_.note_busy(now_, true);
+    }
   }
 
   RocksDbPace pace_{kRate};
+  Instant now_ = Instant{} + seconds(100);
 };
 
 TEST_F(Pace, OnlyCompactionsMakeWay) {
-  EXPECT_TRUE(is_bound(rocksdb::Env::IO_LOW));
-  EXPECT_FALSE(is_bound(rocksdb::Env::IO_HIGH)) << "a flush";
-  EXPECT_FALSE(is_bound(rocksdb::Env::IO_USER)) << "a compaction that writes wait for";
+  for (const std::size_t rate : {kMuch, kLittle}) {
+    write(rate, seconds(30));
+    EXPECT_GT(weight_of(rocksdb::Env::IO_LOW), 0);
+    EXPECT_EQ(weight_of(rocksdb::Env::IO_HIGH), 0) << "a flush";
+    EXPECT_EQ(weight_of(rocksdb::Env::IO_USER), 0) << "a compaction that writes wait for";
+  }
 }
 
 TEST_F(Pace, OnlyWhileClientsUseTheNode) {
-  pace_.set_busy(false);
-  EXPECT_FALSE(is_bound(rocksdb::Env::IO_LOW));
-  pace_.set_busy(true);
-  EXPECT_TRUE(is_bound(rocksdb::Env::IO_LOW));
+  pace_.note_busy(now_, false);
+  EXPECT_EQ(weight_of(), 0);
+  EXPECT_FALSE(pace_.is_gentle());
+  pace_.note_busy(now_, true);
+  EXPECT_GT(weight_of(), 0);
+  pace_.release();
+  EXPECT_EQ(weight_of(), 0);
+  EXPECT_FALSE(pace_.is_gentle());
 }
 
-TEST_F(Pace, NotWhenTheyAreBehind) {
+TEST_F(Pace, NotWhenTheyFallBehindWhatComesIn) {
+  write(kMuch, seconds(30));
   pace_.note_young_tables(RocksDbPace::kYoungTablesMax);
-  EXPECT_FALSE(is_bound(rocksdb::Env::IO_LOW));
+  EXPECT_EQ(weight_of(), 0);
   pace_.note_young_tables(RocksDbPace::kYoungTablesMax - 1);
-  EXPECT_TRUE(is_bound(rocksdb::Env::IO_LOW));
+  EXPECT_EQ(weight_of(), 1);
+  EXPECT_FALSE(pace_.is_gentle());
+}
+
+TEST_F(Pace, TheyAreGentleSoonAfterAHeavyLoadHoweverLongItWas) {
+  pace_.note_young_tables(RocksDbPace::kYoungTablesMax);
+  write(kRate, seconds(600));
+  write(0, milliseconds(900));
+  EXPECT_FALSE(pace_.is_gentle()) << "a pause of the load";
+  write(0, milliseconds(200));
+  EXPECT_TRUE(pace_.is_gentle());
+  EXPECT_EQ(weight_of(), RocksDbPace::kGentleShare);
+}
+
+TEST_F(Pace, AHeavyLoadEndsThatAtOnceHoweverLongItWasQuiet) {
+  write(kLittle, seconds(600));
+  EXPECT_TRUE(pace_.is_gentle());
+  write(kRate, milliseconds(30));
+  EXPECT_FALSE(pace_.is_gentle());
 }
 
 class StorePace : public ::testing::Test {
@@ -56,6 +94,7 @@ class StorePace : public ::testing::Test {
     for (int step = 0; step < steps; ++step) {
       store_->put(Space::objects, "key" + std::to_string(step), Bytes(kTableBytes, 'v'));
       ASSERT_TRUE(store_->write_step());
+      store_->note_busy(now_ = now_ + seconds(2), true);
     }
   }
   int table_count() const {
@@ -66,6 +105,7 @@ class StorePace : public ::testing::Test {
     return count;
   }
 
+  Instant now_;
   TempDirectory directory_;
   const std::string path_ = directory_.path() + "/store";
   /// At this rate, one compaction would take minutes.
