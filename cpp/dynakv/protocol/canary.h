@@ -44,6 +44,7 @@ namespace dynakv {
   X(refused_hint_stops_all,     "B47: nothing is sent to an owner that refused one hint")         \
   X(full_hints_dropped,         "DESIGN 7: counted hints are dropped to make room")               \
   X(trees_miss_changes,         "B41: Merkle trees do not follow what is written")                \
+  X(version_outlives_object,    "DESIGN 4: a put goes by the version of an older object")         \
   X(reaped_keys_not_fenced,     "B18: an object read before its key was reaped is taken in")      \
   X(reaped_under_hints,         "B16: a tombstone is reaped although a hint waits for an owner")  \
   X(reaped_under_requests,      "B18: a tombstone is reaped under a request in flight")           \

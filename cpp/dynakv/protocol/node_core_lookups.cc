@@ -3,9 +3,11 @@
 #include <type_traits>
 #include <vector>
 
+#include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/node_core.h"
 #include "dynakv/protocol/node_core_parts.h"
 #include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/write_event.h"
 
 namespace dynakv {
 namespace {
@@ -26,6 +28,21 @@ std::optional<KeyRef> object_read_by(const Body& body) {
       body);
 }
 
+/// Whether this is a put that replaces an object without reading it.
+bool needs_only_version(const Body& body, const KeyRef& key, const ObjectTable& objects) {
+  if (!objects.has_version_of(key)) return false;
+  if (const auto* write = std::get_if<WriteRequest>(&body)) {
+    if (write->precondition != Precondition::none) return false;
+    const auto version = objects.version_of(key);
+    return version && replaces_all(*write, write->context, *version);
+  }
+  const ReplicaPut* put = std::get_if<ReplicaPut>(&body);
+  if (put == nullptr) put = std::get_if<RelayedPut>(&body);
+  if (put == nullptr) return false;
+  const auto incoming = decode_outline(put->object);
+  return incoming && objects.replaces_version(key, *incoming);
+}
+
 }  // namespace
 
 void NodeCore::expect_slot(const Body& body, Slot slot) const {
@@ -41,20 +58,24 @@ bool NodeCore::needs_object(const Message& message, Bytes& store_key) const {
   if (!key) return false;
   expect_slot(message.body, key->slot());  // it waits for memory together with the lookup below
   if (has_in_memory(*key)) return false;
+  const ObjectTable& objects = parts_->objects;
+  if (needs_only_version(message.body, *key, objects)) return false;
   write_object_key(*key, store_key);
   return true;
 }
 
 void NodeCore::expect(std::span<const Message> messages) {
+  ObjectTable& objects = parts_->objects;
   std::vector<KeyRef> keys;
   for (const Message& message : messages) {
     const auto key = object_read_by(message.body);
     if (!key) continue;
+    expect_slot(message.body, key->slot());
+    if (needs_only_version(message.body, *key, objects)) continue;
     if (keys.empty()) keys.reserve(messages.size());
     keys.push_back(*key);
-    expect_slot(message.body, key->slot());
   }
-  if (!keys.empty()) parts_->objects.expect(keys);
+  if (!keys.empty()) objects.expect(keys);
 }
 
 void NodeCore::expect(const MultiGet& request) {

@@ -33,7 +33,9 @@ ObjectTable::ObjectTable(const Needs& needs)
       incomplete_(needs.incomplete),
       trees_(needs.trees),
       tombstones_(needs.tombstones),
-      recent_(needs.options.cache_bytes, needs.options.cache_item_bytes_max) {}
+      recent_(needs.options.cache_bytes, needs.options.cache_item_bytes_max,
+              [this](RecentObject& object) { versions_.note(object); }),
+      versions_(needs.options.cache_bytes / 2, needs.options.small_bytes_max) {}
 
 ObjectTable::Place ObjectTable::find(const KeyRef& key) {
   RecentObject* recent = recent_.find(key);
@@ -61,8 +63,26 @@ Result<BytesView> ObjectTable::read(Place& place) {
   if (*stored) read = std::move(**stored);
   last_read_key_ = place.store_key;
   last_digest_ = digest_of_object(read);
-  if (*stored) place.recent = recent_.set(nullptr, key, read, last_digest_);
+  if (*stored) remember(place, read, last_digest_);
   return BytesView(read);
+}
+
+inline void ObjectTable::remember(Place& place, BytesView encoded, const Hash128& digest) {
+  const RecentObject* before = place.recent;
+  place.recent = recent_.set(place.recent, place.key, encoded, digest);
+  if (place.recent == nullptr) return versions_.note(place.key, encoded, digest);
+  if (before == nullptr) versions_.forget(place.key);
+}
+
+std::optional<SimpleObject> ObjectTable::version_of(const KeyRef& key) const {
+  auto version = versions_.find(key);
+  if (!version) return std::nullopt;
+  return std::move(version->object);
+}
+
+bool ObjectTable::replaces_version(const KeyRef& key, const ObjectOutline& incoming) const {
+  const auto version = versions_.find(key);
+  return version && incoming.replaces(version->object.context);
 }
 
 void ObjectTable::expect(std::span<const KeyRef> keys) {
@@ -126,11 +146,11 @@ void ObjectTable::note_damage(Slot slot) {
   damaged_.set(to_number(slot));
   incomplete_.add(slot);
   // What is remembered would hide the damage from whatever comes to mend it.
-  for (const RecentObject* recent : recent_.all()) {
-    if (slot_of_place(recent->store_key()) == to_number(slot)) {
-      store_.put(Space::objects, recent->store_key(), recent->encoded());
-    }
+  for (const RecentObject* recent : recent_.all_of(slot)) {
+    store_.put(Space::objects, recent->store_key(), recent->encoded());
   }
+  // The trees may not count what cannot be read.
+  versions_.forget(slot);
 }
 
 void ObjectTable::note_recovered(Slot slot) {
@@ -194,6 +214,8 @@ Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded
   Hash128 before;
   if (was_last_read) {
     before = last_digest_;
+  } else if (const auto version = versions_.find(place.key)) {
+    before = version->digest;
   } else if (const auto stored = store_.get(Space::objects, place.store_key); !stored) {
     // Nobody can say any more what the trees have counted.
     trees_.read_anew(place.key.slot());
@@ -211,6 +233,7 @@ void ObjectTable::erase(const KeyRef& key) {
   const Place place = find(key);
   note_change(place, {});
   store_.erase(Space::objects, place.store_key);
+  versions_.forget(key);
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
   if (place.recent != nullptr) recent_.erase(place.recent);
 }
@@ -228,8 +251,8 @@ void ObjectTable::save(Place& place, const NewObject& object) {
   const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
-  if (place.recent == nullptr && object.demand == Demand::rare) return;
-  place.recent = recent_.set(place.recent, key, encoded, digest);
+  if (place.recent == nullptr && object.demand == Demand::rare) return versions_.forget(key);
+  remember(place, encoded, digest);
   if (place.recent != nullptr) place.recent->note_outline(object.outline);
 }
 
@@ -245,12 +268,13 @@ Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView
   // A delete of an absent key by a writer that had seen nothing leaves no state.
   if (incoming->is_absent()) return std::move(incoming->context);
   Place place = find(key);
-  const auto stored = view(place);
-  if (stored && takes_its_place(*incoming, *stored)) {
-    save(place, {*incoming, encoded, demand});
-    return std::move(incoming->context);
+  if (place.recent == nullptr && has_version_of(key) && replaces_version(key, *incoming)) {
+    sometimes(Sometimes::copy_replaced_unread);
+  } else if (const auto stored = view(place); !stored || !takes_its_place(*incoming, *stored)) {
+    return join(place, stored, {*incoming, encoded, demand});
   }
-  return join(place, stored, {*incoming, encoded, demand});
+  save(place, {*incoming, encoded, demand});
+  return std::move(incoming->context);
 }
 
 Result<Context> ObjectTable::join(Place& place, const Result<BytesView>& stored,

@@ -2,6 +2,7 @@
 //
 // Every apply is read, join, write (DESIGN §4); the memory makes the read cheap where writes repeat
 // (PERFORMANCE §2.2). It holds encoded objects, so it serves digests and replies without decoding.
+// A large object that has no room there leaves its version, which is enough for most puts.
 //
 // Invariant 1: what is in memory equals what the store, its pending batch in view, would answer.
 // Invariant 2: after a read error in a slot, no more writes use the slot's actor: the object that
@@ -13,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -29,6 +31,7 @@
 #include "dynakv/protocol/recent_objects.h"
 #include "dynakv/protocol/store.h"
 #include "dynakv/protocol/tombstone_slots.h"
+#include "dynakv/protocol/version_map.h"
 
 namespace dynakv {
 
@@ -78,6 +81,13 @@ class ObjectTable {
   void save(Place& place, const ObjectOutline& object, BytesView encoded) {
     save(place, {object, encoded, Demand::soon});
   }
+
+  bool has_version_of(const KeyRef& key) const { return versions_.contains(key); }
+  /// The object without its value, if only that is in memory. It can stand for what view() would
+  /// read where a write replaces the value.
+  std::optional<SimpleObject> version_of(const KeyRef& key) const;
+  /// Whether the version alone shows that an incoming object takes the stored one's place.
+  bool replaces_version(const KeyRef& key, const ObjectOutline& incoming) const;
 
   /// Forgets the key with the current step, as if it had never been written. REQUIRES: nothing that
   /// its object kept away can come back (Reaper).
@@ -139,6 +149,8 @@ class ObjectTable {
   void meet_damage(const KeyRef& key, BytesView store_key);
   [[gnu::noinline]] Result<BytesView> read(Place& place);
   void save(Place& place, const NewObject& object);
+  /// Keeps the object in memory, or else its version; never both.
+  void remember(Place& place, BytesView encoded, const Hash128& digest);
   Result<Context> merge(const KeyRef& key, ObjectKind kind, BytesView encoded, Demand demand);
   /// The rest of merge(), where the incoming object cannot simply take the stored one's place.
   Result<Context> join(Place& place, const Result<BytesView>& stored, const NewObject& incoming);
@@ -155,6 +167,7 @@ class ObjectTable {
   MerkleTrees& trees_;
   TombstoneSlots& tombstones_;
   RecentObjects recent_;
+  VersionMap versions_;
   Bytes store_key_;
   /// Slots that a scan made incomplete, and those that it could not read after a recovery either.
   SlotSet damaged_;

@@ -83,6 +83,9 @@ struct ObjectTableOptions {
   std::size_t cache_bytes = 64u << 20;
   /// Objects larger than this are not kept in that memory.
   std::size_t cache_item_bytes_max = 4096;
+  /// An object larger than this that has no room there leaves its version (VersionMap). Those take
+  /// up to half of `cache_bytes` more. That of a smaller one would save little.
+  std::size_t small_bytes_max = 512;
 };
 
 /// How a restarted node's past is checked (PastCheck).

@@ -125,11 +125,13 @@ void RecentObjects::erase(RecentObject* object) {
   hole_bytes_ += object->block_bytes();
 }
 
-std::vector<const RecentObject*> RecentObjects::all() const {
-  std::vector<const RecentObject*> objects;
+std::vector<RecentObject*> RecentObjects::all_of(Slot slot) const {
+  std::vector<RecentObject*> objects;
   for (const Segment& segment : segments_) {
     for (std::size_t at = 0; at < segment.end; at += segment.at(at)->block_bytes()) {
-      if (!segment.at(at)->is_erased_) objects.push_back(segment.at(at));
+      RecentObject* object = segment.at(at);
+      if (object->is_erased_ || slot_of_place(object->store_key()) != to_number(slot)) continue;
+      objects.push_back(object);
     }
   }
   return objects;
@@ -169,6 +171,7 @@ void RecentObjects::sweep(Unused unused) {
     const std::size_t block_bytes = object->block_bytes();
     if (unused == Unused::go && !object->is_erased_ && !std::exchange(object->is_used_, false)) {
       sometimes(Sometimes::object_evicted);
+      if (farewell_) farewell_(*object);
       erase(object);
     }
     if (object->is_erased_) {

@@ -15,8 +15,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "dynakv/base/bytes.h"
@@ -84,9 +86,12 @@ struct Whereabouts {
 
 class RecentObjects {
  public:
+  /// Is shown each object that must make room for others. REQUIRES: it does not use this memory.
+  using Farewell = std::function<void(RecentObject&)>;
+
   /// `item_bytes_max`: larger objects are not kept.
-  RecentObjects(std::size_t bytes_max, std::size_t item_bytes_max)
-      : bytes_max_(bytes_max), item_bytes_max_(item_bytes_max) {}
+  RecentObjects(std::size_t bytes_max, std::size_t item_bytes_max, Farewell farewell = {})
+      : bytes_max_(bytes_max), item_bytes_max_(item_bytes_max), farewell_(std::move(farewell)) {}
   /// There is no room for any object.
   bool is_off() const { return bytes_max_ < sizeof(RecentObject); }
   RecentObjects(const RecentObjects&) = delete;
@@ -105,8 +110,9 @@ class RecentObjects {
                     const Hash128& digest);
   void erase(RecentObject* object);
 
-  /// All of them, in no order that means anything.
-  std::vector<const RecentObject*> all() const;
+  /// In no order that means anything. It looks at those of all slots; erase() keeps them valid.
+  std::vector<RecentObject*> all_of(Slot slot) const;
+  std::size_t count() const { return count_; }
   /// What counts against `bytes_max`.
   std::size_t bytes() const { return segment_bytes_ + count_ * kIndexBytes; }
 
@@ -130,6 +136,7 @@ class RecentObjects {
 
   const std::size_t bytes_max_;
   const std::size_t item_bytes_max_;
+  const Farewell farewell_;
   HashIndex<RecentObject*> index_;
   Bytes store_key_;
   /// The oldest comes first.

@@ -80,6 +80,8 @@ namespace dynakv {
   X(replica_put_was_old,          "a replica put brought nothing new")                            \
   X(damaged_copy_answered_error,  "a replica answered with an error for a damaged copy")          \
   X(damaged_copy_replaced,        "what came for the key of a damaged copy took its place")       \
+  X(put_needed_no_read,           "a coordinator knew the version of what a put replaced")        \
+  X(copy_replaced_unread,         "a replica knew the version of what it replaced")               \
   X(object_evicted,               "the memory of objects dropped one for another")                \
   /* identity and actors */                                                                       \
   X(rollback_found_by_peer,       "a peer's word showed a node that its past was lost")           \

@@ -149,10 +149,18 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
   }
   const KeyRef key = flight.key_ref();
   ObjectTable::Place place = objects_.find(key);
+  const bool is_usual = flight.kind() == ObjectKind::siblings && !flight.found;
+  if (place.recent == nullptr && is_usual && objects_.has_version_of(key)) {
+    auto version = objects_.version_of(key);
+    if (version && replaces_all(flight.request, seen, *version)) {
+      sometimes(Sometimes::put_needed_no_read);
+      return replace_as_owner(now, flight, seen, {place, *version});
+    }
+  }
   const Result<BytesView> stored = objects_.view(place);
   SimpleObject simple;
-  if (stored && flight.kind() == ObjectKind::siblings && !flight.found &&
-      decode_simple_object(*stored, simple) && replaces_all(flight.request, seen, simple)) {
+  if (stored && is_usual && decode_simple_object(*stored, simple) &&
+      replaces_all(flight.request, seen, simple)) {
     return replace_as_owner(now, flight, seen, {place, simple});
   }
   auto loaded = objects_.decode(key, flight.kind(), stored);

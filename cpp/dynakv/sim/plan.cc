@@ -56,6 +56,12 @@ void draw_cluster(Plan& plan, Random random) {
   options.client.timeout = milliseconds(random.between(300, 5000));
   // Small memory, so that some reads go to the disk.
   options.protocol.objects.cache_bytes = random.chance(1, 2) ? 4096 : 64u << 20;
+  // Simulated objects have about 100 bytes. So some or all of them count as large.
+  if (random.chance(1, 3)) {
+    ObjectTableOptions& objects = options.protocol.objects;
+    objects.small_bytes_max = random.below(80);
+    if (random.chance(2, 3)) objects.cache_item_bytes_max = random.below(80);
+  }
 }
 
 void draw_availability(Plan& plan, Random random) {

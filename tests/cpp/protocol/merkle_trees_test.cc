@@ -130,6 +130,19 @@ TEST_F(Trees, I18FollowAnObjectThatLeavesTheMemoryBetweenTwoChanges) {
   expect_as_read_anew();
 }
 
+TEST_F(Trees, I18FollowALargeObjectThatIsReplacedWithoutARead) {
+  trees_.begin_reading();
+  while (!trees_.is_complete()) trees_.read_some(100);
+  const KeyRef key("default", "k");
+  Object large;
+  for (std::uint64_t event = 1; event <= 3; ++event) {
+    large.put(Context(large.context()), test::dot(1, event), test::payload(Bytes(1000, 'v')));
+    ASSERT_TRUE(objects_->merge(key, ObjectKind::siblings, encode_object(large)));
+    ASSERT_TRUE(objects_->load_encoded({"default", "another"}));
+  }
+  expect_as_read_anew();
+}
+
 TEST_F(Trees, OfASlotThatGrowsAreReadAnewWithMoreLeaves) {
   const Slot slot{7};
   (void)crowd(slot);

@@ -385,6 +385,64 @@ TEST_F(Objects, TheMemoryNeverAnswersAnythingThatTheStoreWouldNot) {
   }
 }
 
+TEST_F(Objects, NoVersionIsThatOfAnotherObjectThanTheStoredOne) {
+  start(8000, 700);
+  Random random(7);
+  int known_count = 0;
+  for (std::uint64_t event = 1; event < 20'000; ++event) {
+    const Bytes name = std::to_string(random.below(30));
+    const KeyRef key("b", name);
+    const auto old = stored(name);
+    Object object = old && random.chance(9, 10) ? decode_object(*old).value() : Object();
+    object.put(Context(object.context()), test::dot(1 + random.below(3), event),
+               test::payload(Bytes(random.below(1000), 'v')));
+    const Bytes encoded = encode_object(object);
+    switch (random.below(5)) {
+      case 0:
+        table->erase(key);
+        break;
+      case 1:
+        (void)load(name);
+        break;
+      case 2:
+        table->save(key, object, encoded);
+        break;
+      case 3:
+        ASSERT_TRUE(table->merge(key, ObjectKind::siblings, encoded));
+        break;
+      default:
+        ASSERT_TRUE(table->merge_cold(key, ObjectKind::siblings, encoded));
+    }
+    const auto version = table->version_of(key);
+    if (!version) continue;
+    ++known_count;
+    const Object now = decode_object(stored(name).value()).value();
+    ASSERT_EQ(version->context, now.context()) << event;
+    ASSERT_EQ(now.siblings().size(), 1u);
+    ASSERT_EQ(version->sibling->dot, now.siblings().front().dot);
+  }
+  EXPECT_GT(known_count, 1000);
+}
+
+TEST_F(Objects, ALargeOneThatMustMakeRoomLeavesItsVersion) {
+  start(100'000);
+  const KeyRef first("b", "0");
+  save(first.key, object_with(Bytes(2000, 'v')));
+  EXPECT_FALSE(table->has_version_of(first));
+  for (int i = 1; i < 100; ++i) save(std::to_string(i), object_with(Bytes(2000, 'v')));
+  EXPECT_TRUE(table->has_version_of(first));
+  EXPECT_FALSE(is_remembered(first.key));
+  EXPECT_FALSE(table->has_version_of(first)) << "a put in memory would leave it behind";
+}
+
+TEST_F(Objects, I20DamageInASlotEndsItsVersions) {
+  start(1 << 20);
+  save("k", object_with(Bytes(5000, 'v')));
+  EXPECT_TRUE(table->version_of({"b", "k"}));
+  table->note_damage(slot("k"));
+  EXPECT_FALSE(table->version_of({"b", "k"}));
+}
+
 TEST(ObjectKey, TheLastBucketOfASlotEndsWhereTheNextSlotBegins) {
   for (const std::uint32_t slot : {0u, 255u, 16'383u}) {
     EXPECT_EQ(end_of_bucket(Bytes(255, '\xff'), static_cast<Slot>(slot)), begin_of_slot(slot + 1));

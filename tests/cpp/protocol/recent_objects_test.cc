@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 
 #include "dynakv/base/random.h"
 #include "dynakv/protocol/store_keys.h"
@@ -43,10 +44,17 @@ void churn_recent_objects(std::size_t bytes_max, Random random) {
     }
     ASSERT_LE(objects.bytes(), bytes_max);
   }
-  for (const RecentObject* object : objects.all()) {
-    const auto last = expected.extract(Bytes(object->store_key()));
-    ASSERT_TRUE(last && last.mapped() == object->encoded());
+  std::size_t count = 0;
+  std::set<std::uint32_t> slots;
+  for (const auto& [store_key, encoded] : expected) slots.insert(slot_of_place(store_key));
+  for (const std::uint32_t slot : slots) {
+    for (const RecentObject* object : objects.all_of(static_cast<Slot>(slot))) {
+      const auto last = expected.extract(Bytes(object->store_key()));
+      ASSERT_TRUE(last && last.mapped() == object->encoded());
+      ++count;
+    }
   }
+  ASSERT_EQ(count, objects.count());
 }
 
 TEST(RecentObjects, I23MoveWithoutHarmAndStayWithinTheirBound) {
@@ -64,7 +72,7 @@ TEST(RecentObjects, HolesNeitherTakeMoreMemoryNorPushOthersOut) {
   for (int i = 0; i < 20'000; ++i)
     set_recent(objects, "restless", Bytes(i % 2 == 0 ? 1 : 500, 'v'));
   EXPECT_LE(objects.bytes(), 2 * before);
-  EXPECT_EQ(objects.all().size(), 1001u);
+  EXPECT_EQ(objects.count(), 1001u);
 }
 
 TEST(RecentObjects, FillMostOfTheirMemoryWhenSizesChange) {
@@ -75,7 +83,7 @@ TEST(RecentObjects, FillMostOfTheirMemoryWhenSizesChange) {
     for (int i = 0; i < 30'000; ++i) set_recent(objects, std::to_string(next++), Bytes(size, 'v'));
     // With its key, what is known of it, room to grow, and its part of the index.
     const std::size_t cost = size + size / 8 + 144;
-    EXPECT_GT(objects.all().size() * cost, kBytesMax * 3 / 4) << size;
+    EXPECT_GT(objects.count() * cost, kBytesMax * 3 / 4) << size;
   }
 }
 
