@@ -23,8 +23,8 @@ constexpr std::size_t kObjectsPerStep = 1000;
 Bytes value_of(std::uint64_t number, std::size_t bytes) {
   constexpr std::size_t kPlaces = 4u << 20;  // far more than a compressor sees at a time
   static const Bytes noise = Random(1).bytes(2 * kPlaces);
-  Bytes value = noise.substr(hash64_of_pair(number, 0) % kPlaces, bytes / 2);
-  value.resize(bytes, 'v');
+  Bytes value(bytes, 'v');
+  noise.copy(value.data(), bytes / 2, hash64_of_pair(number, 0) % kPlaces);
   return value;
 }
 

@@ -40,7 +40,7 @@ class Workload {
     return operations;
   }
 
-  void check(const std::vector<Reply>& replies, const std::vector<std::uint64_t>& numbers) const {
+  void check(std::span<const Reply> replies, const std::vector<std::uint64_t>& numbers) const {
     require(replies.size() == numbers.size(), "a batch has the wrong number of replies");
     for (const Reply& reply : replies) {
       if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {

@@ -8,34 +8,36 @@
 
 namespace dynakv {
 
-Batch::Batch(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
-Batch::~Batch() = default;
+Batch::Parts& Batch::parts() { return static_cast<Parts&>(*this); }
+const Batch::Parts& Batch::parts() const { return static_cast<const Parts&>(*this); }
 
 bool Batch::wait_for(Duration timeout) const {
-  if (parts_->done.load(std::memory_order_acquire)) return true;
+  if (parts().is_done.load(std::memory_order_acquire)) return true;
   if (timeout <= Duration{}) return false;
   const auto end = std::chrono::steady_clock::now() + std::chrono::nanoseconds(timeout.nanoseconds);
-  if (const auto client = parts_->client.lock()) client->help(*parts_, timeout);
-  std::unique_lock lock(parts_->mutex);
-  return parts_->changed.wait_until(lock, end, [this] { return parts_->done.load(); });
+  if (const auto client = parts().client.lock()) client->help(parts(), timeout);
+  std::unique_lock lock(parts().mutex);
+  return parts().changed.wait_until(lock, end, [this] { return parts().is_done.load(); });
 }
 
-const std::vector<Reply>& Batch::results() const {
+std::span<const Reply> Batch::results() const {
   DYNAKV_CHECK(done());
-  return parts_->results;
+  return parts().replies;
 }
 
 std::vector<Reply> Batch::take_results() {
   DYNAKV_CHECK(done());
-  return std::move(parts_->results);
+  if (parts().count == 1) parts().several.push_back(std::move(parts().only));
+  return std::move(parts().several);
 }
 
 void Batch::cancel() {
   if (done()) return;
-  if (const auto client = parts_->client.lock()) client->cancel(shared_from_this());
+  const auto client = parts().client.lock();
+  if (client != nullptr) client->cancel(std::static_pointer_cast<Parts>(shared_from_this()));
 }
 
-std::size_t Batch::operation_count() const { return parts_->operation_count; }
-std::uint64_t Batch::tag() const { return parts_->tag; }
+std::size_t Batch::operation_count() const { return parts().count; }
+std::uint64_t Batch::tag() const { return parts().given_tag; }
 
 }  // namespace dynakv

@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <vector>
 
 #include "dynakv/node/client.h"
@@ -13,25 +14,29 @@ namespace dynakv {
 
 class ClientLoop;
 
-/// Until `done`, the results belong to the client's thread; then to the thread that holds the
-/// batch.
-struct Batch::Parts {
+/// Until it is done, the replies belong to the client's thread; then to the thread that holds the
+/// batch. A batch of one operation is one block of memory with its reply.
+struct Batch::Parts final : Batch {
   Parts(std::vector<Operation> what, std::uint64_t batch_tag, bool is_tagged)
       : operations(std::move(what)),
-        results(operations.size()),
+        several(operations.size() == 1 ? 0 : operations.size()),
+        replies(operations.size() == 1 ? std::span(&only, 1) : std::span(several)),
         waiting(operations.size()),
-        operation_count(operations.size()),
-        tag(batch_tag),
+        count(operations.size()),
+        given_tag(batch_tag),
         tagged(is_tagged) {}
 
   /// The client's thread takes or copies them when it starts them.
   std::vector<Operation> operations;
-  std::vector<Reply> results;
+  Reply only;
+  std::vector<Reply> several;
+  /// One of those two.
+  const std::span<Reply> replies;
   /// Of the first operation, once they are started; those of the others follow.
   std::uint64_t first_id = 0;
   std::size_t waiting;
-  const std::size_t operation_count;
-  const std::uint64_t tag;
+  const std::size_t count;
+  const std::uint64_t given_tag;
   const bool tagged;
   /// Set before the submission; gone when the client is.
   std::weak_ptr<ClientLoop> client;
@@ -39,7 +44,7 @@ struct Batch::Parts {
   /// The batch itself, from its submission until finish(): nobody else need keep it.
   std::shared_ptr<Batch> self;
 
-  std::atomic<bool> done{false};
+  std::atomic<bool> is_done{false};
   mutable std::mutex mutex;
   mutable std::condition_variable changed;
 
@@ -47,7 +52,7 @@ struct Batch::Parts {
   std::shared_ptr<Batch> finish() {
     {
       const std::lock_guard lock(mutex);
-      done.store(true, std::memory_order_release);
+      is_done.store(true, std::memory_order_release);
     }
     changed.notify_all();
     return std::move(self);

@@ -42,7 +42,7 @@ struct Client::Parts {
   ~Parts() { end(); }
 
   static std::shared_ptr<Batch> submit(const std::shared_ptr<Parts>& self,
-                                       std::unique_ptr<Batch::Parts> batch_parts);
+                                       std::shared_ptr<Batch::Parts> batch);
 
   void end() {
     loop.request_end();
@@ -104,19 +104,18 @@ Client::Client(std::shared_ptr<Parts> parts) : parts_(std::move(parts)) {}
 Client::~Client() { close(); }
 
 std::shared_ptr<Batch> Client::Parts::submit(const std::shared_ptr<Parts>& self,
-                                             std::unique_ptr<Batch::Parts> batch_parts) {
-  auto batch = std::make_shared<Batch>(std::move(batch_parts));
-  batch->parts_->client = std::shared_ptr<ClientLoop>(self, &self->loop);
+                                             std::shared_ptr<Batch::Parts> batch) {
+  batch->client = std::shared_ptr<ClientLoop>(self, &self->loop);
   self->loop.submit(batch);
   return batch;
 }
 
 std::shared_ptr<Batch> Client::submit(std::vector<Operation> operations) {
-  return Parts::submit(parts_, std::make_unique<Batch::Parts>(std::move(operations), 0, false));
+  return Parts::submit(parts_, std::make_shared<Batch::Parts>(std::move(operations), 0, false));
 }
 
 std::shared_ptr<Batch> Client::submit(std::vector<Operation> operations, std::uint64_t tag) {
-  return Parts::submit(parts_, std::make_unique<Batch::Parts>(std::move(operations), tag, true));
+  return Parts::submit(parts_, std::make_shared<Batch::Parts>(std::move(operations), tag, true));
 }
 
 void Client::set_corked(bool is_corked) { parts_->loop.set_corked(is_corked); }

@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -32,7 +33,6 @@ using Operation = AnyOperation;
 /// Operations that were submitted together.
 class Batch : public std::enable_shared_from_this<Batch> {
  public:
-  ~Batch();
   Batch(const Batch&) = delete;
   Batch& operator=(const Batch&) = delete;
 
@@ -42,8 +42,8 @@ class Batch : public std::enable_shared_from_this<Batch> {
 
   /// Replies in the order of the operations; Reply::operation is the operation's index.
   /// REQUIRES: done().
-  const std::vector<Reply>& results() const;
-  /// Moves them out. REQUIRES: done(), and only once.
+  std::span<const Reply> results() const;
+  /// Moves them out. REQUIRES: done(), and nobody asks for them again.
   std::vector<Reply> take_results();
 
   /// Ends what has not ended with `closed`; a write among it may still be applied (`in_doubt`).
@@ -54,14 +54,14 @@ class Batch : public std::enable_shared_from_this<Batch> {
   /// The tag it was submitted with; 0 without one.
   std::uint64_t tag() const;
 
+  /// Each batch is one of these (batch.h). Only clients make them.
   struct Parts;
-  /// Only clients make batches.
-  explicit Batch(std::unique_ptr<Parts> parts);
 
  private:
-  friend class Client;
-  friend class ClientLoop;
-  std::unique_ptr<Parts> parts_;
+  Batch() = default;
+  ~Batch() = default;
+  Parts& parts();
+  const Parts& parts() const;
 };
 
 struct ClientCounters {

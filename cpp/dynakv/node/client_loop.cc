@@ -99,7 +99,7 @@ void ClientLoop::help(const Batch::Parts& batch, Duration timeout) {
   helps_.fetch_add(1);
   const Instant end = system_now().steady + timeout;
   try {
-    while (!batch.done.load() && !end_requested_.load() && !has_failed_) {
+    while (!batch.is_done.load() && !end_requested_.load() && !has_failed_) {
       const Instant now = system_now().steady;
       if (now >= end) break;
       reactor_.set_alarm(end, now);
@@ -176,11 +176,11 @@ void ClientLoop::post(Mailbox::Task task) {
   if (mailbox_.post(std::move(task)) > 0) reactor_.wake();
 }
 
-void ClientLoop::submit(std::shared_ptr<Batch> batch) {
-  Batch::Parts& parts = *batch->parts_;
+void ClientLoop::submit(std::shared_ptr<Batch::Parts> batch) {
+  Batch::Parts& parts = *batch;
   const bool is_tagged = parts.tagged;
-  const bool may_wait = is_tagged && parts.operation_count == 1;
-  in_flight_.fetch_add(parts.operation_count);
+  const bool may_wait = is_tagged && parts.count == 1;
+  in_flight_.fetch_add(parts.count);
   parts.self = std::move(batch);
   // Two pointers fit into the task itself.
   const std::size_t waiting =
@@ -204,17 +204,17 @@ void ClientLoop::handle_wake() {
 }
 
 void ClientLoop::refuse(Batch::Parts& parts) {
-  in_flight_.fetch_sub(parts.operation_count, std::memory_order_relaxed);
-  for (std::size_t i = 0; i < parts.results.size(); ++i) {
-    parts.results[i] = {OperationId{i}, ended(parts.operations[i], "the client is closed", false)};
+  in_flight_.fetch_sub(parts.count, std::memory_order_relaxed);
+  for (std::size_t i = 0; i < parts.replies.size(); ++i) {
+    parts.replies[i] = {OperationId{i}, ended(parts.operations[i], "the client is closed", false)};
   }
   const std::shared_ptr<Batch> batch = parts.finish();
   if (parts.tagged) completions_.push({batch});
 }
 
-void ClientLoop::cancel(std::shared_ptr<Batch> batch) {
+void ClientLoop::cancel(std::shared_ptr<Batch::Parts> batch) {
   post([this, batch = std::move(batch)](bool running) {
-    if (running) cancel_started(batch);
+    if (running) cancel_started(*batch);
   });
 }
 
@@ -251,9 +251,8 @@ void ClientLoop::finish_batch(Batch::Parts& parts) {
   if (parts.tagged) finished_.push_back(std::move(batch));
 }
 
-void ClientLoop::cancel_started(const std::shared_ptr<Batch>& batch) {
-  const Batch::Parts& parts = *batch->parts_;
-  for (std::size_t i = 0; i < parts.operation_count; ++i) {
+void ClientLoop::cancel_started(const Batch::Parts& parts) {
+  for (std::size_t i = 0; i < parts.count; ++i) {
     const OperationId id{parts.first_id + i};
     if (places_.find(id) == places_.end()) continue;
     const bool in_doubt = session_.cancel(id);
@@ -305,7 +304,7 @@ void ClientLoop::finish_place(const Place& place, Reply&& reply) {
   in_flight_.fetch_sub(1, std::memory_order_relaxed);
   Batch::Parts& parts = *place.batch;
   reply.operation = OperationId{place.index};
-  parts.results[place.index] = std::move(reply);
+  parts.replies[place.index] = std::move(reply);
   if (--parts.waiting == 0) finish_batch(parts);
 }
 

@@ -53,13 +53,13 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
              ClientDoor door);
 
   void run();
-  void submit(std::shared_ptr<Batch> batch);
+  void submit(std::shared_ptr<Batch::Parts> batch);
   /// Takes the turns on this thread until the batch is done or the time is over, unless another
   /// thread does so.
   void help(const Batch::Parts& batch, Duration timeout);
   /// See Client::set_corked().
   void set_corked(bool is_corked);
-  void cancel(std::shared_ptr<Batch> batch);
+  void cancel(std::shared_ptr<Batch::Parts> batch);
   void forget_flow(FlowId flow);
   void request_end();
 
@@ -98,7 +98,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   /// Ends a batch that came after the client had ended.
   void refuse(Batch::Parts& parts);
   void finish_batch(Batch::Parts& parts);
-  void cancel_started(const std::shared_ptr<Batch>& batch);
+  void cancel_started(const Batch::Parts& parts);
   void perform_effects();
   void send(Send& effect);
   void end_operation(Reply&& reply);

@@ -171,6 +171,8 @@ struct ClientSession::Parts {
   bool may_try_again(const ClientFlight& flight) const {
     return flight.attempts < options.attempts_max && budget.allows();
   }
+  /// Those that wait for an answer, in order. Under overload far more wait in line.
+  std::vector<OperationId> operations_out() const;
   /// Tries reads elsewhere that have waited too long, and asks silent nodes for an answer.
   void look_for_silence(Now now, Outbox& out);
   void arm_silence_timer(Now now, Outbox& out);

@@ -116,6 +116,16 @@ void ClientSession::Parts::arm_silence_timer(Now now, Outbox& out) {
   out.set_timer({TimerKind::client_deadline, kClientSilenceTimer}, now.steady + quarter);
 }
 
+std::vector<OperationId> ClientSession::Parts::operations_out() const {
+  std::vector<OperationId> operations;
+  for (const auto& [request, operation] : requests) operations.push_back(operation);
+  for (const auto& [request, read] : owner_reads) {
+    if (!read.is_answered) operations.push_back(read.operation);
+  }
+  std::ranges::sort(operations);
+  return operations;
+}
+
 void ClientSession::Parts::look_for_silence(Now now, Outbox& out) {
   silence_timer_is_armed = false;
   pacer.expire(now.steady);
@@ -126,7 +136,8 @@ void ClientSession::Parts::look_for_silence(Now now, Outbox& out) {
   std::erase_if(owner_reads, [&](const auto& each) {
     return each.second.is_answered && is_overdue(each.second.asked_at);
   });
-  for (auto& [operation, flight] : flights) {
+  for (const OperationId operation : operations_out()) {
+    ClientFlight& flight = flights.at(operation);
     const OwnerRead* read = open_read_of(flight);
     if (read != nullptr && is_overdue(read->asked_at)) leave_to_coordinator(now, flight, out);
     if (!flight.is_read() || flight.target.is_nil() || !is_overdue(flight.sent_at)) continue;

@@ -81,7 +81,7 @@ inline Operation put_of(const Bytes& key, const Bytes& value) {
 inline std::vector<Reply> run(Client& client, std::vector<Operation> operations) {
   const auto batch = client.submit(std::move(operations));
   EXPECT_TRUE(batch->wait_for(kTestTimeout));
-  return batch->done() ? batch->results() : std::vector<Reply>();
+  return batch->done() ? batch->take_results() : std::vector<Reply>();
 }
 
 /// The values in a get's reply; one text "error: …" for anything else.
