@@ -158,9 +158,10 @@ TEST_P(RocksDbShortTable, B43AScanThatReadsAheadFails) {
 }
 
 TEST_P(RocksDbShortTable, B43ACompactionFails) {
-  // The first ones may be moved to the level below without being read.
-  for (int table = 0; table < 2 * kLevel0Tables; ++table) {
-    store_->put(Space::objects, key_of(0), value_of(0));
+  // A key in the middle. Newer versions of the first one would lie wholly before the table, and
+  // RocksDB would move all of them to the level below without reading any.
+  for (int table = 0; table < kLevel0Tables; ++table) {
+    store_->put(Space::objects, key_of(kKeys / 2), value_of(kKeys / 2));
     if (!store_->write_step() || !store_->flush()) break;
   }
   ASSERT_TRUE(wait_until([&] { return store_->condition() == StoreCondition::failed; }));
