@@ -27,7 +27,7 @@ std::span<const Reply> Batch::results() const {
 
 std::vector<Reply> Batch::take_results() {
   DYNAKV_CHECK(done());
-  if (parts().count == 1) parts().several.push_back(std::move(parts().only));
+  if (parts().replies.size() == 1) parts().several.push_back(std::move(parts().only));
   return std::move(parts().several);
 }
 
@@ -37,7 +37,7 @@ void Batch::cancel() {
   if (client != nullptr) client->cancel(std::static_pointer_cast<Parts>(shared_from_this()));
 }
 
-std::size_t Batch::operation_count() const { return parts().count; }
+std::size_t Batch::operation_count() const { return parts().replies.size(); }
 std::uint64_t Batch::tag() const { return parts().given_tag; }
 
 }  // namespace dynakv

@@ -22,7 +22,6 @@ struct Batch::Parts final : Batch {
         several(operations.size() == 1 ? 0 : operations.size()),
         replies(operations.size() == 1 ? std::span(&only, 1) : std::span(several)),
         waiting(operations.size()),
-        count(operations.size()),
         given_tag(batch_tag),
         tagged(is_tagged) {}
 
@@ -35,7 +34,6 @@ struct Batch::Parts final : Batch {
   /// Of the first operation, once they are started; those of the others follow.
   std::uint64_t first_id = 0;
   std::size_t waiting;
-  const std::size_t count;
   const std::uint64_t given_tag;
   const bool tagged;
   /// Set before the submission; gone when the client is.

@@ -179,8 +179,8 @@ void ClientLoop::post(Mailbox::Task task) {
 void ClientLoop::submit(std::shared_ptr<Batch::Parts> batch) {
   Batch::Parts& parts = *batch;
   const bool is_tagged = parts.tagged;
-  const bool may_wait = is_tagged && parts.count == 1;
-  in_flight_.fetch_add(parts.count);
+  const bool may_wait = is_tagged && parts.replies.size() == 1;
+  in_flight_.fetch_add(parts.replies.size());
   parts.self = std::move(batch);
   // Two pointers fit into the task itself.
   const std::size_t waiting =
@@ -204,7 +204,7 @@ void ClientLoop::handle_wake() {
 }
 
 void ClientLoop::refuse(Batch::Parts& parts) {
-  in_flight_.fetch_sub(parts.count, std::memory_order_relaxed);
+  in_flight_.fetch_sub(parts.replies.size(), std::memory_order_relaxed);
   for (std::size_t i = 0; i < parts.replies.size(); ++i) {
     parts.replies[i] = {OperationId{i}, ended(parts.operations[i], "the client is closed", false)};
   }
@@ -252,7 +252,7 @@ void ClientLoop::finish_batch(Batch::Parts& parts) {
 }
 
 void ClientLoop::cancel_started(const Batch::Parts& parts) {
-  for (std::size_t i = 0; i < parts.count; ++i) {
+  for (std::size_t i = 0; i < parts.replies.size(); ++i) {
     const OperationId id{parts.first_id + i};
     if (places_.find(id) == places_.end()) continue;
     const bool in_doubt = session_.cancel(id);
