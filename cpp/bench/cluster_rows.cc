@@ -19,7 +19,7 @@ constexpr double kRateGoal = 0.9;
 /// Of gets from memory, while the floor reads RocksDB.
 constexpr double kHotGetGoal = 2.5;
 constexpr double kLatencyGoal = 1.3;
-/// The flow whose puts carry contexts.
+/// The flow that remembers contexts, and whose puts carry them.
 constexpr FlowId kFlow{1};
 /// Keys that each row may use for itself, beyond those that are filled once.
 constexpr std::uint64_t kRowKeys = 1'000'000'000;
@@ -140,6 +140,16 @@ void run_rate_rows(Report& report, Pair& pair) {
   get.goal = kHotGetGoal;
   if (report.wants(get.name)) pair.read_all();
   report.run(get);
+
+  get.name = "get_session";
+  get.what = "the same in a session, which remembers the context of each key, as Python's do";
+  get.store = [&pair, get_load](int round) {
+    StoreLoad load = store_load_of(get_load(round));
+    load.flow = kFlow;
+    return pair.store.run(load);
+  };
+  if (report.wants(get.name)) pair.read_all();
+  report.run(get);
 }
 
 /// Each connection a client of its own, with a thread of its own; puts are blind and to new keys.
@@ -174,7 +184,7 @@ void run_three_clients_row(Report& report, Pair& pair, FloorKind kind, std::uint
   report.run(plan);
 }
 
-/// What Python's get_many and put_many do, in C++.
+/// What Python's get_many and put_many do, in C++. But these gets belong to no session.
 void run_many_row(Report& report, Pair& pair, FloorKind kind, std::uint64_t count) {
   constexpr int kBatch = 1000;
   const std::string verb = kind == FloorKind::kPut ? "put" : "get";
@@ -334,9 +344,10 @@ void run_cold_row(Report& report, Pair& pair) {
 }  // namespace
 
 void run_cluster_rows(Report& report) {
-  if (!report.wants_any({"put", "put_blind", "get", "put_cold", "get_cold", "put_3_clients",
-                         "get_3_clients", "put_many", "get_many", "latency_put", "latency_get",
-                         "contexts", "durability_os", "put_trees", "put_tls", "get_tls"})) {
+  if (!report.wants_any({"put", "put_blind", "get", "get_session", "put_cold", "get_cold",
+                         "put_3_clients", "get_3_clients", "put_many", "get_many", "latency_put",
+                         "latency_get", "contexts", "durability_os", "put_trees", "put_tls",
+                         "get_tls"})) {
     return;
   }
   Pair pair;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "dynakv/adapters/system_clock.h"
+#include "dynakv/base/prefetch.h"
 #include "dynakv/protocol/gather_gets.h"
 #include "dynakv/protocol/request_error.h"
 
@@ -20,6 +21,9 @@ constexpr std::chrono::milliseconds kHelpPause{2};
 constexpr std::size_t kCorkedCountMax = 32;
 /// After this time they begin with any turn, and there is one in each second at least.
 constexpr Duration kCorkPatience = milliseconds(5);
+
+/// So many operations start together, and wait for memory together.
+constexpr std::size_t kAdmittedCountMax = 32;
 
 ErrorReply ended(const Operation& operation, const std::string& why, bool started) {
   const bool is_write = std::holds_alternative<WriteOperation>(operation);
@@ -184,7 +188,7 @@ void ClientLoop::submit(std::shared_ptr<Batch::Parts> batch) {
   parts.self = std::move(batch);
   // Two pointers fit into the task itself.
   const std::size_t waiting =
-      mailbox_.post([this, &parts](bool running) { running ? start(parts) : refuse(parts); });
+      mailbox_.post([this, &parts](bool running) { running ? admit(parts) : refuse(parts); });
   // In this order: set_corked() looks for tasks after it has taken the cork out.
   if (waiting == 0 || (may_wait && is_corked_.load() && waiting < kCorkedCountMax)) return;
   reactor_.wake();
@@ -200,6 +204,7 @@ void ClientLoop::set_corked(bool is_corked) {
 
 void ClientLoop::handle_wake() {
   mailbox_.run_all();
+  start_admitted();
   mail_taken_at_ = link_now().steady;
 }
 
@@ -214,13 +219,17 @@ void ClientLoop::refuse(Batch::Parts& parts) {
 
 void ClientLoop::cancel(std::shared_ptr<Batch::Parts> batch) {
   post([this, batch = std::move(batch)](bool running) {
-    if (running) cancel_started(*batch);
+    if (!running) return;
+    start_admitted();
+    cancel_started(*batch);
   });
 }
 
 void ClientLoop::forget_flow(FlowId flow) {
   post([this, flow](bool running) {
-    if (running) session_.forget_flow(flow);
+    if (!running) return;
+    start_admitted();
+    session_.forget_flow(flow);
   });
 }
 
@@ -230,20 +239,30 @@ void ClientLoop::request_end() {
   take_over_soon();
 }
 
-void ClientLoop::start(Batch::Parts& parts) {
+void ClientLoop::admit(Batch::Parts& parts) {
   if (parts.operations.empty()) return finish_batch(parts);
   parts.first_id = operation_count_ + 1;
   counters_.operations_started += parts.operations.size();
   for (std::size_t i = 0; i < parts.operations.size(); ++i) {
-    const OperationId id{++operation_count_};
-    places_.add(id, Place{&parts, i});
+    places_.add(OperationId{++operation_count_}, Place{&parts, i});
+    // The caller's core has written it.
+    prefetch(&parts.operations[i], sizeof(Operation));
+    admitted_.push_back(&parts.operations[i]);
+    if (admitted_.size() == kAdmittedCountMax) start_admitted();
+  }
+}
+
+void ClientLoop::start_admitted() {
+  session_.expect(admitted_);
+  std::uint64_t id = operation_count_ - admitted_.size();
+  for (Operation* operation : admitted_) {
     // A get is small. As a copy it leaves its key to the caller's thread, whose allocator is slow
     // to use again what others have freed.
-    Operation& operation = parts.operations[i];
-    const bool is_get = std::holds_alternative<GetOperation>(operation);
-    session_.start(link_now(), id, is_get ? Operation(operation) : Operation(std::move(operation)),
-                   out_);
+    const bool is_get = std::holds_alternative<GetOperation>(*operation);
+    session_.start(link_now(), OperationId{++id},
+                   is_get ? Operation(*operation) : Operation(std::move(*operation)), out_);
   }
+  admitted_.clear();
 }
 
 void ClientLoop::finish_batch(Batch::Parts& parts) {

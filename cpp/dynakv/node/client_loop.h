@@ -81,6 +81,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void handle_refusal(const Refusal&) override {}
   void handle_peer_up(const Hello& hello) override;
   void handle_peer_down(const NodeId& peer) override;
+  void expect(std::span<const Message> messages) override { session_.expect(messages); }
   void handle_peer_message(const NodeId& from, Message&& message) override;
   void handle_dial_failed(const std::string& address, const std::string& reason) override;
   void handle_wake() override;
@@ -94,7 +95,9 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void end_turn();
   void run_timers();
   void post(Mailbox::Task task);
-  void start(Batch::Parts& parts);
+  /// Numbers the operations. They start with start_admitted() at the latest, in this order.
+  void admit(Batch::Parts& parts);
+  void start_admitted();
   /// Ends a batch that came after the client had ended.
   void refuse(Batch::Parts& parts);
   void finish_batch(Batch::Parts& parts);
@@ -117,6 +120,8 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   TimerQueue<TimerId> timers_;
   IdMap<OperationId, Place> places_;
   std::uint64_t operation_count_ = 0;
+  /// The last operations that were counted, until they start. Empty between turns.
+  std::vector<Operation*> admitted_;
   std::vector<std::shared_ptr<Batch>> finished_;
   std::map<std::string, std::string> contact_errors_;
   std::shared_ptr<const Layout> layout_;

@@ -212,6 +212,7 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message&& messag
   Parts& p = *parts_;
   p.silence.note_heard(from);
   if (auto* replies = std::get_if<MultiGetReply>(&message.body)) {
+    p.expect(*replies);
     for (auto& single : replies->replies) p.handle_single_reply(now, from, std::move(single), out);
     return p.send_waiting(now, from, out);
   }

@@ -15,6 +15,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -117,6 +118,9 @@ class ClientSession final : public Greeter {
   /// Changes whenever the layout does, its members' addresses included.
   std::uint64_t layout_revision() const;
 
+  /// These will be started next; the processor fetches what their flows have seen meanwhile. A few
+  /// dozen are best. Nothing changes.
+  void expect(std::span<const AnyOperation* const> operations) const;
   void start(Now now, OperationId id, AnyOperation&& operation, Outbox& out);
   /// Ends the operation without a Reply. True when it is a write that may still be applied.
   bool cancel(OperationId id);
@@ -127,6 +131,8 @@ class ClientSession final : public Greeter {
 
   void handle_peer_up(Now now, const Hello& hello, Outbox& out);
   void handle_peer_down(Now now, const NodeId& node, Outbox& out);
+  /// As expect() above, for messages that will be handled next.
+  void expect(std::span<const Message> messages) const;
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out);
   void handle_timer(Now now, TimerId timer, Outbox& out);
 

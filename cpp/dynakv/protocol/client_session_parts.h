@@ -181,6 +181,10 @@ struct ClientSession::Parts {
   /// A node has shown its layout: operations that waited for that go on; after a pause, if they
   /// were sent under the newest layout already, so that who was behind hears of it.
   void retry_under_layout(Now now, Outbox& out);
+  /// See ClientSession::expect().
+  void expect(const MultiGetReply& replies);
+  template <typename Answer>
+  void expect_answers(std::span<const Answer> answers);
   /// As handle_message(), for one of many replies that came together.
   void handle_single_reply(Now now, const NodeId& from, SingleGetReply&& single, Outbox& out);
   void handle_answer(Now now, const NodeId& from, Message&& message, Outbox& out);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "dynakv/base/prefetch.h"
+
 namespace dynakv {
 namespace {
 
@@ -42,6 +44,17 @@ const Context* SessionMemory::find(FlowId flow, std::uint64_t scope) {
     found_.add_isolated(entry.dot);
   }
   return &found_;
+}
+
+void SessionMemory::expect(std::span<const Name> names) const {
+  if (size_ == 0) return;
+  for (const Name& name : names) prefetch(&index_[wrap(hash_of(name.flow, name.scope))]);
+  for (const Name& name : names) {
+    const std::uint32_t hash = hash_of(name.flow, name.scope);
+    std::size_t at = wrap(hash);
+    while (index_[at].place != kNone && index_[at].hash != hash) at = wrap(at + 1);
+    if (index_[at].place != kNone) prefetch(&entries_[index_[at].place], sizeof(Entry));
+  }
 }
 
 void SessionMemory::set(FlowId flow, std::uint64_t scope, Context context) {

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <span>
 #include <vector>
 
 #include "dynakv/domain/context.h"
@@ -32,6 +33,16 @@ class SessionMemory {
   /// What the flow saw of the key with this context_scope; nullptr when nothing is remembered.
   /// Valid until the next call.
   const Context* find(FlowId flow, std::uint64_t scope);
+
+  struct Name {
+    FlowId flow{};
+    std::uint64_t scope = 0;
+  };
+  /// find() will soon be asked for these. It waits twice for memory, at the index and at the entry;
+  /// here all wait together. Nothing changes.
+  void expect(std::span<const Name> names) const;
+  /// For so many names. One alone waits as long either way.
+  bool is_worth_expecting(std::size_t count) const { return count > 1 && size_ > 0; }
 
   /// Replaces what the flow saw. An empty context forgets it.
   void set(FlowId flow, std::uint64_t scope, Context context);

@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "dynakv/domain/object_format.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -124,6 +125,57 @@ TEST(Client, CancelEndsWhatHasNotEnded) {
   EXPECT_TRUE(std::get<ErrorReply>(batch->results()[1].outcome).in_doubt);
   batch->cancel();
   EXPECT_EQ(client->in_flight(), 0u);
+}
+
+TEST(Client, WhatIsAskedAfterASubmissionDoesNotOvertakeIt) {
+  constexpr FlowId kFlow{1};
+  TestCluster cluster(1);
+  ASSERT_NO_FATAL_FAILURE(cluster.start());
+  const auto client = cluster.client();
+  ASSERT_NE(client, nullptr);
+  Operation put = put_of("k", "v");
+  std::get<WriteOperation>(put).options.flow = kFlow;
+  (void)run(*client, {put});
+  // Corked, it reaches the client's thread together with what comes next.
+  client->set_corked(true);
+  const auto second = client->submit({put}, 1);
+  client->forget_flow(kFlow);
+  ASSERT_TRUE(second->wait_for(kTestTimeout));
+  EXPECT_FALSE(std::get<WriteReply>(second->results()[0].outcome).has_siblings);
+
+  const auto third = client->submit({put}, 2);
+  third->cancel();
+  ASSERT_TRUE(third->wait_for(kTestTimeout));
+  const auto* error = std::get_if<ErrorReply>(&third->results()[0].outcome);
+  EXPECT_TRUE(error == nullptr || error->in_doubt) << "it was sent";
+}
+
+TEST(Client, EachOperationOfALargeBatchHasItsOwnReply) {
+  TestCluster cluster(3);
+  ASSERT_NO_FATAL_FAILURE(cluster.start());
+  const auto client = cluster.client();
+  ASSERT_NE(client, nullptr);
+  constexpr std::size_t kCount = 333;
+  const auto value_of = [](std::size_t i) { return "value " + std::to_string(i); };
+  std::vector<Operation> puts, gets;
+  for (std::size_t i = 0; i < kCount; ++i) {
+    const Bytes key = std::to_string(i);
+    const OperationOptions options{.flow = FlowId{i % 3}};
+    puts.emplace_back(
+        WriteOperation{.bucket = "default", .key = key, .value = value_of(i), .options = options});
+    gets.emplace_back(GetOperation{"default", key, options});
+  }
+  (void)run(*client, puts);
+  const std::vector<Reply> written = run(*client, puts);
+  const std::vector<Reply> got = run(*client, gets);
+  ASSERT_EQ(written.size(), kCount);
+  ASSERT_EQ(got.size(), kCount);
+  for (std::size_t i = 0; i < kCount; ++i) {
+    const Bytes& object = std::get<GetReply>(got[i].outcome).object;
+    EXPECT_TRUE(object.ends_with(value_of(i))) << i;
+    const bool has_flow = i % 3 != 0;
+    EXPECT_EQ(decode_object(object).value().siblings().size(), has_flow ? 1u : 2u) << i;
+  }
 }
 
 TEST(Client, CloseEndsEverythingAndLaterBatchesAtOnce) {
