@@ -12,13 +12,15 @@ namespace {
 
 constexpr std::uint64_t kShardKeys = 100'000;
 constexpr int kShardInFlight = 192;
+/// RowPlan::round_factor of all but hot gets, whose ratio is nearest to the goal.
+constexpr int kShardRounds = 4;
 /// It fills the keys too, so that each later put replaces what is there.
 constexpr FlowId kShardFlow{1};
 
 /// Nodes that hold each key once, so that one of them can be compared with two.
 struct Shards {
-  explicit Shards(int count)
-      : cluster(directory.path(), NodeOptions{}, {.nodes = count, .copies = 1}),
+  Shards(int count, const NodeOptions& options)
+      : cluster(directory.path(), options, {.nodes = count, .copies = 1}),
         client(cluster.connect(10 * kShardKeys)) {
     StoreLoad fill{.flow = kShardFlow};
     fill.load.operations = fill.load.keys = kShardKeys;
@@ -42,25 +44,39 @@ struct Shards {
   std::unique_ptr<Client> client;
 };
 
+/// `is_cold`: the shards have room for one recent object in twenty, one as much as two together.
+void run_shards(Report& report, bool is_cold) {
+  const std::string put = is_cold ? "shards_put_cold" : "shards_put";
+  const std::string get = is_cold ? "shards_get_cold" : "shards_get";
+  if (!report.wants_any({put, get})) return;
+  const auto shards_of = [is_cold](int count) {
+    NodeOptions options;
+    if (is_cold) options.protocol.objects.cache_bytes = (1u << 20) / static_cast<unsigned>(count);
+    return Shards(count, options);
+  };
+  const Shards one = shards_of(1);
+  const Shards two = shards_of(2);
+  const auto row = [&](const std::string& name, FloorKind kind, std::uint64_t count) {
+    report.run({.name = name,
+                .what = std::string(kind == FloorKind::kPut ? "puts" : "gets") +
+                        " of 100,000 keys with one copy each, " +
+                        (is_cold ? "most only in RocksDB, " : "") +
+                        "192 in flight, two shards against one",
+                .goal = 1,
+                .floor_name = "one shard",
+                .floor = [&, kind, count](int round) { return one.run(kind, count, round); },
+                .store = [&, kind, count](int round) { return two.run(kind, count, round); },
+                .round_factor = kind == FloorKind::kGet && !is_cold ? kShortRounds : kShardRounds});
+  };
+  row(put, FloorKind::kPut, report.options().count(60'000));
+  row(get, FloorKind::kGet, 20'000);
+}
+
 }  // namespace
 
 void run_shard_rows(Report& report) {
-  if (!report.wants_any({"shards_put", "shards_get"})) return;
-  const Shards one(1);
-  const Shards two(2);
-  const auto row = [&](const char* name, FloorKind kind, std::uint64_t count) {
-    report.run(
-        {.name = name,
-         .what = std::string(kind == FloorKind::kPut ? "puts" : "gets") +
-                 " of 100,000 keys with one copy each, 192 in flight, two shards against one",
-         .goal = 1,
-         .floor_name = "one shard",
-         .floor = [&, kind, count](int round) { return one.run(kind, count, round); },
-         .store = [&, kind, count](int round) { return two.run(kind, count, round); },
-         .round_factor = kind == FloorKind::kGet ? kShortRounds : 1});
-  };
-  row("shards_put", FloorKind::kPut, report.options().count(60'000));
-  row("shards_get", FloorKind::kGet, 20'000);
+  // With all keys in memory, the client needs about as much time as the shards, on the same cores.
+  for (const bool is_cold : {false, true}) run_shards(report, is_cold);
 }
 
 }  // namespace dynakv::bench
