@@ -168,6 +168,7 @@ Aftermath wait_until_calm(const Replicas& replicas, double p99_at_rest) {
 void run_overload_rows(Report& report) {
   if (report.options().only != "overload") return;  // it takes a while
   std::printf("overload: puts of %zu B by %d clients, each within 1 s\n", kValueBytes, kClients);
+  tell_round_count(report.options().rounds);
   Replicas replicas;
   replicas.start();
   const double p99_at_rest = replicas.p99_at_rest();

@@ -43,13 +43,22 @@ void tell(const char* what, double value, const char* unit, double goal) {
   std::fflush(stdout);
 }
 
+void tell_round_count(int rounds) {
+  std::printf("    median [least .. most] of %d rounds\n", rounds);
+}
+
 void tell_rounds(const char* what, const std::vector<double>& values, int digits,
                  std::optional<double> goal) {
   const auto [median, least, most] = spread_of(values);
   std::printf("    %-60s %8.*f [%.*f .. %.*f]", what, digits, median, digits, least, digits, most);
   if (goal) {
+    const auto interval = median_interval(values);
     std::printf("  goal <= %g: %s", *goal,
-                verdict_on({.value = *goal, .is_more_better = false}, median_interval(values)));
+                verdict_on({.value = *goal, .is_more_better = false}, interval));
+    if (interval) {
+      std::printf("\n      %-58s %8.*f .. %.*f", "its median, 90 % sure", digits, interval->low,
+                  digits, interval->high);
+    }
   }
   std::printf("\n");
 }

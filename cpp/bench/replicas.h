@@ -37,6 +37,8 @@ void wait_until(const char* what, const std::function<bool()>& condition);
 
 /// Prints a figure beside its goal.
 void tell(const char* what, double value, const char* unit, double goal);
+/// Prints what tell_rounds() will show.
+void tell_round_count(int rounds);
 /// Prints the median of the rounds and their range, with so many digits after the point; and
 /// whether they show that it is at most `goal` (verdict.h).
 void tell_rounds(const char* what, const std::vector<double>& values, int digits,

@@ -190,9 +190,15 @@ void Report::run(const RowPlan& plan) {
 
 void Report::print(const Row& row) const {
   if (options_.json) return;
+  if (json_rows_.empty()) {
+    std::printf(
+        "median [least .. most] of %d rounds, each: floor, then store; CPU of the whole process "
+        "for each operation\n\n",
+        options_.rounds);
+  }
   const RowPlan& plan = row.plan;
   std::printf("%s: %s\n", plan.name.c_str(), plan.what.c_str());
-  if (plan.round_factor > 1) std::printf("    in %zu short rounds\n", row.stores.size());
+  if (plan.round_factor > 1) std::printf("    in %zu rounds\n", row.stores.size());
   if (plan.floor) print_samples(plan.floor_name, row.floors);
   print_samples(plan.floor ? "DynaKV" : "", row.stores);
   if (plan.floor) {
@@ -220,12 +226,8 @@ void Report::print(const Row& row) const {
 
 void Report::begin() const {
   if (options_.json) return;
-  std::printf("%s\n%s, RocksDB %s\n", options_.command_line.c_str(), machine().c_str(),
+  std::printf("%s\n%s, RocksDB %s\n\n", options_.command_line.c_str(), machine().c_str(),
               rocksdb::GetRocksVersionAsString().c_str());
-  std::printf(
-      "median [least .. most] of %d rounds, each: floor, then store; CPU of the whole process for "
-      "each operation\n\n",
-      options_.rounds);
   std::fflush(stdout);
 }
 
