@@ -8,7 +8,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <functional>
-#include <list>
 #include <memory>
 #include <string>
 #include <thread>

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::uint64_t kShardKeys = 100'000;
 constexpr int kShardInFlight = 192;
-/// RowPlan::round_factor of all but hot gets, whose ratio is nearest to the goal.
+/// RowPlan::round_factor, because the goal is near. Hot gets are quick enough for kShortRounds.
 constexpr int kShardRounds = 4;
 /// It fills the keys too, so that each later put replaces what is there.
 constexpr FlowId kShardFlow{1};
