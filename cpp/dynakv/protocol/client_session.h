@@ -118,8 +118,8 @@ class ClientSession final : public Greeter {
   /// Changes whenever the layout does, its members' addresses included.
   std::uint64_t layout_revision() const;
 
-  /// These will be started next; the processor fetches what their flows have seen meanwhile. A few
-  /// dozen are best. Nothing changes.
+  /// These will be started next; the processor fetches what their flows have seen meanwhile.
+  /// Nothing changes.
   void expect(std::span<const AnyOperation* const> operations) const;
   void start(Now now, OperationId id, AnyOperation&& operation, Outbox& out);
   /// Ends the operation without a Reply. True when it is a write that may still be applied.
