@@ -62,8 +62,6 @@ def main() -> int:
     shutil.copytree(HERE, source, ignore=shutil.ignore_patterns("build.py", "__pycache__"))
     for page in source.rglob("*.md"):
         page.write_text(ABOVE.sub(r"\1", page.read_text()))
-    with (source / "decisions" / "README.md").open("a") as index:
-        index.write("\n```{toctree}\n:hidden:\n:glob:\n\n*\n```\n")
     program = typer.main.get_command(commands)
     pages = {
         "commands": "# The command line\n\nEach command also takes `--help`.\n\n"

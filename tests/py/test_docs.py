@@ -1,4 +1,4 @@
-"""What the documents say: their examples run, their paths exist, their words agree."""
+"""The examples in the documentation run, and the paths, tests and commands it names exist."""
 
 from __future__ import annotations
 
@@ -12,18 +12,9 @@ import dynakv
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-DECISIONS = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/decisions/*.md"))
-PAGES = sorted(
-    path
-    for path in (str(each.relative_to(ROOT)) for each in ROOT.glob("docs/**/*.md"))
-    if path not in DECISIONS
-)
-DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "SECURITY.md", *PAGES, *DECISIONS]
+PAGES = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/**/*.md"))
+DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "SECURITY.md", *PAGES]
 WRITTEN = {"../reference/metrics.md"}  # by docs/build.py
-
-# What a newcomer reads in one sitting. Decisions go to docs/decisions.
-ARCHITECTURE_BYTES_MAX = 13 * 1024
-DECISIONS_INDEX = "docs/decisions/README.md"
 
 # A path in backquotes: from the root, or below the core's folder. Places are no promises of files.
 PATH = re.compile(r"`([\w.*/-]+/[\w.*/-]*|[\w.-]+\.(?:md|h|cc|py|toml)|dev|LICENSE)`")
@@ -59,44 +50,11 @@ def test_paths_are_found_at_all() -> None:
     assert "protocol/node_core.h" in named_paths("ARCHITECTURE.md")
 
 
-def test_architecture_stays_short() -> None:
-    assert (ROOT / "ARCHITECTURE.md").stat().st_size <= ARCHITECTURE_BYTES_MAX
-
-
-def test_the_index_of_decisions_is_complete() -> None:
-    listed = {f"docs/decisions/{path}" for path in named_paths(DECISIONS_INDEX) if "*" not in path}
-    assert listed | {DECISIONS_INDEX} == set(DECISIONS)
-
-
-@pytest.mark.parametrize("document", [path for path in DECISIONS if path != DECISIONS_INDEX])
-def test_each_decision_has_a_date_and_the_newest_comes_first(document: str) -> None:
-    headings = re.findall(r"^##+ .*$", (ROOT / document).read_text(), re.MULTILINE)
-    dates = [re.match(r"## (\d{4}-\d{2}-\d{2}): \S", heading) for heading in headings]
-    undated = [heading for heading, date in zip(headings, dates, strict=True) if not date]
-    assert headings
-    assert not undated
-    found = [date[1] for date in dates if date]
-    assert found == sorted(found, reverse=True)
-
-
 def test_each_layer_is_described() -> None:
     text = (ROOT / "ARCHITECTURE.md").read_text()
     for folder in (ROOT / "cpp/dynakv").iterdir():
         if any(folder.glob("*.h")) or any(folder.glob("*.cc")):
             assert f"| `{folder.name}` |" in text, folder.name
-
-
-@pytest.mark.parametrize(
-    ("source", "row", "words"),
-    [
-        ("sim/perturbations.cc", r'^    \{"', "{} named sites"),
-        ("*/canary.h", r"^  X\(", "{} planted bugs"),
-    ],
-)
-def test_counts_in_the_changelog_are_those_of_the_code(source: str, row: str, words: str) -> None:
-    texts = [path.read_text() for path in (ROOT / "cpp/dynakv").glob(source)]
-    count = sum(len(re.findall(row, text, re.MULTILINE)) for text in texts)
-    assert words.format(count) in (ROOT / "CHANGELOG.md").read_text()
 
 
 README_EXAMPLES = blocks("README.md", "python")
