@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence, Set
 from typing import TypeVar
 
 from dynakv._codecs import Codec
-from dynakv._exceptions import ConfigError
+from dynakv._exceptions import ArgumentTypeError, ConfigError
 from dynakv._siblings import Sibling
 
 TAG_BYTES = 6
@@ -16,14 +16,26 @@ TAG_BYTES = 6
 _T = TypeVar("_T")
 
 
-class Items(Set[str]):
-    """A set of texts whose concurrent changes merge: what one writer adds, no other one removes.
+def _checked(item: object) -> str:
+    if not isinstance(item, str):
+        raise ArgumentTypeError(
+            f"Items holds str, not {type(item).__name__}; convert it, for example with str(item)"
+        )
+    return item
 
-    Each thing that is added gets a random tag, and a removal removes the tags that it has seen. So
-    what somebody adds at the same time stays, and what was removed does not come back. Each removal
-    keeps some 15 bytes for ever, also in an empty set. So change what is stored with `add` and
-    `remove`, and start from `Items(cart)`, which is a new set when `cart` is None. The operators of
-    Python's sets, `-` and `|`, give a `frozenset`, which the codec refuses.
+
+def _new_tag() -> frozenset[str]:
+    return frozenset({secrets.token_hex(TAG_BYTES)})
+
+
+class Items(Set[str]):
+    """A set of strings whose concurrent changes merge; an add wins over a concurrent removal.
+
+    Every `add` gives the item a new random tag, and `remove` removes the tags that it has seen. An
+    item that is added concurrently therefore stays, and a removed one does not come back. A tag
+    takes about 16 bytes permanently, also after its removal. Change a stored set with `add` and
+    `remove`, starting from `Items(cart)`, which is an empty set when `cart` is None. The set
+    operators `-` and `|` return a `frozenset`, which the codec refuses.
 
     This is an observed-remove set (Shapiro and others, 2011, "A comprehensive study of convergent
     and commutative replicated data types", section 3.3.5).
@@ -46,7 +58,7 @@ class Items(Set[str]):
         if isinstance(items, Items):
             self._tags, self._removed = items._tags, items._removed
         else:
-            self._tags = {item: frozenset({secrets.token_hex(TAG_BYTES)}) for item in items or ()}
+            self._tags = {_checked(item): _new_tag() for item in items or ()}
             self._removed = frozenset()
 
     @classmethod
@@ -63,13 +75,13 @@ class Items(Set[str]):
         return made
 
     def add(self, *items: str) -> Items:
-        """Return a set that has these, too."""
-        new = {item: self._tags.get(item) or Items([item])._tags[item] for item in items}
+        """Return a set that has these items, even if another writer removes them concurrently."""
+        new = {item: self._tags.get(_checked(item), frozenset()) | _new_tag() for item in items}
         return self._made({**self._tags, **new}, self._removed)
 
     def remove(self, *items: str) -> Items:
         """Return a set without these, whether they were in it or not."""
-        tags = (self._tags.get(item, frozenset()) for item in items)
+        tags = (self._tags.get(_checked(item), frozenset()) for item in items)
         return self._made(self._tags, self._removed.union(*tags))
 
     def __contains__(self, item: object) -> bool:

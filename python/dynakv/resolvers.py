@@ -1,14 +1,15 @@
 """Ways to reconcile siblings.
 
-A resolver takes the siblings of a key, two or more, and returns the one value that stands for all
-of them. It runs in the caller's thread or task. It should not depend on the siblings' order, so
-that everyone who reconciles comes to the same value.
+A resolver takes the siblings of a key, two or more, and returns the one value that replaces them.
+It runs in the caller's thread or task. Its result must not depend on the order of the siblings, so
+that all readers arrive at the same value.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
-from typing import Any, NoReturn, TypeVar
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
+from dataclasses import fields, is_dataclass
+from typing import Any, NoReturn, TypeVar, cast
 
 from dynakv._exceptions import ArgumentTypeError, SiblingsError
 from dynakv._items import Items, items_codec, merge_items
@@ -32,6 +33,32 @@ V = TypeVar("V")
 K = TypeVar("K", bound=Hashable)
 
 
+def _canonical(value: object) -> str:
+    """Return a text that orders values, whatever the insertion order of their dicts and sets."""
+    if isinstance(value, Mapping):
+        pairs = (f"{_canonical(key)}:{_canonical(item)}" for key, item in value.items())
+        return f"{{{','.join(sorted(pairs))}}}"
+    if isinstance(value, Set):
+        return f"{{{','.join(sorted(map(_canonical, value)))}}}"
+    if isinstance(value, (list, tuple)):
+        return f"[{','.join(map(_canonical, value))}]"
+    return repr(value)
+
+
+def _greatest(siblings: Sequence[Sibling[V]], rank: Callable[[Sibling[V]], Any]) -> V:
+    """Return the value with the highest rank; ties go by content, never by position."""
+    ranks = [rank(sibling) for sibling in siblings]
+    highest = max(ranks)
+    tied = [each for each, its in zip(siblings, ranks, strict=True) if not its < highest]
+    if len(tied) == 1:
+        return tied[0].value
+    return max(tied, key=lambda s: (s.raw, _canonical(s.value), s.dot or (0, 0))).value
+
+
+def _write_order(sibling: Sibling[Any]) -> tuple[int, tuple[int, int]]:
+    return sibling.written_at_packed, sibling.dot or (0, 0)
+
+
 def lww(siblings: Sequence[Sibling[V]]) -> V:
     """Take the value with the latest timestamp ("last write wins"); the others are lost.
 
@@ -41,7 +68,7 @@ def lww(siblings: Sequence[Sibling[V]]) -> V:
     >>> lww([Sibling("old", written_at_packed=1 << 16), Sibling("new", written_at_packed=2 << 16)])
     'new'
     """
-    return max(siblings, key=lambda s: (s.written_at_packed, s.dot or (0, 0))).value
+    return _greatest(siblings, _write_order)
 
 
 def max_by(key: Callable[[V], Any]) -> Resolver[V]:
@@ -55,9 +82,41 @@ def max_by(key: Callable[[V], Any]) -> Resolver[V]:
     """
 
     def resolver(siblings: Sequence[Sibling[V]]) -> V:
-        return max(siblings, key=lambda s: (key(s.value), s.raw)).value
+        return _greatest(siblings, lambda sibling: key(sibling.value))
 
     return resolver
+
+
+def _fingerprint(item: object) -> int:
+    """Return a hash that equal items share, also if they are lists or dicts."""
+    if isinstance(item, (str, int, float)):
+        return hash(item)
+    if isinstance(item, (list, tuple)):
+        return hash(tuple(map(_fingerprint, item)))
+    if isinstance(item, Mapping):
+        return hash(frozenset((key, _fingerprint(value)) for key, value in item.items()))
+    if isinstance(item, Set):
+        return hash(frozenset(map(_fingerprint, item)))
+    if isinstance(item, bytearray):
+        return hash(bytes(item))
+    if is_dataclass(item) and not isinstance(item, Hashable):
+        return _fingerprint([getattr(item, each.name) for each in fields(item) if each.compare])
+    try:
+        return hash(item)
+    except TypeError:  # such items are compared with each other one by one
+        return 0
+
+
+def _distinct(items: Iterable[V]) -> list[V]:
+    """Return the first of each group of equal items, in linear time."""
+    groups: dict[int, list[V]] = {}
+    distinct = []
+    for item in items:
+        group = groups.setdefault(_fingerprint(item), [])
+        if item not in group:
+            group.append(item)
+            distinct.append(item)
+    return distinct
 
 
 def union(siblings: Sequence[Sibling[V]]) -> V:
@@ -65,6 +124,9 @@ def union(siblings: Sequence[Sibling[V]]) -> V:
 
     An item that one writer removed and another kept comes back. `Items` is a set that remembers
     removals.
+
+    Lists are joined oldest write first. Where dicts disagree about a key, its value is the greatest
+    in an arbitrary but fixed order; `by_field` merges such values instead.
 
     Raises
     ------
@@ -77,18 +139,17 @@ def union(siblings: Sequence[Sibling[V]]) -> V:
     >>> union([Sibling(["milk", "eggs"]), Sibling(["milk", "tea"])])
     ['milk', 'eggs', 'tea']
     """
-    values: list[Any] = [sibling.value for sibling in siblings]
+    values: list[Any] = [sibling.value for sibling in sorted(siblings, key=_write_order)]
     if all(isinstance(value, (set, frozenset)) for value in values):
         return type(values[0])().union(*values)  # type: ignore[no-any-return]
     if all(isinstance(value, (list, tuple)) for value in values):
-        items: list[Any] = []
-        for value in values:
-            items.extend(item for item in value if item not in items)
+        items = _distinct(item for value in values for item in value)
         return type(values[0])(items)  # type: ignore[no-any-return]
     if all(isinstance(value, Mapping) for value in values):
         merged: dict[Any, Any] = {}
         for value in values:
-            merged.update(value)
+            for key, item in value.items():
+                merged[key] = max(merged[key], item, key=_canonical) if key in merged else item
         return merged  # type: ignore[return-value]
     kinds = ", ".join(sorted({type(value).__name__ for value in values}))
     raise ArgumentTypeError(
@@ -100,7 +161,9 @@ def union(siblings: Sequence[Sibling[V]]) -> V:
 def merge_counters(siblings: Sequence[Sibling[Mapping[K, int]]]) -> dict[K, int]:
     """Merge counters that are kept as one count per writer: the highest count of each.
 
-    The counter's value is the sum of the counts; each writer only ever raises its own.
+    The counter's value is the sum of the counts. Each writer only increases its own count, and
+    needs a name of its own: concurrent increments under one name, for example by two threads, merge
+    into one.
 
     Examples
     --------
@@ -120,6 +183,15 @@ def by_field(
 ) -> Resolver[dict[str, Any]]:
     """Merge dicts field by field, each by a resolver of its own.
 
+    A resolver sees whole values, not which field each writer changed. With the default `lww`, the
+    later write therefore wins in every field that it has, and a concurrent change of another
+    existing field is lost. A field that one writer deleted and another kept comes back.
+
+    Raises
+    ------
+    ArgumentTypeError
+        From the resolver: a value is not a dict.
+
     Examples
     --------
     >>> from dynakv import Sibling
@@ -129,6 +201,12 @@ def by_field(
     """
 
     def resolver(siblings: Sequence[Sibling[dict[str, Any]]]) -> dict[str, Any]:
+        for value in (cast(object, sibling.value) for sibling in siblings):
+            if not isinstance(value, Mapping):
+                raise ArgumentTypeError(
+                    f"by_field() merges dicts, not {type(value).__name__}; choose a codec that "
+                    "makes them, for example json_codec"
+                )
         merged = {}
         for field in sorted({field for sibling in siblings for field in sibling.value}):
             values = [
