@@ -22,6 +22,7 @@
 #include "dynakv/adapters/rocksdb_mark.h"
 #include "dynakv/adapters/rocksdb_memtable.h"
 #include "dynakv/adapters/rocksdb_pace.h"
+#include "dynakv/adapters/rocksdb_private_env.h"
 #include "dynakv/adapters/rocksdb_read_ahead.h"
 #include "dynakv/adapters/rocksdb_scan.h"
 #include "dynakv/adapters/rocksdb_setup.h"
@@ -56,6 +57,11 @@ struct RocksDbStore::Parts {
   ~Parts();
 
   rocksdb::Env& env() { return options.env == nullptr ? *rocksdb::Env::Default() : *options.env; }
+  /// Creates files. An Env from the options need not be backed by real ones.
+  rocksdb::Env& writing_env() {
+    if (options.env != nullptr) return log_env;
+    return private_env;
+  }
   rocksdb::ColumnFamilyHandle& family(Space space) {
     return *families[static_cast<std::size_t>(space)];
   }
@@ -73,6 +79,7 @@ struct RocksDbStore::Parts {
   RocksDbOptions options;
   RocksDbTableEnv table_env{env()};
   RocksDbLogEnv log_env{table_env, options.log_zero_bytes};
+  RocksDbPrivateEnv private_env{log_env};
   std::optional<RocksDbThreads> threads;
   RocksDbLogGaps log_gaps;
   std::unique_ptr<RocksDbMark> mark;
@@ -134,7 +141,7 @@ Status RocksDbStore::Parts::open_database() {
     return checked;
   }
   rocksdb::DBOptions setup = database_options(options);
-  setup.env = &log_env;
+  setup.env = &writing_env();
   setup.wal_filter = &log_gaps;
   block_cache = new_block_cache(options.block_cache_bytes);
   std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
@@ -183,7 +190,7 @@ Result<std::unique_ptr<RocksDbStore>> RocksDbStore::open(RocksDbOptions options)
   const std::string& directory = parts->options.directory;
   const rocksdb::Status created = parts->env().CreateDirIfMissing(directory);
   if (!created.ok()) return fail(error_of(created, "cannot create " + directory));
-  auto mark = RocksDbMark::open(parts->env(), directory, parts->options.boot_id);
+  auto mark = RocksDbMark::open(parts->writing_env(), directory, parts->options.boot_id);
   if (!mark) return fail(mark.error());
   parts->mark = std::move(*mark);
   parts->health =
@@ -389,6 +396,7 @@ void RocksDbStore::note_busy(Instant now, bool is_busy) {
 }
 
 std::map<std::string, std::uint64_t> RocksDbStore::gauges() const {
+  parts_->health->try_to_recover(*parts_->db);  // so that condition() is current on an idle node
   static constexpr std::array<std::pair<const char*, const char*>, 6> kProperties{{
       {"store_live_bytes", "rocksdb.estimate-live-data-size"},
       {"store_memtable_bytes", "rocksdb.cur-size-all-mem-tables"},

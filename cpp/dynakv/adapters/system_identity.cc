@@ -7,10 +7,10 @@
 
 #include <cerrno>
 #include <cstring>
-#include <filesystem>
 #include <fstream>
 #include <iterator>
 
+#include "dynakv/adapters/system_directories.h"
 #include "dynakv/base/check.h"
 
 namespace dynakv {
@@ -36,28 +36,26 @@ Result<std::string> device_and_inode(const std::string& path) {
 
 /// A marker that vanishes in a power loss would be a new place, so it is made durable at once.
 Status create_marker(const std::string& directory, const std::string& marker) {
-  const int file = ::open(marker.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0644);
+  const int file = ::open(marker.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
   if (file < 0) return fail(errno_error("cannot create " + marker));
   const bool file_synced = ::fsync(file) == 0;
   ::close(file);
   if (!file_synced) return fail(errno_error("cannot sync " + marker));
-  const int folder = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (folder < 0) return fail(errno_error("cannot open " + directory));
-  const bool folder_synced = ::fsync(folder) == 0;
-  ::close(folder);
-  if (!folder_synced) return fail(errno_error("cannot sync " + directory));
-  return {};
+  return sync_directory(directory);
 }
 
 }  // namespace
 
 Result<StartEvidence> system_evidence(const std::string& directory) {
-  std::error_code error;
-  std::filesystem::create_directories(directory, error);
-  if (error) {
-    return fail(ErrorCode::storage, "cannot create " + directory + ": " + error.message());
+  if (const auto created = create_private_directory(directory); !created) {
+    return fail(created.error());
   }
   const std::string marker = directory + "/" + kPlaceFileName;
+  // Without a marker the directory is new, whichever program made it, and a power loss could still
+  // unlink it with all that is acknowledged later.
+  if (::access(marker.c_str(), F_OK) != 0) {
+    if (const Status synced = sync_ancestors(directory); !synced) return fail(synced.error());
+  }
   if (Status created = create_marker(directory, marker); !created) return fail(created.error());
   const Result<std::string> folder = device_and_inode(directory);
   if (!folder) return fail(folder.error());

@@ -21,7 +21,7 @@ namespace dynakv {
 inline constexpr char kPlaceFileName[] = "PLACE";
 
 /// Creates `directory` and the marker in it when they are missing (a new marker is a new place),
-/// and reads the evidence. Errors: storage.
+/// durably and for the owner only, and reads the evidence. Errors: storage.
 Result<StartEvidence> system_evidence(const std::string& directory);
 
 /// 64 random bits from the kernel, to seed Random; blocks until the kernel has gathered enough.

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "dynakv/adapters/system_directories.h"
 #include "dynakv/node/node_options.h"
 #include "dynakv/protocol/request_error.h"
 
@@ -50,14 +51,18 @@ void Backups::begin(const Origin& client, const BackupRequest& request) {
 }
 
 Status Backups::save() {
-  std::error_code error;
-  std::filesystem::create_directories(directory_, error);
-  if (!error && !std::filesystem::create_directory(target_, error) && !error) {
-    return fail(ErrorCode::invalid_argument, target_ + " exists; choose another name");
+  auto created = create_private_directory(directory_);
+  if (created) created = create_private_directory(target_);
+  if (!created) return fail(created.error());
+  if (!*created) return fail(ErrorCode::invalid_argument, target_ + " exists; choose another name");
+  const std::string copy = store_directory(target_);
+  Status saved = store_.save_copy(copy);
+  if (saved) {
+    (void)close_to_others(copy);  // the enclosing directory protects it in any case
+    saved = sync_ancestors(copy);
   }
-  if (error) return fail(ErrorCode::storage, "cannot make " + target_ + ": " + error.message());
-  const Status saved = store_.save_copy(store_directory(target_));
-  if (!saved) std::filesystem::remove_all(target_, error);
+  std::error_code ignored;
+  if (!saved) std::filesystem::remove_all(target_, ignored);
   return saved;
 }
 
