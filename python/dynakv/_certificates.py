@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
 from dynakv import _core
@@ -40,16 +41,23 @@ def make_authority(directory: str | os.PathLike[str], *, days: int = AUTHORITY_D
 
 
 def certify(
-    directory: str | os.PathLike[str], name: str, *, is_node: bool, days: int = DAYS
+    directory: str | os.PathLike[str],
+    name: str,
+    *,
+    is_node: bool,
+    days: int = DAYS,
+    hosts: Sequence[str] | None = None,
 ) -> Path:
     """Write what a node or client needs as `tls` into a folder of its name, and return that.
 
-    A certificate that is there is renewed: nodes take it up without a restart.
+    A certificate that is there is renewed: nodes take it up without a restart. `hosts` are the
+    host names and IP addresses under which HTTPS clients reach a node; by default, a renewal keeps
+    those of the old certificate.
 
     Raises
     ------
     ConfigError
-        There is no authority, `name` cannot be certified, or a file cannot be written.
+        There is no authority, `name` or a host cannot be certified, or a file cannot be written.
     """
     path = Path(absolute_path("directory", directory))
     if "/" in name or name.startswith("."):
@@ -60,12 +68,30 @@ def certify(
         raise ConfigError(
             f"{path} has no authority ({error}); `dynakv certs init` makes one"
         ) from error
-    certificate, key = _core.make_certificate(authority, name, is_node, days)
     own = path / name
+    if hosts is None:
+        hosts = hosts_of(own) if is_node else ()
+    encoded = [_without_brackets(host).encode(errors="backslashreplace") for host in hosts]
+    certificate, key = _core.make_certificate(
+        authority, name, is_node, days, list(dict.fromkeys(encoded))
+    )
     _write(own / "tls.key", key)
     _write(own / "tls.crt", certificate)
     _write(own / "ca.crt", authority[0])
     return own
+
+
+def hosts_of(own: Path) -> list[str]:
+    """Return the host names and IP addresses in a folder's certificate, except its own name."""
+    try:
+        certificate = (own / "tls.crt").read_bytes()
+    except (OSError, ValueError):
+        return []
+    return [host for host in _core.certificate_hosts(certificate) if host != own.name]
+
+
+def _without_brackets(host: str) -> str:
+    return host[1:-1] if host.startswith("[") and host.endswith("]") else host
 
 
 def _write(path: Path, text: str) -> None:

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "dynakv/base/result.h"
 
@@ -29,7 +30,29 @@ Result<CertifiedKey> make_authority(const std::string& name, std::int64_t days);
 Result<CertifiedKey> make_certificate(const CertifiedKey& authority, const std::string& name,
                                       bool is_node, std::int64_t days);
 
-/// When the certificate in a directory ends, seconds since 1970. Errors: as for load_tls().
-Result<std::int64_t> expiry_in(const std::string& directory);
+/// So many host names fit the size limit of a handshake, whatever their length.
+inline constexpr std::size_t kCertifiedHostCountMax = 32;
+
+struct CertificateRequest {
+  std::string name;
+  bool is_node = false;
+  std::int64_t days = 0;
+  /// Host names and IP addresses under which HTTPS clients reach the node.
+  std::vector<std::string> hosts;
+};
+Result<CertifiedKey> make_certificate(const CertifiedKey& authority,
+                                      const CertificateRequest& request);
+
+/// The DNS names and IP addresses of a certificate in PEM format; none if it is malformed.
+std::vector<std::string> hosts_in(const std::string& certificate);
+
+struct Expiry {
+  /// Seconds since 1970.
+  std::int64_t at = 0;
+  /// The file, or the CA certificate in a file, that expires then.
+  std::string source;
+};
+/// The earliest expiry among a directory's certificate and its issuers. Errors: as for load_tls().
+Result<Expiry> expiry_in(const std::string& directory);
 
 }  // namespace dynakv

@@ -2,127 +2,97 @@
 
 #include <sys/stat.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <ctime>
 #include <new>
 #include <utility>
 
+#include "dynakv/adapters/openssl_context.h"
 #include "dynakv/adapters/openssl_handles.h"
+#include "dynakv/adapters/openssl_x509.h"
 
 namespace dynakv {
 namespace {
 
-/// Largest chain of certificates that the other side may show, bytes (I26).
-constexpr long kChainBytesMax = 16 << 10;
 /// The most that one record carries.
 constexpr std::size_t kRecordBytesMax = 16 << 10;
 /// First bytes of records: a handshake's, and an alert's.
 constexpr char kHandshakeRecord = 22;
 constexpr char kAlertRecord = 21;
 
-constexpr char kRemedy[] =
-    "; the directory has the files ca.crt, tls.crt and tls.key, and `dynakv certs` makes them";
-
-constexpr const char* kFiles[] = {"/ca.crt", "/tls.crt", "/tls.key"};
-
 /// Tells whether files have changed.
 using Stamp = std::vector<std::int64_t>;
 
 Stamp stamp_of(const std::string& directory) {
   Stamp stamp;
-  for (const char* file : kFiles) {
+  for (const char* file : {kAuthorityFile, kCertificateFile, kKeyFile}) {
     struct stat found {};
-    if (::stat((directory + file).c_str(), &found) != 0) return {};
+    if (::stat((directory + file).c_str(), &found) != 0) found = {};
     const auto changed = std::int64_t{found.st_mtim.tv_sec} * 1'000'000'000 + found.st_mtim.tv_nsec;
     stamp.insert(stamp.end(), {static_cast<std::int64_t>(found.st_ino), found.st_size, changed});
   }
   return stamp;
 }
 
-bool has_own_certificate(const std::string& directory) {
-  struct stat found {};
-  return ::stat((directory + kFiles[1]).c_str(), &found) == 0 ||
-         ::stat((directory + kFiles[2]).c_str(), &found) == 0;
+/// Why this side rejects the chain that is being verified.
+std::string rejection_of(X509_STORE_CTX* chain, bool dialled) {
+  const int error = X509_STORE_CTX_get_error(chain);
+  const std::string cause = X509_verify_cert_error_string(error);
+  const X509* culprit = X509_STORE_CTX_get_current_cert(chain);
+  if (culprit == nullptr) return cause;
+  const std::string subject = quoted_name(X509_get_subject_name(culprit));
+  switch (error) {
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+      return subject + " has expired (" + date_of(X509_get0_notAfter(culprit)) + ")";
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+      return subject + " is not valid before " + date_of(X509_get0_notBefore(culprit)) +
+             "; check the clocks";
+    case X509_V_ERR_INVALID_PURPOSE:
+      return subject + " is not valid for this purpose: its extendedKeyUsage must list " +
+             (dialled ? "serverAuth" : "clientAuth");
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE: {
+      const X509* leaf = X509_STORE_CTX_get0_cert(chain);
+      return quoted_name(X509_get_subject_name(leaf)) + ", issued by " +
+             quoted_name(X509_get_issuer_name(leaf)) +
+             ", does not chain to a certificate authority in ca.crt (" + cause + ")";
+    }
+    default:
+      return subject + ": " + cause;
+  }
 }
 
-/// OpenSSL would ask for it on the terminal.
-int no_password(char*, int, int, void*) { return 0; }
-
-Result<OpensslPtr<SSL_CTX>> load_context(const std::string& directory, TlsFiles needed) {
-  ERR_clear_error();
-  OpensslPtr<SSL_CTX> context(SSL_CTX_new(TLS_method()));
-  if (context == nullptr) throw std::bad_alloc();
-  SSL_CTX* c = context.get();
-  SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION);
-  // Connections last, so nothing is won by resuming one.
-  SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_num_tickets(c, 0);
-  SSL_CTX_set_mode(c, SSL_MODE_RELEASE_BUFFERS);
-  SSL_CTX_set_max_cert_list(c, kChainBytesMax);
-  SSL_CTX_set_default_passwd_cb(c, no_password);
-
-  const std::string authority = directory + kFiles[0];
-  const std::string certificate = directory + kFiles[1];
-  const std::string key = directory + kFiles[2];
-  const auto unusable = [](const std::string& file) {
-    return fail(ErrorCode::invalid_argument,
-                "cannot use " + printable(file, 1024) + ": " + last_openssl_error() + kRemedy);
-  };
-  if (SSL_CTX_load_verify_file(c, authority.c_str()) != 1) return unusable(authority);
-  if (needed == TlsFiles::authority_at_least && !has_own_certificate(directory)) return context;
-  if (SSL_CTX_use_certificate_chain_file(c, certificate.c_str()) != 1) return unusable(certificate);
-  if (SSL_CTX_use_PrivateKey_file(c, key.c_str(), SSL_FILETYPE_PEM) != 1) return unusable(key);
-  if (X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(c))) < 0) {
-    return fail(ErrorCode::invalid_argument,
-                printable(certificate, 1024) + " has expired; `dynakv certs` makes a new one");
-  }
-  return context;
-}
-
-/// What a failed handshake means to whoever reads the log.
-std::string failure_of(SSL* connection) {
-  const long verified = SSL_get_verify_result(connection);
-  if (verified != X509_V_OK) {
-    return std::string("the certificate of the other side is not accepted: ") +
-           X509_verify_cert_error_string(verified);
-  }
+/// The cause of the last failure on this thread, where this side did not reject a certificate.
+std::string last_failure() {
   const std::string refused = "the other side does not accept this side's certificate: ";
   switch (ERR_GET_REASON(ERR_peek_last_error())) {
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-      return refused + "it is not of the cluster's authority";
+    case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
+      return refused +
+             "it is from an unknown certificate authority, or tls.crt lacks an intermediate CA";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-      return refused + "it has expired, or a clock is wrong";
-    case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+      return refused + "it or one of its CAs has expired, or a clock is wrong";
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+      return refused +
+             "it is not valid for this purpose; extendedKeyUsage must list clientAuth, and for a "
+             "node serverAuth too";
+    case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
-      return refused + "it is not for this use, or not valid yet";
+      return refused + "it is not valid yet, too weak, or lacks the host name that was asked for";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
       return "the other side wants a certificate; `dynakv certs client` makes one";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return "the other side has no certificate";
+    case SSL_R_UNSUPPORTED_PROTOCOL:
+    case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
+      return "the other side does not support TLS 1.3";
     default:
       return "TLS failed: " + last_openssl_error();
   }
-}
-
-/// The names in a certificate: its common name, and its alternative names for servers.
-std::vector<std::string> names_of(X509* certificate) {
-  std::vector<std::string> names;
-  const auto add = [&names](const ASN1_STRING* text) {
-    names.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
-                       static_cast<std::size_t>(ASN1_STRING_length(text)));
-  };
-  const OpensslPtr<GENERAL_NAMES> alternatives(static_cast<GENERAL_NAMES*>(
-      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
-  for (int i = 0; i < sk_GENERAL_NAME_num(alternatives.get()); ++i) {
-    const GENERAL_NAME* name = sk_GENERAL_NAME_value(alternatives.get(), i);
-    if (name->type == GEN_DNS) add(name->d.dNSName);
-  }
-  const X509_NAME* subject = X509_get_subject_name(certificate);
-  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (at >= 0) add(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-  return names;
 }
 
 class TlsStream final : public StreamFilter {
@@ -133,7 +103,8 @@ class TlsStream final : public StreamFilter {
     BIO_set_data(bytes, this);
     BIO_set_init(bytes, 1);
     const int unless_proven = dialled || needs_proof ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
-    SSL_set_verify(connection_.get(), SSL_VERIFY_PEER | unless_proven, nullptr);
+    SSL_set_app_data(connection_.get(), this);
+    SSL_set_verify(connection_.get(), SSL_VERIFY_PEER | unless_proven, &TlsStream::verify);
     SSL_set_bio(connection_.get(), bytes, bytes);
     if (dialled) {
       SSL_set_connect_state(connection_.get());
@@ -173,12 +144,26 @@ class TlsStream final : public StreamFilter {
 
   ProvenPeer peer() const override {
     X509* certificate = SSL_get0_peer_certificate(connection_.get());
-    if (certificate == nullptr) return {};
-    return {names_of(certificate),
-            X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) == 1};
+    return certificate == nullptr ? ProvenPeer{} : identity_of(certificate);
   }
 
  private:
+  /// Called for each certificate of the other side's chain. The side that dials checks for a node's
+  /// certificate here, because its first message may carry a password.
+  static int verify(int is_valid, X509_STORE_CTX* chain) {
+    auto* connection =
+        static_cast<SSL*>(X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx()));
+    const bool dialled = SSL_is_server(connection) == 0;
+    if (is_valid == 1) {
+      const bool must_be_node = dialled && X509_STORE_CTX_get_error_depth(chain) == 0;
+      if (!must_be_node || identity_of(X509_STORE_CTX_get0_cert(chain)).is_node) return 1;
+      X509_STORE_CTX_set_error(chain, X509_V_ERR_INVALID_PURPOSE);
+    }
+    static_cast<TlsStream*>(SSL_get_app_data(connection))->rejection_ =
+        "the certificate of the other side is not accepted: " + rejection_of(chain, dialled);
+    return 0;
+  }
+
   /// OpenSSL reads what open() was given, and writes to where seal() wants it, without a copy.
   static BIO_METHOD* bytes_method() {
     static BIO_METHOD* const method = [] {
@@ -216,41 +201,48 @@ class TlsStream final : public StreamFilter {
   Status outcome_of(int result) {
     const int error = SSL_get_error(connection_.get(), result);
     if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_ZERO_RETURN) return {};
-    return fail(ErrorCode::auth, failure_of(connection_.get()));
+    return fail(ErrorCode::auth, rejection_.empty() ? last_failure() : rejection_);
   }
 
   BytesView unread_;
   /// What the filter has to say by itself.
   Bytes said_;
   Bytes* written_to_ = &said_;
+  /// Why this side rejected the other side's certificate; empty if it did not.
+  std::string rejection_;
   OpensslPtr<SSL> connection_;
 };
 
 class TlsStreams final : public StreamFilters {
  public:
-  TlsStreams(std::string directory, TlsProblem on_problem, TlsFiles needed)
-      : directory_(std::move(directory)), on_problem_(std::move(on_problem)), needed_(needed) {}
+  TlsStreams(std::string directory, TlsProblem on_problem, TlsFiles needed, TlsCheck check)
+      : directory_(std::move(directory)),
+        on_problem_(std::move(on_problem)),
+        needed_(needed),
+        check_(std::move(check)),
+        stamp_(stamp_of(directory_)) {}
 
   Status load() {
-    stamp_ = stamp_of(directory_);
     auto loaded = load_context(directory_, needed_);
+    ERR_clear_error();
     if (!loaded) return fail(loaded.error());
-    context_ = std::move(*loaded);  // connections keep theirs
+    if (current_.context != nullptr) {
+      if (const Status usable = check_replacement(*loaded); !usable) return usable;
+    }
+    current_ = std::move(*loaded);  // connections keep theirs
     return {};
   }
 
   std::unique_ptr<StreamFilter> begin(bool dialled) override {
     follow_files();
-    return std::make_unique<TlsStream>(context_.get(), dialled, needs_proof_);
+    return std::make_unique<TlsStream>(current_.context.get(), dialled, needs_proof_);
   }
+
+  ProvenPeer identity() const override { return current_.identity; }
 
   std::int64_t expires_at() override {
     follow_files();
-    const X509* certificate = SSL_CTX_get0_certificate(context_.get());
-    if (certificate == nullptr) return 0;
-    std::tm end{};
-    ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end);
-    return ::timegm(&end);
+    return current_.expires_at;
   }
 
   void require_proof(bool is_required) override { needs_proof_ = is_required; }
@@ -260,25 +252,49 @@ class TlsStreams final : public StreamFilters {
   }
 
  private:
+  /// A renewal must not replace a working certificate by one that peers would reject.
+  Status check_replacement(const TlsContext& next) const {
+    const std::string file = printable(directory_ + kCertificateFile, 1024);
+    if (next.valid_from > std::time(nullptr)) {
+      return fail(ErrorCode::invalid_argument, file + " is not valid yet");
+    }
+    if (!check_ || !check_(current_.identity)) return {};
+    const Status suits = check_(next.identity);
+    if (suits) return {};
+    return fail(ErrorCode::invalid_argument, "cannot use " + file + ": " + suits.error().message);
+  }
+
+  /// A failed load is retried once a second: its cause (permissions, no free file descriptor, the
+  /// time) can end while the files stay the same.
   void follow_files() {
-    if (stamp_of(directory_) == stamp_) return;
+    Stamp stamp = stamp_of(directory_);
+    const std::time_t now = std::time(nullptr);
+    const bool is_retry = stamp == stamp_;
+    if (is_retry && (!has_failed_ || now == tried_at_)) return;
+    stamp_ = std::move(stamp);
+    tried_at_ = now;
     const Status loaded = load();
-    if (!loaded && on_problem_) on_problem_(loaded.error().message);
+    has_failed_ = !loaded;
+    if (has_failed_ && !is_retry && on_problem_) on_problem_(loaded.error().message);
   }
 
   const std::string directory_;
   const TlsProblem on_problem_;
   const TlsFiles needed_;
+  const TlsCheck check_;
   bool needs_proof_ = true;
   Stamp stamp_;
-  OpensslPtr<SSL_CTX> context_;
+  std::time_t tried_at_ = 0;
+  bool has_failed_ = false;
+  TlsContext current_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<StreamFilters>> load_tls(const std::string& directory, TlsProblem on_problem,
-                                                TlsFiles needed) {
-  auto streams = std::make_unique<TlsStreams>(directory, std::move(on_problem), needed);
+                                                TlsFiles needed, TlsCheck check) {
+  auto streams =
+      std::make_unique<TlsStreams>(directory, std::move(on_problem), needed, std::move(check));
   if (const Status loaded = streams->load(); !loaded) return fail(loaded.error());
   return std::unique_ptr<StreamFilters>(std::move(streams));
 }

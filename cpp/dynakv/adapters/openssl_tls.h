@@ -31,9 +31,14 @@ enum class TlsFiles {
   authority_at_least,
 };
 
-/// Errors: invalid_argument: a file is missing, malformed or expired, or the key is not that of the
-/// certificate.
+/// Whether a certificate suits this side.
+using TlsCheck = std::function<Status(const ProvenPeer&)>;
+
+/// A certificate that passes `check` is never replaced by one that fails it.
+/// Errors: invalid_argument: a file is missing or malformed, a certificate in the chain has
+/// expired, or the key is encrypted or does not match the certificate.
 Result<std::unique_ptr<StreamFilters>> load_tls(const std::string& directory, TlsProblem on_problem,
-                                                TlsFiles needed = TlsFiles::all);
+                                                TlsFiles needed = TlsFiles::all,
+                                                TlsCheck check = nullptr);
 
 }  // namespace dynakv

@@ -19,8 +19,12 @@ namespace dynakv {
 /// Who the other side has proven to be.
 struct ProvenPeer {
   std::vector<std::string> names;
-  /// It may answer as a server, which only nodes do.
+  /// Its extendedKeyUsage lists serverAuth, which only a node's does.
   bool is_node = false;
+  /// It is valid for the client side of a connection.
+  bool may_dial = false;
+  /// It has an extendedKeyUsage at all.
+  bool has_key_usage = false;
 };
 
 /// That of one connection. Threads: one.
@@ -49,7 +53,10 @@ class StreamFilters {
  public:
   virtual ~StreamFilters() = default;
   virtual std::unique_ptr<StreamFilter> begin(bool dialled) = 0;
-  /// When this side's certificate ends, seconds since 1970; 0 without one.
+  /// What this side's certificate proves to others.
+  virtual ProvenPeer identity() const = 0;
+  /// The earliest expiry among this side's certificate and its issuers, in seconds since 1970; 0
+  /// without a certificate.
   virtual std::int64_t expires_at() = 0;
   /// Whether who dials this side from now on must prove who it is to the filter. If not, peer() may
   /// have no names.

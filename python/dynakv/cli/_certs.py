@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import time
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
-from dynakv._certificates import AUTHORITY_DAYS, DAYS, certify, make_authority
+from dynakv import _core
+from dynakv._certificates import AUTHORITY_DAYS, DAYS, certify, hosts_of, make_authority
 from dynakv.cli._output import Json, print_data, reports_errors, say
 
 __all__ = ["app"]
@@ -17,6 +20,15 @@ app = typer.Typer(help="Certificates, for a cluster behind TLS.", no_args_is_hel
 Authority = Annotated[Path, typer.Argument(metavar="DIR", help="Keeps the authority.")]
 Names = Annotated[list[str], typer.Argument(metavar="NAME...")]
 Days = Annotated[int, typer.Option(metavar="N", min=1, max=36500, help="How long it is valid.")]
+Hosts = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--host",
+        metavar="HOST",
+        help="Add a host name or IP address, so that curl and Prometheus can verify the node. "
+        "Repeat it for several. Without it, a renewal keeps the earlier ones.",
+    ),
+]
 
 
 @app.command()
@@ -31,24 +43,41 @@ def init(directory: Authority, *, days: Days = AUTHORITY_DAYS, as_json: Json = F
     return None
 
 
-def _certify(directory: Path, names: list[str], days: int, *, is_node: bool, as_json: bool) -> None:
-    paths = [str(certify(directory, name, is_node=is_node, days=days)) for name in names]
+def _report(paths: list[Path], days: int, *, as_json: bool) -> None:
+    # The certificates are valid no longer than their authority, and useless once it has expired.
+    first = os.fsencode(paths[0])
+    days_left = round((_core.certificate_expiry(first) - time.time()) / 86400)
+    if days_left < days:
+        limit = _core.first_certificate_to_expire(first)
+        say(f"{limit} expires in {days_left} days, which limits the new certificates", stderr=True)
     if as_json:
-        return print_data({"directories": paths})
+        return print_data({"directories": [str(path) for path in paths]})
     for path in paths:
-        say(f"{path}  valid for {days} days")
+        hosts = ", ".join(hosts_of(path))
+        say(f"{path}  valid for {min(days, days_left)} days{f', hosts {hosts}' if hosts else ''}")
     return None
 
 
 @app.command()
 @reports_errors
-def node(directory: Authority, names: Names, *, days: Days = DAYS, as_json: Json = False) -> None:
+def node(
+    directory: Authority,
+    names: Names,
+    *,
+    days: Days = DAYS,
+    as_json: Json = False,
+    hosts: Hosts = None,
+) -> None:
     """Make or renew certificates for nodes of these names: dynakv serve --tls DIR/NAME."""
-    _certify(directory, names, days, is_node=True, as_json=as_json)
+    paths = [
+        certify(directory, name, is_node=True, days=days, hosts=hosts or None) for name in names
+    ]
+    _report(paths, days, as_json=as_json)
 
 
 @app.command()
 @reports_errors
 def client(directory: Authority, names: Names, *, days: Days = DAYS, as_json: Json = False) -> None:
     """Make or renew certificates for clients: dynakv --tls DIR/NAME status."""
-    _certify(directory, names, days, is_node=False, as_json=as_json)
+    paths = [certify(directory, name, is_node=False, days=days) for name in names]
+    _report(paths, days, as_json=as_json)

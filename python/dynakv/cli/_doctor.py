@@ -27,7 +27,7 @@ State = Literal["ok", "warn", "fail"]
 PYTHON_MIN = (3, 11)
 OPEN_FILES_MIN = 4096  # connections that a node accepts by default
 FREE_BYTES_MIN = 1 << 30
-FREE_PARTS_MIN = 0.10  # below it a node refuses to take more data
+FREE_PARTS_MIN = 0.10  # below it a node reports low disk space
 SYNC_SECONDS_MAX = 0.010
 CERTIFICATE_DAYS_MIN = 14
 SYNC_COUNT = 15
@@ -250,18 +250,21 @@ def check_clock() -> Iterator[Finding]:
 
 
 def check_certificate(directory: str) -> Iterator[Finding]:
-    """The files fit each other, and last for some time."""
+    """The files fit each other, and no certificate in the chain is about to expire."""
     from dynakv import ConfigError, _core
 
+    path = os.fsencode(directory)
     try:
-        days = (_core.certificate_expiry(os.fsencode(directory)) - time.time()) / 86400
+        days = (_core.certificate_expiry(path) - time.time()) / 86400
+        first = _core.first_certificate_to_expire(path)
     except ConfigError as error:
         yield Finding("certificate", "fail", str(error), "dynakv certs makes new ones")
         return
-    detail = f"{directory} is valid for {days:.0f} days"
+    detail = f"{first} is valid for {days:.0f} days"
     if days < CERTIFICATE_DAYS_MIN:
         remedy = (
-            "run dynakv certs node, or client, again; nodes take up the new files by themselves"
+            "renew it (dynakv certs node or client; a CA certificate on every machine); "
+            "nodes load the new files without a restart"
         )
         yield Finding("certificate", "warn", detail, remedy)
     else:
