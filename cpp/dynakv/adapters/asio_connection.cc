@@ -23,6 +23,7 @@ void set_number(int socket, int level, int name, int value) {
 
 void AsioConnection::configure() {
   asio::error_code ignored;
+  remote = socket.remote_endpoint(ignored);
   socket.non_blocking(true, ignored);
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
   const int handle = socket.native_handle();

@@ -69,6 +69,8 @@ class AsioConnection {
   std::size_t unacknowledged();
 
   asio::ip::tcp::socket socket;
+  /// Kept for the log: the system forgets it when the other side resets the connection.
+  asio::ip::tcp::endpoint remote;
   /// Runs while output waits for the other side.
   asio::steady_timer stall;
   /// Of unacknowledged(), when the stall timer was set.

@@ -31,6 +31,11 @@ std::optional<ProvenPeer> AsioTransport::proven_peer(ConnectionId id) const {
   return connection->filter->peer();
 }
 
+std::string AsioTransport::remote_address(ConnectionId id) const {
+  const ConnectionPtr& connection = parts_->find(id);
+  return connection == nullptr || !connection->established ? "" : to_address(connection->remote);
+}
+
 Result<std::string> AsioTransport::listen(const std::string& address, bool any_interface) {
   const auto parsed = parse_host_port(address);
   if (!parsed) return fail(parsed.error());

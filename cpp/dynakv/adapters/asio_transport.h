@@ -67,6 +67,12 @@ class TransportHandler {
   virtual void handle_bytes(ConnectionId connection, BytesView bytes) = 0;
   /// The other side has closed, or a dial or the connection has failed.
   virtual void handle_closed(ConnectionId connection, const std::string& reason) = 0;
+  /// The filter of a connection with this remote address has failed; handle_closed follows.
+  virtual void handle_filter_failed(ConnectionId, const std::string& /*address*/,
+                                    const std::string& /*reason*/) {}
+  /// A connection could not be accepted or dialled for lack of a local resource, such as file
+  /// descriptors.
+  virtual void handle_resource_shortage(const std::string& /*reason*/) {}
 };
 
 /// Errors: invalid_argument when `address` is not "host:port" or "[v6]:port" with a port in range.
@@ -92,6 +98,8 @@ class AsioTransport {
   void set_filters(StreamFilters& filters, Bytes refusal);
   /// Who the other side of a connection has proven to be; nothing without a filter.
   std::optional<ProvenPeer> proven_peer(ConnectionId connection) const;
+  /// "host:port" of the other side; empty when the connection is not established.
+  std::string remote_address(ConnectionId connection) const;
 
   /// Listens on `address` too; port 0 takes a free one. Returns where it listens, with the real
   /// port. Host names are resolved here, which may block.

@@ -1,5 +1,8 @@
 #include "dynakv/adapters/asio_transport_parts.h"
 
+#include <sys/resource.h>
+
+#include <cerrno>
 #include <chrono>
 #include <system_error>
 #include <utility>
@@ -14,6 +17,21 @@ using ConnectionPtr = std::shared_ptr<AsioConnection>;
 
 /// Pause after a failed accept: with no file handles left, the next one fails at once too.
 constexpr std::chrono::milliseconds kAcceptPause{100};
+
+bool is_shortage(const asio::error_code& error) {
+  return error == asio::error::no_descriptors || error == asio::error::no_buffer_space ||
+         error == asio::error::no_memory ||
+         error == asio::error_code(ENFILE, asio::system_category());
+}
+
+std::string describe_shortage(const asio::error_code& error) {
+  rlimit limit{};
+  if (error != asio::error::no_descriptors || ::getrlimit(RLIMIT_NOFILE, &limit) != 0) {
+    return error.message();
+  }
+  return error.message() + "; the process has run out of file descriptors (limit " +
+         std::to_string(limit.rlim_cur) + "); raise the limit with ulimit -n or LimitNOFILE";
+}
 
 }  // namespace
 
@@ -46,6 +64,23 @@ void AsioTransport::Parts::drop(const ConnectionPtr& connection, const std::stri
   const ConnectionPtr kept = connection;
   remove(*kept);
   handler.handle_closed(kept->id, reason);
+}
+
+void AsioTransport::Parts::drop_dial(const ConnectionPtr& connection, const std::string& reason) {
+  // Asio reports a socket that it could not open as an aborted operation, and the resolver reports
+  // one as an unknown host.
+  asio::error_code error;
+  if (!connection->socket.is_open()) connection->socket.open(tcp::v4(), error);
+  if (!is_shortage(error)) return drop(connection, reason);
+  const std::string shortage = describe_shortage(error);
+  handler.handle_resource_shortage("cannot open connections: " + shortage);
+  drop(connection, shortage);
+}
+
+void AsioTransport::Parts::drop_filtered(AsioConnection& connection, const std::string& reason) {
+  finish(connection);
+  handler.handle_filter_failed(connection.id, to_address(connection.remote), reason);
+  handler.handle_closed(connection.id, reason);
 }
 
 void AsioTransport::Parts::finish(AsioConnection& connection) {
@@ -81,6 +116,9 @@ void AsioTransport::Parts::accept(const ListenerPtr& listener) {
 void AsioTransport::Parts::handle_accepted(const ListenerPtr& listener,
                                            const asio::error_code& error, tcp::socket socket) {
   if (error && error != asio::error::connection_aborted) {
+    if (is_shortage(error)) {
+      handler.handle_resource_shortage("cannot accept connections: " + describe_shortage(error));
+    }
     listener->pause.expires_after(kAcceptPause);
     listener->pause.async_wait([this, listener](const asio::error_code&) {
       if (listener->acceptor.is_open()) accept(listener);
@@ -89,6 +127,9 @@ void AsioTransport::Parts::handle_accepted(const ListenerPtr& listener,
   }
   if (!error && open_count >= options.connection_count_max) {
     ++counters.refused_full;  // the socket closes here
+    handler.handle_resource_shortage("cannot accept connections: the limit of " +
+                                     std::to_string(options.connection_count_max) +
+                                     " open connections is reached");
   } else if (!error) {
     const ConnectionPtr connection = add(std::move(socket));
     ++counters.accepted;
@@ -107,7 +148,7 @@ void AsioTransport::Parts::connect(const ConnectionPtr& connection, const HostPo
   }
   const auto end = [this, connection](const asio::error_code& failed, const Endpoints& found) {
     if (!connection->open) return;
-    if (failed || found.empty()) return drop(connection, "unknown host: " + failed.message());
+    if (failed || found.empty()) return drop_dial(connection, "unknown host: " + failed.message());
     connect_to(connection, found);
   };
   try {
@@ -120,7 +161,7 @@ void AsioTransport::Parts::connect(const ConnectionPtr& connection, const HostPo
 void AsioTransport::Parts::connect_to(const ConnectionPtr& connection, const Endpoints& endpoints) {
   const auto end = [this, connection](const asio::error_code& error, const tcp::endpoint&) {
     if (!connection->open) return;
-    if (error) return drop(connection, error.message());
+    if (error) return drop_dial(connection, error.message());
     begin(connection);
   };
   // A name may stand for several addresses, of which one answers: "localhost" often does.
@@ -163,8 +204,7 @@ void AsioTransport::Parts::open(const ConnectionPtr& connection, BytesView recei
   if (!was_ready) mark(connection);
   if (!opened.empty()) handler.handle_bytes(connection->id, opened);
   if (result || !connection->open) return;
-  finish(*connection);  // the other side hears why
-  handler.handle_closed(connection->id, result.error().message);
+  drop_filtered(*connection, result.error().message);
 }
 
 void AsioTransport::Parts::refuse_unfiltered(const ConnectionPtr& connection,
@@ -174,8 +214,7 @@ void AsioTransport::Parts::refuse_unfiltered(const ConnectionPtr& connection,
   if (connection->accepted && refusal.size() <= received_bytes) {
     connection->output.bytes = refusal;
   }
-  finish(*connection);
-  handler.handle_closed(connection->id, "the other side speaks without TLS");
+  drop_filtered(*connection, "the other side speaks without TLS");
 }
 
 void AsioTransport::Parts::handle_read(const ConnectionPtr& connection, asio::error_code error,

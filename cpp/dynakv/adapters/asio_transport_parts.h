@@ -57,6 +57,10 @@ struct AsioTransport::Parts {
   Ptr add(tcp::socket socket);
   void remove(AsioConnection& connection);
   void drop(const Ptr& connection, const std::string& reason);
+  /// The same for a dial. It finds out whether the true cause is a lack of file descriptors.
+  void drop_dial(const Ptr& connection, const std::string& reason);
+  /// Ends a connection whose filter has failed, after its last words.
+  void drop_filtered(AsioConnection& connection, const std::string& reason);
   /// The next flush() writes it.
   void mark(const Ptr& connection) {
     if (!std::exchange(connection->dirty, true)) dirty.push_back(connection);

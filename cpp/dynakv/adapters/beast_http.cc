@@ -26,7 +26,8 @@ Result<std::optional<HttpRequest>> HttpReader::next() {
   return HttpRequest{.method = std::string(request.method_string()),
                      .path = target.substr(0, target.find('?')),
                      .authorization = std::string(request[http::field::authorization]),
-                     .keeps_open = request.keep_alive()};
+                     .keeps_open = request.keep_alive(),
+                     .host = std::string(request[http::field::host])};
 }
 
 Bytes encode_http(const HttpRequest& request, const HttpAnswer& answer) {

@@ -24,6 +24,8 @@ struct HttpRequest {
   std::string authorization;
   /// The other side may ask for more on this connection.
   bool keeps_open = false;
+  /// The Host header field; empty if there is none.
+  std::string host;
 };
 
 struct HttpAnswer {

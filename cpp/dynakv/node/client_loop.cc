@@ -141,6 +141,7 @@ void ClientLoop::run_timers() {
 }
 
 void ClientLoop::handle_peer_up(const Hello& hello) {
+  handshake_failure_.clear();
   session_.handle_peer_up(link_now(), hello, out_);
   changed_ = true;
 }
@@ -157,6 +158,10 @@ void ClientLoop::handle_peer_message(const NodeId& from, Message&& message) {
 void ClientLoop::handle_dial_failed(const std::string& address, const std::string& reason) {
   changed_ = true;
   if (layout_ == nullptr) contact_errors_[address] = reason;
+}
+
+void ClientLoop::handle_handshake_failed(const HandshakeFailure& failure) {
+  handshake_failure_ = "the last handshake with " + failure.address + " failed: " + failure.reason;
 }
 
 void ClientLoop::follow_layout() {
@@ -315,6 +320,11 @@ void ClientLoop::end_operation(Reply&& reply) {
   if (found == places_.end()) return;
   const Place place = found->second;
   places_.erase(found);
+  auto* failed = std::get_if<ErrorReply>(&reply.outcome);
+  if (failed != nullptr && failed->error.code == ErrorCode::no_nodes_available &&
+      !handshake_failure_.empty()) {
+    failed->error.message += "; " + handshake_failure_;
+  }
   finish_place(place, std::move(reply));
 }
 

@@ -84,6 +84,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void expect(std::span<const Message> messages) override { session_.expect(messages); }
   void handle_peer_message(const NodeId& from, Message&& message) override;
   void handle_dial_failed(const std::string& address, const std::string& reason) override;
+  void handle_handshake_failed(const HandshakeFailure& failure) override;
   void handle_wake() override;
   /// Where several operations are under way, requests go out together, and so come their answers.
   bool takes_more() override { return places_.size() > 1; }
@@ -124,6 +125,8 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   std::vector<Operation*> admitted_;
   std::vector<std::shared_ptr<Batch>> finished_;
   std::map<std::string, std::string> contact_errors_;
+  /// The last one since a connection succeeded; it explains why no node can be reached.
+  std::string handshake_failure_;
   std::shared_ptr<const Layout> layout_;
   std::uint64_t followed_layout_ = 0;
   bool dials_contacts_ = false;

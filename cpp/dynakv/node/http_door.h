@@ -16,6 +16,7 @@
 #include "dynakv/adapters/asio_transport.h"
 #include "dynakv/adapters/beast_http.h"
 #include "dynakv/base/timer_queue.h"
+#include "dynakv/node/connection_problems.h"
 
 namespace dynakv {
 
@@ -42,8 +43,10 @@ class HttpDoor final : private TransportHandler {
   /// What the call shows. Nothing: finish() will say it.
   using Pages = std::function<std::optional<HttpAnswer>(const HttpCall& call)>;
 
-  HttpDoor(AsioReactor& reactor, Pages pages)
+  /// `problems`, if given, is told of failed handshakes and resource shortages, and outlives this.
+  HttpDoor(AsioReactor& reactor, Pages pages, ConnectionProblems* problems = nullptr)
       : pages_(std::move(pages)),
+        problems_(problems),
         transport_(reactor, {.connection_count_max = kHttpConnectionsMax}, *this) {}
 
   /// Connections are encrypted from now on; see AsioTransport::set_filters().
@@ -66,6 +69,14 @@ class HttpDoor final : private TransportHandler {
   void handle_open(ConnectionId connection, bool dialled) override;
   void handle_bytes(ConnectionId connection, BytesView bytes) override;
   void handle_closed(ConnectionId connection, const std::string& reason) override;
+  void handle_filter_failed(ConnectionId, const std::string& address,
+                            const std::string& reason) override {
+    if (problems_ != nullptr) problems_->handle_handshake_failed({address, false, reason});
+  }
+  void handle_resource_shortage(const std::string& reason) override {
+    if (problems_ != nullptr) problems_->handle_resource_shortage("HTTP port: " + reason);
+  }
+
   struct Visitor {
     HttpReader reader;
     /// Its page is on the way, and the next requests wait.
@@ -78,6 +89,7 @@ class HttpDoor final : private TransportHandler {
   bool answer(ConnectionId connection, const HttpRequest& request, const HttpAnswer& answer);
 
   const Pages pages_;
+  ConnectionProblems* const problems_;
   std::map<ConnectionId, Visitor> visitors_;
   TimerQueue<ConnectionId> deadlines_;
   /// Last: its end may not call into what is gone already.

@@ -19,7 +19,7 @@ constexpr char kIndex[] =
     "/               a page that shows the cluster as it goes\n"
     "/metrics        for Prometheus\n"
     "/health/live    200 while the node runs\n"
-    "/health/ready   200 when it may coordinate writes\n"
+    "/health/ready   200 when it accepts writes\n"
     "/status         JSON\n"
     "/owners/BUCKET/KEY     JSON: the nodes that hold a key\n"
     "/versions/BUCKET/KEY   JSON: what a read of it finds, and how it went\n";
@@ -66,7 +66,8 @@ std::string slots_of(const NodeStatus& status, const NodeId& node) {
 std::string status_json(const NodeStatus& status) {
   std::string json = "{\"name\": " + json_text(status.name) + ", \"id\": \"" +
                      to_string(status.id) + "\", \"address\": " + json_text(status.address) +
-                     ", \"ready\": " + as_json(status.ready) +
+                     ", \"ready\": " + as_json(accepts_writes(status)) +
+                     ", \"disk_full\": " + as_json(is_disk_full(status)) +
                      ", \"recovering\": " + as_json(status.recovering) +
                      ", \"layout_version\": " + std::to_string(to_number(status.layout)) +
                      ", \"slots\": " + slots_of(status, status.id) + ",\n\"peers\": [";
@@ -88,10 +89,13 @@ std::string status_json(const NodeStatus& status) {
 }
 
 HttpAnswer readiness(const NodeStatus& status) {
+  if (is_disk_full(status)) {
+    return {503, "not ready: the disk is full; puts are refused until space is freed\n"};
+  }
   if (status.ready && status.recovering) return {200, "ready; some copies are being recovered\n"};
   if (status.ready) return {200, "ready\n"};
   const bool has_layout = to_number(status.layout) != 0;
-  return {503, has_layout ? "not ready: it waits for what the other members know of its past\n"
+  return {503, has_layout ? "not ready: it is verifying its state with the other members\n"
                           : "not ready: it belongs to no cluster yet\n"};
 }
 

@@ -3,7 +3,7 @@
 //   /               a page for people (node/live_page.h)
 //   /metrics        for Prometheus
 //   /health/live    200 while the node's loop runs
-//   /health/ready   200 when it may coordinate writes, else 503 and the reason
+//   /health/ready   200 when it accepts writes, else 503 and the reason
 //   /status         the same and more, as JSON
 //   /owners/B/K     the nodes that hold the key K of the bucket B, as JSON
 //   /versions/B/K   what a read of it finds, and how it went: node/versions_page.h

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/adapters/openssl_digest.h"
+#include "dynakv/node/node_certificate.h"
 
 namespace dynakv {
 
@@ -185,7 +186,7 @@ void Links::end_input(Link& link) {
 Status Links::check_peer(Link& link, const Hello& hello) {
   auto proven = transport_.proven_peer(link.connection);
   if (!proven) return {};
-  if (hello.role == Role::node) return check_node(*proven, hello.name);
+  if (hello.role == Role::node) return check_node_certificate(*proven, hello.name);
   const Login login = decode_padding(hello.padding).login;
   link.proof.names = std::move(proven->names);
   link.proof.user = login.user;
@@ -193,29 +194,35 @@ Status Links::check_peer(Link& link, const Hello& hello) {
   return handler_.check_client(link.proof);
 }
 
-Status Links::check_node(const ProvenPeer& proven, const Bytes& name) const {
-  // A machine's certificate is good for all its shards, such as n1/0 of n1.
-  const bool has_name = std::any_of(
-      proven.names.begin(), proven.names.end(),
-      [&](const std::string& each) { return name == each || name.starts_with(each + "/"); });
-  if (proven.is_node && has_name) return {};
-  std::string names;
-  for (const std::string& each : proven.names) names += (names.empty() ? "" : ", ") + each;
-  return fail(ErrorCode::auth, "the certificate is for " +
-                                   (names.empty() ? "nobody" : printable(names, 256)) +
-                                   ", and not for a node named " + printable(name) +
-                                   "; `dynakv certs node` makes one");
+void Links::report_failure(const Link& link, const std::string& remote, const std::string& reason) {
+  if (link.handshake.is_ready()) return;
+  const bool dialled = link.handshake.is_dialled();
+  handler_.handle_handshake_failed({dialled ? link.address : remote, dialled, reason});
+}
+
+void Links::handle_filter_failed(ConnectionId connection, const std::string& address,
+                                 const std::string& reason) {
+  const auto found = links_.find(to_number(connection));
+  if (found != links_.end()) report_failure(*found->second, address, reason);
 }
 
 bool Links::is_allowed(const Link& link, const Message& message) {
   if (!link.is_client) return true;
   const Status allowed = handler_.check_client(link.proof, message.body);
-  Bytes* out = allowed ? nullptr : transport_.output(link.connection);
-  if (out != nullptr) {
-    (void)encode_message({message.id, ErrorReply{allowed.error()}}, *out, message_bytes_max_,
+  if (allowed) return true;
+  const auto deny = [&](RequestId id) {
+    Bytes* out = transport_.output(link.connection);
+    if (out == nullptr) return;
+    (void)encode_message({id, ErrorReply{allowed.error()}}, *out, message_bytes_max_,
                          version_with(link.peer()));
+  };
+  // The client waits for each get of a batch under that get's own id.
+  if (const auto* batch = std::get_if<MultiGet>(&message.body)) {
+    for (const SingleGet& get : batch->gets) deny(get.id);
+  } else {
+    deny(message.id);
   }
-  return allowed.has_value();
+  return false;
 }
 
 bool Links::handle_message(Link& link, Message&& message) {
@@ -244,10 +251,13 @@ bool Links::handle_message(Link& link, Message&& message) {
       refuse(link, std::move(outcome.refusal));
       return false;
     }
-    case Handshake::Verdict::refused:
-      hang_up(link.connection, "refused: " + printable(outcome.refusal.error.message, 1024));
+    case Handshake::Verdict::refused: {
+      const std::string reason = "refused: " + printable(outcome.refusal.error.message, 1024);
+      report_failure(link, transport_.remote_address(link.connection), reason);
+      hang_up(link.connection, reason);
       handler_.handle_refusal(outcome.refusal);
       return false;
+    }
   }
   return false;
 }
@@ -300,6 +310,7 @@ void Links::establish_dialled(Link& link, const Hello& hello) {
 void Links::refuse(Link& link, Refusal refusal) {
   const ConnectionId connection = link.connection;
   const std::string reason = "refused here: " + refusal.error.message;
+  report_failure(link, transport_.remote_address(connection), printable(reason, 1024));
   Bytes frame;
   bool fits = encode_message({RequestId{}, refusal}, frame, kMessageBytesMax, kWireVersionOldest);
   // A stranger gets no more bytes than it sent, or it could aim our answers at others. Rather a

@@ -29,6 +29,7 @@
 #include "dynakv/adapters/wire_codec.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/timer_queue.h"
+#include "dynakv/node/connection_problems.h"
 #include "dynakv/node/link_faults.h"
 #include "dynakv/protocol/handshake.h"
 #include "dynakv/protocol/hello_padding.h"
@@ -59,9 +60,8 @@ inline constexpr Duration kContactPause = milliseconds(100);
 /// together.
 inline constexpr std::size_t kMessagesAheadMax = 32;
 
-class LinksHandler {
+class LinksHandler : public ConnectionProblems {
  public:
-  virtual ~LinksHandler() = default;
   virtual Now link_now() = 0;
   /// Who this side is, for the handshakes of its connections.
   virtual const Greeter& greeter() const = 0;
@@ -199,6 +199,11 @@ class Links final : private TransportHandler {
   void handle_open(ConnectionId connection, bool dialled) override;
   void handle_bytes(ConnectionId connection, BytesView bytes) override;
   void handle_closed(ConnectionId connection, const std::string& reason) override;
+  void handle_filter_failed(ConnectionId connection, const std::string& address,
+                            const std::string& reason) override;
+  void handle_resource_shortage(const std::string& reason) override {
+    handler_.handle_resource_shortage(reason);
+  }
 
   /// Decodes the next few messages into `ahead_`. False when more bytes are needed. Errors: as for
   /// FrameReader::next(); the messages before it are good.
@@ -214,7 +219,8 @@ class Links final : private TransportHandler {
   void send_hello(Link& link);
   /// Whether the other side is who it says, as far as TLS can tell. Errors: auth.
   Status check_peer(Link& link, const Hello& hello);
-  Status check_node(const ProvenPeer& proven, const Bytes& name) const;
+  /// Tells the handler, unless the link's handshake had succeeded.
+  void report_failure(const Link& link, const std::string& remote, const std::string& reason);
   /// False: the client may not send this, and was told so.
   bool is_allowed(const Link& link, const Message& message);
   /// False when the link is gone.

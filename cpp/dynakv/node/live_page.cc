@@ -203,7 +203,8 @@ function show(status, metrics) {
   document.title = `${status.name} – DynaKV`;
   $('name').textContent = status.name;
   const ready = status.recovering ? 'is ready, and copies data that it lacks' : 'is ready';
-  $('state').textContent = `${status.address} ${status.ready ? ready : 'is not ready yet'}; ` +
+  const notReady = status.disk_full ? 'refuses puts: its disk is full' : 'is not ready yet';
+  $('state').textContent = `${status.address} ${status.ready ? ready : notReady}; ` +
     `layout ${status.layout_version}, ${members.length} members`;
   drawRing(members);
   states = new Map(members.map((each) =>

@@ -1,7 +1,7 @@
 #include "dynakv/node/metrics.h"
 
 #include <array>
-#include <cstdio>
+#include <charconv>
 #include <map>
 #include <string_view>
 
@@ -58,7 +58,12 @@ constexpr MetricRow kRows[] = {
     {"handed_over", "dynakv_handed_over_total", "Objects given to new owners."},
     {"leftovers", "dynakv_leftovers", "1: copies may be left of slots that moved away."},
     {"clock_skew_ms", "dynakv_clock_skew_seconds", "Of the member that is furthest off."},
+    {"node.start_time", "dynakv_start_time_seconds", "Unix time at which the node started."},
     // The disk.
+    {"node.disk_full", "dynakv_disk_full", "1 while puts are refused for lack of disk space."},
+    {"node.disk_low", "dynakv_disk_low", "1 while less than 10 % of the file system is free."},
+    {"node.disk_free_bytes", "dynakv_disk_free_bytes", "Free space for the data directory."},
+    {"node.disk_total_bytes", "dynakv_disk_total_bytes", "Size of its file system."},
     {"node.store_live_bytes", "dynakv_store_live_bytes", "Data that RocksDB needs, about."},
     {"node.store_memtable_bytes", "dynakv_store_memtable_bytes", "Writes not in tables yet."},
     {"node.store_table_reader_bytes", "dynakv_store_table_reader_bytes", "Filters and indexes."},
@@ -79,7 +84,12 @@ constexpr MetricRow kRows[] = {
     {"node.connections_closed_stalled", "dynakv_connections_stalled_total", "Closed: nobody read."},
     {"node.requests_denied", "dynakv_requests_denied_total", "Asked for by users who may not."},
     {"node.connections_closed_full", "dynakv_connections_evicted_total", "Closed: memory is full."},
-    {"node.certificate_expiry", "dynakv_certificate_expiry_seconds", "Since 1970; 0: none."},
+    {"node.certificate_expiry", "dynakv_certificate_expiry_seconds",
+     "Unix time of the earliest expiry in the node's certificate chain; 0 without TLS."},
+    {"node.handshakes_failed", "dynakv_handshakes_failed_total",
+     "Handshakes that failed in TLS or were refused by either side; the log names the cause."},
+    {"node.resource_shortages", "dynakv_resource_shortages_total",
+     "Connections not accepted or opened: no file descriptors, or too many connections."},
     {"node.dials", "dynakv_dials_total", "Connections begun."},
     {"node.handshakes_refused", "dynakv_handshakes_refused_total", "Strangers not let in."},
     {"node.handshakes_timed_out", "dynakv_handshakes_timed_out_total", "Silent strangers."},
@@ -102,10 +112,12 @@ void describe(std::string& text, const std::string& name, const char* type, cons
   text += "# HELP " + name + " " + help + "\n# TYPE " + name + " " + type + "\n";
 }
 
+/// Independent of the process's locale, unlike printf.
 std::string number(double value) {
   std::array<char, 32> digits{};
-  std::snprintf(digits.data(), digits.size(), "%.9g", value);
-  return digits.data();
+  const auto written = std::to_chars(digits.data(), digits.data() + digits.size(), value,
+                                     std::chars_format::general, 9);
+  return {digits.data(), written.ptr};
 }
 
 void add_requests(std::string& text, const RequestMeter& requests) {
@@ -137,13 +149,20 @@ void add_requests(std::string& text, const RequestMeter& requests) {
 
 std::span<const MetricRow> metric_rows() { return kRows; }
 
+bool is_disk_full(const NodeStatus& status) {
+  const auto found = status.counters.find("node.disk_full");
+  return found != status.counters.end() && found->second != 0;
+}
+
+bool accepts_writes(const NodeStatus& status) { return status.ready && !is_disk_full(status); }
+
 std::string metrics_text(const NodeStatus& status, const RequestMeter& requests) {
   std::string text;
   const auto gauge = [&text](const char* name, const char* help, std::uint64_t value) {
     describe(text, name, "gauge", help);
     text += std::string(name) + " " + std::to_string(value) + "\n";
   };
-  gauge("dynakv_ready", "1: the node may coordinate writes.", status.ready ? 1 : 0);
+  gauge("dynakv_ready", "1: the node accepts writes.", accepts_writes(status) ? 1 : 0);
   gauge("dynakv_recovering", "1: some of its copies do not count yet.", status.recovering ? 1 : 0);
   gauge("dynakv_layout_version", "Of the layout that it has.", to_number(status.layout));
   std::map<PeerState, std::uint64_t> members;

@@ -26,6 +26,10 @@ struct MetricRow {
 /// All of them. A test compares them with what a node counts.
 std::span<const MetricRow> metric_rows();
 
+bool is_disk_full(const NodeStatus& status);
+/// Readiness as monitoring sees it: a node with a full disk is not ready.
+bool accepts_writes(const NodeStatus& status);
+
 std::string metrics_text(const NodeStatus& status, const RequestMeter& requests);
 
 }  // namespace dynakv

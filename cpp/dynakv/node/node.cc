@@ -8,6 +8,7 @@
 #include "dynakv/adapters/asio_transport.h"
 #include "dynakv/adapters/memory_store.h"
 #include "dynakv/adapters/rocksdb_store.h"
+#include "dynakv/adapters/system_directories.h"
 #include "dynakv/adapters/system_identity.h"
 #include "dynakv/node/node_loop.h"
 #include "dynakv/node/resources.h"
@@ -25,11 +26,20 @@ Result<StartEvidence> evidence_for(const NodeOptions& options, Random& random) {
   return StartEvidence{random.bytes(16), random.bytes(16)};
 }
 
+/// RocksDB would create its directory world-readable, and would not sync the parent.
+Status create_store_directory(const std::string& data_dir) {
+  const auto created = create_private_directory(store_directory(data_dir));
+  if (!created) return fail(created.error());
+  return sync_directory(data_dir);
+}
+
 Result<std::unique_ptr<DurableStore>> open_store(const NodeOptions& options,
                                                  const StartEvidence& evidence) {
   if (options.storage == StorageKind::memory) {
     return std::unique_ptr<DurableStore>(std::make_unique<MemoryStore>());
   }
+  if (const Status made = create_store_directory(options.data_dir); !made)
+    return fail(made.error());
   RocksDbOptions store;
   store.directory = store_directory(options.data_dir);
   store.boot_id = evidence.boot_id;
@@ -156,7 +166,9 @@ Status Node::wait_ready(Duration timeout, std::size_t connected_peer_count) {
       std::string("the node ") + (board.ready ? "is ready" : "is not ready") + " and has " +
           std::to_string(board.connected_peer_count) + " peers connected of the " +
           std::to_string(connected_peer_count) + " asked for" +
-          (board.refusal.empty() ? "" : "; a peer refused it: " + printable(board.refusal, 1024)));
+          (board.refusal.empty() ? "" : "; a peer refused it: " + printable(board.refusal, 1024)) +
+          (board.handshake_failure.empty() ? "" : "; " + board.handshake_failure) +
+          (board.certificate_problem.empty() ? "" : "; " + board.certificate_problem));
 }
 
 Status Node::stop() {

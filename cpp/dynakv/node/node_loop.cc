@@ -46,6 +46,8 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
       backups_(*store_, backup_directory(options_), [this] { reactor_.wake(); }) {}
 
 Status NodeLoop::open(const StartEvidence& evidence, Random random) {
+  started_at_ = link_now().wall;
+  protect_data();
   if (const Status encrypted = use_tls(); !encrypted) return encrypted;
   const bool any_interface = options_.insecure || tls_ != nullptr;
   const auto listening = links_.transport().listen(options_.listen, any_interface);
@@ -190,6 +192,7 @@ void NodeLoop::finish_step() {
   store_->note_busy(link_now().steady, core().is_busy(link_now()));
   follow_peers();
   follow_users();
+  follow_disk();
 }
 
 void NodeLoop::advance_reads() {
@@ -239,6 +242,7 @@ void NodeLoop::release() {
 }
 
 void NodeLoop::send(Send& effect) {
+  if (auto* status = std::get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
   const ExplainRecord record =
       meter_ == nullptr ? nullptr : meter_->take_record(effect.to.front(), effect.message);
   if (effect.to.size() == 1 && effect.to.front() == local_.id()) {
@@ -368,8 +372,8 @@ void NodeLoop::handle_peer_up(const Hello& hello) {
 }
 
 void NodeLoop::handle_peer_down(const NodeId& peer) {
+  log_.write(LogLevel::warning, "lost the connection to " + name_of_peer(peer));
   runner_->handle_peer_down(link_now(), peer);
-  log_.write(LogLevel::warning, "lost the connection to " + to_string(peer));
 }
 
 void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
@@ -395,8 +399,8 @@ void NodeLoop::handle_refusal(const Refusal& refusal) {
   const NodeId before = core().id();
   runner_->handle_refusal(link_now(), refusal);
   if (core().id() == before) return;
-  log_.write(LogLevel::warning, "takes over the identity " + to_string(core().id()) +
-                                    " of the lost node of its name, and recovers its data");
+  log_.write(LogLevel::warning,
+             "takes over the identity of the lost node of its name, and recovers its data");
   links_.hang_up_all("the node has a new identity");
 }
 

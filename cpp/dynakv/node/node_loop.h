@@ -11,6 +11,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -21,8 +22,10 @@
 #include "dynakv/node/fetchers.h"
 #include "dynakv/node/helper.h"
 #include "dynakv/node/http_door.h"
+#include "dynakv/node/http_hosts.h"
 #include "dynakv/node/links.h"
 #include "dynakv/node/log.h"
+#include "dynakv/node/log_throttle.h"
 #include "dynakv/node/mailbox.h"
 #include "dynakv/node/node.h"
 #include "dynakv/node/request_meter.h"
@@ -41,6 +44,10 @@ struct NodeBoard {
   std::size_t connected_peer_count = 0;
   /// What the last peer said that would not talk to this node; empty: none did.
   std::string refusal;
+  /// Behind TLS: the last failed handshake of a dial; empty if there was none.
+  std::string handshake_failure;
+  /// Why peers would reject the certificate that the node started with; empty if they would not.
+  std::string certificate_problem;
   std::optional<Error> failure;
   /// The result of a graceful end.
   Status end_status;
@@ -92,6 +99,8 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
     std::uint64_t requests_skipped = 0;
     std::uint64_t connections_closed_full = 0;
     std::uint64_t requests_denied = 0;
+    std::uint64_t handshakes_failed = 0;
+    std::uint64_t resource_shortages = 0;
   };
 
   Now link_now() override;
@@ -106,9 +115,23 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   bool has_room() override;
   void handle_message_skipped(const NodeId& from, RequestId id) override;
   void handle_dial_failed(const std::string& address, const std::string& reason) override;
+  void handle_handshake_failed(const HandshakeFailure& failure) override;
+  void handle_resource_shortage(const std::string& reason) override;
   void handle_wake() override;
   /// Writes share a sync. What writes nothing is answered at once.
   bool takes_more() override { return store_->has_pending(); }
+
+  /// Logs a warning, unless one on this topic was logged recently.
+  void warn_throttled(const std::string& topic, const std::string& line);
+  /// The driver's counters and gauges; their names begin with "node.".
+  std::map<std::string, std::uint64_t> own_counters() const;
+  void add_own_counters(StatusReply& reply) const;
+  bool is_disk_full() const;
+  /// Logs when the disk becomes full, and when it has space again.
+  void follow_disk();
+  /// Revokes world access to data that an earlier release has written.
+  void protect_data();
+  std::string name_of_peer(const NodeId& peer) const;
 
   Status use_tls();
   Status open_http(bool any_interface);
@@ -154,6 +177,9 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
 
   const NodeOptions options_;
   Log log_;
+  LogThrottle throttle_;
+  WallTime started_at_;
+  bool was_disk_full_ = false;
   std::string address_;
   std::string http_address_;
   std::unique_ptr<DurableStore> store_;
@@ -190,6 +216,8 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   /// Both null without an HTTP port.
   std::unique_ptr<RequestMeter> meter_;
   std::unique_ptr<HttpDoor> http_;
+  /// Only for an HTTP port without TLS.
+  std::optional<HttpHosts> http_hosts_;
   /// Last: they wake the reactor.
   std::unique_ptr<Syncer> syncer_;
   std::unique_ptr<Helper> reader_;

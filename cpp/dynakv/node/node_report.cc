@@ -1,10 +1,19 @@
-// What a NodeLoop tells other threads of its node.
+// What a NodeLoop reports of its node: status, counters and log lines.
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/adapters/system_clock.h"
+#include "dynakv/adapters/system_directories.h"
 #include "dynakv/node/node_loop.h"
 
 namespace dynakv {
+namespace {
+
+/// Disk space is low below this share of the file system. Puts are refused below 5 % or 1 GiB,
+/// whichever is less.
+constexpr std::uint64_t kLowSpacePercent = 10;
+
+}  // namespace
 
 NodeStatus NodeLoop::status() const {
   NodeStatus status{.id = core().id(),
@@ -18,8 +27,14 @@ NodeStatus NodeLoop::status() const {
                     .counters = core().counters()};
   if (const Layout* layout = core().layout()) status.layout = layout->version;
   status.peers = core().peer_statuses(system_now());
+  status.counters.merge(own_counters());
+  return status;
+}
+
+std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
+  std::map<std::string, std::uint64_t> counters;
   const auto count = [&](const char* name, std::uint64_t value) {
-    status.counters[std::string("node.") + name] = value;
+    counters[std::string("node.") + name] = value;
   };
   const TransportCounters& transport = links_.transport().counters();
   const LinkCounters& links = links_.counters();
@@ -52,7 +67,67 @@ NodeStatus NodeLoop::status() const {
   count("connections_closed_full", counters_.connections_closed_full);
   count("requests_denied", counters_.requests_denied);
   for (const auto& [name, value] : store_->gauges()) count(name.c_str(), value);
-  return status;
+  count("handshakes_failed", counters_.handshakes_failed);
+  count("resource_shortages", counters_.resource_shortages);
+  count("start_time", static_cast<std::uint64_t>(started_at_.milliseconds / 1000));
+  count("disk_full", is_disk_full() ? 1 : 0);  // after gauges(), which checks the free space
+  const auto space =
+      store_->is_on_disk() ? disk_space(store_directory(options_.data_dir)) : std::nullopt;
+  count("disk_low", space && space->free_bytes < space->total_bytes / 100 * kLowSpacePercent);
+  if (space) {
+    count("disk_free_bytes", space->free_bytes);
+    count("disk_total_bytes", space->total_bytes);
+  }
+  return counters;
+}
+
+void NodeLoop::add_own_counters(StatusReply& reply) const {
+  for (const auto& [name, value] : own_counters()) reply.counters.emplace_back(name, value);
+  std::ranges::sort(reply.counters);
+}
+
+bool NodeLoop::is_disk_full() const {
+  return store_->condition() == StoreCondition::disk_full || runner_->has_held_batch();
+}
+
+void NodeLoop::follow_disk() {
+  const bool is_full = is_disk_full();
+  if (std::exchange(was_disk_full_, is_full) == is_full) return;
+  log_.write(is_full ? LogLevel::error : LogLevel::warning,
+             is_full ? "the disk is full; puts are refused until space is freed"
+                     : "the disk has free space again; puts are accepted");
+}
+
+std::string NodeLoop::name_of_peer(const NodeId& peer) const {
+  const MemberState* known = core().membership().find(peer);
+  return known != nullptr && !known->name.empty() ? printable(known->name)
+                                                  : name_in(core().layout(), peer);
+}
+
+void NodeLoop::warn_throttled(const std::string& topic, const std::string& line) {
+  if (!log_.is_on(LogLevel::warning)) return;
+  if (const auto admitted = throttle_.admit(link_now().steady, topic, line)) {
+    log_.write(LogLevel::warning, *admitted);
+  }
+}
+
+void NodeLoop::handle_handshake_failed(const HandshakeFailure& failure) {
+  ++counters_.handshakes_failed;
+  const std::string line = std::string(failure.dialled ? "handshake with " : "handshake from ") +
+                           printable(failure.address, kAddressBytesMax) +
+                           " failed: " + failure.reason;
+  // Each accepted connection comes from another port.
+  const std::string peer =
+      failure.dialled ? failure.address : failure.address.substr(0, failure.address.rfind(':'));
+  warn_throttled(peer + " " + failure.reason, line);
+  if (!failure.dialled || tls_ == nullptr) return;
+  const std::lock_guard lock(board_mutex_);
+  board_.handshake_failure = line;
+}
+
+void NodeLoop::handle_resource_shortage(const std::string& reason) {
+  ++counters_.resource_shortages;
+  warn_throttled(reason, reason);
 }
 
 Bytes NodeLoop::encoded_layout() const {

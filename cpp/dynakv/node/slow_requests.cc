@@ -1,14 +1,16 @@
 #include "dynakv/node/slow_requests.h"
 
-#include <cstdio>
+#include <array>
+#include <charconv>
 
 namespace dynakv {
 namespace {
 
 std::string in_ms(double milliseconds) {
-  char text[32];
-  std::snprintf(text, sizeof(text), "%.1f ms", milliseconds);
-  return text;
+  std::array<char, 32> text{};
+  const auto written = std::to_chars(text.data(), text.data() + text.size(), milliseconds,
+                                     std::chars_format::fixed, 1);
+  return std::string(text.data(), written.ptr) + " ms";
 }
 
 }  // namespace
