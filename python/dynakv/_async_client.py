@@ -41,7 +41,7 @@ from dynakv._requests import PART, BucketProperties, all_buckets
 from dynakv._results import Resolver
 from dynakv._status import NodeStatus, Placement, members_near, node_status, placement
 from dynakv._tombstones import TombstoneReport, tombstone_report
-from dynakv._users import Grant, Right, change_password, change_user, one_more, users_in
+from dynakv._users import Grant, Right, change_password, change_user, one_more, users_in, without
 
 V = TypeVar("V")
 
@@ -306,6 +306,13 @@ class AsyncAdmin:
     ) -> Layout:
         """Let a user do something; see `Admin.grant`."""
         steps = change_user(self.layout, user, one_more(Grant(right, buckets)))
+        return await self._run(steps, timeout)
+
+    async def revoke(
+        self, user: str, right: Right, *, buckets: str = "*", timeout: Seconds = 10.0
+    ) -> Layout:
+        """Remove a user's grants of one right; see `Admin.revoke`."""
+        steps = change_user(self.layout, user, without(user, Grant(right, buckets)))
         return await self._run(steps, timeout)
 
     async def remove_user(self, user: str, *, timeout: Seconds = 10.0) -> Layout:

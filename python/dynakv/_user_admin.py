@@ -6,7 +6,7 @@ from dynakv._arguments import Seconds, as_seconds
 from dynakv._bucket_changes import Result, Steps, newest_layout
 from dynakv._core import Layout
 from dynakv._requests import Connection
-from dynakv._users import Grant, Right, change_password, change_user, one_more, users_in
+from dynakv._users import Grant, Right, change_password, change_user, one_more, users_in, without
 
 
 class UserAdmin:
@@ -29,7 +29,8 @@ class UserAdmin:
         """Let a user do something, in a cluster behind TLS.
 
         From the first user on, nobody may do anything that was not granted. So the first one must
-        be an admin.
+        be an admin. Grants add up: granting ``read`` to a writer leaves ``write`` in place. Use
+        `revoke` to take a right away.
 
         Parameters
         ----------
@@ -58,24 +59,74 @@ class UserAdmin:
         """
         return self._run(change_user(self.layout, user, one_more(Grant(right, buckets))), timeout)
 
-    def remove_user(self, user: str, *, timeout: Seconds = 10.0) -> Layout:
-        """Take all rights away from a user; the last admin stays."""
-        return self._run(change_user(self.layout, user, lambda _: []), timeout)
+    def revoke(
+        self, user: str, right: Right, *, buckets: str = "*", timeout: Seconds = 10.0
+    ) -> Layout:
+        """Remove a user's grants of one right. This also affects open connections.
 
-    def new_password(self, user: str, *, timeout: Seconds = 10.0) -> str:
-        """Make a password for a user and return it; the one before is worth nothing any more.
+        The user's other grants stay, and a remaining ``write`` or ``admin`` still includes
+        ``read``. A user whose last grant is revoked is removed, with its password: to downgrade a
+        user, grant the lesser right first.
 
-        It is random and long, and the cluster keeps no more than its digest: store it now, where
-        the client finds it. With it, `connect` needs no certificate.
+        Parameters
+        ----------
+        user : str
+        right : "read", "write" or "admin"
+        buckets : str
+            Only grants within this bucket name or pattern are removed. The default removes all
+            grants of the right. A part of a wider grant cannot be revoked.
+
+        Raises
+        ------
+        AuthError
+            This client is no admin.
+        ConfigError
+            The user has no such grant, or is the last admin. Nothing was changed.
 
         Examples
         --------
         >>> with dynakv.LocalCluster(3, storage="memory", tls=True) as guarded:
         ...     admin = guarded.client().admin
         ...     _ = admin.grant("client", "admin")
+        ...     _ = admin.grant("shop", "write")
+        ...     _ = admin.grant("shop", "read")
+        ...     _ = admin.revoke("shop", "write")
+        ...     admin.users()["shop"]
+        (Grant(right='read', buckets='*'),)
+        """
+        steps = change_user(self.layout, user, without(user, Grant(right, buckets)))
+        return self._run(steps, timeout)
+
+    def remove_user(self, user: str, *, timeout: Seconds = 10.0) -> Layout:
+        """Remove a user with its grants and password; an unknown user is ignored.
+
+        Raises
+        ------
+        ConfigError
+            The user is the last admin, even if it is the only user.
+        """
+        return self._run(change_user(self.layout, user, lambda _: []), timeout)
+
+    def new_password(self, user: str, *, timeout: Seconds = 10.0) -> str:
+        """Make a password for a user and return it; the one before is worth nothing any more.
+
+        It is random and long, and the cluster keeps no more than its digest: store it now, where
+        the client finds it. With it, `connect` needs only the file ``ca.crt``. A client that logs
+        in has the rights of that user alone, whatever certificate it also presents.
+
+        Examples
+        --------
+        >>> import shutil, tempfile
+        >>> with (
+        ...     dynakv.LocalCluster(3, storage="memory", tls=True) as guarded,
+        ...     tempfile.TemporaryDirectory() as trust,
+        ... ):
+        ...     admin = guarded.client().admin
+        ...     _ = admin.grant("client", "admin")
         ...     _ = admin.grant("shop", "write", buckets="cart*")
         ...     login = ("shop", admin.new_password("shop"))
-        ...     with dynakv.connect(guarded.addresses, tls=guarded.tls, auth=login) as shop:
+        ...     _ = shutil.copy(f"{guarded.tls}/ca.crt", trust)  # no private key
+        ...     with dynakv.connect(guarded.addresses, tls=trust, auth=login) as shop:
         ...         shop.bucket("carts").put("42", b"milk")
         PutResult(...)
         """

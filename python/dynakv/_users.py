@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple, get_args
 
 from dynakv import _core
 from dynakv._arguments import utf8
-from dynakv._bucket_changes import Steps, propose
+from dynakv._bucket_changes import Steps, newest_layout, propose
 from dynakv._core import Layout
 from dynakv._exceptions import ArgumentTypeError, ConfigError
 from dynakv._reading import readable
@@ -42,11 +42,54 @@ def users_in(layout: Layout) -> dict[str, tuple[Grant, ...]]:
     }
 
 
-def one_more(grant: Grant) -> Callable[[Iterable[Grant]], list[Grant]]:
-    """Return what adds a grant to those that a user has."""
+def describe_grants(grants: Iterable[Grant]) -> str:
+    """Return grants as text: "admin, write on cart*, read on all buckets"."""
+    return ", ".join(
+        "admin"
+        if right == "admin"
+        else f"{right} on {'all buckets' if buckets == '*' else buckets}"
+        for right, buckets in sorted(grants, key=lambda each: -get_args(Right).index(each.right))
+    )
+
+
+def _check_grant(grant: Grant) -> None:
     if grant.right not in get_args(Right):
         raise ConfigError(f"{grant.right!r} is no right; use read, write or admin")
+    utf8("a bucket", grant.buckets)
+
+
+def _covers(pattern: str, buckets: str) -> bool:
+    """Return whether `pattern` matches every bucket that `buckets` matches."""
+    return buckets.startswith(pattern[:-1]) if pattern.endswith("*") else buckets == pattern
+
+
+def one_more(grant: Grant) -> Callable[[Iterable[Grant]], list[Grant]]:
+    """Return what adds a grant to those that a user has."""
+    _check_grant(grant)
     return lambda before: [*before, grant]
+
+
+def without(user: str, revoked: Grant) -> Callable[[Iterable[Grant]], list[Grant]]:
+    """Return a function that removes the grants of one right, within a pattern of buckets."""
+    _check_grant(revoked)
+
+    def remove(grants: Iterable[Grant]) -> list[Grant]:
+        before = list(grants)
+        if not before:
+            raise ConfigError(f"there is no user {user!r}; nothing was revoked")
+        after = [
+            each
+            for each in before
+            if each.right != revoked.right or not _covers(revoked.buckets, each.buckets)
+        ]
+        if after == before:
+            raise ConfigError(
+                f"the user {user!r} has no grant of {describe_grants([revoked])}, so nothing was "
+                f"revoked; its grants are: {describe_grants(before)}"
+            )
+        return after
+
+    return remove
 
 
 def change_user(
@@ -56,14 +99,30 @@ def change_user(
     name = utf8("a user's name", user)
     while True:
         layout = latest()
-        grants = change(users_in(layout).get(user, ()))
-        wish = layout.with_user(
-            name, [(each.right, utf8("a bucket", each.buckets)) for each in grants]
-        )
+        try:
+            wish = _with_grants(layout, name, change(users_in(layout).get(user, ())))
+        except ConfigError:
+            # The refusal may rest on an outdated list of users.
+            if (yield from newest_layout(latest)).version == layout.version:
+                raise
+            continue
         batch = yield propose(wish)
         chosen: _core.Layout = batch.take_layout()
         if chosen.users().get(name) == wish.users().get(name):
             return chosen
+
+
+def _with_grants(layout: Layout, name: bytes, grants: list[Grant]) -> Layout:
+    changed = layout.with_user(
+        name, [(each.right, utf8("a bucket", each.buckets)) for each in grants]
+    )
+    # Nodes refuse this too, but not those of earlier releases.
+    if layout.users() and not changed.users():
+        raise ConfigError(
+            "the last admin cannot be removed, because a cluster without users gives every "
+            "certificate all rights; grant admin to another user first"
+        )
+    return changed
 
 
 def login_of(auth: tuple[str, str] | None) -> tuple[bytes, bytes]:

@@ -46,6 +46,13 @@ std::string name_of(const ClientProof& proof) {
   return proof.names.empty() ? "who has no certificate" : printable(proof.names.front());
 }
 
+/// A change from a client with an outdated layout does not count: that client retries it.
+bool removes_last_user(const Layout* layout, const LayoutChange& change) {
+  if (layout == nullptr || layout->users.empty() || has_users(change.layout)) return false;
+  const auto proposed = decode_layout(change.layout);
+  return proposed && proposed->version > layout->version;
+}
+
 }  // namespace
 
 Status check_proof(const Layout* layout, const ClientProof& proof) {
@@ -68,8 +75,11 @@ Status check_right(const Layout* layout, const ClientProof& proof, const NeededR
   const auto is_allowed = [&](const Bytes& name) {
     return may(layout->users, name, *needed.right, needed.bucket);
   };
-  if (is_allowed(proof.user)) return {};
-  if (std::any_of(proof.names.begin(), proof.names.end(), is_allowed)) return {};
+  // A login names the user; a certificate on the same connection adds no rights.
+  if (proof.user.empty() ? std::any_of(proof.names.begin(), proof.names.end(), is_allowed)
+                         : is_allowed(proof.user)) {
+    return {};
+  }
   const std::string user = name_of(proof);
   const std::string what(right_name(*needed.right));
   return fail(ErrorCode::auth,
@@ -87,7 +97,11 @@ Status check_right(const Layout* layout, const ClientProof& proof, const Body& b
                 "this cluster is not behind TLS, and cannot tell who its users are; start its "
                 "nodes with tls");
   }
-  return check_right(layout, proof, right_for(body));
+  if (const Status allowed = check_right(layout, proof, right_for(body)); !allowed) return allowed;
+  if (change == nullptr || !removes_last_user(layout, *change)) return {};
+  return fail(ErrorCode::invalid_argument,
+              "the last admin cannot be removed, because a cluster without users gives every "
+              "certificate all rights; grant admin to another user first");
 }
 
 }  // namespace dynakv

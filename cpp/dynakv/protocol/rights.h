@@ -38,7 +38,7 @@ NeededRight right_for(const Body& body);
 Status check_right(const Layout* layout, const ClientProof& proof, const NeededRight& needed);
 
 /// The same for a message. Errors: also invalid_argument, for users in a cluster that cannot tell
-/// who they are.
+/// who they are, and for the removal of the last user.
 Status check_right(const Layout* layout, const ClientProof& proof, const Body& body);
 
 }  // namespace dynakv

@@ -1,4 +1,4 @@
-"""user list, grant, passwd and remove: who may do what."""
+"""user list, grant, revoke, passwd and remove: who may do what."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Annotated, cast
 import typer
 
 from dynakv._reading import readable
-from dynakv._users import Right
+from dynakv._users import Grant, Right, describe_grants, users_in
 from dynakv.cli._output import (
     At,
     Json,
@@ -24,6 +24,23 @@ __all__ = ["app"]
 app = typer.Typer(help="Say who may read, write and administer.", no_args_is_help=True)
 
 _Name = Annotated[str, typer.Argument(metavar="USER", help="As in dynakv certs client DIR USER.")]
+_RightName = Annotated[str, typer.Argument(metavar="read|write|admin")]
+_Buckets = Annotated[
+    str,
+    typer.Option("--buckets", metavar="NAME", help="A bucket name; a trailing * matches a prefix."),
+]
+
+
+def _print_grants(user: str, changed: Grant, grants: tuple[Grant, ...], *, as_json: bool) -> None:
+    """Show all that the user may do after a change."""
+    if as_json:
+        print_data(
+            {"user": user, **changed._asdict(), "grants": [each._asdict() for each in grants]}
+        )
+    elif grants:
+        say(f"{user} has: {describe_grants(grants)}")
+    else:
+        say(f"{user} has no grant left, and was removed together with any password")
 
 
 @app.command("list")
@@ -50,25 +67,44 @@ def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = F
 @reports_errors
 def grant(
     user: _Name,
-    right: Annotated[str, typer.Argument(metavar="read|write|admin")],
+    right: _RightName,
     *,
-    buckets: Annotated[
-        str, typer.Option("--buckets", metavar="NAME", help="cart* are all that begin so.")
-    ] = "*",
+    buckets: _Buckets = "*",
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
     as_json: Json = False,
 ) -> None:
-    """Let a user do something. From the first user on, all else is forbidden."""
+    """Add a right to those a user has. From the first user on, all else is forbidden."""
+    granted = Grant(cast(Right, right), buckets)
     with connect(at, timeout) as client:
         was_open = not client.admin.users()
-        client.admin.grant(user, cast(Right, right), buckets=buckets, timeout=timeout)
+        layout = client.admin.grant(user, granted.right, buckets=buckets, timeout=timeout)
+    grants = users_in(layout)[user]
+    _print_grants(user, granted, grants, as_json=as_json)
     if as_json:
-        print_data({"user": user, "right": right, "buckets": buckets})
         return
-    say(f"{user} may {right} {'everything' if buckets == '*' else buckets}")
     if was_open:
-        say("Nobody else may do anything now; grant them what they need.", stderr=True)
+        say("All other clients are now refused; grant them what they need.", stderr=True)
+    elif any(each.right not in (right, "read") for each in grants) and right != "admin":
+        say("Earlier grants stay in force; dynakv user revoke removes one.", stderr=True)
+
+
+@app.command()
+@reports_errors
+def revoke(
+    user: _Name,
+    right: _RightName,
+    *,
+    buckets: _Buckets = "*",
+    at: At = "127.0.0.1:7400",
+    timeout: Timeout = 10.0,
+    as_json: Json = False,
+) -> None:
+    """Remove a user's grants of one right; without --buckets, all of them."""
+    revoked = Grant(cast(Right, right), buckets)
+    with connect(at, timeout) as client:
+        layout = client.admin.revoke(user, revoked.right, buckets=buckets, timeout=timeout)
+    _print_grants(user, revoked, users_in(layout).get(user, ()), as_json=as_json)
 
 
 @app.command()
@@ -91,10 +127,15 @@ def passwd(
 def remove(
     user: _Name, at: At = "127.0.0.1:7400", timeout: Timeout = 10.0, *, as_json: Json = False
 ) -> None:
-    """Take all rights away from a user."""
+    """Remove a user with all grants and the password. The last admin cannot be removed."""
     with connect(at, timeout) as client:
-        client.admin.remove_user(user, timeout=timeout)
+        before = client.admin.users()
+        after = users_in(client.admin.remove_user(user, timeout=timeout))
     if as_json:
-        print_data({"user": user})
-    else:
+        print_data({"user": user, "removed": user in before})
+    elif user in before:
         say(f"{user} may do nothing any more")
+    elif after:
+        say(f"there is no user {user}; nothing was changed")
+    else:
+        say(f"there are no users, so every client that can connect, {user} too, has all rights")
