@@ -1,5 +1,5 @@
-# Alert rules for Prometheus: what an operator should look at, and where. They expect that the nodes
-# are scraped as job "dynakv".
+# Prometheus alert rules for nodes that are scraped as job "dynakv".
+# Test them with: promtool test rules deploy/alerts_test.yml
 groups:
   - name: dynakv
     rules:
@@ -8,21 +8,22 @@ groups:
         for: 2m
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: Others stand in for it. If it is gone for ever, see `dynakv cluster change --dead`.
+          description: Other nodes take its writes. If it is permanently lost, see `dynakv cluster change --dead`.
 
+      # A full disk has its own alert.
       - alert: DynakvNotReady
-        expr: dynakv_ready == 0
+        expr: dynakv_ready == 0 unless dynakv_disk_full == 1
         for: 5m
         annotations:
           summary: "{{ $labels.instance }} runs, but takes no writes"
-          description: Its page /health/ready says why.
+          description: /health/ready gives the reason.
 
       - alert: DynakvMembersMissing
         expr: sum by (instance) (dynakv_members{state=~"suspect|dead"}) > 0
         for: 5m
         annotations:
           summary: "{{ $labels.instance }} does not hear from {{ $value }} members"
-          description: "`dynakv status` names them, and says how many slots lack copies."
+          description: "`dynakv status` names them, and shows how many slots lack replicas."
 
       - alert: DynakvRequestsFail
         expr: |
@@ -31,55 +32,69 @@ groups:
         for: 5m
         annotations:
           summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests"
-          description: "The label `outcome` of dynakv_requests_total says with what."
+          description: The label `outcome` of dynakv_requests_total names the errors.
 
       - alert: DynakvSlow
         expr: |
           histogram_quantile(0.99, sum by (instance, le) (rate(dynakv_request_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         annotations:
-          summary: "One of 100 requests takes {{ $value }} s at {{ $labels.instance }}"
+          summary: "The 99th percentile latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: "`dynakv explain get KEY` shows what a request waits for."
 
       - alert: DynakvHintsStay
         expr: dynakv_hints_pending > 0 and increase(dynakv_hints_delivered_total[30m]) == 0
         for: 30m
         annotations:
-          summary: "{{ $labels.instance }} keeps {{ $value }} hints, and brings none home"
-          description: The owner for which it keeps them is away.
+          summary: "{{ $labels.instance }} holds {{ $value }} hints, and delivers none"
+          description: The node that they are meant for is down.
+
+      - alert: DynakvDiskLow
+        expr: dynakv_disk_free_bytes / dynakv_disk_total_bytes < 0.1
+        for: 5m
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} free"
+          description: The node refuses puts below 5 % or 1 GiB, whichever is less. Free space, or add nodes.
 
       - alert: DynakvDiskFull
-        expr: increase(dynakv_disk_full_retries_total[5m]) > 0
+        expr: dynakv_disk_full == 1 or increase(dynakv_disk_full_retries_total[5m]) > 0
         annotations:
           summary: "The disk of {{ $labels.instance }} is full"
-          description: The node takes writes again by itself when there is room.
+          description: The node refuses puts, and accepts them again as soon as space is freed.
 
+      # A node finds a rollback just after it starts, usually before the first scrape, so increase()
+      # alone sees no change. The last line covers releases that do not export their start time.
       - alert: DynakvForgotWrites
-        expr: increase(dynakv_rollbacks_found_total[1h]) > 0
+        expr: |
+          increase(dynakv_rollbacks_found_total[1h]) > 0
+            or (dynakv_rollbacks_found_total > 0 and time() - dynakv_start_time_seconds < 3600)
+            or (dynakv_rollbacks_found_total > 0 unless dynakv_rollbacks_found_total offset 1h unless dynakv_start_time_seconds)
         annotations:
           summary: "{{ $labels.instance }} came back with less than it had acknowledged"
-          description: |
-            It recovers from the others. Look at its disk, and at what put the directory there: a
-            backup, or a disk that does not keep what it has synced.
+          description: It recovers from the other nodes. Check for a restored backup, or a disk that loses synced data.
 
       - alert: DynakvClocksApart
         expr: dynakv_clock_skew_seconds > 0.4
         for: 5m
         annotations:
           summary: "The clocks of {{ $labels.instance }} and another member are {{ $value }} s apart"
-          description: |
-            Lifetimes end early or late, and in `lww` buckets the clock that is ahead wins. Let NTP set
-            the clocks of all machines.
+          description: TTLs end early or late, and in `lww` buckets the clock that is ahead wins. Run NTP on all machines.
 
       - alert: DynakvCertificateExpires
         expr: dynakv_certificate_expiry_seconds > 0 and dynakv_certificate_expiry_seconds - time() < 14 * 86400
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in less than two weeks"
-          description: "`dynakv certs node` renews it; the node takes up the new files by itself."
+          summary: "The certificate of {{ $labels.instance }}, or one of its CAs, expires in less than two weeks"
+          description: "`dynakv --tls DIR doctor` names the certificate. Nodes load renewed files without a restart."
+
+      - alert: DynakvConnectionsRefused
+        expr: increase(dynakv_resource_shortages_total[10m]) > 0
+        annotations:
+          summary: "{{ $labels.instance }} could not accept or open connections"
+          description: It ran out of file descriptors, or reached its connection limit. The log says which.
 
       - alert: DynakvDeletesWait
         expr: dynakv_tombstones_blocked > 0
         for: 1d
         annotations:
-          summary: "{{ $labels.instance }} cannot forget {{ $value }} deleted keys"
+          summary: "{{ $labels.instance }} cannot remove {{ $value }} tombstones"
           description: "`dynakv explain tombstone KEY` names the member that they wait for."

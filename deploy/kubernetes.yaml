@@ -38,6 +38,7 @@ spec:
     spec:
       # A node that is stopped first hands over what only it knows.
       terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
       securityContext: {runAsNonRoot: true, runAsUser: 7400, runAsGroup: 7400, fsGroup: 7400}
       affinity:
         podAntiAffinity:
@@ -54,7 +55,7 @@ spec:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             # For `serve`, and for the commands of `kubectl exec`.
-            - {name: DYNAKV_TLS, value: /tls/$(POD_NAME)}
+            - {name: DYNAKV_TLS, value: /tls}
           args:
             - serve
             - --name=$(POD_NAME)
@@ -93,13 +94,34 @@ spec:
             readOnlyRootFilesystem: true
           volumeMounts:
             - {name: data, mountPath: /var/lib/dynakv}
-            - {name: tls-0, mountPath: /tls/dynakv-0}
-            - {name: tls-1, mountPath: /tls/dynakv-1}
-            - {name: tls-2, mountPath: /tls/dynakv-2}
+            # Only this pod's own files are mounted. They are mounted one by one: a mounted
+            # directory would become empty when a Secret changes. Renewal needs a rolling restart.
+            - {name: tls, readOnly: true, mountPath: /tls/ca.crt, subPathExpr: $(POD_NAME)/ca.crt}
+            - {name: tls, readOnly: true, mountPath: /tls/tls.crt, subPathExpr: $(POD_NAME)/tls.crt}
+            - {name: tls, readOnly: true, mountPath: /tls/tls.key, subPathExpr: $(POD_NAME)/tls.key}
       volumes:
-        - {name: tls-0, secret: {secretName: dynakv-0, defaultMode: 0440}}
-        - {name: tls-1, secret: {secretName: dynakv-1, defaultMode: 0440}}
-        - {name: tls-2, secret: {secretName: dynakv-2, defaultMode: 0440}}
+        - name: tls
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret:
+                  name: dynakv-0
+                  items:
+                    - {key: ca.crt, path: dynakv-0/ca.crt}
+                    - {key: tls.crt, path: dynakv-0/tls.crt}
+                    - {key: tls.key, path: dynakv-0/tls.key}
+              - secret:
+                  name: dynakv-1
+                  items:
+                    - {key: ca.crt, path: dynakv-1/ca.crt}
+                    - {key: tls.crt, path: dynakv-1/tls.crt}
+                    - {key: tls.key, path: dynakv-1/tls.key}
+              - secret:
+                  name: dynakv-2
+                  items:
+                    - {key: ca.crt, path: dynakv-2/ca.crt}
+                    - {key: tls.crt, path: dynakv-2/tls.crt}
+                    - {key: tls.key, path: dynakv-2/tls.key}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import dynakv
 import pytest
+import yaml
 from dynakv._certificates import certify, make_authority
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -51,11 +52,41 @@ def test_the_unit_is_one(tmp_path: Path) -> None:
     assert "dynakv.service:" not in done.stderr, done.stderr
 
 
+def _mount_secrets(pod: str, secrets: Path, root: Path) -> None:
+    """Copy below `root` what the manifest mounts into a pod from the Secrets in `secrets`."""
+    documents = yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text())
+    spec = next(d for d in documents if d["kind"] == "StatefulSet")["spec"]["template"]["spec"]
+    (volume,) = spec["volumes"]
+    files = {
+        item["path"]: secrets / source["secret"]["name"] / item["key"]
+        for source in volume["projected"]["sources"]
+        for item in source["secret"]["items"]
+    }
+    (container,) = spec["containers"]
+    for mount in container["volumeMounts"]:
+        if mount["name"] == volume["name"]:
+            target = root / mount["mountPath"].lstrip("/")
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(files[mount["subPathExpr"].replace("$(POD_NAME)", pod)], target)
+
+
+def test_a_pod_mounts_only_its_own_key(tmp_path: Path) -> None:
+    certs = make_authority(tmp_path / "certs")
+    pods = [certify(certs, f"dynakv-{number}", is_node=True) for number in range(3)]
+    for pod in pods:
+        _mount_secrets(pod.name, certs, tmp_path / pod.name)
+        mounted = [path.read_text() for path in (tmp_path / pod.name).rglob("*") if path.is_file()]
+        assert [text for text in mounted if "PRIVATE KEY" in text] == [
+            (pod / "tls.key").read_text()
+        ]
+
+
 class _Pod:
     """A pod of the manifest, as a process on this machine."""
 
     def __init__(self, number: int, certs: Path, ports: list[int]) -> None:
-        own = certify(certs, f"dynakv-{number}", is_node=True)
+        own = certs / "pods" / certify(certs, f"dynakv-{number}", is_node=True).name
+        _mount_secrets(own.name, certs, own)
         text = (DEPLOY / "kubernetes.yaml").read_text().replace("$(POD_NAME)", own.name)
         for each in range(3):
             text = text.replace(f"dynakv-{each}.dynakv:7400", f"127.0.0.1:{ports[each]}")
@@ -66,7 +97,9 @@ class _Pod:
         assert probe
         place = f"curl --connect-to ::127.0.0.1:{ports[number + 3]}"
         self._probe = " ".join(probe[1].split()).replace("curl", place)
-        self._environment = os.environ | {"DYNAKV_TLS": str(own), "POD_NAME": own.name}
+        tls = re.search(r"DYNAKV_TLS, value: (\S+)}", text)
+        assert tls
+        self._environment = os.environ | {"DYNAKV_TLS": f"{own}{tls[1]}", "POD_NAME": own.name}
         arguments = re.findall(r"- (\S+)", text.partition("args:\n")[2].partition("ports:")[0])
         command = [sys.executable, "-m", "dynakv", *arguments]
         self.process = subprocess.Popen(command, env=self._environment)

@@ -1,0 +1,236 @@
+# Unit tests for alerts.yml: promtool test rules deploy/alerts_test.yml
+# In each test, the instances whose names begin with "ok" must not alert.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: DynakvNodeDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="dynakv", instance="down"}', values: 1 0x10}
+      - {series: 'up{job="dynakv", instance="ok-restart"}', values: 1 0 1x10}
+      - {series: 'up{job="other", instance="ok-other-job"}', values: 0x10}
+    promql_expr_test:
+      - eval_time: 2m
+        expr: count by (instance) (ALERTS{alertname="DynakvNodeDown", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 4m
+        expr: count by (instance) (ALERTS{alertname="DynakvNodeDown", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="down"}', value: 1}
+
+  - name: DynakvNotReady
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_ready{instance="stuck"}', values: 0x10}
+      - {series: 'dynakv_disk_full{instance="stuck"}', values: 0x10}
+      - {series: 'dynakv_ready{instance="ok-start"}', values: 0 0 1x10}
+      - {series: 'dynakv_ready{instance="ok-disk-full"}', values: 0x10}
+      - {series: 'dynakv_disk_full{instance="ok-disk-full"}', values: 1x10}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (instance) (ALERTS{alertname="DynakvNotReady", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 6m
+        expr: count by (instance) (ALERTS{alertname="DynakvNotReady", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="stuck"}', value: 1}
+
+  - name: DynakvMembersMissing
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_members{instance="alone", state="suspect"}', values: 1x2 0x10}
+      - {series: 'dynakv_members{instance="alone", state="dead"}', values: 0x2 1x10}
+      - {series: 'dynakv_members{instance="ok", state="alive"}', values: 2x10}
+      - {series: 'dynakv_members{instance="ok", state="left"}', values: 1x10}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (instance) (ALERTS{alertname="DynakvMembersMissing", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 6m
+        expr: count by (instance) (ALERTS{alertname="DynakvMembersMissing", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="alone"}', value: 1}
+
+  - name: DynakvRequestsFail
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_requests_total{instance="quorum", outcome="ok"}', values: 0+900x20}
+      - {series: 'dynakv_requests_total{instance="quorum", outcome="quorum_timeout"}', values: 0+100x20}
+      # The series of an outcome begins with its first error.
+      - {series: 'dynakv_requests_total{instance="disk", outcome="ok"}', values: 0+900x20}
+      - {series: 'dynakv_requests_total{instance="disk", outcome="disk_full"}', values: _x2 100+100x18}
+      - {series: 'dynakv_requests_total{instance="ok", outcome="ok"}', values: 0+900x20}
+      - {series: 'dynakv_requests_total{instance="ok", outcome="condition_failed"}', values: 0+900x20}
+      - {series: 'dynakv_requests_total{instance="ok", outcome="overloaded"}', values: 0+1x20}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (instance) (ALERTS{alertname="DynakvRequestsFail", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 12m
+        expr: count by (instance) (ALERTS{alertname="DynakvRequestsFail", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="quorum"}', value: 1}
+          - {labels: '{instance="disk"}', value: 1}
+
+  - name: DynakvSlow
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_request_duration_seconds_bucket{instance="slow", le="0.5"}', values: 0+900x20}
+      - {series: 'dynakv_request_duration_seconds_bucket{instance="slow", le="1"}', values: 0+1000x20}
+      - {series: 'dynakv_request_duration_seconds_bucket{instance="slow", le="+Inf"}', values: 0+1000x20}
+      - {series: 'dynakv_request_duration_seconds_bucket{instance="ok", le="0.5"}', values: 0+995x20}
+      - {series: 'dynakv_request_duration_seconds_bucket{instance="ok", le="1"}', values: 0+1000x20}
+      - {series: 'dynakv_request_duration_seconds_bucket{instance="ok", le="+Inf"}', values: 0+1000x20}
+    promql_expr_test:
+      - eval_time: 9m
+        expr: count by (instance) (ALERTS{alertname="DynakvSlow", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 15m
+        expr: count by (instance) (ALERTS{alertname="DynakvSlow", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="slow"}', value: 1}
+
+  - name: DynakvHintsStay
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_hints_pending{instance="stuck"}', values: 7x60}
+      - {series: 'dynakv_hints_delivered_total{instance="stuck"}', values: 3x60}
+      - {series: 'dynakv_hints_pending{instance="ok-delivers"}', values: 7x60}
+      - {series: 'dynakv_hints_delivered_total{instance="ok-delivers"}', values: 0+1x60}
+      - {series: 'dynakv_hints_pending{instance="ok-none"}', values: 0x60}
+      - {series: 'dynakv_hints_delivered_total{instance="ok-none"}', values: 0x60}
+    promql_expr_test:
+      - eval_time: 25m
+        expr: count by (instance) (ALERTS{alertname="DynakvHintsStay", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 35m
+        expr: count by (instance) (ALERTS{alertname="DynakvHintsStay", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="stuck"}', value: 1}
+
+  - name: DynakvDiskLow
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_disk_free_bytes{instance="low"}', values: 9x10}
+      - {series: 'dynakv_disk_total_bytes{instance="low"}', values: 100x10}
+      - {series: 'dynakv_disk_free_bytes{instance="ok"}', values: 11x10}
+      - {series: 'dynakv_disk_total_bytes{instance="ok"}', values: 100x10}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (instance) (ALERTS{alertname="DynakvDiskLow", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 6m
+        expr: count by (instance) (ALERTS{alertname="DynakvDiskLow", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="low"}', value: 1}
+
+  - name: DynakvDiskFull
+    interval: 1m
+    input_series:
+      # Puts are refused at the reserve, before any write has to be retried.
+      - {series: 'dynakv_disk_full{instance="reserve"}', values: 0 1x3 0x20}
+      - {series: 'dynakv_disk_full_retries_total{instance="reserve"}', values: 0x20}
+      - {series: 'dynakv_disk_full_retries_total{instance="retries"}', values: 0 0 9x20}
+      - {series: 'dynakv_disk_full{instance="ok"}', values: 0x20}
+      - {series: 'dynakv_disk_full_retries_total{instance="ok"}', values: 9x20}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: count by (instance) (ALERTS{alertname="DynakvDiskFull", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="reserve"}', value: 1}
+          - {labels: '{instance="retries"}', value: 1}
+      - eval_time: 15m
+        expr: count by (instance) (ALERTS{alertname="DynakvDiskFull", alertstate="firing"})
+        exp_samples: []
+
+  - name: DynakvForgotWrites
+    interval: 1m
+    input_series:
+      # Each event is in minute 120.
+      - {series: 'dynakv_rollbacks_found_total{instance="seen"}', values: 0x119 1x120}
+      - {series: 'dynakv_start_time_seconds{instance="seen"}', values: 0x240}
+      - {series: 'dynakv_rollbacks_found_total{instance="new-series"}', values: _x120 1x120}
+      - {series: 'dynakv_start_time_seconds{instance="new-series"}', values: _x120 7200x120}
+      - {series: 'dynakv_rollbacks_found_total{instance="long-outage"}', values: 0x9 _x110 1x120}
+      - {series: 'dynakv_start_time_seconds{instance="long-outage"}', values: 0x9 _x110 7200x120}
+      # The counter has the same value before and after the restart.
+      - {series: 'dynakv_rollbacks_found_total{instance="again"}', values: 1x240}
+      - {series: 'dynakv_start_time_seconds{instance="again"}', values: 0x119 7200x120}
+      - {series: 'dynakv_rollbacks_found_total{instance="no-start-time"}', values: _x120 1x120}
+      - {series: 'dynakv_rollbacks_found_total{instance="ok-restart"}', values: 0x240}
+      - {series: 'dynakv_start_time_seconds{instance="ok-restart"}', values: 0x119 7200x120}
+      - {series: 'dynakv_rollbacks_found_total{instance="ok-scrape-gap"}', values: 1x59 _x30 1x150}
+      - {series: 'dynakv_start_time_seconds{instance="ok-scrape-gap"}', values: 0x59 _x30 0x150}
+    promql_expr_test:
+      - eval_time: 110m
+        expr: count by (instance) (ALERTS{alertname="DynakvForgotWrites", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 135m
+        expr: count by (instance) (ALERTS{alertname="DynakvForgotWrites", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="seen"}', value: 1}
+          - {labels: '{instance="new-series"}', value: 1}
+          - {labels: '{instance="long-outage"}', value: 1}
+          - {labels: '{instance="again"}', value: 1}
+          - {labels: '{instance="no-start-time"}', value: 1}
+      - eval_time: 190m
+        expr: count by (instance) (ALERTS{alertname="DynakvForgotWrites", alertstate="firing"})
+        exp_samples: []
+
+  - name: DynakvClocksApart
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_clock_skew_seconds{instance="apart"}', values: 0.5x10}
+      - {series: 'dynakv_clock_skew_seconds{instance="ok"}', values: 0.3x10}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (instance) (ALERTS{alertname="DynakvClocksApart", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 6m
+        expr: count by (instance) (ALERTS{alertname="DynakvClocksApart", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="apart"}', value: 1}
+
+  - name: DynakvCertificateExpires
+    interval: 1m
+    input_series:
+      # Two weeks and five minutes after the start of the test.
+      - {series: 'dynakv_certificate_expiry_seconds{instance="soon"}', values: 1209900x10}
+      - {series: 'dynakv_certificate_expiry_seconds{instance="ok-renewed"}', values: 1209900 31536000x10}
+      - {series: 'dynakv_certificate_expiry_seconds{instance="ok-without-tls"}', values: 0x10}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (instance) (ALERTS{alertname="DynakvCertificateExpires", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 6m
+        expr: count by (instance) (ALERTS{alertname="DynakvCertificateExpires", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="soon"}', value: 1}
+
+  - name: DynakvConnectionsRefused
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_resource_shortages_total{instance="short"}', values: 0 0 5x20}
+      - {series: 'dynakv_resource_shortages_total{instance="ok"}', values: 5x20}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: count by (instance) (ALERTS{alertname="DynakvConnectionsRefused", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="short"}', value: 1}
+      - eval_time: 15m
+        expr: count by (instance) (ALERTS{alertname="DynakvConnectionsRefused", alertstate="firing"})
+        exp_samples: []
+
+  - name: DynakvDeletesWait
+    interval: 4m
+    input_series:
+      - {series: 'dynakv_tombstones_blocked{instance="blocked"}', values: 4x400}
+      - {series: 'dynakv_tombstones_blocked{instance="ok"}', values: 4x100 0x300}
+    promql_expr_test:
+      - eval_time: 23h
+        expr: count by (instance) (ALERTS{alertname="DynakvDeletesWait", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 25h
+        expr: count by (instance) (ALERTS{alertname="DynakvDeletesWait", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="blocked"}', value: 1}
