@@ -125,6 +125,12 @@ def test_a_key_of_another_certificate_is_refused(key, certificate, other_keys, a
         pass
 
 
+def test_a_key_that_tls_cannot_use_is_refused(root, tmp_path):
+    home = issue(tmp_path / "n1", root, key=("ec", "-pkeyopt", "ec_paramgen_curve:secp256k1"))
+    with pytest.raises(dynakv.ConfigError, match=r"does not work with TLS 1\.3"):
+        load_as_client(home)
+
+
 def test_unreadable_files_are_refused_with_the_cause(alice, tmp_path):
     def converted(*command):
         return subprocess.run(["openssl", *command], check=True, capture_output=True).stdout
@@ -180,6 +186,22 @@ def test_a_renewal_that_peers_would_reject_is_not_used(
         round_trip(node, alice)
         assert days_left(node) == 20
     assert cause in capfd.readouterr().err
+
+
+def test_a_renewal_that_lacks_its_intermediate_ca_waits_for_it(
+    root, middle, alice, tmp_path, capfd
+):
+    home = issue(tmp_path / "n1", root, days=20)
+    renewed = issue(tmp_path / "new/n1", middle)
+    with serving(home) as node:
+        for file in ("tls.crt", "tls.key"):
+            shutil.copy(renewed / file, home)
+        round_trip(node, alice)
+        assert days_left(node) == 20
+        bundle(home / "tls.crt", renewed, middle)
+        round_trip(node, alice)
+        assert days_left(node) == 90
+    assert "tls.crt does not chain to a certificate authority" in capfd.readouterr().err
 
 
 # ------------------------------------------------------------------ chains

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <ctime>
 #include <new>
+#include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -99,6 +100,32 @@ OpensslPtr<SSL_CTX> new_context(const Certificates& authorities) {
   return context;
 }
 
+/// OpenSSL loads certificates that it cannot use in TLS 1.3, such as those with DSA keys or on the
+/// curve secp256k1. A handshake with itself, in memory and without verification, finds them.
+bool completes_handshake(SSL_CTX* context) {
+  const OpensslPtr<SSL> client(SSL_new(context));
+  const OpensslPtr<SSL> server(SSL_new(context));
+  BIO* client_end = nullptr;
+  BIO* server_end = nullptr;
+  if (client == nullptr || server == nullptr ||
+      BIO_new_bio_pair(&client_end, 4 * kChainBytesMax, &server_end, 4 * kChainBytesMax) != 1) {
+    throw std::bad_alloc();
+  }
+  SSL_set_bio(client.get(), client_end, client_end);
+  SSL_set_bio(server.get(), server_end, server_end);
+  ERR_clear_error();
+  const auto goes_on = [](const OpensslPtr<SSL>& side, int result) {
+    return result == 1 || SSL_get_error(side.get(), result) == SSL_ERROR_WANT_READ;
+  };
+  // Two rounds, and a third if the server asks for another key share.
+  for (int round = 0; round < 3; ++round) {
+    if (!goes_on(client, SSL_connect(client.get()))) return false;
+    if (!goes_on(server, SSL_accept(server.get()))) return false;
+    if (SSL_is_init_finished(server.get()) == 1) return true;
+  }
+  return false;
+}
+
 Status use_key_pair(SSL_CTX* context, const Certificates& own, const std::string& directory) {
   const std::string key_path = directory + kKeyFile;
   const auto key = read_key(key_path);
@@ -114,17 +141,20 @@ Status use_key_pair(SSL_CTX* context, const Certificates& own, const std::string
   const auto add_issuer = [context](const OpensslPtr<X509>& issuer) {
     return SSL_CTX_add1_chain_cert(context, issuer.get()) == 1;
   };
-  if (SSL_CTX_use_certificate(context, leaf) == 1 &&
-      SSL_CTX_use_PrivateKey(context, key->get()) == 1 &&
-      std::all_of(own.begin() + 1, own.end(), add_issuer)) {
-    return {};
+  if (SSL_CTX_use_certificate(context, leaf) != 1 ||
+      SSL_CTX_use_PrivateKey(context, key->get()) != 1 ||
+      !std::all_of(own.begin() + 1, own.end(), add_issuer)) {
+    return fail(unusable(directory + kCertificateFile, last_openssl_error()));
   }
-  return fail(unusable(directory + kCertificateFile, last_openssl_error()));
+  if (completes_handshake(context)) return {};
+  return fail(unusable(directory + kCertificateFile,
+                       "it does not work with TLS 1.3 (" + last_openssl_error() +
+                           "); use an RSA, Ed25519, P-256 or P-384 key, and a chain below 16 KiB"));
 }
 
 struct ChainEntry {
   X509* certificate;
-  const char* file;
+  std::string_view file;
 
   std::int64_t expires_at() const { return seconds_of(X509_get0_notAfter(certificate)); }
 };
@@ -166,15 +196,16 @@ Result<TlsContext> load_context(const std::string& directory, TlsFiles needed) {
   loaded.identity = identity_of(leaf);
   loaded.valid_from = seconds_of(X509_get0_notBefore(leaf));
 
-  const ChainEntry first =
-      std::ranges::min(chain_of(*own, *authorities), {}, &ChainEntry::expires_at);
+  const std::vector<ChainEntry> chain = chain_of(*own, *authorities);
+  loaded.is_anchored = chain.back().file == kAuthorityFile;
+  const ChainEntry first = std::ranges::min(chain, {}, &ChainEntry::expires_at);
   const bool is_leaf = first.certificate == leaf;
   loaded.expires_at = first.expires_at();
   loaded.first_to_expire =
       (is_leaf ? ""
                : "the CA certificate " + quoted_name(X509_get_subject_name(first.certificate)) +
                      " in ") +
-      printable(directory + first.file, 1024);
+      printable(directory + std::string(first.file), 1024);
   if (loaded.expires_at > std::time(nullptr)) return loaded;
   return fail(ErrorCode::invalid_argument,
               loaded.first_to_expire + " has expired (" +

@@ -21,6 +21,8 @@ struct TlsContext {
   OpensslPtr<SSL_CTX> context;
   /// The other fields describe this side's certificate, and are empty without one.
   ProvenPeer identity;
+  /// It chains to a CA in this side's own ca.crt.
+  bool is_anchored = false;
   /// The start of its validity, in seconds since 1970.
   std::int64_t valid_from = 0;
   /// The earliest expiry among it and its issuers, in seconds since 1970.

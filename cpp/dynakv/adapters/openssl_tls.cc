@@ -258,6 +258,10 @@ class TlsStreams final : public StreamFilters {
     if (next.valid_from > std::time(nullptr)) {
       return fail(ErrorCode::invalid_argument, file + " is not valid yet");
     }
+    if (current_.is_anchored && !next.is_anchored) {
+      return fail(ErrorCode::invalid_argument,
+                  file + " does not chain to a certificate authority in ca.crt");
+    }
     if (!check_ || !check_(current_.identity)) return {};
     const Status suits = check_(next.identity);
     if (suits) return {};

@@ -122,7 +122,7 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   bool takes_more() override { return store_->has_pending(); }
 
   /// Logs a warning, unless one on this topic was logged recently.
-  void warn_throttled(const std::string& topic, const std::string& line);
+  void warn_throttled(LogThrottle& throttle, const std::string& topic, const std::string& line);
   /// The driver's counters and gauges; their names begin with "node.".
   std::map<std::string, std::uint64_t> own_counters() const;
   void add_own_counters(StatusReply& reply) const;
@@ -177,7 +177,8 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
 
   const NodeOptions options_;
   Log log_;
-  LogThrottle throttle_;
+  LogThrottle handshake_throttle_;
+  LogThrottle shortage_throttle_;
   WallTime started_at_;
   bool was_disk_full_ = false;
   std::string address_;

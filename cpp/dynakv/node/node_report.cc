@@ -104,9 +104,10 @@ std::string NodeLoop::name_of_peer(const NodeId& peer) const {
                                                   : name_in(core().layout(), peer);
 }
 
-void NodeLoop::warn_throttled(const std::string& topic, const std::string& line) {
+void NodeLoop::warn_throttled(LogThrottle& throttle, const std::string& topic,
+                              const std::string& line) {
   if (!log_.is_on(LogLevel::warning)) return;
-  if (const auto admitted = throttle_.admit(link_now().steady, topic, line)) {
+  if (const auto admitted = throttle.admit(link_now().steady, topic, line)) {
     log_.write(LogLevel::warning, *admitted);
   }
 }
@@ -119,7 +120,7 @@ void NodeLoop::handle_handshake_failed(const HandshakeFailure& failure) {
   // Each accepted connection comes from another port.
   const std::string peer =
       failure.dialled ? failure.address : failure.address.substr(0, failure.address.rfind(':'));
-  warn_throttled(peer + " " + failure.reason, line);
+  warn_throttled(handshake_throttle_, peer + " " + failure.reason, line);
   if (!failure.dialled || tls_ == nullptr) return;
   const std::lock_guard lock(board_mutex_);
   board_.handshake_failure = line;
@@ -127,7 +128,7 @@ void NodeLoop::handle_handshake_failed(const HandshakeFailure& failure) {
 
 void NodeLoop::handle_resource_shortage(const std::string& reason) {
   ++counters_.resource_shortages;
-  warn_throttled(reason, reason);
+  warn_throttled(shortage_throttle_, reason, reason);
 }
 
 Bytes NodeLoop::encoded_layout() const {
