@@ -87,9 +87,10 @@ TEST_F(Hostile, AnotherProtocolVersionIsRefused) {
 }
 
 TEST_F(Hostile, NothingIsDoneBeforeHello) {
+  // Not a temporary: GCC 12 takes the move of its empty context for a use of uninitialised memory.
+  const WriteRequest write{.head = {"default", "k", LayoutVersion{1}, seconds(1), false}};
   for (const Body& body :
-       {Body(GetRequest{{"default", "k", LayoutVersion{1}, seconds(1), false}}),
-        Body(WriteRequest{.head = {"default", "k", LayoutVersion{1}, seconds(1), false}}),
+       {Body(GetRequest{{"default", "k", LayoutVersion{1}, seconds(1), false}}), Body(write),
         Body(LayoutRequest{}), Body(StatusRequest{}), Body(ReplicaPut{}), Body(ReplicaGet{})}) {
     Stranger stranger(address());
     const Bytes frame = frame_of(body);

@@ -15,7 +15,7 @@ namespace dynakv {
 class TestAuthority {
  public:
   explicit TestAuthority(std::string directory)
-      : directory_(std::move(directory)), authority_(make_authority("tests", 30).value()) {}
+      : directory_(std::move(directory)), authority_(make_authority("tests", 365).value()) {}
 
   /// Returns the directory for `tls`.
   std::string certify(const std::string& name, bool is_node = true, std::int64_t days = 30) const {
