@@ -10,7 +10,8 @@ project(dynakv VERSION ${dynakv_version} LANGUAGES CXX)
 
 option(DYNAKV_PYTHON "build only the Python extension (set by scikit-build-core)" OFF)
 option(DYNAKV_PORTABLE "the Python extension is for machines that lack our libraries" OFF)
-option(DYNAKV_WERROR "warnings are errors" ON)
+# Off for users, whose compiler may be newer than ours; the presets turn it on.
+option(DYNAKV_WERROR "warnings are errors" OFF)
 option(DYNAKV_ASSERTIONS "check the preconditions of the standard library" OFF)
 option(DYNAKV_FUZZ "build the fuzzer, which needs Clang" OFF)
 set(DYNAKV_SANITIZE "" CACHE STRING "comma separated sanitizers, e.g. address,undefined")

@@ -139,7 +139,7 @@ function(dynakv_add_fuzzer)
 endfunction()
 
 # Tests spend their time in the libraries; their own code is compiled faster than it is optimised.
-set(dynakv_test_flags -O1)
+set(DYNAKV_TEST_FLAGS -O1 CACHE STRING "compiler flags for the code of the tests")
 # It replaces operator new, which no other file may see defined.
 set_source_files_properties(${PROJECT_SOURCE_DIR}/tests/cpp/adapters/wire_allocation_count.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -162,7 +162,7 @@ function(dynakv_add_tests)
     add_executable(${target} ${sources})
     target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})  # "tests/cpp/..."
     target_compile_definitions(${target} PRIVATE DYNAKV_TESTDATA_DIR="${path}/testdata")
-    target_compile_options(${target} PRIVATE ${dynakv_test_flags})
+    target_compile_options(${target} PRIVATE ${DYNAKV_TEST_FLAGS})
     dynakv_link(${target} ${layers})
     target_link_libraries(${target} PRIVATE GTest::gtest_main)
     add_test(NAME ${target} COMMAND ${target} --gtest_brief=1)

@@ -13,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "dynakv/adapters/rocksdb_compat.h"
 #include "dynakv/adapters/rocksdb_setup.h"
 #include "dynakv/base/random.h"
 #include "dynakv/protocol/store_keys.h"
@@ -54,11 +55,9 @@ class BareStore {
   explicit BareStore(const std::string& directory) {
     const RocksDbOptions options{.directory = directory};
     const auto cache = new_block_cache(options.block_cache_bytes);
-    rocksdb::DB* opened = nullptr;
     const auto status = rocksdb::DB::OpenForReadOnly({}, directory, column_families(options, cache),
-                                                     &families_, &opened);
+                                                     &families_, RocksDbOutPtr(database_));
     require(status.ok(), "a store does not open: " + status.ToString());
-    database_.reset(opened);
   }
   ~BareStore() {
     for (auto* family : families_) (void)database_->DestroyColumnFamilyHandle(family);

@@ -10,6 +10,8 @@
 #include <bit>
 #include <cstring>
 
+#include "dynakv/adapters/rocksdb_compat.h"
+
 #include "bench/floor_wire.h"
 
 namespace dynakv::bench {
@@ -51,9 +53,7 @@ rocksdb::Options database_options() {
 
 FloorStore::FloorStore(const FloorOptions& options, const std::string& path)
     : read_modify_write_(options.read_modify_write), map_holds_values_(options.map_holds_values) {
-  rocksdb::DB* db = nullptr;
-  require_ok(rocksdb::DB::Open(database_options(), path, &db), "open");
-  db_.reset(db);
+  require_ok(rocksdb::DB::Open(database_options(), path, RocksDbOutPtr(db_)), "open");
   if (options.version_map_entries > 0) {
     map_.resize(std::bit_ceil(std::max(options.version_map_entries, kWays)));
   }

@@ -21,6 +21,18 @@ bool belongs_to_rocksdb(const std::string& name) {
          ends_with(".log");
 }
 
+/// Whether the magic ends in a higher digit than ours. Not if the checksum shows that the digit is
+/// only a corrupted one of ours.
+bool has_newer_version(BytesView bytes) {
+  const std::size_t digit = kMarkMagic.size() - 1;
+  if (bytes.size() <= digit || !bytes.starts_with(kMarkMagic.substr(0, digit))) return false;
+  if (bytes[digit] <= kMarkMagic.back() || bytes[digit] > '9') return false;
+  if (bytes.size() != kMarkBytes) return true;
+  const std::size_t covered = kMarkBytes - sizeof(std::uint32_t);
+  const Bytes restored = Bytes(kMarkMagic).append(bytes.substr(digit + 1, covered - digit - 1));
+  return ByteReader(bytes.substr(covered)).fixed<std::uint32_t>() != crc32c(restored);
+}
+
 /// Writes the file under another name first: half a mark, for want of room or power, would look
 /// like damage.
 Status create_file(rocksdb::Env& env, const std::string& directory, const std::string& path,
@@ -66,7 +78,11 @@ Result<std::unique_ptr<RocksDbMark>> RocksDbMark::open(rocksdb::Env& env,
   rocksdb::Slice content;
   if (status.ok()) status = mark->file_->Read(0, sizeof(buffer), &content, buffer);
   if (!status.ok()) return fail(error_of(status, "cannot read " + path));
-  if (!mark->decode({content.data(), content.size()}, boot_now)) {
+  const BytesView bytes(content.data(), content.size());
+  if (!mark->decode(bytes, boot_now)) {
+    if (has_newer_version(bytes)) {
+      return fail(newer_format_error(directory, Bytes(bytes.substr(0, kMarkMagic.size()))));
+    }
     return fail(ErrorCode::corruption, path + " is damaged" + kRejoinRemedy);
   }
   mark->boot_ = boot_now;

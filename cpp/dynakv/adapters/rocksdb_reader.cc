@@ -1,8 +1,6 @@
 #include "dynakv/adapters/rocksdb_reader.h"
 
-#include <rocksdb/cache.h>
-#include <rocksdb/db.h>
-
+#include "dynakv/adapters/rocksdb_compat.h"
 #include "dynakv/adapters/rocksdb_setup.h"
 #include "dynakv/adapters/rocksdb_status.h"
 
@@ -30,15 +28,13 @@ Result<std::unique_ptr<RocksDbReader>> RocksDbReader::open(const std::string& di
   auto parts = std::make_unique<Parts>();
   const RocksDbOptions options{.directory = directory};
   const auto cache = new_block_cache(options.block_cache_bytes);
-  rocksdb::DB* opened = nullptr;
-  const rocksdb::Status status =
-      rocksdb::DB::OpenForReadOnly(database_options(options), directory,
-                                   column_families(options, cache), &parts->families, &opened);
+  const rocksdb::Status status = rocksdb::DB::OpenForReadOnly(
+      database_options(options), directory, column_families(options, cache), &parts->families,
+      RocksDbOutPtr(parts->db));
   if (status.IsPathNotFound() || status.IsNotFound()) {
     return fail(ErrorCode::invalid_argument, "no store is in " + directory);
   }
   if (!status.ok()) return fail(error_of(status, "cannot read " + directory));
-  parts->db.reset(opened);
   return std::unique_ptr<RocksDbReader>(new RocksDbReader(std::move(parts)));
 }
 

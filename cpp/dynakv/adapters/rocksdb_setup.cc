@@ -1,6 +1,5 @@
 #include "dynakv/adapters/rocksdb_setup.h"
 
-#include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
@@ -11,6 +10,7 @@
 #include <atomic>
 #include <cstdarg>
 
+#include "dynakv/adapters/rocksdb_compat.h"
 #include "dynakv/adapters/rocksdb_memtable.h"
 
 namespace dynakv {
@@ -33,6 +33,9 @@ constexpr int kFilterBitsPerKey = 14;
 constexpr int kRestartInterval = 4;
 /// Half of RocksDB's default: each merge of level 0 writes all of this level anew.
 constexpr std::uint64_t kBaseLevelBytes = 128u << 20;
+/// The newest SST format that RocksDB 7.8 reads. With the default, which rises with RocksDB's
+/// version, a directory would not open in a build that has an older RocksDB.
+constexpr std::uint32_t kTableFormatVersion = 5;
 
 std::atomic<unsigned> open_database_count = 0;
 
@@ -55,6 +58,7 @@ rocksdb::CompressionType compression() {
 rocksdb::ColumnFamilyOptions family_options(std::size_t memtable_bytes,
                                             const std::shared_ptr<rocksdb::Cache>& block_cache) {
   rocksdb::BlockBasedTableOptions table;
+  table.format_version = kTableFormatVersion;
   table.block_cache = block_cache;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBitsPerKey));
   table.whole_key_filtering = true;

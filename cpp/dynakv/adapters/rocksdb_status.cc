@@ -39,6 +39,8 @@ const char kRejoinRemedy[] =
     "do not run a repair tool: deleted data could show through";
 
 bool is_no_space(const rocksdb::Status& status) {
+  // A write that was stalled behind the failed flush gets only the text of its error (11.8).
+  if (status.IsIncomplete()) return mentions(status, "No space left on device");
   return status.IsNoSpace() ||
          (status.IsIOError() && status.subcode() == rocksdb::Status::kSpaceLimit);
 }
@@ -51,6 +53,14 @@ Error error_of(const rocksdb::Status& status, const std::string& what) {
   return {ErrorCode::storage, text};
 }
 
+Error newer_format_error(const std::string& directory, const std::string& evidence) {
+  return {
+      ErrorCode::version_mismatch,
+      directory +
+          " was written by a newer release of DynaKV, in a format that is too new for this one (" +
+          evidence + "); open it with that release or a later one"};
+}
+
 Error open_error(const rocksdb::Status& status, const std::string& directory) {
   // RocksDB has no code of its own for a lock that is held.
   if (status.IsIOError() && mentions(status, "lock hold by current process")) {
@@ -60,6 +70,9 @@ Error open_error(const rocksdb::Status& status, const std::string& directory) {
   }
   if (status.IsIOError() && mentions(status, "While lock file")) {
     return in_use(directory, lock_holder(directory + "/LOCK"));
+  }
+  if (status.IsInvalidArgument() && mentions(status, "Column families not opened")) {
+    return newer_format_error(directory, status.getState());
   }
   Error error = error_of(status, "cannot open " + directory);
   // A missing CURRENT is InvalidArgument, another missing file PathNotFound.

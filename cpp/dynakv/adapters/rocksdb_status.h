@@ -16,10 +16,13 @@ Error error_of(const rocksdb::Status& status, const std::string& what);
 /// Out of space on the disk, or beyond a limit of it.
 bool is_no_space(const rocksdb::Status& status);
 
-/// Why `directory` was not opened. As error_of, with two exceptions: a directory in use is
+/// Why `directory` was not opened. As error_of, with three exceptions: a directory in use is
 /// invalid_argument, and the message names the process; missing files are corruption, and the
-/// message says what to do.
+/// message says what to do; unknown column families are version_mismatch.
 Error open_error(const rocksdb::Status& status, const std::string& directory);
+
+/// The version_mismatch for a directory that a later release wrote; `evidence` says how that shows.
+Error newer_format_error(const std::string& directory, const std::string& evidence);
 
 /// The end of every message about a directory that must not be used again.
 extern const char kRejoinRemedy[];

@@ -1,6 +1,5 @@
 #include "dynakv/adapters/rocksdb_store.h"
 
-#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/utilities/checkpoint.h>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "dynakv/adapters/rocksdb_batch.h"
+#include "dynakv/adapters/rocksdb_compat.h"
 #include "dynakv/adapters/rocksdb_fetched.h"
 #include "dynakv/adapters/rocksdb_health.h"
 #include "dynakv/adapters/rocksdb_log_env.h"
@@ -159,11 +159,9 @@ Status RocksDbStore::Parts::open_database() {
     if (is_open) note_tables();
   }));
   if (options.env == nullptr) threads.emplace();
-  rocksdb::DB* opened = nullptr;
   const rocksdb::Status status =
-      rocksdb::DB::Open(setup, options.directory, spaces, &families, &opened);
+      rocksdb::DB::Open(setup, options.directory, spaces, &families, RocksDbOutPtr(db));
   if (!status.ok()) return fail(open_error(status, options.directory));
-  db.reset(opened);
   const std::uint64_t sequence = db->GetLatestSequenceNumber();
   if (sequence < mark->sequence_min()) {
     return fail(ErrorCode::corruption, options.directory + ": the log ends at change " +

@@ -5,6 +5,8 @@
 
 #include <thread>
 
+#include "dynakv/adapters/rocksdb_status.h"
+
 #include "tests/cpp/adapters/rocksdb_testing.h"
 #include "tests/cpp/support/wait.h"
 
@@ -84,7 +86,7 @@ TEST_F(RocksDbFaults, AFlushWithoutSpaceStopsWritesUntilThereIsSome) {
       status = store_->write_step();
       if (status) ++written;
     }
-    EXPECT_EQ(status.error().code, ErrorCode::disk_full);
+    ASSERT_EQ(status.error().code, ErrorCode::disk_full) << status.error().message;
     EXPECT_TRUE(store_->has_pending());
     // RocksDB tells of an error before it acts on it. A recovery in between finds nothing to do,
     // and the store looks healthy until a write is refused; that must not last.
@@ -105,6 +107,14 @@ TEST_F(RocksDbFaults, AFlushWithoutSpaceStopsWritesUntilThereIsSome) {
   store_.reset();
   open();
   for (int i = 0; i < written; ++i) ASSERT_TRUE(has(i)) << i;
+}
+
+TEST(RocksDbStatus, AStalledWriteThatEndsForLackOfSpaceIsDiskFull) {
+  const auto stalled = [](const rocksdb::Status& cause) {
+    return error_of(rocksdb::Status::Incomplete(cause.ToString()), "write").code;
+  };
+  EXPECT_EQ(stalled(rocksdb::Status::NoSpace("table")), ErrorCode::disk_full);
+  EXPECT_EQ(stalled(rocksdb::Status::IOError("table")), ErrorCode::storage);
 }
 
 TEST_F(RocksDbFaults, ALogWithoutSpaceIsAFailureThatARestartHeals) {

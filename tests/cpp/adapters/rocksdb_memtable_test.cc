@@ -6,6 +6,7 @@
 
 #include <thread>
 
+#include "dynakv/adapters/rocksdb_compat.h"
 #include "dynakv/adapters/rocksdb_slot_lists.h"
 #include "dynakv/base/random.h"
 #include "dynakv/protocol/store_keys.h"
@@ -34,9 +35,7 @@ struct MemtableDb {
     options.allow_concurrent_memtable_write = false;
     options.merge_operator = std::make_shared<Appender>();
     if (has_slot_lists) options.memtable_factory = new_slot_memtable_factory(bytes);
-    rocksdb::DB* opened = nullptr;
-    EXPECT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
-    db.reset(opened);
+    EXPECT_TRUE(rocksdb::DB::Open(options, directory.path(), RocksDbOutPtr(db)).ok());
   }
 
   Bytes get(const Bytes& key, const rocksdb::ReadOptions& options = {}) const {

@@ -8,6 +8,8 @@
 #include <memory>
 #include <string>
 
+#include "dynakv/adapters/rocksdb_compat.h"
+
 #include "tests/cpp/adapters/rocksdb_testing.h"
 
 namespace dynakv {
@@ -61,9 +63,8 @@ TEST(YieldingCollectors, YieldOnlyInGentleCompactions) {
   options.create_if_missing = true;
   options.table_properties_collector_factories = {
       new_yielding_collectors([&] { return is_gentle.load(); }, [&] { ++yield_count; })};
-  rocksdb::DB* opened = nullptr;
-  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), RocksDbOutPtr(db)).ok());
   const auto flush_a_table = [&] {
     for (int key = 0; key < 10; ++key) {
       ASSERT_TRUE(db->Put({}, std::to_string(key), std::string(5000, 'v')).ok());

@@ -231,7 +231,8 @@ TYPED_TEST(StoreContract, AgreesWithAMapOverManyRandomSteps) {
 }
 
 TYPED_TEST(StoreContract, KnowsAboutHowLargeItsObjectsAre) {
-  constexpr std::size_t kBytes = 100'000;
+  // Together less than half a memtable, or a flush would compress them meanwhile.
+  constexpr std::size_t kBytes = 60'000;
   const std::uint64_t before = this->store().object_bytes();
   for (const char* key : {"a", "b"}) this->put(key, Bytes(kBytes, 'x'));
   this->write();

@@ -1,0 +1,38 @@
+// Differences between the APIs of the supported RocksDB versions, 7.8 and newer.
+#pragma once
+
+#include <rocksdb/cache.h>
+#include <rocksdb/db.h>
+#include <rocksdb/version.h>
+
+#if ROCKSDB_MAJOR >= 8
+#include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache since 8.0
+#endif
+
+#include <memory>
+
+namespace dynakv {
+
+/// The output argument of DB::Open() and DB::OpenForReadOnly(), which is a DB** in old versions and
+/// a std::unique_ptr<DB>* in new ones. Pass it as a temporary, like C++23's std::out_ptr: `db` is
+/// set by the end of the full expression.
+class RocksDbOutPtr {
+ public:
+  explicit RocksDbOutPtr(std::unique_ptr<rocksdb::DB>& db) : db_(db) {}
+  RocksDbOutPtr(const RocksDbOutPtr&) = delete;
+
+#if ROCKSDB_MAJOR >= 10
+  operator std::unique_ptr<rocksdb::DB>*() && { return &db_; }
+#else
+  ~RocksDbOutPtr() { db_.reset(opened_); }
+  operator rocksdb::DB**() && { return &opened_; }
+#endif
+
+ private:
+  std::unique_ptr<rocksdb::DB>& db_;
+#if ROCKSDB_MAJOR < 10
+  rocksdb::DB* opened_ = nullptr;
+#endif
+};
+
+}  // namespace dynakv
