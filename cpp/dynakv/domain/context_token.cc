@@ -4,12 +4,15 @@
 
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/v1_format.h"
 
 namespace dynakv {
 namespace {
 
 constexpr std::uint8_t kTokenMagic = 0xdc;
 constexpr std::uint8_t kVersion = 2;
+/// Applications may have stored tokens of release 8691680.
+constexpr std::uint8_t kVersionOldest = 1;
 constexpr std::size_t kCrcBytes = 4;
 constexpr std::size_t kTokenBytesMin = 2 + 8 + 2 + kCrcBytes;
 
@@ -42,12 +45,14 @@ Result<ContextToken> decode_token(BytesView bytes) {
     return refused_token("the context token is damaged or cut short");
   }
   ByteReader in(body.substr(1));
-  if (in.fixed<std::uint8_t>() != kVersion) {
+  const auto version = in.fixed<std::uint8_t>();
+  if (version > kVersion) return refused_token("the context token is from a newer release");
+  if (version < kVersionOldest) {
     return refused_token("the context token is of another version");
   }
   ContextToken token;
   token.scope = in.fixed<std::uint64_t>();
-  token.context = decode_context(in);
+  token.context = version == kVersion ? decode_context(in) : decode_v1_context(in);
   if (!in.finished()) return refused_token("the context token is malformed");
   return token;
 }

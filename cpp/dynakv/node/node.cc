@@ -12,6 +12,7 @@
 #include "dynakv/adapters/system_identity.h"
 #include "dynakv/node/node_loop.h"
 #include "dynakv/node/resources.h"
+#include "dynakv/node/store_format.h"
 
 namespace dynakv {
 namespace {
@@ -52,6 +53,8 @@ Result<std::unique_ptr<DurableStore>> open_store(const NodeOptions& options,
   store.compaction_rate_max = options.compaction_rate_max;
   auto opened = RocksDbStore::open(std::move(store));
   if (!opened) return fail(opened.error());
+  if (const Status ready = prepare_store_format(**opened, options); !ready)
+    return fail(ready.error());
   return std::unique_ptr<DurableStore>(std::move(*opened));
 }
 

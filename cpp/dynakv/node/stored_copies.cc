@@ -4,10 +4,13 @@
 
 #include "dynakv/adapters/rocksdb_reader.h"
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/v1_format.h"
 #include "dynakv/node/node_options.h"
+#include "dynakv/node/store_format.h"
 #include "dynakv/protocol/hint_table.h"
 #include "dynakv/protocol/identity.h"
 #include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/v1_migration.h"
 
 namespace dynakv {
 namespace {
@@ -38,7 +41,12 @@ Result<std::unique_ptr<StoredCopies>> StoredCopies::open(const std::string& data
   if (!identity->has_value() || !encoded->has_value()) {
     return fail(ErrorCode::invalid_argument, "the node in " + data_dir + " was in no cluster yet");
   }
-  auto name = name_in_identity(**identity);
+  Status known = check_record_version(kIdentityKey, **identity, data_dir);
+  if (known) known = check_record_version(kLayoutKey, **encoded, data_dir);
+  if (!known) return fail(known.error());
+  const auto current = is_v1_identity(**identity) ? upgrade_v1_identity(**identity) : **identity;
+  if (!current) return fail(current.error());
+  auto name = name_in_identity(*current);
   if (!name) return fail(name.error());
   auto layout = decode_layout(**encoded);
   if (!layout) return fail(layout.error());
@@ -49,6 +57,11 @@ Result<std::unique_ptr<StoredCopies>> StoredCopies::open(const std::string& data
 Result<StoredCopy> StoredCopies::copy_of(const Bytes& place, Bytes object) const {
   const auto parsed = parse_object_key(place);
   if (!parsed) return fail(ErrorCode::corruption, "malformed key " + printable(place));
+  if (is_v1_object(object)) {
+    auto upgraded = upgrade_v1_object(object);
+    if (!upgraded) return fail(upgraded.error());
+    object = std::move(*upgraded);
+  }
   auto decoded = decode_object(object);
   if (!decoded) return fail(decoded.error());
   return StoredCopy{place, Bytes(parsed->bucket), Bytes(parsed->key),
