@@ -33,6 +33,7 @@ from dynakv._core import Context, Layout, Member
 from dynakv._exceptions import (
     ArgumentTypeError,
     AuthError,
+    ClockSkewError,
     ClosedError,
     ConditionFailed,
     ConfigError,
@@ -89,6 +90,7 @@ __all__ = [
     "Bucket",
     "BucketProperties",
     "Client",
+    "ClockSkewError",
     "ClosedError",
     "Codec",
     "ConditionFailed",

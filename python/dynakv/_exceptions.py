@@ -22,6 +22,7 @@
      ├ StorageError
      │  ├ CorruptionError
      │  └ DiskFull
+     ├ ClockSkewError                never raised
      ├ AuthError
      ├ ProtocolError ─ VersionMismatch
      └ InternalError
@@ -284,6 +285,12 @@ class DiskFull(StorageError):
     """A node's disk is nearly full; reads and deletes still work."""
 
     code = "disk_full"
+
+
+class ClockSkewError(DynakvError):
+    """Never raised: clock skew does not make a write fail. Kept for programs that catch it."""
+
+    code = "clock_skew"
 
 
 class AuthError(DynakvError):

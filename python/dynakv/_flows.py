@@ -25,7 +25,8 @@ import sys
 import threading
 import weakref
 from collections.abc import Callable, Coroutine
-from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeVar
+from types import FunctionType
+from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeVar, cast
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -140,4 +141,8 @@ def of_caller(
         inspect.markcoroutinefunction(call)
     else:
         call._is_coroutine = asyncio.coroutines._is_coroutine  # type: ignore[attr-defined]
+        # inspect.iscoroutinefunction() reads only this flag, and Python 3.11 does not act on it.
+        function = cast(FunctionType, call)
+        flags = function.__code__.co_flags | inspect.CO_COROUTINE
+        function.__code__ = function.__code__.replace(co_flags=flags)
     return call

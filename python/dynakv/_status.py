@@ -37,6 +37,11 @@ class PeerStatus:
         None: not yet, since the node was started.
     silent_for : float
         Seconds since anything was heard of a node that is suspect or dead; else 0.
+
+    Notes
+    -----
+    A seventh positional argument that is not a string is taken as `connected`, which had that
+    position in release 8691680.
     """
 
     name: str
@@ -45,11 +50,17 @@ class PeerStatus:
     state: Literal["alive", "suspect", "dead", "left"]
     incarnation: int
     in_layout: bool
-    zone: str
-    capacity: float
-    connected: bool
-    equal_ago: float | None
+    zone: str = ""
+    capacity: float = 1.0
+    connected: bool = False
+    equal_ago: float | None = None
     silent_for: float = 0.0
+
+    def __post_init__(self) -> None:
+        seventh: object = self.zone
+        if not isinstance(seventh, str):
+            object.__setattr__(self, "connected", seventh)
+            object.__setattr__(self, "zone", "")
 
 
 @dataclass(frozen=True)
