@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# Builds and runs the storage and node tests on other platforms. Run it as ./dev platforms.
+#
+# Each platform has a folder in build/platforms/ with its toolchain, a copy of the sources and a
+# build tree. All three are kept, so a second run compiles only what changed. Delete the folder to
+# get the newest packages.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+PLATFORMS=(debian-13 conda-forge)
+DEBIAN_PACKAGES=(g++ cmake ninja-build librocksdb-dev libssl-dev libboost-dev libabsl-dev
+  libasio-dev libcereal-dev libxxhash-dev libexpected-dev libspdlog-dev libgtest-dev)
+CONDA_PACKAGES=(gxx_linux-64 cmake ninja rocksdb openssl libboost-headers libabseil
+  asio cereal xxhash cpp-expected spdlog gtest zlib)
+PROGRAMS=(dynakv_adapters_tests dynakv_node_tests)
+JOBS=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
+
+die() {
+  printf 'dev platforms: %s\n' "$*" >&2
+  exit 1
+}
+
+# copy_sources <folder>: keeps modification times, which decide what Ninja rebuilds.
+copy_sources() {
+  rm -rf "$1"
+  mkdir -p "$1"
+  cp -a CMakeLists.txt pyproject.toml cmake cpp "$1"
+  mkdir "$1/tests"
+  cp -a tests/cpp "$1/tests"
+  cp -a tests/platforms.sh "$1/tests"
+}
+
+# build_and_test <build folder>: runs on the platform, in its copy of the sources. Warnings are
+# shown but are not errors, as in a user's build. The build is unoptimised to save time.
+build_and_test() {
+  local program status=0
+  cmake -S . -B "$1" -G Ninja -DCMAKE_BUILD_TYPE=None -DDYNAKV_TEST_FLAGS=-O0 \
+    -DDYNAKV_ASSERTIONS=ON | sed -n 's/^-- \(Building with\)/\1/p'
+  cmake --build "$1" -j "$JOBS" --target "${PROGRAMS[@]}" -- --quiet -k 0
+  for program in "${PROGRAMS[@]}"; do
+    "$1/bin/$program" --gtest_brief=1 --gtest_filter="${GTEST_FILTER:-*}" || status=1
+  done
+  return $status
+}
+
+on_debian_13() {
+  local root=$PWD/build/platforms/debian-13/root
+  ((EUID == 0)) || die "debian-13 needs root, for debootstrap and chroot"
+  if [[ ! -e $root.bootstrapped ]]; then
+    command -v debootstrap >/dev/null || die "debian-13 needs: apt-get install debootstrap"
+    rm -rf "$root"
+    mkdir -p "$root"
+    debootstrap --variant=minbase trixie "$root" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"} >"$root.log" ||
+      die "debootstrap failed; see $root.log"
+    touch "$root.bootstrapped"
+  fi
+  cp -L /etc/hosts /etc/resolv.conf "$root/etc"
+  if [[ $(cat "$root.packages" 2>/dev/null) != "${DEBIAN_PACKAGES[*]}" ]]; then
+    in_root "$root" apt-get -qq update
+    in_root "$root" apt-get -qq install -y --no-install-recommends "${DEBIAN_PACKAGES[@]}" \
+      >>"$root.log"
+    echo "${DEBIAN_PACKAGES[*]}" >"$root.packages"
+  fi
+  copy_sources "$root/src"
+  in_root "$root" /src/tests/platforms.sh --inside /build
+}
+
+# in_root <root> <command>...: the mounts are in a namespace of their own and end with the command,
+# so deleting build/ never reaches the host's /dev.
+in_root() {
+  # shellcheck disable=SC2016  # expanded by the inner shell
+  local enter='mount -t proc proc "$1/proc"; mount --rbind /dev "$1/dev"; chroot "$@"'
+  unshare --mount bash -ec "$enter" bash "$1" \
+    env -i PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive \
+    CMAKE_BUILD_PARALLEL_LEVEL="$JOBS" ${GTEST_FILTER:+"GTEST_FILTER=$GTEST_FILTER"} "${@:2}" \
+    </dev/null
+}
+
+on_conda_forge() {
+  local folder=$PWD/build/platforms/conda-forge
+  command -v micromamba >/dev/null || die "conda-forge needs micromamba on the PATH"
+  if [[ $(cat "$folder/env.packages" 2>/dev/null) != "${CONDA_PACKAGES[*]}" ]]; then
+    rm -rf "$folder"
+    micromamba create -y -q -p "$folder/env" --override-channels -c conda-forge \
+      "${CONDA_PACKAGES[@]}" </dev/null
+    echo "${CONDA_PACKAGES[*]}" >"$folder/env.packages"
+  fi
+  copy_sources "$folder/src"
+  # The environment's activation sets CXXFLAGS with -O2; only its search paths are wanted.
+  micromamba run -p "$folder/env" env -u CXXFLAGS -u CPPFLAGS CMAKE_PREFIX_PATH="$folder/env" \
+    "$folder/src/tests/platforms.sh" --inside "$folder/build" </dev/null
+}
+
+case ${1-} in
+  --inside) build_and_test "$2" ;;
+  --on) "on_${2//-/_}" ;;
+  *)
+    (($#)) || set -- "${PLATFORMS[@]}"
+    for platform in "$@"; do
+      [[ " ${PLATFORMS[*]} " == *" $platform "* ]] ||
+        die "no platform '$platform'; there are: ${PLATFORMS[*]}"
+    done
+    failed=()
+    for platform in "$@"; do
+      printf '== %s\n' "$platform"
+      # A process of its own: "set -e" has no effect on the left of "||".
+      tests/platforms.sh --on "$platform" || failed+=("$platform")
+    done
+    ((${#failed[@]} == 0)) || die "failed on ${failed[*]}"
+    printf '== passed on %s\n' "$*"
+    ;;
+esac

@@ -1,0 +1,136 @@
+"""A three-node cluster with each kind of stored record, and what applications keep beside it.
+
+``write`` runs in the release; ``tests/py/test_formats.py`` checks the result in later ones.
+
+    cluster/        the data_dir of a LocalCluster
+    contexts/       bytes(context), named by key
+    pickles/        results, statuses, options and errors; NAME.json has their plain attributes
+    placement.json  owners of some keys in each bucket
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import pickle
+from pathlib import Path
+from typing import Any
+
+import dynakv
+
+BUCKETS: dict[str, Any] = {
+    "likes": {"conflict": "lww"},
+    "single": {"n": 1, "r": 1, "w": 1},
+    "pair": {"n": 2, "r": 2, "w": 2, "sloppy": False, "read_repair": "blocking"},
+}
+# Nodes return to their ports. Nothing else uses this loopback address, so those are free.
+LISTEN = "127.68.75.86:0"
+ODD_KEYS = (b"\x00", b"\xff\xff", b"{a}/b\n", "ключ".encode(), b"k" * 4096)
+LARGE = b"0123456789" * 90_000
+DOCUMENT = {"items": [1, None, "two"]}
+CENTURY = 100 * 365 * 86400
+
+
+def values(prefix: str, count: int) -> dict[str, bytes]:
+    """Return keys with values of 0 to 31 bytes."""
+    return {f"{prefix}{i}": hashlib.sha256(b"%d" % i).digest()[: i % 32] for i in range(count)}
+
+
+# By bucket. The first are in SST files; the others only in the WAL, and n2 has missed them. Those
+# of the bucket "single" that n2 owns exist only as hints.
+FLUSHED = {name: values("flushed", 40) for name in ("default", *BUCKETS)}
+MISSED = {name: values("missed", 30) for name in ("default", "likes", "single")}
+
+
+def open_cluster(folder: Path, **fields: Any) -> dynakv.LocalCluster:
+    """Start the cluster in `folder`, the same way in each release."""
+    return dynakv.LocalCluster(
+        3, data_dir=folder / "cluster", buckets=BUCKETS, listen=LISTEN, **fields
+    )
+
+
+def placement(layout: dynakv.Layout) -> dict[str, list[str]]:
+    """Return the owners of the first keys of each bucket."""
+    return {
+        bucket: [" ".join(layout.owners(key.encode(), bucket.encode())) for key in keys]
+        for bucket, keys in FLUSHED.items()
+    }
+
+
+def plain_attributes(thing: object) -> dict[str, str]:
+    """Return the public attributes that have the same repr in every release."""
+    found = {}
+    for name in dir(thing):
+        try:
+            value = getattr(thing, name)
+        except dynakv.DynakvError:
+            continue
+        if not name.startswith("_") and isinstance(value, (bool, int, float, str, bytes)):
+            found[name] = repr(value)
+    return found
+
+
+def write_keys(cluster: dynakv.LocalCluster) -> dict[str, dynakv.Context]:
+    one, other = cluster.client(via=0), cluster.client(via=0)
+    for bucket, pairs in FLUSHED.items():
+        one.bucket(bucket).put_many(pairs, w="all")
+    one.put_many(dict.fromkeys(ODD_KEYS, b"odd") | {b"large": LARGE}, w=3)
+    one.bucket("documents", codec=dynakv.json_codec).put("d", DOCUMENT, w=3)
+    one.put("expires", b"later", ttl=CENTURY, w=3)
+    one.put("expired", b"soon", ttl=0.001, w=3)
+    one.bucket("likes").put("overwritten", b"old", w=3)
+    other.bucket("likes").put("overwritten", b"new", w=3)
+    for bucket in ("default", "likes"):
+        for key in ("deleted", "deleted without n2"):
+            one.bucket(bucket).put(key, b"value", w=3)
+        one.bucket(bucket).delete("deleted", w=3)
+    for key in ("read", "written"):
+        one.put(key, b"milk", w=3)
+    other.put("read", b"tea", w=3)
+    # A writer that has not seen "milk" has a context of isolated events.
+    for value in (b"water", b"coffee", b"tea"):
+        written = other.put("written", value, w=3)
+    return {"read": one.get("read", r=3).context, "written": written.context}
+
+
+def write_pickles(cluster: dynakv.LocalCluster, folder: Path) -> None:
+    kv = cluster.client()
+    got, status = kv.get("read", explain=True), kv.admin.status()[0]
+    things = [got, got.context, got.siblings[0], got.siblings[0].dot, got.explain]
+    things += [kv.put("pickled", b"v", w=3), status, status.peers[0], kv.admin.where("read")]
+    things += [kv.bucket("likes").properties, kv.layout, kv.layout.members[0]]
+    things += [dynakv.NodeConfig(name="n", data_dir="/data"), dynakv.RetryPolicy()]
+    things += [dynakv.QuorumTimeout("late", op="put", required=2, in_doubt=True)]
+    if hasattr(dynakv, "ClockSkewError"):
+        things.append(dynakv.ClockSkewError("ahead"))
+    folder.mkdir()
+    for thing in things:
+        try:
+            pickled = pickle.dumps(thing)
+        except TypeError:  # not promised by this release
+            continue
+        name = type(thing).__name__
+        (folder / f"{name}.pickle").write_bytes(pickled)
+        (folder / f"{name}.json").write_text(json.dumps(plain_attributes(thing)))
+
+
+def write(folder: Path) -> None:
+    """Fill the empty `folder` with the installed release."""
+    with open_cluster(folder) as cluster:
+        contexts = write_keys(cluster)
+        write_pickles(cluster, folder / "pickles")
+        (folder / "placement.json").write_text(json.dumps(placement(cluster.layout())))
+    (folder / "contexts").mkdir()
+    for key, context in contexts.items():
+        (folder / "contexts" / key).write_bytes(bytes(context))
+
+    with open_cluster(folder) as cluster:  # a start flushes the WAL
+        cluster.kill(2)
+        kv = cluster.client()
+        for bucket, pairs in MISSED.items():
+            outcomes = kv.bucket(bucket).put_many(pairs, timeout=60)
+            assert not any(isinstance(each, Exception) for each in outcomes), outcomes
+        for bucket in ("default", "likes"):
+            context = kv.bucket(bucket).get("deleted without n2", timeout=60).context
+            kv.bucket(bucket).delete("deleted without n2", context=context, timeout=60)
+        assert sum(status.hints_pending for status in kv.admin.status()) > 0
