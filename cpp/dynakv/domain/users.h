@@ -5,7 +5,7 @@
 // everybody do everything who has a certificate.
 //
 // Passwords are made by dynakv: 160 random bits. So nobody finds one by trying, not even who reads
-// its digest in the layout, which every client may (docs/decisions/security.md).
+// its digest in the layout, which every client may (docs/internals/security.md).
 #pragma once
 
 #include <compare>
