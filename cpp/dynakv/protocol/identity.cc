@@ -55,6 +55,9 @@ Result<PastLoss> Identity::start(const NodeCoreOptions& options, const StartEvid
     if (const Status loaded = load(options.name, **record); !loaded) return fail(loaded.error());
     if (const Status loaded = load_progress(); !loaded) return fail(loaded.error());
     if (const Status loaded = incomplete_.load(); !loaded) return fail(loaded.error());
+    const auto layout = store_.get(Space::node_state, kLayoutKey);
+    if (!layout) return fail(layout.error());
+    is_new_ = !layout->has_value();
     if (evidence.place != evidence_.place) {
       loss = PastLoss::moved_or_copied;
     } else if (evidence.boot_id != evidence_.boot_id && !stopped_cleanly_) {
@@ -77,7 +80,7 @@ Result<PastLoss> Identity::start(const NodeCoreOptions& options, const StartEvid
     while (id_.is_nil()) id_ = {random.next(), random.next()};
     directory_ = id_;
   }
-  is_past_proven_ = is_new_ || loss != PastLoss::none;
+  is_past_proven_ = !record->has_value() || loss != PastLoss::none;
   evidence_ = evidence;
   stopped_cleanly_ = false;
   effects_wait_for_sync_ = options.effects_wait_for_sync;
@@ -217,10 +220,10 @@ bool Identity::become_amnesic() {
   return true;
 }
 
-void Identity::note_superseded(const NodeId& by) {
+void Identity::note_superseded() {
   failure_ =
-      Error{ErrorCode::auth, "the identity of this node lives on in another data directory, says " +
-                                 to_string(by) +
+      Error{ErrorCode::auth, "the identity of '" + printable(name_) +
+                                 "' lives on in another data directory"
                                  "; this one must not be used any more: start the node with that "
                                  "one or, if it is lost, with an empty one"};
 }

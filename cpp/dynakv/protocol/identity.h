@@ -100,8 +100,8 @@ class Identity {
     const std::uint64_t lead = forgotten_until_ > 0 ? kTakeoverLeap / 2 : 0;
     return incarnation_elsewhere >= incarnation_ + lead;
   }
-  /// The identity lives on in another directory, says `by`: this one must not be used any more.
-  void note_superseded(const NodeId& by);
+  /// The identity lives on in another directory: this one must not be used any more.
+  void note_superseded();
   /// The cluster goes on without this node, which has given away all that it held.
   void note_left();
   /// The directory is a backup from before tombstones were reaped: it may hold what was deleted
@@ -131,7 +131,7 @@ class Identity {
   std::uint64_t incarnation() const { return incarnation_; }
   /// What it said in earlier incarnations when layouts were chosen may be forgotten.
   std::uint64_t votes_since() const { return votes_since_; }
-  /// This start formatted the store.
+  /// The store had no layout at this start, and so no data: it is new, or reached no peer before.
   bool is_new() const { return is_new_; }
 
  private:

@@ -117,7 +117,7 @@ void NodeCore::Parts::add_contacts(const std::vector<Member>& members) {
 }
 
 void NodeCore::Parts::follow_own_state(const NodeId& from) {
-  if (gossip.was_taken_over()) return identity.note_superseded(from);
+  if (gossip.was_taken_over()) return identity.note_superseded();
   // It may have chosen that layout itself, and must not end before it has told somebody.
   if (gossip.knows_it_left(from)) return identity.note_left();
   if (const auto lost = gossip.take_lost_incarnation()) rollbacks.note_lost_incarnation(*lost);

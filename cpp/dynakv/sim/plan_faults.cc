@@ -170,6 +170,25 @@ void draw_second_wipes(Plan& plan, const PlanLimits& limits, Random random) {
   finish_faults(plan);
 }
 
+/// From a stream of their own too: a wiped node reaches no peer at its first start, and is killed
+/// and started again.
+void draw_isolated_first_starts(Plan& plan, const PlanLimits& limits, Random random) {
+  std::vector<PlannedFault> added;
+  for (const PlannedFault& wipe : plan.faults) {
+    if (wipe.kind != FaultKind::wipe || !random.chance(limits.second_wipe_percent, 100)) continue;
+    PlannedFault crash = wipe;
+    crash.kind = FaultKind::crash;
+    crash.at = wipe.at + wipe.lasts + milliseconds(random.between(50, 3000));
+    crash.lasts = milliseconds(random.between(50, 2000));
+    PlannedFault isolation = wipe;
+    isolation.kind = FaultKind::isolate;
+    isolation.lasts = crash.at - wipe.at + milliseconds(1);
+    added.insert(added.end(), {isolation, crash});
+  }
+  plan.faults.insert(plan.faults.end(), added.begin(), added.end());
+  finish_faults(plan);
+}
+
 /// From a stream of their own too: while a node forgets, another one that may have what it lacks is
 /// cut off, and in some plans all the rest were until then. So nodes that know of the old life hear
 /// of the new one, and recoveries begin from copies that are behind.
@@ -277,6 +296,7 @@ void draw_all_faults(Plan& plan, const PlanLimits& limits, const Random& random)
   draw_absent_witnesses(plan, limits, random.stream("absent witnesses"));
   draw_hasty_stops(plan, limits, random.stream("hasty stops"));
   draw_hours_off(plan, limits, random.stream("hours off"));
+  draw_isolated_first_starts(plan, limits, random.stream("isolated first starts"));
   keep_single_kind(plan, limits, random.stream("single kind"));
   draw_excess_losses(plan, limits, random.stream("excess losses"));
 }

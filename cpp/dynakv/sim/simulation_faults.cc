@@ -74,6 +74,8 @@ void Simulation::stop_cleanly(int i, Duration drain) {
 void Simulation::host_failed(int host, const std::string& reason) {
   trace({now(), "storage failed", host, -1, reason});
   const auto& failure = node(host).core().failure();
+  // A directory that never had a layout holds no data, so it cannot be an outdated backup.
+  DYNAKV_CHECK(!node(host).core().is_outdated() || node(host).has_layout());
   // An outdated backup, an identity that lives on elsewhere, or a node that has left the cluster.
   const bool is_useless =
       node(host).core().is_outdated() ||
