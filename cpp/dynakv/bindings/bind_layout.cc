@@ -224,6 +224,12 @@ std::shared_ptr<LayoutView> remove_dead(LayoutView& view, const std::vector<Memb
   return std::make_shared<LayoutView>(std::make_shared<const Layout>(unwrap(std::move(next))));
 }
 
+std::shared_ptr<LayoutView> step_to_removal(LayoutView& view, const std::vector<Member>& dead,
+                                            const LayoutView& planned) {
+  auto next = removal_step(view.layout(), ids_of(dead), planned.layout(), &view.ring());
+  return std::make_shared<LayoutView>(std::make_shared<const Layout>(unwrap(std::move(next))));
+}
+
 std::shared_ptr<LayoutView> give_up_move(const LayoutView& view) {
   if (view.layout().move.stage != MoveStage::moving) {
     raise_error({ErrorCode::invalid_argument,
@@ -255,7 +261,7 @@ py::dict plan_layout(LayoutView& view, std::vector<Member> members,
   {
     const py::gil_scoped_release others_run;  // a thousand members take a second
     next = next_layout(*before, std::move(members));
-    if (next && !dead.empty()) next = without_dead(*before, ids_of(dead), *next);
+    if (next && !dead.empty()) next = after_removal(*before, ids_of(dead), *next);
     if (next) {
       const auto parts = parts_of(next->members, next->assignment.copies);
       report = report_plan(assignment_of(*before), next->assignment, parts);
@@ -320,6 +326,7 @@ void bind_changes(py::class_<LayoutView, std::shared_ptr<LayoutView>>& layout) {
            "The layout that follows, in which slots begin to move to the owners of another one.")
       .def("without_dead", &remove_dead, py::arg("dead"), py::arg("planned"),
            "The layout that follows, in which others have the places of dead members.")
+      .def("_removal_step", &step_to_removal, py::arg("dead"), py::arg("planned"))
       .def("without_move", &give_up_move,
            "The layout that follows, in which the move that is under way is given up.")
       .def("with_bucket", &change_bucket, py::arg("bucket"), py::arg("changes"),

@@ -9,6 +9,7 @@
 
 #include "dynakv/domain/hosts.h"
 #include "dynakv/domain/next_layout.h"
+#include "dynakv/domain/slot_moves.h"
 
 namespace dynakv {
 namespace {
@@ -26,15 +27,44 @@ Groups groups_of(const Assignment& read, const Layout& layout, std::size_t slot)
   return {read.owner_ids(slot), layout.move.others.owner_ids(slot)};
 }
 
+std::set<NodeId> owners_of_any_slot(const Assignment& group) {
+  std::vector<bool> owns(group.members.size());
+  for (const std::uint16_t owner : group.owners) owns[owner] = true;
+  std::set<NodeId> ids;
+  for (std::size_t i = 0; i < owns.size(); ++i) {
+    if (owns[i]) ids.insert(group.members[i]);
+  }
+  return ids;
+}
+
+/// The members that have no place in `group`; none if the owners are not listed.
+std::vector<NodeId> members_outside(const Layout& layout, const Assignment& group) {
+  std::vector<NodeId> outside;
+  const std::set<NodeId> owners = owners_of_any_slot(group);
+  for (const Member& member : layout.members) {
+    if (!owners.empty() && !owners.contains(member.id)) outside.push_back(member.id);
+  }
+  return outside;
+}
+
+/// The members that own nothing once the move in progress has ended.
+std::vector<NodeId> leaving_members(const Layout& layout) {
+  const bool is_moving = layout.move.stage == MoveStage::moving;
+  return members_outside(layout, is_moving ? layout.move.others : layout.assignment);
+}
+
+bool has_majority_without(const Layout& layout, const std::vector<NodeId>& dead) {
+  return dead.size() * 2 < layout.members.size();
+}
+
 /// Gives the places of the dead away, slot by slot.
 class Heirs {
  public:
-  /// `others`: members that are no heirs, but may be on the same hosts.
-  Heirs(const std::vector<Member>& members, const std::vector<Member>& others,
-        const Assignment& wanted)
-      : wanted_(wanted) {
+  /// Members of `parent` that are no heirs may be on the same hosts.
+  Heirs(const std::vector<Member>& members, const Layout& parent, const Assignment& wanted)
+      : wanted_(wanted), leaving_(leaving_members(parent)) {
     std::vector<Member> all = members;
-    all.insert(all.end(), others.begin(), others.end());
+    all.insert(all.end(), parent.members.begin(), parent.members.end());
     const std::vector<std::uint16_t> hosts = hosts_of(all);
     for (std::size_t i = 0; i < all.size(); ++i) host_[all[i].id] = hosts[i];
     for (const Member& member : members) {
@@ -50,7 +80,7 @@ class Heirs {
   }
 
   /// One that is not among `taken`, in that datacenter and on a host of its own if it can be; nil
-  /// when there is none.
+  /// when there is none. A leaving member is the last choice, unless it is wanted.
   NodeId pick(std::size_t slot, const std::string& datacenter,
               const std::vector<NodeId>& taken) const {
     const auto is_free = [&](const NodeId& id) { return !contains(taken, id); };
@@ -63,7 +93,12 @@ class Heirs {
     const auto is_good = [&](const NodeId& id) { return is_near(id) && is_free(id); };
     NodeId heir = pick_if(slot, is_best);
     if (heir.is_nil()) heir = pick_if(slot, is_good);
-    return heir.is_nil() ? pick_if(slot, is_free) : heir;
+    if (heir.is_nil()) heir = pick_if(slot, is_free);
+    if (!heir.is_nil()) return heir;
+    const auto last = std::find_if(leaving_.begin(), leaving_.end(), [&](const NodeId& id) {
+      return held_.contains(id) && is_free(id);
+    });
+    return last != leaving_.end() ? *last : NodeId{};
   }
 
  private:
@@ -73,7 +108,7 @@ class Heirs {
     }
     NodeId lightest;
     for (const auto& [id, held] : held_) {
-      if (!is_free(id)) continue;
+      if (!is_free(id) || contains(leaving_, id)) continue;
       const bool is_lighter = lightest.is_nil() ||
                               held * capacity_.at(lightest) < held_.at(lightest) * capacity_.at(id);
       if (is_lighter) lightest = id;
@@ -82,6 +117,7 @@ class Heirs {
   }
 
   const Assignment& wanted_;
+  const std::vector<NodeId> leaving_;
   std::map<NodeId, std::uint64_t> capacity_;
   std::map<NodeId, std::uint64_t> held_;
   std::map<NodeId, std::string> datacenter_;
@@ -108,10 +144,8 @@ Assignment empty_like(const Assignment& assignment, const std::vector<Member>& m
 
 /// The first newcomer that owns nothing, or null.
 const Member* idle_newcomer(const Layout& parent, const Layout& next) {
-  std::set<NodeId> owners;
-  for (const Assignment* group : {&next.assignment, &next.move.others}) {
-    for (const std::uint16_t owner : group->owners) owners.insert(group->members[owner]);
-  }
+  std::set<NodeId> owners = owners_of_any_slot(next.assignment);
+  owners.merge(owners_of_any_slot(next.move.others));
   const auto at = std::find_if(next.members.begin(), next.members.end(), [&](const Member& each) {
     return parent.find(each.id) == nullptr && !owners.contains(each.id);
   });
@@ -134,6 +168,35 @@ bool is_heir_free(const Groups& before, const Groups& after, const std::vector<N
     }
   }
   return true;
+}
+
+/// Nodes were joining, all of them are dead, and `planned` names no replacement.
+bool has_lost_all_joiners(const Layout& parent, const std::vector<NodeId>& dead,
+                          const Layout& planned) {
+  if (parent.move.stage != MoveStage::moving) return false;
+  std::vector<NodeId> joining = members_outside(parent, parent.assignment);
+  const std::vector<NodeId> idle = idle_members(parent);
+  std::erase_if(joining, [&](const NodeId& id) { return contains(idle, id); });
+  return !joining.empty() && missing_members(planned, parent).empty() &&
+         std::all_of(joining.begin(), joining.end(),
+                     [&](const NodeId& id) { return contains(dead, id); });
+}
+
+/// No member that was leaving has become an owner again.
+bool lets_members_leave(const Layout& parent, const Layout& next) {
+  const std::vector<NodeId> before = leaving_members(parent);
+  const std::vector<NodeId> after = leaving_members(next);
+  return std::all_of(before.begin(), before.end(), [&](const NodeId& id) {
+    return next.find(id) == nullptr || contains(after, id);
+  });
+}
+
+/// A layout that removes dead members, renumbered as the successor of `parent`.
+Layout rebased(Layout layout, const Layout& parent) {
+  layout.version = static_cast<LayoutVersion>(to_number(parent.version) + 1);
+  layout.parent = digest_of(parent);
+  layout.move.begun_from = parent.version;
+  return layout;
 }
 
 }  // namespace
@@ -159,7 +222,7 @@ Result<Layout> without_dead(const Layout& parent, const std::vector<NodeId>& dea
   next.assignment = empty_like(read, next.members);
   next.move.others = empty_like(parent.move.others, next.members);
   next.move.begun_from = parent.version;
-  Heirs heirs(next.members, parent.members, planned.assignment);
+  Heirs heirs(next.members, parent, planned.assignment);
   for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
     for (const NodeId& id : read.owner_ids(slot)) heirs.note(id);
   }
@@ -195,8 +258,33 @@ Result<Layout> without_dead(const Layout& parent, const std::vector<NodeId>& dea
   return next;
 }
 
+Result<Layout> after_removal(const Layout& parent, const std::vector<NodeId>& dead,
+                             const Layout& planned, const Ring* ring) {
+  if (parent.move.stage == MoveStage::settled) return without_dead(parent, dead, planned, ring);
+  if (!has_lost_all_joiners(parent, dead, planned)) {
+    auto next = without_dead(parent, dead, planned, ring);
+    if (next && lets_members_leave(parent, *next)) return next;
+  }
+  return without_dead(without_move(parent), dead, planned);
+}
+
+Result<Layout> removal_step(const Layout& parent, const std::vector<NodeId>& dead,
+                            const Layout& planned, const Ring* ring) {
+  auto after = after_removal(parent, dead, planned, ring);
+  if (!after || after->move.stage == parent.move.stage) return after;
+  if (has_majority_without(parent, dead)) return without_move(parent);
+  return rebased(std::move(*after), parent);
+}
+
 Status check_without_dead(const Layout& parent, const Layout& next, const Ring* ring) {
   const std::vector<NodeId> dead = missing_members(parent, next);
+  if (parent.move.stage != MoveStage::settled && next.move.stage == MoveStage::settled) {
+    if (has_majority_without(parent, dead) || next.move.begun_from != parent.version) {
+      return refuse("the move must end before dead members are removed");
+    }
+    const Layout ended = without_move(parent);
+    return check_without_dead(ended, rebased(next, ended));
+  }
   Layout allowed = successor_of(parent);
   std::erase_if(allowed.members, [&](const Member& member) { return contains(dead, member.id); });
   std::set<std::string> names;

@@ -37,6 +37,17 @@ Ballot read_ballot(ByteReader& in) {
   return ballot;
 }
 
+/// The step removes an idle member that is up while fewer than N owners are. It is the only node
+/// that could replace one that is declared dead, so it stays until the owners are back.
+bool removes_needed_spare(const ClusterView& view, const NodeId& self, const Layout& next) {
+  const Layout& layout = view.layout();
+  const auto is_up = [&](const NodeId& id) { return id == self || view.is_usable(id); };
+  const auto staying_up =
+      std::ranges::count_if(next.members, [&](const Member& member) { return is_up(member.id); });
+  return staying_up < layout.copies_max() &&
+         std::ranges::any_of(missing_members(layout, next), is_up);
+}
+
 }  // namespace
 
 MachineInputs LayoutElection::inputs() const {
@@ -162,12 +173,14 @@ std::optional<Layout> LayoutElection::own_wish() const {
         return member.id == identity_.id() || view_.is_usable(member.id);
       });
   if (first->id != identity_.id()) return std::nullopt;
-  return due_step(layout, [this](const NodeId& id) {
+  auto step = due_step(layout, [this](const NodeId& id) {
     const MemberState* state = membership_.find(id);
     if (state == nullptr) return MemberProgress{};
     return MemberProgress{state->layout, state->ready && !state->recovering, !state->has_leftovers,
                           state->has_left()};
   });
+  if (step && removes_needed_spare(view_, identity_.id(), *step)) return std::nullopt;
+  return step;
 }
 
 Instant LayoutElection::next_turn() const {

@@ -11,6 +11,23 @@
 #include "dynakv/protocol/store_keys.h"
 
 namespace dynakv {
+namespace {
+
+/// For a layout that both ends a move and removes dead members (dead_members.h): a place in the
+/// group of owners that was not read does not make a replica complete (rule 11).
+void note_newly_read_slots(const Ring& before, const ClusterView& view, Identity& identity) {
+  const auto self = before.index_of(identity.id());
+  if (!self) return;
+  for (const int n : view.layout().copy_counts()) {
+    for (std::size_t i = 0; i < kSlotCount; ++i) {
+      const auto slot = static_cast<Slot>(i);
+      const bool was_read = std::ranges::count(before.owners(slot, n), *self) != 0;
+      if (!was_read && view.ring().owns(identity.id(), slot, n)) identity.incomplete().add(slot);
+    }
+  }
+}
+
+}  // namespace
 
 Status LayoutKeeper::start(Now, Outbox&) {
   auto stored = store_.get(Space::node_state, kLayoutKey);
@@ -40,6 +57,9 @@ void LayoutKeeper::keep(Layout layout) {
   const bool is_current = view_.has_layout() && view_.version() >= begun_from;
   const std::shared_ptr<const Ring> before = is_current ? view_.shared_ring() : nullptr;
   const std::set<Copies> copies = copies_in(layout);
+  const bool cuts_move_short = is_current && begun_from == view_.version() &&
+                               view_.layout().move.stage != MoveStage::settled &&
+                               layout.move.stage == MoveStage::settled;
   if (view_.has_layout()) {
     for (const Member& member : view_.layout().members) {
       if (layout.find(member.id) == nullptr) left_.push_back(member.id);
@@ -47,6 +67,7 @@ void LayoutKeeper::keep(Layout layout) {
   }
   const bool is_moved = view_.adopt(std::move(layout), options_.ring_source);
   if (is_moved && to_number(begun_from) != 0) note_gained_slots(before.get(), copies);
+  if (cuts_move_short) note_newly_read_slots(*before, view_, identity_);
   has_new_places_ = is_moved || has_new_places_;
   has_new_copies_ =
       has_new_copies_ || std::any_of(copies.begin(), copies.end(),

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "dynakv/base/check.h"
 #include "dynakv/domain/bucket_copies.h"
 #include "dynakv/domain/datacenters.h"
 #include "dynakv/domain/dead_members.h"
@@ -27,7 +28,20 @@ constexpr std::size_t kStayingMin = 2;
 void LayoutChanger::schedule() {
   for (const PlannedChange& planned : plan_.layout_changes) {
     simulation_.at(planned.at, [this, &planned] { change(planned); });
+    if (planned.dead >= 0) schedule_change_before(planned);
   }
+}
+
+void LayoutChanger::schedule_change_before(const PlannedChange& death) {
+  Random random = Random(death.seed).stream("change before a death");
+  if (random.chance(1, 2)) return;
+  PlannedChange earlier;
+  earlier.at = std::max(death.at - milliseconds(random.between(1, 6000)), Instant{} + seconds(1));
+  earlier.client = death.client;
+  earlier.moved_percent = static_cast<std::uint32_t>(random.between(1, 100));
+  earlier.is_resize = random.chance(1, 4);
+  earlier.seed = random.next();
+  simulation_.at(earlier.at, [this, earlier] { change(earlier); });
 }
 
 std::optional<Layout> LayoutChanger::other_bucket(const Layout& present) {
@@ -143,8 +157,27 @@ std::optional<Layout> LayoutChanger::without_host(const Layout& present,
   Random random(planned.seed);
   Layout wanted;
   wanted.members = with_newcomers(present, random);
-  const auto next = without_dead(present, {dead->id}, wanted, simulation_.ring_of(present).get());
-  return next ? std::optional(*next) : std::nullopt;
+  const auto ring = simulation_.ring_of(present);
+  auto next = removal_step(present, {dead->id}, wanted, ring.get());
+  if (!next && wanted.members.size() > present.members.size()) {
+    // A joining node may have been left without slots.
+    next = removal_step(present, {dead->id}, present, ring.get());
+  }
+  // At every stage of a change, a dead member can be removed if N members survive.
+  DYNAKV_CHECK(next || present.members.size() <= static_cast<std::size_t>(present.copies_max()));
+  if (!next) return std::nullopt;
+  const bool only_settles = present.move.stage == MoveStage::switched && next->find(dead->id);
+  if (only_settles && !is_known_to_survivors(present, *dead)) return std::nullopt;
+  return std::move(*next);
+}
+
+bool LayoutChanger::is_known_to_survivors(const Layout& present, const Member& dead) const {
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    const SimNode& node = simulation_.node(i);
+    if (node.name() == dead.name || present.find_by_name(node.name()) == nullptr) continue;
+    if (!node.has_layout() || node.core().layout()->version < present.version) return false;
+  }
+  return true;
 }
 
 void LayoutChanger::change(const PlannedChange& planned) {
@@ -160,7 +193,9 @@ void LayoutChanger::change(const PlannedChange& planned) {
   StatusOperation operation;
   operation.next_layout = encode_layout(*next);
   // It may end at once, so it is known before it starts.
-  pending_.emplace(simulation_.next_operation(), calls_dead);
+  const bool is_first_step =
+      calls_dead && next->find_by_name(simulation_.node(planned.dead).name()) != nullptr;
+  pending_.emplace(simulation_.next_operation(), Pending{planned, is_first_step});
   simulation_.start(client, std::move(operation));
 }
 
@@ -169,7 +204,12 @@ bool LayoutChanger::take(const Reply& reply) {
   if (!change) return false;
   const bool has_failed = std::holds_alternative<ErrorReply>(reply.outcome);
   sometimes(SimSometimes::layout_change_failed, has_failed);
-  sometimes(SimSometimes::member_called_dead, change.mapped() && !has_failed);
+  const auto& [planned, is_first_step] = change.mapped();
+  sometimes(SimSometimes::member_called_dead, planned.dead >= 0 && !is_first_step && !has_failed);
+  if (is_first_step && !has_failed) {
+    simulation_.at(simulation_.now() + milliseconds(1),
+                   [this, second = planned] { this->change(second); });
+  }
   return true;
 }
 

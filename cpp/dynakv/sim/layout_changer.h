@@ -28,19 +28,27 @@ class LayoutChanger {
   bool take(const Reply& reply);
 
  private:
+  struct Pending {
+    PlannedChange planned;
+    /// It ends the move in progress; the dead member is removed next.
+    bool is_first_step = false;
+  };
+
+  /// Half of the deaths happen during another change.
+  void schedule_change_before(const PlannedChange& death);
   void change(const PlannedChange& planned);
   /// What the client wishes; nothing when that cannot be now.
   std::optional<Layout> other_bucket(const Layout& present);
   std::optional<Layout> other_owners(const Layout& present, const PlannedChange& planned);
   std::optional<Layout> other_copies(const Layout& present, const PlannedChange& planned);
   std::optional<Layout> without_host(const Layout& present, const PlannedChange& planned);
+  bool is_known_to_survivors(const Layout& present, const Member& dead) const;
   /// Members, and some of those that could be, in the order of their ids.
   std::vector<Member> with_newcomers(const Layout& present, Random& random) const;
 
   const Plan& plan_;
   Simulation& simulation_;
-  /// And whether it calls a node dead.
-  std::map<OperationId, bool> pending_;
+  std::map<OperationId, Pending> pending_;
   std::uint64_t count_ = 0;
 };
 

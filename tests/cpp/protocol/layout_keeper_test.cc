@@ -1,6 +1,9 @@
 // Which layouts a node adopts, and that it keeps them.
 #include "dynakv/protocol/layout_keeper.h"
 
+#include "dynakv/domain/dead_members.h"
+#include "dynakv/domain/next_layout.h"
+#include "dynakv/domain/slot_moves.h"
 #include "tests/cpp/support/machine_state.h"
 
 namespace dynakv::testing {
@@ -68,6 +71,21 @@ TEST_F(LayoutKeeperTest, ANewerLayoutOfTheClusterIsLearnedAndNoOther) {
   Counters counters;
   keeper_.add_to(counters);
   EXPECT_EQ(counters, (Counters{{"layouts_learned", 1}}));
+}
+
+TEST_F(LayoutKeeperTest, AComingOwnerThatReplacesADeadOneBeginsIncomplete) {
+  const Layout first = state_.layout_of(2);
+  const Layout moving =
+      with_move(first, next_layout(first, {*first.find_by_name("n0")}).value()).value();
+  ASSERT_TRUE(keeper_.adopt(first).has_value());
+  ASSERT_TRUE(keeper_.learn(encode_layout(moving)));
+  IncompleteSlots& incomplete = state_.identity.incomplete();
+  const SlotSet gained = incomplete.slots();
+  ASSERT_TRUE(gained.any());
+  for (std::size_t slot = 0; slot < kSlotCount; ++slot) incomplete.remove(static_cast<Slot>(slot));
+  const auto forced = removal_step(moving, {first.find_by_name("n1")->id}, Layout{});
+  ASSERT_TRUE(keeper_.learn(encode_layout(forced.value())));
+  EXPECT_EQ(incomplete.slots(), gained);
 }
 
 TEST_F(LayoutKeeperTest, NobodyJoinsWithoutBeingToldTo) {
