@@ -195,7 +195,7 @@ class LocalCluster(ClusterWaits):
         with self._observer() as client:  # it can join when the members have heard of it
             self.wait_until(
                 lambda: any(
-                    peer.name == node.name
+                    peer.id == node.member.id
                     for status in client.admin.status()
                     for peer in status.peers
                 ),

@@ -42,7 +42,9 @@ def missing_peers(statuses: Sequence[NodeStatus], running: set[str]) -> str:
         if status.recovering:
             return f"{status.name} recovers what it lost"
         for peer in status.peers:
-            if peer.name in running and (peer.state != "alive" or not peer.connected):
+            # A removed node keeps its name, which a running one may have taken since.
+            is_running = peer.name in running and peer.state != "left"
+            if is_running and (peer.state != "alive" or not peer.connected):
                 link = "connected" if peer.connected else "not connected"
                 return f"{peer.name} is {peer.state} to {status.name}, {link}"
     return ""

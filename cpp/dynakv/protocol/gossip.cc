@@ -331,6 +331,11 @@ void Gossip::merge(Now now, MembershipDelta delta) {
     }
     return true;
   });
+  // A removed node keeps its name, for status and logs.
+  for (MemberState& state : delta.states) {
+    const MemberState* known = state.has_left() ? membership_.find(state.at.id) : nullptr;
+    if (known != nullptr && state.name.empty()) state.name = known->name;
+  }
   const Membership::News news = membership_.merge(delta);
   for (const NodeId& id : news.changed) {
     store_.put(Space::node_state, member_key(id), encode_member_state(*membership_.find(id)));

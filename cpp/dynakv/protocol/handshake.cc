@@ -42,7 +42,8 @@ Status Handshake::check(const Greeter& self, const Hello& hello) const {
     return fail(ErrorCode::auth, "a client cannot be dialled");
   }
   if (!peer().is_nil() && hello.sender != peer()) {
-    return fail(ErrorCode::auth, "another node answers at the address of " + to_string(peer()));
+    return fail(ErrorCode::auth, "another node answers at this address: '" + printable(hello.name) +
+                                     "', whose id is not the expected one");
   }
   return {};
 }
