@@ -30,6 +30,7 @@ from dynakv._cluster import LocalCluster
 from dynakv._codecs import Codec, bytes_codec, json_codec, str_codec
 from dynakv._config import NodeConfig
 from dynakv._core import Context, Layout, Member
+from dynakv._data_loss import DataLoss, DataLossWarning
 from dynakv._exceptions import (
     ArgumentTypeError,
     AuthError,
@@ -98,6 +99,8 @@ __all__ = [
     "Context",
     "ContextError",
     "CorruptionError",
+    "DataLoss",
+    "DataLossWarning",
     "DiskFull",
     "Dot",
     "DynakvError",

@@ -28,6 +28,7 @@ from dynakv._merkle import Asking, Result, SlotComparison, compare_slot, uneven_
 from dynakv._plan import Newcomer, Plan
 from dynakv._requests import BucketProperties
 from dynakv._status import NodeStatus, Placement, members_near, node_status, placement
+from dynakv._status import PeerStatus as PeerStatus  # pickles of release 8691680 name it here
 from dynakv._tombstones import TombstoneReport, tombstone_report
 from dynakv._user_admin import UserAdmin
 
@@ -177,7 +178,8 @@ class Admin(UserAdmin):
         when it holds nothing any more. ``kv.layout.stage`` says how far it is.
 
         The places of nodes that are called dead go to others at once. Those copy what is missing
-        (`NodeStatus.recovering`), and so each slot soon has all its copies again.
+        (`NodeStatus.recovering`), and so each slot soon has all its copies again. This works at
+        any stage of another change, which may be given up for it (`Plan.cancels_change`).
 
         Parameters
         ----------
@@ -197,6 +199,11 @@ class Admin(UserAdmin):
             Slots are on the move already, or a node that is called dead answers.
         QuorumTimeout
             A majority of the nodes must agree, and too few answered. The move may still come.
+
+        Warns
+        -----
+        DataLossWarning
+            The dead nodes held the last replica of some slots; see `Plan.data_loss`.
 
         Examples
         --------
@@ -224,7 +231,8 @@ class Admin(UserAdmin):
         Returns
         -------
         list[str]
-            What is waited for, node by node; empty when all slots are where they belong.
+            What is waited for, node by node; empty when all slots are where they belong. If a node
+            is down, cut off or out of disk space, the last entries say so and name the remedies.
 
         Examples
         --------

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+import time
+import warnings
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace as replace_fields
 
-from dynakv._bucket_changes import Steps, newest_layout, propose
+from dynakv._bucket_changes import LAYOUT_PATIENCE_S, Steps, newest_layout, propose
 from dynakv._core import Layout, Member
-from dynakv._exceptions import ConfigError
-from dynakv._plan import Newcomer, Plan, plan
-from dynakv._status import NodeStatus
+from dynakv._data_loss import DataLossWarning, data_loss
+from dynakv._exceptions import ConfigError, DynakvError, QuorumTimeout, RequestTimeout
+from dynakv._obstacles import down_members, listed, obstacles, spare_nodes
+from dynakv._plan import Newcomer, Plan, name_of, plan
+from dynakv._status import NodeStatus, node_status
 
 
 def plan_change(
@@ -26,16 +30,17 @@ def plan_change(
     """Plan a change in which newcomers are nodes that run, as the members know them."""
     statuses = list(statuses)
     known = {
-        peer.name: Member(peer.id, peer.name, peer.address, peer.zone, peer.capacity)
-        for status in statuses
-        for peer in status.peers
-        if not peer.in_layout and peer.state == "alive"
+        name: Member(peer.id, name, peer.address, peer.zone, peer.capacity)
+        for name, peer in spare_nodes(statuses).items()
     }
+    members = {member.name: member for member in layout.members}
 
     def find(newcomer: Newcomer) -> Member:
-        name = newcomer.name if isinstance(newcomer, Member) else newcomer
+        name = name_of(newcomer)
         if name in known:
             return known[name]
+        if name in members:
+            return members[name]
         raise ConfigError(
             f"no node {name!r} has come to the cluster yet; start it with the address of a member: "
             f"dynakv serve --name {name} --contact HOST:PORT"
@@ -50,7 +55,15 @@ def plan_change(
         zone=zone,
         dead=dead,
     )
-    return replace_fields(planned, copy_bytes=copy_bytes(layout, statuses))
+    return with_statuses(planned, statuses)
+
+
+def with_statuses(planned: Plan, statuses: Sequence[NodeStatus]) -> Plan:
+    """Add what only the nodes know to a plan: the size of a slot, and incomplete replicas."""
+    layout, losses = planned.before, planned.data_loss
+    if any(status.incomplete_slots for status in statuses):
+        losses = data_loss(layout, [member.name for member in planned.dead], statuses)
+    return replace_fields(planned, copy_bytes=copy_bytes(layout, statuses), data_loss=losses)
 
 
 def copy_bytes(layout: Layout, statuses: Iterable[NodeStatus]) -> float:
@@ -62,6 +75,13 @@ def copy_bytes(layout: Layout, statuses: Iterable[NodeStatus]) -> float:
 
 
 def missing_moves(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]:
+    """Return the unfinished work of each node, then any obstacles to it with their remedies."""
+    statuses = list(statuses)
+    work = unfinished_work(layout, statuses)
+    return work + obstacles(layout, statuses) if work else []
+
+
+def unfinished_work(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]:
     """Say what keeps slots from being where the layout wants them, node by node."""
     missing = []
     for status in statuses:
@@ -79,27 +99,94 @@ def missing_moves(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]:
 
 def begin_change(latest: Callable[[], Layout], planned: Plan, *, force: bool) -> Steps[Layout]:
     """Have a layout chosen in which the change that was planned begins."""
-    return (
-        _remove_dead(latest, planned, force=force) if planned.dead else _begin_move(latest, planned)
-    )
-
-
-def _remove_dead(latest: Callable[[], Layout], planned: Plan, *, force: bool) -> Steps[Layout]:
+    if not planned.dead:
+        return _begin_move(latest, planned)
     dead, before = planned.dead, planned.before.members
     if len(dead) * 2 >= len(before) and not force:
         raise ConfigError(
             f"{len(dead)} of {len(before)} members are called dead, so no majority is left. If one "
-            "of them still runs somewhere, there are two clusters from then on. Use force if you "
-            "know that they are gone for ever"
+            "of them still runs somewhere, there are two clusters from then on. Use --force "
+            "(force=True) if you know that they are permanently lost"
+            + "".join(f"; {loss}" for loss in planned.data_loss)
         )
+    if lost := [str(loss) for loss in planned.data_loss if loss.slots_lost]:
+        warnings.warn("; ".join(lost), DataLossWarning, stacklevel=3)
+    return _remove_dead(latest, planned)
+
+
+def _remove_dead(latest: Callable[[], Layout], planned: Plan) -> Steps[Layout]:
+    layout = yield from newest_layout(latest)
     while True:
-        layout = yield from newest_layout(latest)
-        left = [member for member in dead if member.id in _ids(layout)]
+        left = [member for member in planned.dead if member.id in _ids(layout)]
         if not left:
             return layout
-        chosen = (yield propose(layout.without_dead(left, planned.after))).take_layout()
-        if not _ids(chosen) & {member.id for member in dead}:
-            return chosen
+        step = layout._removal_step(left, planned.after)
+        only_ends_move = left[0].id in _ids(step)
+        if only_ends_move and not (yield from _may_end_move(latest, layout, left)):
+            layout = latest()
+        else:
+            layout = yield from _choose(layout, step)
+
+
+def _may_end_move(
+    latest: Callable[[], Layout], layout: Layout, dead: Sequence[Member]
+) -> Steps[bool]:
+    """Check the step that ends a move before the dead are removed; False: the layout is outdated.
+
+    The nodes cannot check it, because the step does not name the dead.
+    """
+    begun = time.monotonic()
+    names = {member.name for member in dead}
+    while True:
+        statuses = yield from _statuses(layout)
+        if latest().version > layout.version:
+            return False
+        down = down_members(layout, statuses)
+        if alive := sorted(names.difference(down)):
+            raise ConfigError(
+                f"{alive[0]!r} is not dead, it answers; let it leave, and it hands over what it has"
+            )
+        if layout.stage != "switched":
+            return True
+        # A survivor that has not heard of the switch would go on reading from the old owners.
+        if names != set(down):
+            raise ConfigError(
+                "the change in progress must end first, which needs every surviving member: "
+                f"{obstacles(layout, statuses)[0]}"
+            )
+        behind = [
+            status.name
+            for status in statuses
+            if status.name not in names and status.layout_version < layout.version
+        ]
+        if not behind:
+            return True
+        if time.monotonic() - begun > LAYOUT_PATIENCE_S:
+            raise RequestTimeout(
+                f"the change in progress must end first, but {listed(behind)} did not confirm "
+                f"layout {layout.version}; check dynakv status, and try again"
+            )
+
+
+def _statuses(layout: Layout) -> Steps[list[NodeStatus]]:
+    members = layout.members
+    ids = [member.id for member in members]
+    batch = yield lambda native, timeout, tag: native.status(ids, b"", b"", min(timeout, 1.0), tag)
+    return [node_status(*each) for each in zip(members, batch.take_statuses(), strict=True)]
+
+
+def _choose(layout: Layout, successor: Layout) -> Steps[Layout]:
+    """Propose a successor; if too few members answer, the error says what to do about them."""
+    try:
+        return (yield propose(successor)).take_layout()
+    except QuorumTimeout as error:
+        _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+        raise
+
+
+def _add_advice(error: DynakvError, advice: Sequence[str]) -> None:
+    error.message = "; ".join([error.message, *advice])
+    error.args = (error.message,)
 
 
 def _ids(layout: Layout) -> set[str]:
@@ -112,7 +199,13 @@ def _begin_move(latest: Callable[[], Layout], planned: Plan) -> Steps[Layout]:
         layout = yield from newest_layout(latest)
         if _ids(layout) != _ids(planned.before):
             raise ConfigError("nodes have joined or left since this was planned; plan it again")
-        chosen = (yield propose(layout.with_move(planned.after))).take_layout()
+        try:
+            moving = layout.with_move(planned.after)
+        except ConfigError as error:
+            if layout.stage in ("moving", "switched"):
+                _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+            raise
+        chosen = yield from _choose(layout, moving)
         # The first steps may have been taken already.
         if chosen.stage != "settled" and members <= _ids(chosen):
             return chosen
@@ -121,7 +214,13 @@ def _begin_move(latest: Callable[[], Layout], planned: Plan) -> Steps[Layout]:
 def give_up_move(latest: Callable[[], Layout]) -> Steps[Layout]:
     """Have a layout chosen in which the owners stay who they were."""
     while True:
-        wish = (yield from newest_layout(latest)).without_move()
-        chosen = (yield propose(wish)).take_layout()
+        layout = yield from newest_layout(latest)
+        try:
+            wish = layout.without_move()
+        except ConfigError as error:
+            if layout.stage != "settled":
+                _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+            raise
+        chosen = yield from _choose(layout, wish)
         if chosen == wish:
             return chosen

@@ -5,13 +5,15 @@ from __future__ import annotations
 import hashlib
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from typing import TypeVar
 
 from dynakv import _core
 from dynakv._arguments import bucket_name
 from dynakv._core import Layout, Member
+from dynakv._data_loss import DataLoss, data_loss
 from dynakv._exceptions import ArgumentTypeError, ConfigError
+from dynakv._obstacles import replicas_max
 
 Newcomer = str | Member
 Named = TypeVar("Named", bound=Newcomer)
@@ -63,6 +65,8 @@ class Plan:
     copy_bytes : float
         Bytes of one copy of a slot, on average, as the nodes estimate them. 0: nobody was asked.
         `Admin.plan` asks.
+    data_loss : tuple of DataLoss
+        The buckets that lose data with the `dead` members, the largest loss first.
     """
 
     before: Layout
@@ -75,6 +79,12 @@ class Plan:
     sharing_zone: int
     dead: tuple[Member, ...] = ()
     copy_bytes: float = 0
+    data_loss: tuple[DataLoss, ...] = ()
+
+    @property
+    def cancels_change(self) -> bool:
+        """Whether the change in progress is given up so that the dead can be removed."""
+        return bool(self.dead) and self.before.stage == "moving" != self.after.stage
 
     @property
     def moved_bytes(self) -> int:
@@ -87,7 +97,20 @@ class Plan:
 
     def __repr__(self) -> str:
         before, after = len(self.before.members), len(self.after.members)
-        return f"<Plan from {before} to {after} members: {self.moved:,} copies of slots move>"
+        losses = "".join(f"; {loss}" for loss in self.data_loss if loss.slots_lost)
+        moves = f"{self.moved:,} copies of slots move"
+        return f"<Plan from {before} to {after} members: {moves}{losses}>"
+
+
+def _restore_plan(planned: Plan, state: list[object]) -> None:
+    """Unpickle a plan; those of earlier releases lack the last fields."""
+    values = [*state, *(each.default for each in fields(Plan)[len(state) :])]
+    for each, value in zip(fields(Plan), values, strict=True):
+        object.__setattr__(planned, each.name, value)
+
+
+# In Python 3.11.2, dataclass() replaces a method of this name in the class body.
+Plan.__setstate__ = _restore_plan  # type: ignore[attr-defined]
 
 
 def plan(
@@ -122,6 +145,7 @@ def plan(
     dead : iterable of str
         Nodes that are gone for ever. All that they held is copied from the other owners. Their
         places go to others at once, so only `join`, and `replace` of dead nodes, go with it.
+        They can be removed during another change; see `Plan.cancels_change`.
 
     Raises
     ------
@@ -137,7 +161,8 @@ def plan(
     True
     """
     members = {member.name: member for member in layout.members}
-    gone, leaving = _names("dead", dead), _names("leave", leave)
+    gone = list(dict.fromkeys(_names("dead", dead)))
+    leaving, joining = _names("leave", leave), _names("join", join)
     others = [*leaving, *(replace or ()), *(capacity or ()), *(zone or ())]
     if gone and any(name in members and name not in gone for name in others):
         raise ConfigError("the places of dead nodes go to others first; plan the rest after that")
@@ -151,26 +176,66 @@ def plan(
     def add(newcomer: Newcomer, like: Member | None = None) -> None:
         member = newcomer if isinstance(newcomer, Member) else _stand_in(layout, newcomer, like)
         if member.name in members:
-            raise ConfigError(f"the layout has a member {member.name!r} already")
+            raise ConfigError(f"the layout has a member {member.name!r} already{_busy(layout)}")
         members[member.name] = member
 
+    def add_unless_present(newcomer: Newcomer, like: Member | None = None) -> None:
+        # The change that a death interrupted may have added it already.
+        if not (gone and layout.stage != "settled" and name_of(newcomer) in members):
+            add(newcomer, like)
+
     for name in leaving:
-        remove(name)
+        if name not in gone:
+            remove(name)
     buried = tuple(members[name] for name in gone if name in members)
     for name, newcomer in (replace or {}).items():
-        add(newcomer, remove(name))
+        add_unless_present(newcomer, remove(name))
     for name in gone:
         if name not in (replace or ()):
             remove(name)
-    for newcomer in _names("join", join):
-        add(newcomer)
+    for newcomer in joining:
+        add_unless_present(newcomer)
     zones, capacities = zone or {}, capacity or {}
     for name in {**zones, **capacities}:
         old = remove(name)
         place = zones.get(name, old.zone), capacities.get(name, old.capacity)
         members[name] = Member(old.id, name, old.address, *place)
-    fields = _core.plan_layout(layout, list(members.values()), buried)
-    return Plan(before=layout, **fields, dead=buried)
+    wanted = list(members.values())
+    if gone:
+        named = {name_of(each) for each in (*joining, *(replace or {}).values())}
+        wanted = _owners_after_deaths(layout, wanted, named)
+    planned = _core.plan_layout(layout, wanted, buried)
+    return Plan(before=layout, **planned, dead=buried, data_loss=data_loss(layout, gone))
+
+
+def _busy(layout: Layout) -> str:
+    if layout.stage == "settled":
+        return ""
+    return "; a change is in progress, and dynakv cluster wait shows what it waits for"
+
+
+def name_of(newcomer: Newcomer) -> str:
+    """Return the name of a new node."""
+    return newcomer.name if isinstance(newcomer, Member) else newcomer
+
+
+def _owners_after_deaths(layout: Layout, survivors: list[Member], named: set[str]) -> list[Member]:
+    """Return the survivors that are to own slots: those that were leaving only if needed."""
+    needed = replicas_max(layout)
+    if len(survivors) < needed:
+        raise ConfigError(
+            f"N={needed} needs as many nodes, but only {len(survivors)} would be left; start "
+            f"{needed - len(survivors)} more (dynakv serve --contact HOST:PORT) and name each "
+            "with --join in the same change"
+        )
+    if layout.stage == "settled":
+        return survivors
+    final = layout.other_slot_owners if layout.stage == "moving" else layout.slot_owners
+    widest = max(("", *layout.buckets), key=lambda name: layout.properties(name.encode())["n"])
+    owners = named.union(*final(widest.encode()))
+    staying = [member for member in survivors if member.name in owners]
+    leaving = [member for member in survivors if member.name not in owners]
+    return staying + leaving[: max(0, needed - len(staying))]
 
 
 def survival_of(layout: Layout, bucket: str) -> list[Loss]:

@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 import dynakv
+from dynakv._obstacles import obstacles
 from dynakv._reading import by_name
 from dynakv.cli._output import (
     At,
@@ -160,3 +161,5 @@ def _report(client: dynakv.Client, layout: dynakv.Layout, timeout: float, *, as_
     _print(client.layout, as_json=as_json, without=without)
     if without and not as_json:
         say(f"{', '.join(without)} will hear of it when they are back", stderr=True)
+    if without and not as_json and layout.stage == "moving":
+        say("; ".join(["n cannot change until then", *obstacles(layout, nodes)]), stderr=True)

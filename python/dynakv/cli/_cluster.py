@@ -9,8 +9,10 @@ from pathlib import Path
 from typing import Annotated, Any
 
 import typer
+from rich.filesize import decimal
 
 import dynakv
+from dynakv._member_changes import missing_moves
 from dynakv._ownership import Ownership, fair_shares, ownership
 from dynakv._reading import by_name
 from dynakv.cli._doctor import examine
@@ -41,6 +43,8 @@ def _health(node: dynakv.NodeStatus, nodes: Sequence[dynakv.NodeStatus] = ()) ->
         peers = (peer for other in nodes for peer in other.peers if peer.id == node.id)
         seconds = max((peer.silent_for for peer in peers), default=0.0)
         return f"down{f' for {_span(seconds)}' if seconds else ''} ({node.error})"
+    if node.counters.get("node.disk_full"):
+        return "disk full"
     if node.recovering:
         return "recovering"
     return "ready" if node.ready else "up, not ready"
@@ -74,8 +78,47 @@ def _seen(nodes: list[dynakv.NodeStatus], node_id: str) -> str:
 
 def _others(nodes: list[dynakv.NodeStatus]) -> list[dynakv.PeerStatus]:
     """Return the nodes that are known but own nothing."""
-    found = {peer.id: peer for node in nodes for peer in node.peers if not peer.in_layout}
-    return sorted(found.values(), key=lambda peer: by_name(peer.name))
+    peers = [peer for node in nodes for peer in node.peers if not peer.in_layout]
+    # Older releases forget the name of a removed node, and report its id instead.
+    peers.sort(key=lambda peer: peer.name != peer.id)
+    return sorted({peer.id: peer for peer in peers}.values(), key=lambda peer: by_name(peer.name))
+
+
+def _shown_others(nodes: list[dynakv.NodeStatus]) -> list[dynakv.PeerStatus]:
+    """Return one non-member for each name that no member has, a running one if there is one."""
+    shown: dict[str, dynakv.PeerStatus] = {}
+    members = {node.name for node in nodes}
+    for peer in _others(nodes):
+        is_named = peer.name != peer.id and peer.name not in members
+        if is_named and (peer.name not in shown or peer.state != "left"):
+            shown[peer.name] = peer
+    return list(shown.values())
+
+
+def _disk_warning(node: dynakv.NodeStatus) -> str:
+    free, total = (node.counters.get(f"node.disk_{name}_bytes", 0) for name in ("free", "total"))
+    space = f" ({decimal(free)} of {decimal(total)} free)" if total else ""
+    if node.counters.get("node.disk_full"):
+        return f"{node.name}: disk full{space}; it refuses puts until space is freed"
+    return f"{node.name}: low disk space{space}" if node.counters.get("node.disk_low") else ""
+
+
+def _print_summary(
+    layout: dynakv.Layout, nodes: list[dynakv.NodeStatus], pending: Sequence[str]
+) -> None:
+    up = sum(node.state == "up" for node in nodes)
+    full = sum(bool(node.counters.get("node.disk_full")) for node in nodes)
+    hints = sum(node.hints_pending for node in nodes)
+    disks = f", {full} with a full disk" if full else ""
+    away = f"; {hints:,} hints wait for their owners" if hints else ""
+    say(f"{up} of {len(nodes)} are up{disks}; layout {layout.version}{away}")
+    for warning in filter(None, map(_disk_warning, nodes)):
+        say(warning)
+    if pending:
+        is_settled = layout.stage == "settled"
+        say("pending:" if is_settled else f"a change is in progress (stage {layout.stage}):")
+        for line in pending:
+            say(f"  {line}")
 
 
 def _copies_left(
@@ -95,15 +138,19 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     version = layout.version
     copies = _copies_left(layout, nodes)
     up = sum(node.state == "up" for node in nodes)
+    pending = missing_moves(layout, nodes)
     if as_json:
         members = [
             asdict(node)
             | {"hints_pending": node.hints_pending, "incomplete_slots": len(node.incomplete_slots)}
+            | {name: bool(node.counters.get(f"node.{name}")) for name in ("disk_full", "disk_low")}
             for node in nodes
         ]
         others = [asdict(peer) for peer in _others(nodes)]
         data = {"layout_version": version, "up": up, "members": members, "non_members": others}
-        print_data(data | {"copies_left": copies})
+        change = {"stage": layout.stage, "moves_left": pending}
+        warnings = [warning for warning in map(_disk_warning, nodes) if warning]
+        print_data(data | {"copies_left": copies, **change, "warnings": warnings})
         return
     print_table(
         [
@@ -133,12 +180,10 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         ]
         + [
             [peer.name, peer.address, "", "no member", _seen(nodes, peer.id), "", "", "", ""]
-            for peer in _others(nodes)
+            for peer in _shown_others(nodes)
         ],
     )
-    hints = sum(node.hints_pending for node in nodes)
-    away = f"; {hints:,} hints wait for their owners" if hints else ""
-    say(f"{up} of {len(nodes)} are up; layout {version}{away}")
+    _print_summary(layout, nodes, pending)
     for n, slots in copies.items():
         for left, count in slots.items():
             if left < n:

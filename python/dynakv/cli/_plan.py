@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import shlex
 import time
+import warnings
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
-from dataclasses import replace as replace_fields
 from typing import Annotated, TypeVar
 
 import typer
@@ -14,7 +15,9 @@ from rich.filesize import decimal
 
 import dynakv
 from dynakv._clock import monotonic
-from dynakv._member_changes import copy_bytes, missing_moves
+from dynakv._data_loss import DataLossWarning
+from dynakv._member_changes import copy_bytes, unfinished_work, with_statuses
+from dynakv._obstacles import down_members, listed, obstacles
 from dynakv._reading import by_name
 from dynakv.cli._output import (
     At,
@@ -55,6 +58,18 @@ _Dead = Annotated[
     typer.Option("--dead", metavar="NODE", help="A node that is gone for ever."),
 ]
 
+_StallTimeout = Annotated[
+    float,
+    typer.Option(
+        "--stall-timeout",
+        metavar="SECONDS",
+        min=0,
+        help="Fail after this long without progress while a node is down, cut off or out of disk "
+        "space; 0 waits indefinitely.",
+    ),
+]
+
+_STALL_TIMEOUT_S = 30.0
 _LOOK_EVERY_S = 0.2
 _TELL_EVERY_S = 1.0
 
@@ -105,8 +120,11 @@ def plan(
         zone=_pairs("--zone NODE=ZONE", zone, str),
         dead=dead or (),
     )
-    planned = replace_fields(planned, copy_bytes=copy_bytes(layout, statuses))
+    planned = with_statuses(planned, statuses)
     (_print_as_data if as_json else _print)(planned)
+    if _down_and_not_dead(planned, statuses):
+        _tell(["warning: the change cannot finish while a member is down"])
+        _tell(obstacles(layout, statuses)[:1])
 
 
 @app.command()
@@ -127,13 +145,14 @@ def change(
     ] = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
+    stall_timeout: _StallTimeout = _STALL_TIMEOUT_S,
     as_json: Json = False,
 ) -> None:
     """Change the members: copies of slots begin to move, while requests go on.
 
     A new node must run and know the cluster (dynakv serve --contact). A node that leaves ends by
     itself when it holds nothing any more. The places of dead nodes go to others at once, which copy
-    what is missing. Ctrl-C ends only the waiting.
+    what is missing; --dead also works during another change. Ctrl-C ends only the waiting.
     """
     with connect(at, timeout) as client:
         planned = client.admin.plan(
@@ -144,16 +163,47 @@ def change(
             zone=_pairs("--zone NODE=ZONE", zone, str),
             dead=dead or (),
         )
-        client.admin.commit(planned, force=force, timeout=timeout)
+        if wait and stall_timeout and (leave or replace) and not dead:
+            _check_handover(planned, client.admin.status())
+        try:
+            with warnings.catch_warnings(action="ignore", category=DataLossWarning):
+                client.admin.commit(planned, force=force, timeout=timeout)
+        except dynakv.QuorumTimeout:  # the change may still be chosen
+            _tell(_consequences(planned))
+            raise
+        for line in _consequences(planned):
+            say(line, stderr=as_json)
         if not as_json:
             say(f"{_amount(planned)} are on the move")
         if wait:
-            _wait(client, tells=not as_json)
+            _wait(client, stall_timeout, tells=not as_json)
+        else:
+            statuses = client.admin.status()
+            _tell(obstacles(client.layout, statuses))
         layout = client.layout
         if as_json:
-            print_data({"moved": planned.moved, "stage": layout.stage, "version": layout.version})
+            state = {"moved": planned.moved, "stage": layout.stage, "version": layout.version}
+            print_data(state | _consequences_as_data(planned))
         elif wait:
             say("all slots are where they belong")
+
+
+def _down_and_not_dead(planned: dynakv.Plan, statuses: Sequence[dynakv.NodeStatus]) -> list[str]:
+    dead = {member.name for member in planned.dead}
+    return [name for name in down_members(planned.before, statuses) if name not in dead]
+
+
+def _check_handover(planned: dynakv.Plan, statuses: Sequence[dynakv.NodeStatus]) -> None:
+    """Refuse to wait for a node that is down to hand over its data."""
+    staying = {member.name for member in planned.after.members}
+    down = [name for name in _down_and_not_dead(planned, statuses) if name not in staying]
+    if down:
+        options = " ".join(f"--dead {shlex.quote(name)}" for name in down)
+        raise dynakv.ConfigError(
+            "a node that leaves must hand over its data, but there is no answer from "
+            f"{listed(down)}; nothing was changed. Restart it or, if it is permanently lost, add "
+            f"{options} to this command"
+        )
 
 
 @app.command("give-up")
@@ -170,30 +220,77 @@ def give_up(*, at: At = "127.0.0.1:7400", timeout: Timeout = 10.0, as_json: Json
 
 @app.command("wait")
 @reports_errors
-def wait_for_moves(*, at: At = "127.0.0.1:7400", timeout: Timeout = 5.0) -> None:
+def wait_for_moves(
+    *,
+    at: At = "127.0.0.1:7400",
+    timeout: Timeout = 5.0,
+    stall_timeout: _StallTimeout = _STALL_TIMEOUT_S,
+) -> None:
     """Wait until all slots are where they belong, and tell what is missing meanwhile."""
     with connect(at, timeout) as client:
-        _wait(client, tells=True)
+        _wait(client, stall_timeout, tells=True)
     say("all slots are where they belong")
 
 
-def _wait(client: dynakv.Client, *, tells: bool) -> None:
+def _wait(client: dynakv.Client, stall_timeout: float, *, tells: bool) -> None:
     estimate = Estimate()
-    told_at = monotonic()
+    told_at = progress_at = monotonic()
+    progress: object = None
+    told: list[str] = []
     while True:
         # A client hears of newer layouts from those that it asks.
         statuses = client.admin.status()
-        missing = missing_moves(client.layout, statuses)
-        if not missing:
+        layout, now = client.layout, monotonic()
+        work = unfinished_work(layout, statuses)
+        if not work:
             return
-        left = sum(status.counters.get("slots_to_copy", 0) for status in statuses)
-        seconds = estimate.seconds_left(monotonic(), left)
-        if tells and monotonic() - told_at >= _TELL_EVERY_S:
-            size = decimal(round(left * copy_bytes(client.layout, statuses)))
-            rest = f"; about {size} and {seconds:.0f} s of copying left" if seconds and left else ""
-            say(", ".join(missing) + rest, stderr=True)
-            told_at = monotonic()
+        causes = obstacles(layout, statuses)
+        left = _total(statuses, "slots_to_copy")
+        records = _total(statuses, "recovered_records") + _total(statuses, "handed_over")
+        if not causes or progress != (layout.version, left, records):
+            progress, progress_at = (layout.version, left, records), now
+        elif stall_timeout and now - progress_at >= stall_timeout:
+            raise dynakv.RequestTimeout(
+                f"the change made no progress for {stall_timeout:g} s, and is still pending: "
+                + "; ".join(causes)
+            )
+        seconds = estimate.seconds_left(now, left)
+        if now - told_at >= _TELL_EVERY_S:
+            if tells and not (causes and causes == told):
+                rest = ""
+                if seconds and left and not causes:
+                    size = decimal(round(left * copy_bytes(layout, statuses)))
+                    rest = f"; about {size} and {seconds:.0f} s of copying left"
+                _tell([", ".join(work) + rest])
+            if causes != told:
+                _tell(causes)
+            told, told_at = causes, now
         time.sleep(_LOOK_EVERY_S)
+
+
+def _total(statuses: Sequence[dynakv.NodeStatus], counter: str) -> int:
+    return sum(status.counters.get(counter, 0) for status in statuses)
+
+
+def _tell(lines: Sequence[str]) -> None:
+    for line in lines:
+        say(line, stderr=True)
+
+
+def _consequences(planned: dynakv.Plan) -> list[str]:
+    """Return what declaring members dead costs."""
+    lines = [f"{'DATA LOSS' if x.slots_lost else 'warning'}: {x}" for x in planned.data_loss]
+    if planned.cancels_change:
+        lines.append(
+            "this cancels the change in progress; afterwards, check dynakv ring and repeat "
+            "whatever part of it is still needed"
+        )
+    return lines
+
+
+def _consequences_as_data(planned: dynakv.Plan) -> dict[str, object]:
+    losses = [asdict(loss) | {"fraction_lost": loss.fraction_lost} for loss in planned.data_loss]
+    return {"data_loss": losses, "cancels_change": planned.cancels_change}
 
 
 def _amount(planned: dynakv.Plan) -> str:
@@ -214,6 +311,7 @@ def _print_as_data(planned: dynakv.Plan) -> None:
             "heaviest": {"name": planned.heaviest, "slots_above_share": planned.excess},
             "slots_sharing_zone": planned.sharing_zone,
             "survival": [asdict(loss) for loss in planned.survival()],
+            **_consequences_as_data(planned),
         }
     )
 
@@ -244,3 +342,5 @@ def _print(planned: dynakv.Plan) -> None:
             for loss in planned.survival()
         ],
     )
+    for line in _consequences(planned):
+        say(line)
