@@ -16,6 +16,7 @@ from dynakv._config import NodeConfig
 from dynakv._core import Member
 from dynakv._exceptions import ClosedError, ConfigError, DynakvError
 from dynakv._lifecycle import close_at_exit, fill_standard_streams
+from dynakv._shards import check_node_directory
 from dynakv._status import NodeStatus, node_status
 
 # Which running node of this process has which data directory.
@@ -62,7 +63,7 @@ class Node:
         ------
         ConfigError
             An option cannot be used; the address or the data directory is in use; the directory
-            belongs to another node.
+            belongs to another node, or was written with another ``shards`` setting.
         StorageError, CorruptionError
             The store cannot be opened.
         """
@@ -76,6 +77,7 @@ class Node:
                 f"data directory {directory} is in use in this process by {holder!r}; call its "
                 "stop(), or leave its with block, or choose another directory"
             )
+        check_node_directory(config)
         fill_standard_streams()
         link_faults = self._link_faults
         self._native = _core.Node.start(
@@ -247,7 +249,12 @@ class Node:
 
     def metrics(self) -> dict[str, int]:
         """Return its counters by name."""
-        return dict(self._known().status()["counters"])
+        counters = dict(self._known().status()["counters"])
+        # The name that this counter had in release 8691680.
+        counters["node.connections_closed_slow"] = counters.get(
+            "node.connections_closed_stalled", 0
+        )
+        return counters
 
     def _known(self) -> _core.Node:
         if self._native is None:

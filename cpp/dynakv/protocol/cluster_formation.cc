@@ -21,6 +21,8 @@ Status ClusterFormation::begin(FirstCluster first) {
     asked.buckets.emplace(kOtherBuckets, first.defaults);
     // They may have changed since.
     if (to_number(view_.version()) > 1) asked.buckets = view_.layout().buckets;
+    // After a membership change, the list of first members only supplies contact points.
+    if (to_number(view_.layout().move.begun_from) != 0) asked.members = view_.layout().members;
     const std::string differing = difference(view_.layout(), asked);
     if (differing.empty()) return {};
     return fail(

@@ -14,6 +14,8 @@ from typing import Annotated, Any, Literal
 import typer
 
 import dynakv
+from dynakv._arguments import bucket_name
+from dynakv._shards import check_shard_count
 from dynakv.cli._output import (
     FAILED,
     Certificate,
@@ -70,6 +72,26 @@ def parse_members(texts: list[str]) -> dict[str, str]:
     return members
 
 
+def _explicit_settings(path: Path | None, given: Mapping[str, Any]) -> dict[str, Any]:
+    content = {name: value for name, value in given.items() if value not in (None, {})}
+    return content if path is None else dynakv.NodeConfig.read_toml(path) | content
+
+
+def _overridden_settings(explicit: Mapping[str, Any], layout: dynakv.Layout) -> list[str]:
+    """Return a warning for each configured bucket property that differs from the cluster's."""
+    warnings = []
+    for bucket, wanted in (("", explicit), *explicit.get("buckets", {}).items()):
+        for name, actual in layout.properties(bucket_name(bucket) if bucket else b"").items():
+            if name in wanted and str(wanted[name]) != str(actual):
+                where = f" of bucket {bucket!r}" if bucket else ""
+                given, kept = (f"{name} = {value}".lower() for value in (wanted[name], actual))
+                warnings.append(
+                    f"warning: the setting {given}{where} is ignored; it applies only to a new "
+                    f"cluster, and this one has {kept}. Change it with dynakv bucket"
+                )
+    return warnings
+
+
 def node_config(path: Path | None, given: Mapping[str, Any]) -> dynakv.NodeConfig:
     """Combine a configuration file with the options that were given; options win.
 
@@ -80,9 +102,7 @@ def node_config(path: Path | None, given: Mapping[str, Any]) -> dynakv.NodeConfi
     ConfigError
         The file or a value cannot be used.
     """
-    content = {name: value for name, value in given.items() if value not in (None, {})}
-    if path is not None:
-        content = dynakv.NodeConfig.read_toml(path) | content  # options may name the rest
+    content = _explicit_settings(path, given)
     own = content.get("members", {}).get(content.get("name"))
     if own is not None:
         content.setdefault("listen", own)
@@ -180,6 +200,9 @@ def serve(
         "accept_backup": accept_backup or None,
     }
     settings = node_config(config, given)
+    explicit = _explicit_settings(config, given)
+    if settings.shards is not None:
+        check_shard_count(settings, settings.shards)
     configs = [settings] if settings.shards is None else settings.for_shards()
     with _told_to_stop() as stop, ExitStack() as running:
         nodes = [running.enter_context(dynakv.Node(each)) for each in configs]
@@ -207,6 +230,9 @@ def serve(
 
         def announce() -> None:
             tell_service_manager("STATUS=ready")
+            if layout := nodes[0].layout:
+                for warning in _overridden_settings(explicit, layout):
+                    say(warning, stderr=True)
             if not as_json:
                 say(f"{settings.name} is ready; Ctrl-C stops it")
 
