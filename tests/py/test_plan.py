@@ -92,3 +92,13 @@ def test_survival_counts_what_is_left() -> None:
     assert found["any 2 nodes"] == dynakv.Loss("any 2 nodes", 1, reads=False, writes=False)
     assert found["any zone"].copies == 2
     assert found["any datacenter"].copies == 1
+
+
+def test_a_name_zone_or_address_that_messages_cannot_carry_is_refused(kv) -> None:
+    assert dynakv.plan(kv.layout, zone={"n0": "x" * 255}).after.version > kv.layout.version
+    with pytest.raises(dynakv.ConfigError, match="zone has 256 bytes"):
+        kv.admin.plan(zone={"n0": "x" * 256})
+    with pytest.raises(dynakv.ConfigError, match="name has 256 bytes"):
+        dynakv.plan(kv.layout, join=["x" * 256])
+    with pytest.raises(dynakv.ConfigError, match="address has 301 bytes"):
+        dynakv.Member("", "n9", "x" * 301)

@@ -18,6 +18,7 @@
 #include "dynakv/domain/plan_report.h"
 #include "dynakv/domain/shares.h"
 #include "dynakv/domain/slot_moves.h"
+#include "dynakv/protocol/options.h"
 
 namespace dynakv {
 namespace {
@@ -37,12 +38,22 @@ PropertyList property_list(const py::dict& given) {
   return list;
 }
 
+/// A longer text would fit into a layout, but not into the messages that describe its members.
+void check_length(const std::string& field, const std::string& text, std::size_t bytes_max) {
+  if (text.size() <= bytes_max) return;
+  raise_error(
+      {ErrorCode::invalid_argument, "a node's " + field + " has " + std::to_string(text.size()) +
+                                        " bytes; use at most " + std::to_string(bytes_max)});
+}
+
 Member make_member(const std::string& id, std::string name, std::string address, std::string zone,
                    double capacity) {
   const std::optional<NodeId> parsed = id.empty() ? NodeId{} : parse_node_id(id);
   if (!parsed) {
     raise_error({ErrorCode::invalid_argument, "'" + id + "' is no node id; it has 32 hex digits"});
   }
+  check_length("zone", zone, kNameBytesMax);
+  check_length("address", address, kAddressBytesMax);
   Member member;
   member.id = *parsed;
   member.name = std::move(name);
