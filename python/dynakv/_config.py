@@ -16,6 +16,7 @@ from dynakv._arguments import bucket_name, check_real, utf8
 from dynakv._exceptions import ArgumentTypeError, ConfigError
 from dynakv._options import Quorum, ReadRepair, check_read_repair, check_sloppy
 from dynakv._paths import absolute_path
+from dynakv._shards import check_shard_count
 
 BucketChanges = Mapping[str, str | int]
 
@@ -364,7 +365,8 @@ class NodeConfig:
         Raises
         ------
         ConfigError
-            `count` is no number from 1 to 64, or a port would pass 65535.
+            `count` is no number from 1 to 64, a port would pass 65535, or `data_dir` holds
+            another number of shards.
 
         Examples
         --------
@@ -374,6 +376,7 @@ class NodeConfig:
         """
         count = (self.shards or 1) if count is None else count
         _check_shards(count)
+        check_shard_count(self, count)
         zone = self.zone.split("/", 2)
         zone += ["r1", self.name][len(zone) - 1 :]
         members = {

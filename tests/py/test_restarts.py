@@ -78,12 +78,8 @@ def test_another_number_of_shards_is_refused(
     assert result.exit_code == 2
     assert way_back in result.stderr
     assert way_forward in result.stderr
-    if None in (before, after):
-        with (
-            pytest.raises(dynakv.ConfigError, match=way_back),
-            running(config_of(directory, after)),
-        ):
-            pass
+    with pytest.raises(dynakv.ConfigError, match=way_back), running(config_of(directory, after)):
+        pass
     assert sorted(directory.iterdir()) == entries
 
 

@@ -15,7 +15,6 @@ import typer
 
 import dynakv
 from dynakv._arguments import bucket_name
-from dynakv._shards import check_shard_count
 from dynakv.cli._output import (
     FAILED,
     Certificate,
@@ -201,8 +200,6 @@ def serve(
     }
     settings = node_config(config, given)
     explicit = _explicit_settings(config, given)
-    if settings.shards is not None:
-        check_shard_count(settings, settings.shards)
     configs = [settings] if settings.shards is None else settings.for_shards()
     with _told_to_stop() as stop, ExitStack() as running:
         nodes = [running.enter_context(dynakv.Node(each)) for each in configs]
