@@ -180,10 +180,11 @@ class AsyncBucket(BucketBase[V]):
         results: dict[bytes, GetResult[V] | DynakvError] = {}
 
         def start(part: Sequence[bytes]) -> _core.Batch:
-            return self._start_get(part, merged, self._wakeup.next_tag(), timeout)
+            return self._start_peek(part, merged, self._wakeup.next_tag(), timeout)
 
         async for part, batch in self._in_parts(asked.good, start):
             results.update(self._got_many(part, batch))
+        self._hand_over(results.values())
         return asked.outcomes(results)
 
     @of_caller
@@ -231,7 +232,7 @@ class AsyncBucket(BucketBase[V]):
             await self._wakeup.finished(page)
             keys, place = page.take_scan()
             if keys:
-                values = self._start_get(keys, scan.options, self._wakeup.next_tag())
+                values = self._start_peek(keys, scan.options, self._wakeup.next_tag())
                 await self._wakeup.finished(values)
                 for found in self._existing(keys, values):
                     yield found

@@ -40,9 +40,10 @@ class BucketMany(BucketBase[V]):
         timeout = self._time(merged)
         results: dict[bytes, GetResult[V] | DynakvError] = {}
         for part, batch in self._in_parts(
-            asked.good, lambda part: self._start_get(part, merged, 0, timeout)
+            asked.good, lambda part: self._start_peek(part, merged, 0, timeout)
         ):
             results.update(self._got_many(part, batch))
+        self._hand_over(results.values())
         return asked.outcomes(results)
 
     def put_many(
@@ -143,7 +144,7 @@ class BucketMany(BucketBase[V]):
             page.wait()
             keys, place = page.take_scan()
             if keys:
-                values = self._start_get(keys, scan.options, 0)
+                values = self._start_peek(keys, scan.options, 0)
                 values.wait()
                 yield from self._existing(keys, values)
             if not place:

@@ -1,6 +1,6 @@
 """The native module. Not part of the public API, except Context, Layout and Member."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Literal, NotRequired, TypedDict, final
 
 from dynakv._exceptions import DynakvError
@@ -259,6 +259,17 @@ class Client:
         flow: int,
         tag: int,
     ) -> Batch: ...
+    # As get, but the results count as seen by the flow only after remember().
+    def peek(
+        self,
+        bucket: bytes,
+        keys: Sequence[bytes],
+        choices: _Choices,
+        timeout: float,
+        flow: int,
+        tag: int,
+    ) -> Batch: ...
+    def remember(self, flow: int, results: Iterable[Got]) -> None: ...
     def put(
         self,
         bucket: bytes,
@@ -271,6 +282,7 @@ class Client:
         context: Context | None,
         condition: int,
         ttl: float,
+        expires_at_ms: int = 0,
     ) -> Batch: ...
     def delete(
         self,

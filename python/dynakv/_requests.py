@@ -7,7 +7,7 @@ import time
 import warnings
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any, Generic, NoReturn, TypeVar
+from typing import Any, Generic, NoReturn, TypeVar, cast
 
 from dynakv import _core
 from dynakv._arguments import LIFETIME_MAX_S, Key, Seconds, as_seconds, check_number, encode_key
@@ -170,14 +170,20 @@ class BucketBase(Generic[V]):
         """Seconds that a request may take; raises when a block's deadline is over."""
         return time_left(options.timeout_s or self._connection.timeout)
 
-    def _start_get(
+    def _start_get(self, keys: Sequence[bytes], options: RequestOptions, tag: int) -> _core.Batch:
+        return self._connection.native.get(
+            self._name, keys, options.read_choices, self._time(options), self._flow().number, tag
+        )
+
+    def _start_peek(
         self,
         keys: Sequence[bytes],
         options: RequestOptions,
         tag: int,
         timeout: float | None = None,
     ) -> _core.Batch:
-        return self._connection.native.get(
+        """Start reads whose results the session has not seen until they pass `_hand_over`."""
+        return self._connection.native.peek(
             self._name,
             keys,
             options.read_choices,
@@ -185,6 +191,12 @@ class BucketBase(Generic[V]):
             self._flow().number,
             tag,
         )
+
+    def _hand_over(self, outcomes: Iterable[GetResult[V] | DynakvError]) -> None:
+        """Record that the application receives these results of `_start_peek`."""
+        if flow := self._flow().number:
+            replies = (each._got for each in outcomes if isinstance(each, GetResult))
+            self._connection.native.remember(flow, cast("Iterable[_core.Got]", replies))
 
     def _start_put(
         self,
@@ -238,6 +250,7 @@ class BucketBase(Generic[V]):
             if isinstance(got, DynakvError):
                 raise got
             if got.exists:
+                self._hand_over((got,))
                 yield got
 
     def _parts(self, items: Sequence[Item]) -> Iterable[Sequence[Item]]:

@@ -21,7 +21,7 @@ PARAMETERS_MAX = 4
 BEYOND = {
     # Python names these arguments where it calls.
     "cpp/dynakv/bindings/bind_client.cc: get": (15, 7),
-    "cpp/dynakv/bindings/bind_client.cc: put": (25, 11),
+    "cpp/dynakv/bindings/bind_client.cc: put": (26, 12),
     "cpp/dynakv/bindings/bind_client.cc: remove": (14, 8),
     "cpp/dynakv/bindings/bind_client.cc: status": (12, 6),
     "cpp/dynakv/bindings/bind_client.cc: connect": (16, 7),

@@ -177,6 +177,7 @@ std::uint8_t first_version_of(const Body& body) {
         if constexpr (std::is_same_v<M, WriteRequest>) {
           return message.kind == WriteKind::merge ? 3 : kWireVersionOldest;
         }
+        if (std::is_same_v<M, ClockReading>) return 6;
         const bool is_of_5 = std::is_same_v<M, MultiGet> || std::is_same_v<M, MultiGetReply> ||
                              std::is_same_v<M, ReplicaMultiGet> ||
                              std::is_same_v<M, ReplicaMultiGetReply>;

@@ -90,6 +90,8 @@ struct WireBytesMin<MemberState> : std::integral_constant<std::size_t, 48> {};
 template <>
 struct WireBytesMin<RecoveryRecord> : std::integral_constant<std::size_t, 3> {};
 template <>
+struct WireBytesMin<ForgottenCell> : std::integral_constant<std::size_t, 6> {};
+template <>
 struct WireBytesMin<SlotDigest> : std::integral_constant<std::size_t, 10> {};
 template <>
 struct WireBytesMin<SlotCopies> : std::integral_constant<std::size_t, 19> {};

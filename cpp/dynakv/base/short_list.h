@@ -2,7 +2,12 @@
 // of three actors at the most.
 #pragma once
 
+// Moving a list copies its unused inline storage, which GCC reports as a read of uninitialized
+// data.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wuninitialized"
 #include <absl/container/inlined_vector.h>
+#pragma GCC diagnostic pop
 
 #include <concepts>
 #include <vector>

@@ -49,10 +49,12 @@ OperationOptions options_from(const Choices& choices, double timeout, std::uint6
   return options;
 }
 
+template <bool kIsProvisional>
 SharedBatch get(const SharedClient& client, const py::bytes& bucket, const py::sequence& keys,
                 const Choices& choices, double timeout, std::uint64_t flow, std::uint64_t tag) {
   const Bytes name(view_of(bucket));
-  const OperationOptions options = options_from(choices, timeout, flow);
+  OperationOptions options = options_from(choices, timeout, flow);
+  options.is_provisional = kIsProvisional;
   std::vector<Operation> operations;
   std::vector<std::uint64_t> scopes;
   operations.reserve(keys.size());
@@ -63,6 +65,17 @@ SharedBatch get(const SharedClient& client, const py::bytes& bucket, const py::s
     operations.emplace_back(GetOperation{name, Bytes(bytes), options});
   }
   return client->submit(std::move(operations), {"get", std::move(scopes), timeout, tag});
+}
+
+void remember(ClientHandle& client, std::uint64_t flow, const py::iterable& results) {
+  std::vector<SeenKey> keys;
+  for (const py::handle result : results) {
+    const Got& got = result.cast<const Got&>();
+    ObjectOutline outline = got.outline();
+    if (outline.kind != ObjectKind::siblings || outline.is_absent()) continue;
+    keys.push_back({got.scope(), {std::move(outline.context), std::move(outline.dots)}});
+  }
+  if (!keys.empty()) client.remember(static_cast<FlowId>(flow), std::move(keys));
 }
 
 void set_context(WriteOperation& write, const ContextToken* context, std::uint64_t scope) {
@@ -76,13 +89,14 @@ void set_context(WriteOperation& write, const ContextToken* context, std::uint64
 SharedBatch put(const SharedClient& client, const py::bytes& bucket, const py::sequence& items,
                 const std::string& content_type, const Choices& choices, double timeout,
                 std::uint64_t flow, std::uint64_t tag, const ContextToken* context, int condition,
-                double ttl) {
+                double ttl, std::int64_t expires_at_ms) {
   WriteOperation form;
   form.bucket = Bytes(view_of(bucket));
   form.options = options_from(choices, timeout, flow);
   form.precondition = static_cast<Precondition>(condition);
   form.content_type = content_type;
   form.ttl = duration_from(ttl);
+  form.expires_at_ms = expires_at_ms;
   std::vector<Operation> operations;
   std::vector<std::uint64_t> scopes;
   operations.reserve(items.size());
@@ -261,11 +275,15 @@ void bind_client(py::module_& module) {
       .def_static("connect", &connect, py::arg("contact_points"), py::arg("timeout"),
                   py::arg("retry"), py::arg("max_in_flight"), py::arg("connect_timeout"),
                   py::arg("prefer"), py::arg("credentials"))
-      .def("get", &get, py::arg("bucket"), py::arg("keys"), py::arg("choices"), py::arg("timeout"),
-           py::arg("flow"), py::arg("tag"))
+      .def("get", &get<false>, py::arg("bucket"), py::arg("keys"), py::arg("choices"),
+           py::arg("timeout"), py::arg("flow"), py::arg("tag"))
+      .def("peek", &get<true>, py::arg("bucket"), py::arg("keys"), py::arg("choices"),
+           py::arg("timeout"), py::arg("flow"), py::arg("tag"))
+      .def("remember", &remember, py::arg("flow"), py::arg("results"))
       .def("put", &put, py::arg("bucket"), py::arg("items"), py::arg("content_type"),
            py::arg("choices"), py::arg("timeout"), py::arg("flow"), py::arg("tag"),
-           py::arg("context").none(true), py::arg("condition"), py::arg("ttl"))
+           py::arg("context").none(true), py::arg("condition"), py::arg("ttl"),
+           py::arg("expires_at_ms") = 0)
       .def("delete", &remove, py::arg("bucket"), py::arg("key"), py::arg("choices"),
            py::arg("timeout"), py::arg("flow"), py::arg("tag"), py::arg("context").none(true))
       .def("status", &status, py::arg("nodes"), py::arg("bucket"), py::arg("key"),

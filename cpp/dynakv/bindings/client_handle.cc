@@ -223,6 +223,10 @@ void RealClient::forget_flow(FlowId flow) {
   client_->forget_flow(flow);
 }
 
+void RealClient::remember(FlowId flow, std::vector<SeenKey> keys) {
+  if (!is_closed_) client_->remember(flow, std::move(keys));
+}
+
 std::vector<std::uint64_t> RealClient::drain() {
   std::vector<std::uint64_t> tags;
   for (const std::shared_ptr<Batch>& batch : client_->drain()) tags.push_back(batch->tag());

@@ -84,6 +84,8 @@ class ClientHandle {
   virtual ClientCounters counters() const = 0;
   /// Called when flows end, by destructors of Python objects too: it must not throw.
   virtual void forget_flow(FlowId flow) = 0;
+  /// See ClientSession::remember().
+  virtual void remember(FlowId flow, std::vector<SeenKey> keys) = 0;
   /// For event loops: Client::completion_fd and the tags of Client::drain.
   virtual int completion_fd() const = 0;
   virtual std::vector<std::uint64_t> drain() = 0;
@@ -101,6 +103,7 @@ class RealClient final : public ClientHandle, public std::enable_shared_from_thi
   std::size_t in_flight() const override { return client_->in_flight(); }
   ClientCounters counters() const override { return client_->counters(); }
   void forget_flow(FlowId flow) override;
+  void remember(FlowId flow, std::vector<SeenKey> keys) override;
   int completion_fd() const override { return client_->completion_fd(); }
   std::vector<std::uint64_t> drain() override;
   void set_corked(bool is_corked) override { client_->set_corked(is_corked); }

@@ -19,6 +19,11 @@ WallTime Got::wall_now() {
   return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
 }
 
+ObjectOutline Got::outline() const {
+  if (decoded_) return *decoded_;
+  return encoded_.empty() ? ObjectOutline{} : unwrap(decode_outline(encoded_));
+}
+
 const Object& Got::object() {
   if (!decoded_) {
     decoded_ = encoded_.empty() ? Object{} : unwrap(decode_object(encoded_));

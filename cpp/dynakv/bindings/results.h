@@ -51,6 +51,8 @@ class Got {
 
   /// Throws CorruptionError when the object cannot be decoded.
   const Object& object();
+  /// The same without the values, and without decoding them.
+  ObjectOutline outline() const;
   std::uint64_t scope() const { return scope_; }
   /// When it was read. What was alive then stays in the result, however late it is looked at.
   WallTime wall() const { return wall_; }

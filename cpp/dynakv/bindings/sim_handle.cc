@@ -207,6 +207,12 @@ void SimClient::forget_flow(FlowId flow) {
   });
 }
 
+void SimClient::remember(FlowId flow, std::vector<SeenKey> keys) {
+  simulation_->apply([index = index_, flow, keys = std::move(keys)](SimHandle& handle) {
+    handle.simulation().session(index).remember(flow, keys);
+  });
+}
+
 int SimClient::completion_fd() const {
   raise_error(
       {ErrorCode::invalid_argument,

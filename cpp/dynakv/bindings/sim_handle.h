@@ -86,6 +86,7 @@ class SimClient final : public ClientHandle, public std::enable_shared_from_this
   std::size_t in_flight() const override { return in_flight_; }
   ClientCounters counters() const override { return counters_; }
   void forget_flow(FlowId flow) override;
+  void remember(FlowId flow, std::vector<SeenKey> keys) override;
   /// Throws ConfigError: event loops have a time of their own.
   int completion_fd() const override;
   std::vector<std::uint64_t> drain() override { return {}; }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object_kinds.h"
 
 namespace dynakv {
 
@@ -10,15 +11,15 @@ Status EncodedJoin::add(Bytes encoded) {
   if (encoded.empty()) return {};
   const auto outline = decode_outline(encoded);
   if (!outline) return fail(outline.error());
-  if (outline->kind != kind_) return fail(ErrorCode::corruption, "an object of another kind");
   if (outline->is_absent()) return {};
+  has_other_kind_ = has_other_kind_ || outline->kind != kind_;
   has_lifetime_ = has_lifetime_ || outline->has_lifetime;
   if (is_absent()) {
     only_ = std::move(encoded);
     return {};
   }
   Object both = object();
-  both.join(decode_object(encoded).value());
+  join_as(kind_, both, decode_object(encoded).value());
   joined_ = std::move(both);
   release(only_);
   return {};

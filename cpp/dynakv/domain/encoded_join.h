@@ -17,8 +17,8 @@ class EncodedJoin {
  public:
   explicit EncodedJoin(ObjectKind kind = ObjectKind::siblings) : kind_(kind) {}
 
-  /// Joins one more; empty bytes are an absent object. Errors: corruption, when it is malformed or
-  /// of another kind; then nothing has changed.
+  /// Joins one more; empty bytes are an absent object. Errors: corruption, when it is malformed;
+  /// then nothing has changed.
   Status add(Bytes encoded);
 
   /// The same for the first one, where it is known to be an object of this kind that is not absent
@@ -33,6 +33,8 @@ class EncodedJoin {
   bool is_absent() const { return only_.empty() && !joined_; }
   /// Some value has a lifetime.
   bool has_lifetime() const { return has_lifetime_; }
+  /// Some object was not of kind(), so the join may not be either (domain/object_kinds.h).
+  bool has_other_kind() const { return has_other_kind_; }
   Object object() const;
   /// Its byte form; empty when it is absent.
   Bytes encoded() const;
@@ -42,6 +44,7 @@ class EncodedJoin {
  private:
   ObjectKind kind_;
   bool has_lifetime_ = false;
+  bool has_other_kind_ = false;
   /// The only object that came.
   Bytes only_;
   /// Of several.

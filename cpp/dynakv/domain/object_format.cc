@@ -195,7 +195,13 @@ Result<Object> decode_object(BytesView bytes) {
   return result;
 }
 
-[[gnu::flatten]] Result<ObjectHead> decode_object_head(BytesView bytes) {
+[[gnu::flatten]] Bytes without_values(BytesView encoded) {
+  auto head = decode_object_head(encoded);
+  if (!head || head->kind != ObjectKind::siblings) return Bytes(encoded);
+  return encode_object(SimpleObject{std::move(head->context), std::nullopt});
+}
+
+Result<ObjectHead> decode_object_head(BytesView bytes) {
   Result<ObjectHead> head;
   ByteReader in(bytes);
   head->kind = read_head(in, head->context);

@@ -48,6 +48,10 @@ struct ObjectHead {
 /// Does not look at the siblings. Errors: corruption.
 Result<ObjectHead> decode_object_head(BytesView bytes);
 
+/// An encoded object of the kind `siblings` with only its context. Other input is returned as it
+/// is.
+Bytes without_values(BytesView encoded);
+
 /// A sibling whose strings are somebody else's.
 struct SiblingView {
   Dot dot;

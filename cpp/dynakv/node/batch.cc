@@ -32,7 +32,6 @@ std::vector<Reply> Batch::take_results() {
 }
 
 void Batch::cancel() {
-  if (done()) return;
   const auto client = parts().client.lock();
   if (client != nullptr) client->cancel(std::static_pointer_cast<Parts>(shared_from_this()));
 }

@@ -134,6 +134,10 @@ ClientCounters Client::counters() const { return parts_->loop.board().counters; 
 
 void Client::forget_flow(FlowId flow) { parts_->loop.forget_flow(flow); }
 
+void Client::remember(FlowId flow, std::vector<SeenKey> keys) {
+  parts_->loop.remember(flow, std::move(keys));
+}
+
 void Client::close() { parts_->end(); }
 
 }  // namespace dynakv

@@ -47,7 +47,8 @@ class Batch : public std::enable_shared_from_this<Batch> {
   std::vector<Reply> take_results();
 
   /// Ends what has not ended with `closed`; a write among it may still be applied (`in_doubt`).
-  /// The batch is done soon after, not necessarily at once.
+  /// The batch is done soon after, not necessarily at once. Gets that had already ended no longer
+  /// count as seen by their flow: the caller is assumed to discard them.
   void cancel();
 
   std::size_t operation_count() const;
@@ -122,6 +123,8 @@ class Client {
 
   /// Forgets what a flow saw.
   void forget_flow(FlowId flow);
+  /// See ClientSession::remember(). It takes effect before any operation that is submitted later.
+  void remember(FlowId flow, std::vector<SeenKey> keys);
 
   /// Ends every operation with `closed` and stops the thread. Does nothing the second time.
   void close();

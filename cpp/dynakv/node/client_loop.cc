@@ -238,6 +238,15 @@ void ClientLoop::forget_flow(FlowId flow) {
   });
 }
 
+void ClientLoop::remember(FlowId flow, std::vector<SeenKey> keys) {
+  // No wake-up: only later operations depend on it, and their tasks follow this one.
+  mailbox_.post([this, flow, keys = std::move(keys)](bool running) {
+    if (!running) return;
+    start_admitted();
+    session_.remember(flow, keys);
+  });
+}
+
 void ClientLoop::request_end() {
   end_requested_.store(true);
   reactor_.wake();
@@ -276,9 +285,12 @@ void ClientLoop::finish_batch(Batch::Parts& parts) {
 }
 
 void ClientLoop::cancel_started(const Batch::Parts& parts) {
-  for (std::size_t i = 0; i < parts.replies.size(); ++i) {
+  for (std::size_t i = 0; i < parts.operations.size(); ++i) {
     const OperationId id{parts.first_id + i};
-    if (places_.find(id) == places_.end()) continue;
+    if (places_.find(id) == places_.end()) {
+      if (const auto* get = std::get_if<GetOperation>(&parts.operations[i])) session_.discard(*get);
+      continue;
+    }
     const bool in_doubt = session_.cancel(id);
     end_operation({id, ErrorReply{.error = {ErrorCode::closed, "the operation was cancelled"},
                                   .in_doubt = in_doubt}});

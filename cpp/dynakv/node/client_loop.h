@@ -61,6 +61,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void set_corked(bool is_corked);
   void cancel(std::shared_ptr<Batch::Parts> batch);
   void forget_flow(FlowId flow);
+  void remember(FlowId flow, std::vector<SeenKey> keys);
   void request_end();
 
   /// Waits until the client is connected or has ended; false at the timeout.
@@ -82,6 +83,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void handle_peer_up(const Hello& hello) override;
   void handle_peer_down(const NodeId& peer) override;
   void expect(std::span<const Message> messages) override { session_.expect(messages); }
+  void note_input() override { now_.reset(); }
   void handle_peer_message(const NodeId& from, Message&& message) override;
   void handle_dial_failed(const std::string& address, const std::string& reason) override;
   void handle_handshake_failed(const HandshakeFailure& failure) override;

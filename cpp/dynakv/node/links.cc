@@ -146,6 +146,7 @@ void Links::handle_bytes(ConnectionId connection, BytesView bytes) {
   if (found == links_.end()) return;
   Link& link = *found->second;
   link.bytes_received += bytes.size();
+  handler_.note_input();
   link.reader.feed(bytes, handler_.has_room());
   for (;;) {
     const Result<bool> has_more = read_ahead(link);

@@ -72,6 +72,9 @@ class LinksHandler : public ConnectionProblems {
   virtual void handle_peer_down(const NodeId& peer) = 0;
   /// These have come together, and are about to be handled.
   virtual void expect(std::span<const Message>) {}
+  /// Bytes were read from a socket. From here on link_now() must not be earlier than that read,
+  /// even if the process was paused in mid-turn: deadlines are judged by it.
+  virtual void note_input() {}
   virtual void handle_peer_message(const NodeId& from, Message&& message) = 0;
   /// Whether the client who has shown this may come in, behind TLS, and then whether it may send
   /// this. It is told the error.

@@ -104,6 +104,7 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   };
 
   Now link_now() override;
+  void note_input() override { now_.reset(); }
   const Greeter& greeter() const override { return *runner_; }
   void handle_refusal(const Refusal& refusal) override;
   void handle_peer_up(const Hello& hello) override;

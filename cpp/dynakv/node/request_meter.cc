@@ -102,6 +102,11 @@ std::optional<EndedRequest> RequestMeter::note_reply(Instant now, const NodeId& 
   }
   const auto begun = under_way_.find({to, reply.id});
   if (begun == under_way_.end()) return std::nullopt;
+  // Not an outcome: the client sends the write again, or has given up on it.
+  if (std::holds_alternative<ClockReading>(reply.body)) {
+    under_way_.erase(begun);
+    return std::nullopt;
+  }
   return end(now, begun, outcome_of(reply.body));
 }
 

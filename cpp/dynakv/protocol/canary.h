@@ -51,6 +51,10 @@ namespace dynakv {
   X(reaped_though_changed,      "DESIGN 7: a tombstone is reaped that is not the one agreed on")  \
   X(reaped_without_seal,        "DESIGN 7: a round goes on without who was wiped meanwhile")      \
   X(old_backup_is_used,         "B15: a backup from before a round brings back what was reaped")  \
+  X(reaped_keys_do_not_move,    "I12: a new owner does not learn which tombstones were reaped")   \
+  X(late_write_is_applied,      "I28: a write acts on the state that it finds after its end")     \
+  X(session_forgets_removals,   "I12: a session accepts a value that it knows to be removed")     \
+  X(other_kind_is_refused,      "I7: an object of its bucket's former kind is an error")          \
   X(deadline_ignored,           "liveness: a coordinator's deadline never fires")                 \
   X(strangers_are_believed,     "I26: a node that is no member says what became of the members")  \
   X(claims_of_anybody_count,    "I26: whoever dials a node may tell it that its identity is gone") \

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/admission.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/client_session_parts.h"
@@ -21,14 +20,6 @@ ErrorReply behind_its_flow() {
   return refused(ErrorCode::stale,
                  "the owners that answered are behind what this session has seen; try again when "
                  "more of them are up");
-}
-
-/// Whether a read misses something that its flow has seen. What was reaped since is not missed.
-bool is_behind(const Context& seen, const Context& shown, const Context& forgotten) {
-  if (shown.descends(seen)) return false;
-  Context known = shown;
-  known.join(forgotten);
-  return !known.descends(seen);
 }
 
 /// A refusal of the last try says nothing of an earlier one whose connection was lost (I13).
@@ -97,14 +88,22 @@ Body ClientSession::Parts::request_for(const ClientFlight& flight, Duration time
   if (const auto* get = std::get_if<GetOperation>(&flight.what)) {
     describe(get->bucket, get->key, get->options);
     return GetRequest{std::move(head), flight.ask_all ? QuorumSize::all() : get->options.quorum,
-                      get->options.read_repair};
+                      get->options.read_repair, flight.deferred_write != nullptr};
   }
   if (const auto* write = std::get_if<WriteOperation>(&flight.what)) {
     describe(write->bucket, write->key, write->options);
+    // What these do depends on the state that the coordinator finds, or on its clock.
+    const bool needs_deadline =
+        write->precondition != Precondition::none ||
+        (write->kind != WriteKind::merge &&
+         view.layout().properties_of(write->bucket).kind != ObjectKind::siblings);
+    const ClockReading deadline =
+        needs_deadline ? clocks.deadline_at(flight.target, flight.deadline) : ClockReading{};
     return WriteRequest{std::move(head),       write->kind,         write->precondition,
                         write->options.quorum, write->context,      write->context_scope,
                         write->value,          write->content_type, write->ttl,
-                        flight.write_id};
+                        flight.write_id,       needs_deadline,      deadline,
+                        write->expires_at_ms};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&flight.what)) {
     return ScanRequest{scan->question, time_left};
@@ -114,6 +113,53 @@ Body ClientSession::Parts::request_for(const ClientFlight& flight, Duration time
   if (status.backup) return *status.backup;
   if (status.next_layout) return LayoutChange{*status.next_layout, time_left};
   return StatusRequest{status.bucket, status.key};
+}
+
+// A request can also end before its deadline: it is cancelled, or its connection breaks and a
+// second try succeeds. No deadline stops the first try then, but its context cannot cover a later
+// write.
+void ClientSession::Parts::defer_overwrite(ClientFlight& flight) const {
+  auto* write = std::get_if<WriteOperation>(&flight.what);
+  if (write == nullptr || write->precondition != Precondition::overwrite || !view.has_layout()) {
+    return;
+  }
+  const bool has_contexts = view.layout().properties_of(write->bucket).kind == ObjectKind::siblings;
+  if (!has_contexts || flight.maybe_applied || canary(Canary::late_write_is_applied)) return;
+  // Only owners can say what is not there (B34). The write repairs them.
+  GetOperation get{write->bucket,
+                   write->key,
+                   {.mode = QuorumMode::strict,
+                    .read_repair = ReadRepair::off,
+                    .explain = write->options.explain}};
+  flight.deferred_write = std::make_unique<WriteOperation>(std::move(*write));
+  flight.what = std::move(get);
+}
+
+void ClientSession::Parts::resume_overwrite(Now now, ClientFlight& flight, const GetReply& reply,
+                                            Outbox& out) {
+  flight.target = {};
+  const auto read = SeenVersion::of_object(reply.object);
+  if (!read) return finish(flight, refused(read.error()), out);
+  const std::unique_ptr<WriteOperation> write = std::move(flight.deferred_write);
+  write->precondition = Precondition::none;
+  write->context.join(read->context);
+  write->context_scope = flight.scope;
+  flight.what = std::move(*write);
+  flight.request = {};
+  flight.attempts = 0;
+  flight.last_error.reset();
+  attempt(now, flight, out);
+}
+
+void ClientSession::Parts::handle_expired(Now now, ClientFlight& flight, const ClockReading& clock,
+                                          Outbox& out) {
+  clocks.note(std::exchange(flight.target, NodeId{}), clock, now.steady);
+  // It costs no try: the reading may have been missing or old.
+  --flight.attempts;
+  if (now.steady < flight.deadline) return attempt(now, flight, out);
+  flight.last_error = std::make_unique<ErrorReply>(
+      refused(ErrorCode::timeout, "the write reached the node after its deadline"));
+  finish_at_deadline(flight, out);
 }
 
 void ClientSession::Parts::wait_and_retry(Now now, ClientFlight& flight, Duration pause,
@@ -252,23 +298,22 @@ bool ClientSession::Parts::remembers(const ClientFlight& flight, FlowId flow) co
 
 void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetReply&& reply,
                                             Outbox& out) {
+  if (flight.deferred_write) return resume_overwrite(now, flight, reply, out);
   const GetOperation& get = std::get<GetOperation>(flight.what);
   const FlowId flow = get.options.flow;
   if (!remembers(flight, flow)) return finish(flight, std::move(reply), out);
-  Context context;
-  if (!reply.object.empty()) {
-    auto decoded = decode_object_head(reply.object);
-    if (!decoded) return finish(flight, refused(decoded.error()), out);
-    context = std::move(decoded->context);
-  }
-  const Context* seen = memory.find(flow, flight.scope);
+  auto read = SeenVersion::of_object(reply.object);
+  if (!read) return finish(flight, refused(read.error()), out);
+  const SeenVersion* seen = memory.find(flow, flight.scope);
+  const ReadOrder order = seen == nullptr || canary(Canary::session_goes_back)
+                              ? ReadOrder::current
+                              : order_of(*read, *seen, reply.forgotten);
   // When only owners count, acknowledged writes are nowhere else: what all owners lack is gone.
   // When fallbacks count, it may be on its way home.
   const bool is_all_there_is = reply.all_answered && get.options.mode != QuorumMode::sloppy &&
                                view.layout().properties_of(get.bucket).mode == QuorumMode::strict;
-  const bool goes_back = seen != nullptr && is_behind(*seen, context, reply.forgotten) &&
-                         !canary(Canary::session_goes_back);
-  if (goes_back && !is_behind(flight.seen_before, context, reply.forgotten)) {
+  const bool goes_back = order != ReadOrder::current;
+  if (goes_back && order_of(*read, flight.seen_before, reply.forgotten) == ReadOrder::current) {
     // Another operation of the flow has overtaken it. No owner is to blame, so it costs no try.
     sometimes(Sometimes::read_was_overtaken);
     flight.seen_before = *seen;
@@ -276,7 +321,14 @@ void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetRe
     flight.target = {};
     return attempt(now, flight, out);
   }
-  if (goes_back && !is_all_there_is) {
+  if (order == ReadOrder::misses_removal && reply.all_answered && !is_all_there_is) {
+    // Only hints hold the removal, or the value has expired by another node's clock. The session
+    // knows the right answer, which is not that of the owners.
+    Bytes corrected = without_removed(reply.object, *seen, reply.forgotten);
+    reply.is_strict = reply.is_strict && corrected == reply.object;
+    reply.object = std::move(corrected);
+    read = SeenVersion::of_object(reply.object);
+  } else if (goes_back && !is_all_there_is) {
     if (!flight.ask_all && may_try_again(flight)) {
       flight.ask_all = true;
       sometimes(Sometimes::read_asked_all);
@@ -284,7 +336,12 @@ void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetRe
     }
     return finish(flight, behind_its_flow(), out);
   }
-  if (seen == nullptr || *seen != context) memory.set(flow, flight.scope, std::move(context));
+  if (!get.options.is_provisional) {
+    if (seen == nullptr || *seen != *read) memory.set(flow, flight.scope, std::move(*read));
+  } else if (seen != nullptr && (goes_back || !read->context.descends(seen->context))) {
+    // remember() only adds, and what this read lacks is gone.
+    memory.set(flow, flight.scope, {});
+  }
   finish(flight, std::move(reply), out);
 }
 
@@ -293,11 +350,14 @@ void ClientSession::Parts::handle_write_reply(ClientFlight& flight, WriteReply&&
   const auto& write = std::get<WriteOperation>(flight.what);
   const FlowId flow = write.options.flow;
   if (remembers(flight, flow)) {
-    const Context* seen = memory.find(flow, flight.scope);
-    Context known = reply.context;
-    sometimes(Sometimes::flow_wrote_concurrently, seen != nullptr && *seen != write.context);
+    const SeenVersion* seen = memory.find(flow, flight.scope);
+    // The write has replaced everything else that its reply covers.
+    SeenVersion known{reply.context, {}};
+    if (reply.dot.counter != 0) known.live.push_back(reply.dot);
+    const bool has_seen_more = seen != nullptr && seen->context != write.context;
+    sometimes(Sometimes::flow_wrote_concurrently, has_seen_more);
     // What else the flow has seen in the meantime stays seen.
-    if (seen != nullptr && *seen != write.context) known.join(*seen);
+    if (has_seen_more) known.join(*seen);
     memory.set(flow, flight.scope, std::move(known));
   }
   finish(flight, std::move(reply), out);

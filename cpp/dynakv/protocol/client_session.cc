@@ -123,7 +123,7 @@ void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Out
   Parts& p = *parts_;
   ClientFlight& flight = p.flights.add(id, id, std::move(operation))->second;
   if (const auto* get = std::get_if<GetOperation>(&flight.what)) {
-    const Context* seen = p.aim_at({get->bucket, get->key}, get->options.flow, flight);
+    const SeenVersion* seen = p.aim_at({get->bucket, get->key}, get->options.flow, flight);
     if (seen != nullptr) flight.seen_before = *seen;
   } else if (auto* write = std::get_if<WriteOperation>(&flight.what)) {
     p.prepare_write(*write, flight);
@@ -134,7 +134,8 @@ void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Out
   p.begin(now, flight, out);
 }
 
-const Context* ClientSession::Parts::aim_at(const KeyRef& key, FlowId flow, ClientFlight& flight) {
+const SeenVersion* ClientSession::Parts::aim_at(const KeyRef& key, FlowId flow,
+                                                ClientFlight& flight) {
   view.expect(key.slot());
   flight.token = key.token;
   flight.bucket_hash = key.bucket_hash;
@@ -144,12 +145,12 @@ const Context* ClientSession::Parts::aim_at(const KeyRef& key, FlowId flow, Clie
 
 void ClientSession::Parts::prepare_write(WriteOperation& write, ClientFlight& flight) {
   const FlowId flow = write.has_context ? FlowId{} : write.options.flow;
-  const Context* seen = aim_at({write.bucket, write.key}, flow, flight);
+  const SeenVersion* seen = aim_at({write.bucket, write.key}, flow, flight);
   flight.write_id = random.next();
   if (write.has_context) return;
   write.context_scope = flight.scope;
   if (seen != nullptr && write.precondition == Precondition::none) {
-    write.context = *seen;
+    write.context = seen->context;
   } else if (write.kind == WriteKind::remove) {
     write.precondition = Precondition::overwrite;
   }
@@ -166,6 +167,22 @@ bool ClientSession::cancel(OperationId id) {
 }
 
 void ClientSession::forget_flow(FlowId flow) { parts_->memory.forget(flow); }
+
+void ClientSession::discard(const GetOperation& get) {
+  if (get.options.is_provisional) return;
+  parts_->memory.set(get.options.flow, context_scope(get.bucket, get.key), {});
+}
+
+void ClientSession::remember(FlowId flow, std::span<const SeenKey> keys) {
+  for (const auto& [scope, version] : keys) {
+    const SeenVersion* seen = parts_->memory.find(flow, scope);
+    if (seen != nullptr && *seen == version) continue;
+    // The flow may have read or written the key since.
+    SeenVersion known = version;
+    if (seen != nullptr) known.join(*seen);
+    parts_->memory.set(flow, scope, std::move(known));
+  }
+}
 
 void ClientSession::close(Now, Outbox& out) {
   Parts& p = *parts_;
@@ -198,6 +215,7 @@ void ClientSession::handle_peer_down(Now now, const NodeId& node, Outbox& out) {
   p.layouts_awaited.erase(node);
   p.has_lost_all = p.view.up().empty();
   p.silence.forget(node);
+  p.clocks.forget(node);
   p.arm_layout_timer(now, out);
   const std::vector<OperationId> line = p.pacer.forget(node);
   p.forget_awaited(now, node, out);
@@ -267,6 +285,9 @@ void ClientSession::Parts::handle_answer(Now now, const NodeId& from, Message&& 
   } else if (auto* written = std::get_if<WriteReply>(&body);
              written != nullptr && std::holds_alternative<WriteOperation>(flight->what)) {
     handle_write_reply(*flight, std::move(*written), out);
+  } else if (const auto* clock = std::get_if<ClockReading>(&body);
+             clock != nullptr && std::holds_alternative<WriteOperation>(flight->what)) {
+    handle_expired(now, *flight, *clock, out);
   } else if (auto* status = std::get_if<StatusReply>(&body);
              status != nullptr && std::holds_alternative<StatusOperation>(flight->what)) {
     if (status->layout > view.version()) ask_for_layout_of(from, out);

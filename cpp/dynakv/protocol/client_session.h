@@ -8,7 +8,9 @@
 // Invariant 1: each operation ends in exactly one Reply, at its deadline at the latest.
 // Invariant 2: a write is tried again only when no try of it can have been applied, or under the
 // same write id (I13). Invariant 3: a read within a flow never goes back behind what the flow saw
-// (I12): it asks all owners, and fails as `stale` when that does not help either.
+// (I12): it asks all owners, and fails as `stale` when that does not help either. Invariant 4: a
+// delayed write cannot remove a later one (I28). For siblings it names what it removes by a
+// context; other writes that depend on the stored state carry a deadline in their receiver's clock.
 //
 // Threads: one strand. The driver's contract is NodeCore's, without a store.
 #pragma once
@@ -27,6 +29,7 @@
 #include "dynakv/protocol/handshake.h"
 #include "dynakv/protocol/options.h"
 #include "dynakv/protocol/outbox.h"
+#include "dynakv/protocol/seen_version.h"
 
 namespace dynakv {
 
@@ -44,6 +47,16 @@ struct OperationOptions {
   ReadRepair read_repair = ReadRepair::bucket_default;
   /// The reply carries the coordinator's decision record.
   bool explain = false;
+  /// Of a get whose result may never reach the application: it is checked against what the flow has
+  /// seen, but counts as seen only after ClientSession::remember().
+  bool is_provisional = false;
+};
+
+/// The result of a provisional get, when the application has received it.
+struct SeenKey {
+  /// context_scope() of the key.
+  std::uint64_t scope = 0;
+  SeenVersion version;
 };
 
 struct GetOperation {
@@ -65,6 +78,8 @@ struct WriteOperation {
   Bytes content_type;
   Duration ttl;
   OperationOptions options;
+  /// See WriteRequest::expires_at_ms.
+  std::int64_t expires_at_ms = 0;
 };
 
 /// Asks one member, or any member (nil), for its status, and what it has of a key (empty: of none).
@@ -126,6 +141,10 @@ class ClientSession final : public Greeter {
   bool cancel(OperationId id);
   /// Forgets what a flow saw.
   void forget_flow(FlowId flow);
+  /// Forgets what the flow of a finished get saw of its key, because the result is discarded.
+  void discard(const GetOperation& get);
+  /// Adds results of provisional gets to what the flow has seen. REQUIRES: they are of siblings.
+  void remember(FlowId flow, std::span<const SeenKey> keys);
   /// Ends every operation with `closed`.
   void close(Now now, Outbox& out);
 

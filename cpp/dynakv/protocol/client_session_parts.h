@@ -16,6 +16,7 @@
 #include "dynakv/protocol/cluster_view.h"
 #include "dynakv/protocol/deadlines.h"
 #include "dynakv/protocol/node_silence.h"
+#include "dynakv/protocol/peer_clocks.h"
 #include "dynakv/protocol/retry_budget.h"
 #include "dynakv/protocol/session_memory.h"
 
@@ -59,7 +60,9 @@ struct ClientFlight {
   std::optional<Instant> retry_at;
   std::uint64_t write_id = 0;
   /// Of a get: what its flow had seen of the key when it began, or was last overtaken.
-  Context seen_before;
+  SeenVersion seen_before;
+  /// An overwrite that waits for its context. Meanwhile `what` is the get that fetches it.
+  std::unique_ptr<WriteOperation> deferred_write;
   /// A get whose owners were asked: what comes after that goes to a coordinator.
   bool has_asked_owners = false;
   /// A write that an earlier try may have applied.
@@ -135,13 +138,17 @@ struct ClientSession::Parts {
   using Flights = IdMap<OperationId, ClientFlight>;
 
   /// Notes the key in the flight. Returns what the flow has seen of it, if anything.
-  const Context* aim_at(const KeyRef& key, FlowId flow, ClientFlight& flight);
+  const SeenVersion* aim_at(const KeyRef& key, FlowId flow, ClientFlight& flight);
   /// Gives the flight's write its id, and a context if it has none.
   void prepare_write(WriteOperation& write, ClientFlight& flight);
   /// Makes the first try of a flight that was just added, or ends it.
   void begin(Now now, ClientFlight& flight, Outbox& out);
   Status check_new(const ClientFlight& flight, Duration timeout) const;
   void attempt(Now now, ClientFlight& flight, Outbox& out);
+  /// Turns an overwrite of siblings into a get of the context to replace; other flights stay.
+  void defer_overwrite(ClientFlight& flight) const;
+  /// Turns that get back into the write, with the context that was read, and sends it.
+  void resume_overwrite(Now now, ClientFlight& flight, const GetReply& reply, Outbox& out);
   void send_request(Now now, ClientFlight& flight, Outbox& out);
   /// Asks all owners of a get at once. False, and nothing is sent, when a coordinator does better.
   bool ask_owners(Now now, ClientFlight& flight, Outbox& out);
@@ -191,6 +198,8 @@ struct ClientSession::Parts {
   void handle_failure(Now now, ClientFlight& flight, ErrorReply error, Outbox& out);
   void handle_lost_target(Now now, ClientFlight& flight, Outbox& out);
   void handle_get_reply(Now now, ClientFlight& flight, GetReply&& reply, Outbox& out);
+  /// The node found a write's deadline passed, and did not apply it.
+  void handle_expired(Now now, ClientFlight& flight, const ClockReading& clock, Outbox& out);
   void handle_write_reply(ClientFlight& flight, WriteReply&& reply, Outbox& out);
   /// Asks everybody who is connected, and again after a pause, while there is no layout; and one of
   /// them after another while a member is missing.
@@ -229,6 +238,7 @@ struct ClientSession::Parts {
   std::map<RequestId, OwnerRead> owner_reads;
   Crowd crowd;
   NodeSilence silence;
+  PeerClocks clocks;
   ClientPacer pacer;
   RetryBudget budget;
   bool silence_timer_is_armed = false;

@@ -16,6 +16,7 @@ constexpr std::size_t kCrowdMin = 16;
 }  // namespace
 
 void ClientSession::Parts::attempt(Now now, ClientFlight& flight, Outbox& out) {
+  defer_overwrite(flight);
   if (ask_owners(now, flight, out)) return;
   flight.target = choose_target(now, flight);
   sometimes(Sometimes::client_found_nobody, flight.target.is_nil());

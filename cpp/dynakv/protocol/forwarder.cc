@@ -37,8 +37,11 @@ void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
   }
   RequestHead& head = *data_head_of(message.body);
   head.forwarded = true;
-  const Flight flight{request.origin(), owner, now.steady + head.time_left,
-                      std::holds_alternative<WriteRequest>(message.body)};
+  auto* write = std::get_if<WriteRequest>(&message.body);
+  if (write != nullptr && write->has_deadline) {
+    write->deadline = clocks_.deadline_at(owner, local_deadline(write->deadline, now));
+  }
+  const Flight flight{request.origin(), owner, now.steady + head.time_left, write != nullptr};
   const RequestId flight_id = ids_.next(identity_.progress());
   in_flight_.emplace(flight_id, flight);
   deadlines_.add(flight.deadline, flight_id, out);
@@ -65,7 +68,17 @@ void Forwarder::handle_message(Now, const Origin& from, ErrorReply reply, Outbox
   pass_back(from, std::move(reply), out);
 }
 
+void Forwarder::handle_message(Now now, const Origin& from, const ClockReading& reading,
+                               Outbox& out) {
+  const auto at = in_flight_.find(from.request);
+  if (at == in_flight_.end() || at->second.owner != from.node) return;
+  clocks_.note(from.node, reading, now.steady);
+  // Only the client knows whether the request is still wanted. It states deadlines in this clock.
+  pass_back(from, ClockReading::of(now), out);
+}
+
 void Forwarder::handle_peer_down(Now, const NodeId& peer, Outbox& out) {
+  clocks_.forget(peer);
   for (auto at = in_flight_.begin(); at != in_flight_.end();) {
     const auto current = at++;
     if (current->second.owner != peer) continue;

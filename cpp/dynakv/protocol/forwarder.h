@@ -11,6 +11,7 @@
 #include "dynakv/protocol/deadlines.h"
 #include "dynakv/protocol/identity.h"
 #include "dynakv/protocol/machine.h"
+#include "dynakv/protocol/peer_clocks.h"
 #include "dynakv/protocol/reachability.h"
 
 namespace dynakv {
@@ -31,6 +32,7 @@ class Forwarder final : public Machine {
   void handle_message(Now now, const Origin& from, GetReply reply, Outbox& out);
   void handle_message(Now now, const Origin& from, WriteReply reply, Outbox& out);
   void handle_message(Now now, const Origin& from, ErrorReply reply, Outbox& out);
+  void handle_message(Now now, const Origin& from, const ClockReading& reading, Outbox& out);
 
  private:
   struct Flight {
@@ -50,6 +52,7 @@ class Forwarder final : public Machine {
   const Reachability& peers_;
   RequestIds ids_{Waiter::forwarder};
   std::map<RequestId, Flight> in_flight_;
+  PeerClocks clocks_;
   Deadlines deadlines_{TimerKind::forward_deadline};
 };
 

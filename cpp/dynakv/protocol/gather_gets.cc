@@ -25,7 +25,7 @@ const GetRequest* get_in(const Effect& effect) {
 bool has_same_terms(const GetRequest& a, const GetRequest& b) {
   return a.r == b.r && a.read_repair == b.read_repair && a.head.mode == b.head.mode &&
          a.head.layout == b.head.layout && a.head.time_left == b.head.time_left &&
-         a.head.bucket == b.head.bucket;
+         a.head.bucket == b.head.bucket && a.context_only == b.context_only;
 }
 
 SingleGet single_of(const Send& send) {

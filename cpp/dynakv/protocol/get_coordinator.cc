@@ -89,7 +89,8 @@ bool GetCoordinator::answer_alone(const RoutedRequest& routed, Outbox& out) {
   const RecentObject* own = route.is_owner(identity_.id()) ? plain_copy(key, route) : nullptr;
   if (own == nullptr) return false;
   sometimes(Sometimes::read_needed_nobody_else);
-  out.answer(routed.origin(), GetReply{.object = Bytes(own->encoded()),
+  Bytes object = request.context_only ? without_values(own->encoded()) : Bytes(own->encoded());
+  out.answer(routed.origin(), GetReply{.object = std::move(object),
                                        .answered = {identity_.id()},
                                        .all_answered = is_only_owner && !route.is_partial,
                                        .is_strict = true,
@@ -387,12 +388,17 @@ void GetCoordinator::forget_if_done(Now now, Flights::iterator at, Outbox& out) 
 
 GetReply GetCoordinator::make_reply(Now now, const Flight& flight) const {
   const ReadPhase& phase = flight.phase;
-  return {.object = phase.encoded(now.wall),
+  Bytes object = phase.encoded(now.wall);
+  if (flight.request.context_only) object = without_values(object);
+  // This node may have lost its own records of reaped tombstones, or never had them.
+  Context forgotten = fence_.forgotten(flight.key_ref());
+  if (!phase.forgotten().empty()) forgotten.join(phase.forgotten());
+  return {.object = std::move(object),
           .answered = phase.owners_answered(),
           .fallbacks = phase.fallbacks_answered(),
           .all_answered = phase.all_owners_answered() && !flight.route.is_partial,
           .is_strict = phase.is_strict(),
-          .forgotten = fence_.forgotten(flight.key_ref())};
+          .forgotten = std::move(forgotten)};
 }
 
 void GetCoordinator::reply(Now now, Flight& flight, Outbox& out) {

@@ -7,6 +7,7 @@
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/sometimes.h"
 #include "dynakv/protocol/store_keys.h"
@@ -164,9 +165,6 @@ Result<HintTable::Draft> HintTable::read(const NodeId& owner, const KeyRef& key,
   if (!record->object.empty()) {
     auto object = decode_object(record->object);
     if (!object) return fail(object.error());
-    if (object->kind() != kind) {
-      return fail(ErrorCode::corruption, "a hint is not of its bucket's conflict policy");
-    }
     draft.object = std::move(*object);
   }
   return draft;
@@ -218,7 +216,7 @@ Status HintTable::keep(Now now, const NodeId& owner, const KeyRef& key, const Ob
   if (!draft) return fail(draft.error());
   const Object before = draft->object;
   sometimes(Sometimes::hint_joined, draft->old_bytes > 0);
-  draft->object.join(object);
+  join_as(object.kind(), draft->object, object);
   // Keeping the same again changes nothing, and must not keep a delivery from ending.
   if (draft->old_bytes == 0 || draft->object != before) save(std::move(*draft));
   return {};
@@ -246,7 +244,7 @@ Result<Object> HintTable::find(const std::vector<NodeId>& owners, const KeyRef& 
     if (!has_hints_for(owner)) continue;
     const auto draft = read(owner, key, kind);
     if (!draft) return fail(draft.error());
-    found.join(draft->object);
+    join_as(kind, found, draft->object);
   }
   return found;
 }

@@ -110,6 +110,7 @@ void serialize(Archive& ar, RequestHead& v) {
 template <class Archive>
 void serialize(Archive& ar, GetRequest& v) {
   ar(v.head, v.r, v.read_repair);
+  if (has_version(ar, 6)) ar(v.context_only);
 }
 template <class Archive>
 void serialize(Archive& ar, GetReply& v) {
@@ -133,14 +134,21 @@ void serialize(Archive& ar, MultiGetReply& v) {
   ar(v.replies);
 }
 template <class Archive>
+void serialize(Archive& ar, ClockReading& v) {
+  ar(v.steady, v.wall.milliseconds);
+}
+template <class Archive>
 void serialize(Archive& ar, WriteRequest& v) {
   ar(v.head, v.kind, v.precondition, v.w, v.context, v.context_scope,
      bounded(v.value, kValueBytesHardMax), bounded(v.content_type, kContentTypeBytesMax), v.ttl,
      v.write_id);
+  if (has_version(ar, 6)) ar(v.expires_at_ms, v.has_deadline);
+  if (has_version(ar, 6) && v.has_deadline) ar(v.deadline);
 }
 template <class Archive>
 void serialize(Archive& ar, WriteReply& v) {
   ar(v.context, v.dot, v.acked, v.hinted, v.is_strict, v.has_siblings, v.explain);
+  if (has_version(ar, 6) && v.has_siblings) ar(v.sibling_count, v.sibling_count_max);
 }
 template <class Archive>
 void serialize(Archive& ar, ErrorReply& v) {
@@ -162,6 +170,7 @@ void serialize(Archive& ar, ReplicaGet& v) {
 template <class Archive>
 void serialize(Archive& ar, ReplicaGetReply& v) {
   ar(v.digest, bounded(v.object, kMessageBytesMax), v.is_incomplete);
+  if (has_version(ar, 6)) ar(v.forgotten);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaPut& v) {
@@ -207,8 +216,13 @@ void serialize(Archive& ar, RecoveryRecord& v) {
      bounded(v.object, kMessageBytesMax));
 }
 template <class Archive>
+void serialize(Archive& ar, ForgottenCell& v) {
+  ar(v.cell, v.context);
+}
+template <class Archive>
 void serialize(Archive& ar, RecoveryPage& v) {
   ar(v.records, v.next, v.incomplete);
+  if (has_version(ar, 6)) ar(v.forgotten);
 }
 template <class Archive>
 void serialize(Archive& ar, TokenRange& v) {

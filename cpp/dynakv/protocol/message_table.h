@@ -56,6 +56,7 @@ enum class TooLarge : std::uint8_t {
   X(WriteRequest,    18, clients_and_nodes, fails_request)                    \
   X(WriteReply,      19, nodes,             becomes_error_reply)              \
   X(ErrorReply,      20, nodes,             becomes_error_reply)              \
+  X(ClockReading,    21, nodes,             fits)                             \
   X(ReplicaGet,      32, members,           fails_replica_request)            \
   X(ReplicaGetReply, 33, nodes,             becomes_replica_error)            \
   X(ReplicaPut,      34, members,           fails_replica_request)            \

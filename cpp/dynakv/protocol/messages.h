@@ -24,6 +24,7 @@
 #include "dynakv/domain/key_ref.h"
 #include "dynakv/domain/membership.h"
 #include "dynakv/domain/quorum.h"
+#include "dynakv/protocol/clock_reading.h"
 #include "dynakv/protocol/envelope.h"
 #include "dynakv/protocol/explain.h"
 #include "dynakv/protocol/layout_messages.h"
@@ -113,6 +114,8 @@ struct GetRequest {
   RequestHead head;
   QuorumSize r = QuorumSize::bucket_default();
   ReadRepair read_repair = ReadRepair::bucket_default;
+  /// The reply's object may omit its values. Older nodes send them.
+  bool context_only = false;
 };
 
 /// A node that holds a hint for an owner, or for several.
@@ -173,7 +176,8 @@ enum class WriteKind : std::uint8_t {
 /// can both pass (DESIGN §1); the loser's value stays as a sibling.
 enum class Precondition : std::uint8_t {
   none = 0,
-  /// No condition: the write supersedes whatever a quorum read sees.
+  /// No condition: the write supersedes whatever a quorum read sees. For siblings, ClientSession
+  /// makes that read itself and sends its context instead.
   overwrite = 1,
   /// A quorum read sees no value.
   if_absent = 2,
@@ -196,6 +200,11 @@ struct WriteRequest {
   Duration ttl;
   /// See Payload::write_id.
   std::uint64_t write_id = 0;
+  /// By the receiver's clocks (PeerClocks). Set where the effect depends on when the write runs.
+  bool has_deadline = false;
+  ClockReading deadline;
+  /// Wall-clock time at which the value expires; unless zero, it replaces `ttl` on newer nodes.
+  std::int64_t expires_at_ms = 0;
 };
 
 struct WriteReply {
@@ -212,6 +221,9 @@ struct WriteReply {
   /// The coordinator had values that the request had not seen. They stay beside this one.
   bool has_siblings = false;
   ExplainRecord explain;
+  /// With `has_siblings`: the coordinator's siblings after the write, and its limit. Otherwise 0.
+  std::uint32_t sibling_count = 0;
+  std::uint32_t sibling_count_max = 0;
 };
 
 struct NodeError {
@@ -247,6 +259,8 @@ struct ReplicaGetReply {
   Bytes object;
   /// The copy may lack what it once acknowledged: it is joined but does not count (I15).
   bool is_incomplete = false;
+  /// See GetReply::forgotten.
+  Context forgotten;
 };
 
 struct ReplicaPut {

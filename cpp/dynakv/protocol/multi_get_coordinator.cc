@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/base/prefetch.h"
+#include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/get_coordinator.h"
 #include "dynakv/protocol/sometimes.h"
 
@@ -199,6 +200,7 @@ void MultiGetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
     SingleGetReply& single = replies.replies.emplace_back();
     single.id = get.request.id;
     single.reply.object = object->encoded();
+    if (flight.terms.context_only) single.reply.object = without_values(object->encoded());
     single.reply.answered = get.answered;
     single.reply.all_answered = get.answered.size() == flight.owner_count;
     single.reply.is_strict = true;

@@ -6,6 +6,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/node_core_parts.h"
+#include "dynakv/protocol/peer_clocks.h"
 #include "dynakv/protocol/sometimes.h"
 #include "dynakv/protocol/store_scan.h"
 
@@ -293,6 +294,10 @@ void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet req
 }
 
 void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  const auto* write = std::get_if<WriteRequest>(&message.body);
+  if (write != nullptr && is_expired(*write, now)) {
+    return out.answer({from, message.id}, ClockReading::of(now));
+  }
   InFlight so_far = in_flight();
   so_far.at = now.steady;
   auto admitted = admission.admit(from, message, so_far, out);

@@ -212,6 +212,7 @@ struct NodeCore::Parts {
       .store = store,
       .objects = objects,
       .trees = trees,
+      .fence = fence,
       .foreground = foreground,
       .options = options.protocol.recovery,
   });

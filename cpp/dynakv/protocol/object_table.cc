@@ -4,6 +4,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
@@ -191,8 +192,7 @@ Result<Object> ObjectTable::decode(const KeyRef& key, ObjectKind kind,
     lose(key.slot());
     return Object(kind);
   }
-  if (object->kind() != kind) {
-    actors_.retire(key.slot());
+  if (canary(Canary::other_kind_is_refused) && object->kind() != kind) {
     return fail(ErrorCode::corruption, "this node's copy is not of its bucket's conflict policy");
   }
   return object;
@@ -260,9 +260,6 @@ Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView
                                    Demand demand) {
   auto incoming = decode_outline(encoded);
   if (!incoming) return fail(incoming.error());
-  if (incoming->kind != kind) {
-    return fail(ErrorCode::invalid_argument, "the object is not of its bucket's conflict policy");
-  }
   actors_.check_against(key.slot(), incoming->context);
 
   // A delete of an absent key by a writer that had seen nothing leaves no state.
@@ -271,22 +268,22 @@ Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView
   if (place.recent == nullptr && has_version_of(key) && replaces_version(key, *incoming)) {
     sometimes(Sometimes::copy_replaced_unread);
   } else if (const auto stored = view(place); !stored || !takes_its_place(*incoming, *stored)) {
-    return join(place, stored, {*incoming, encoded, demand});
+    return join(place, kind, stored, {*incoming, encoded, demand});
   }
   save(place, {*incoming, encoded, demand});
   return std::move(incoming->context);
 }
 
-Result<Context> ObjectTable::join(Place& place, const Result<BytesView>& stored,
+Result<Context> ObjectTable::join(Place& place, ObjectKind kind, const Result<BytesView>& stored,
                                   const NewObject& incoming) {
   const KeyRef& key = place.key;
-  const auto local = decode(key, incoming.outline.kind, stored);
+  const auto local = decode(key, kind, stored);
   if (!local) return fail(local.error());
   if (canary(Canary::replica_misses_delete) && local->context() == incoming.outline.context) {
     return local->context();
   }
   Object joined = decode_object(incoming.encoded).value();
-  if (!canary(Canary::overwrite_not_join)) joined.join(*local);
+  if (!canary(Canary::overwrite_not_join)) join_as(kind, joined, *local);
   if (canary(Canary::replica_counts_too) && joined != *local && !joined.siblings().empty()) {
     const Payload payload = joined.siblings().back().payload;
     const Dot again = actors_.next_dot(key.slot());

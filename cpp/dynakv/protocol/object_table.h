@@ -75,8 +75,8 @@ class ObjectTable {
   /// As load_encoded(), but without a copy. Valid as long as the place.
   Result<BytesView> view(Place& place);
   /// The object that view() has returned; one without context and siblings when the key was never
-  /// written, or when its copy is damaged.
-  /// Errors: corruption (the stored object is of another kind), storage.
+  /// written, or when its copy is damaged. Only then is it certain to be of `kind`.
+  /// Errors: storage.
   Result<Object> decode(const KeyRef& key, ObjectKind kind, const Result<BytesView>& stored);
   void save(Place& place, const ObjectOutline& object, BytesView encoded) {
     save(place, {object, encoded, Demand::soon});
@@ -106,7 +106,7 @@ class ObjectTable {
   /// Joins an encoded object that another node sent into this node's copy, with the current step:
   /// replica puts, hints that come home, repairs and recovered objects all go through here. Returns
   /// the context of the copy afterwards.
-  /// Errors: corruption, storage, invalid_argument (another kind).
+  /// `kind` is the bucket's (domain/object_kinds.h). Errors: corruption, storage.
   Result<Context> merge(const KeyRef& key, ObjectKind kind, BytesView encoded) {
     return merge(key, kind, encoded, Demand::soon);
   }
@@ -153,7 +153,8 @@ class ObjectTable {
   void remember(Place& place, BytesView encoded, const Hash128& digest);
   Result<Context> merge(const KeyRef& key, ObjectKind kind, BytesView encoded, Demand demand);
   /// The rest of merge(), where the incoming object cannot simply take the stored one's place.
-  Result<Context> join(Place& place, const Result<BytesView>& stored, const NewObject& incoming);
+  Result<Context> join(Place& place, ObjectKind kind, const Result<BytesView>& stored,
+                       const NewObject& incoming);
   bool can_be_scanned(Slot slot);
   /// Tells the trees of an object that is about to be stored, or erased (empty). Returns its
   /// digest, or zero when the trees do not follow it.

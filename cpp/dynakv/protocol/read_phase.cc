@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/sometimes.h"
 
@@ -84,11 +85,11 @@ Status ReadPhase::add_object(const NodeId& owner, Bytes encoded) {
 CopyKind ReadPhase::compare(BytesView encoded) const {
   if (encoded.empty()) return CopyKind::empty;
   const auto copy = decode_object(encoded);
-  if (!copy || copy->kind() != joined_.kind()) return CopyKind::none;
+  if (!copy) return CopyKind::none;
   if (joined_.is_absent()) return CopyKind::first;
   const Object before = joined_.object();
   Object both = before;
-  both.join(*copy);
+  join_as(joined_.kind(), both, *copy);
   if (both == before) return both == *copy ? CopyKind::equal : CopyKind::behind;
   return both == *copy ? CopyKind::ahead : CopyKind::beside;
 }
@@ -101,6 +102,7 @@ CopyKind ReadPhase::compare(const Hash128& digest) const {
 bool ReadPhase::add_reply(Now now, const NodeId& from, ReplicaGetReply&& reply,
                           Explainer& explain) {
   if (reply.is_incomplete) set_incomplete(from);
+  if (!reply.forgotten.empty()) forgotten_.join(reply.forgotten);
   if (!reply.object.empty() || reply.digest == Hash128{}) {
     const CopyKind copy = explain.is_on() ? compare(reply.object) : CopyKind::none;
     // A malformed object already counts as that owner's failure.
@@ -167,11 +169,14 @@ void ReadPhase::resolve_waiting() {
   }
 }
 
+Object ReadPhase::joined() const { return as_kind(joined_.kind(), joined_.object()); }
+
 Bytes ReadPhase::encoded(WallTime wall) const {
-  if (!joined_.has_lifetime() || canary(Canary::ended_lifetime_is_shown)) return joined_encoded();
-  Object shown = joined_.object();
+  const bool may_expire = joined_.has_lifetime() && !canary(Canary::ended_lifetime_is_shown);
+  if (!may_expire && !joined_.has_other_kind()) return joined_encoded();
+  Object shown = joined();
   shown.expire(wall);
-  return encode_object(shown);
+  return shown.is_absent() ? Bytes() : encode_object(shown);
 }
 
 Bytes ReadPhase::joined_encoded() const {

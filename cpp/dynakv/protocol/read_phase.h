@@ -70,7 +70,10 @@ class ReadPhase {
   const QuorumTally& tally() const { return tally_; }
   const std::vector<NodeError>& errors() const { return errors_; }
 
-  Object joined() const { return joined_.object(); }
+  /// The join, converted to the bucket's kind.
+  Object joined() const;
+  /// What the other owners remember of the key's reaped tombstones.
+  const Context& forgotten() const { return forgotten_; }
   /// Of the objects that it keeps.
   std::size_t bytes() const { return joined_.bytes(); }
   /// The joined object as it is stored; empty when no owner has ever seen a write of the key.
@@ -90,8 +93,8 @@ class ReadPhase {
   std::vector<NodeId> owners_differing() const;
   /// All answers were the same, so no owner can be behind.
   bool is_unanimous() const { return known_digests_.size() <= 1 && waiting_.empty(); }
-  /// The joined object in its byte form, without expired values; empty when no owner has ever seen
-  /// a write of the key.
+  /// The join as clients receive it: of the bucket's kind, without expired values, and empty when
+  /// no owner has ever seen a write of the key.
   Bytes encoded(WallTime wall) const;
 
  private:
@@ -116,6 +119,7 @@ class ReadPhase {
   std::size_t owner_count_ = 0;
   std::vector<NodeError> errors_;
   std::vector<NodeId> incomplete_;
+  Context forgotten_;
 };
 
 }  // namespace dynakv

@@ -18,11 +18,15 @@ constexpr std::size_t kKeyCountMax = 65536;
 /// Cells that are used; when there are more, the keys of a slot share its first one. A context
 /// takes some 100 bytes.
 constexpr std::size_t kCellCountMax = 65536;
+/// Records that forgotten_in() returns singly; further ones are merged per slot.
+constexpr std::size_t kCellsListedMax = 4096;
+constexpr int kCellBits = 16;
 
 /// Actors are those of a slot, so contexts of one slot stay short when they are joined.
 std::uint32_t first_cell_of(const KeyRef& key) {
-  return static_cast<std::uint32_t>(to_number(key.slot())) << 16;
+  return static_cast<std::uint32_t>(to_number(key.slot())) << kCellBits;
 }
+std::uint32_t first_cell_of(std::uint32_t cell) { return cell >> kCellBits << kCellBits; }
 std::uint32_t cell_of(const KeyRef& key) {
   return first_cell_of(key) + static_cast<std::uint16_t>(context_scope(key));
 }
@@ -53,6 +57,7 @@ Status ReapFence::load() {
       return fail(ErrorCode::corruption, "the record of reaped tombstones is malformed");
     }
     forgotten_[*cell] = std::move(context);
+    cells_.insert(*cell);
   }
   return {};
 }
@@ -109,15 +114,35 @@ bool ReapFence::admits(const KeyRef& key, std::uint64_t epoch) const {
 }
 
 void ReapFence::note_forgotten(const KeyRef& key, const Context& context) {
-  std::uint32_t cell = cell_of(key);
-  if (forgotten_.size() >= kCellCountMax && !forgotten_.contains(cell)) cell = first_cell_of(key);
+  note_forgotten({cell_of(key), context});
+}
+
+void ReapFence::note_forgotten(const ForgottenCell& record) {
+  std::uint32_t cell = record.cell;
+  if (cell >> kCellBits >= kSlotCount) return;
+  if (forgotten_.size() >= kCellCountMax && !forgotten_.contains(cell)) cell = first_cell_of(cell);
   Context& known = forgotten_[cell];
-  if (known.descends(context)) return;
-  known.join(context);
-  Bytes record;
-  ByteWriter out(record);
+  cells_.insert(cell);
+  if (known.descends(record.context)) return;
+  known.join(record.context);
+  Bytes encoded;
+  ByteWriter out(encoded);
   encode_context(known, out);
-  store_.put(Space::node_state, numbered_key(kForgottenPrefix, cell), record);
+  store_.put(Space::node_state, numbered_key(kForgottenPrefix, cell), encoded);
+}
+
+std::vector<ForgottenCell> ReapFence::forgotten_in(const std::vector<SlotRange>& slots) const {
+  std::vector<ForgottenCell> records;
+  if (canary(Canary::reaped_keys_do_not_move)) return records;
+  for (const auto& [first, end] : slots) {
+    const auto last = cells_.lower_bound(std::uint32_t{end} << kCellBits);
+    for (auto at = cells_.lower_bound(std::uint32_t{first} << kCellBits); at != last; ++at) {
+      const std::uint32_t cell = records.size() < kCellsListedMax ? *at : first_cell_of(*at);
+      if (records.empty() || records.back().cell != cell) records.push_back({cell, {}});
+      records.back().context.join(forgotten_.at(*at));
+    }
+  }
+  return records;
 }
 
 Context ReapFence::forgotten(const KeyRef& key) const {

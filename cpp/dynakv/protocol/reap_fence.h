@@ -18,7 +18,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <set>
 #include <unordered_map>
+#include <vector>
 
 #include "dynakv/base/result.h"
 #include "dynakv/domain/context.h"
@@ -63,6 +65,11 @@ class ReapFence {
   /// Empty when nothing of the key was reaped.
   Context forgotten(const KeyRef& key) const;
 
+  /// The records of these slots, for a node that takes them over. Their number is bounded.
+  std::vector<ForgottenCell> forgotten_in(const std::vector<SlotRange>& slots) const;
+  /// Merges a record that forgotten_in() returned on another node.
+  void note_forgotten(const ForgottenCell& record);
+
  private:
   struct Round {
     NodeId leader;
@@ -82,6 +89,8 @@ class ReapFence {
   /// Of rounds up to this one the keys are not known: every older object is refused.
   std::uint64_t unknown_until_ = 0;
   std::unordered_map<std::uint32_t, Context> forgotten_;  // lookup only: every get asks it
+  /// The keys of `forgotten_`, in the order of their slots.
+  std::set<std::uint32_t> cells_;
 };
 
 }  // namespace dynakv

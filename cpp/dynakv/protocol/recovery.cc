@@ -216,11 +216,7 @@ Recovery::Merged Recovery::merge(const RecoveryRecord& record) {
     ++recovered_count_;
     return Merged::yes;
   }
-  const ErrorCode code = merged.error().code;
-  if (code == ErrorCode::storage) return Merged::not_now;
-  // A copy of another kind here still answers with an error, and so does not count.
-  const bool is_good = code == ErrorCode::corruption && decode_object(record.object).has_value();
-  return is_good ? Merged::yes : Merged::never;
+  return merged.error().code == ErrorCode::storage ? Merged::not_now : Merged::never;
 }
 
 void Recovery::handle_message(Now now, const Origin& from, RecoveryPage page, Outbox& out) {
@@ -232,6 +228,7 @@ void Recovery::handle_message(Now now, const Origin& from, RecoveryPage page, Ou
   source.patience = (now.steady - source.question.first_at) * 2;
   source.note_end(page.next);
   note_bytes(now, page);
+  for (const ForgottenCell& record : page.forgotten) fence_.note_forgotten(record);
   source.arrived.push_back({std::exchange(source.question, {}), std::move(page)});
   // The next page comes while this one is merged.
   fill(now, out);

@@ -41,6 +41,7 @@
 #include "dynakv/protocol/merkle_trees.h"
 #include "dynakv/protocol/object_table.h"
 #include "dynakv/protocol/options.h"
+#include "dynakv/protocol/reap_fence.h"
 #include "dynakv/protocol/store_scan.h"
 
 namespace dynakv {
@@ -53,6 +54,7 @@ class Recovery final : public Machine {
     Store& store;
     ObjectTable& objects;
     const MerkleTrees& trees;
+    ReapFence& fence;
     const Foreground& foreground;
     const RecoveryOptions& options;
   };
@@ -62,6 +64,7 @@ class Recovery final : public Machine {
         store_(needs.store),
         objects_(needs.objects),
         trees_(needs.trees),
+        fence_(needs.fence),
         foreground_(needs.foreground),
         options_(needs.options) {}
 
@@ -220,6 +223,7 @@ class Recovery final : public Machine {
   Store& store_;
   ObjectTable& objects_;
   const MerkleTrees& trees_;
+  ReapFence& fence_;
   const Foreground& foreground_;
   const RecoveryOptions& options_;
   RequestIds ids_{Waiter::recovery};

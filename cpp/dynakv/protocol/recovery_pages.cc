@@ -101,6 +101,14 @@ Result<RecoveryPage> Recovery::make_page(const NodeId& requester, const Recovery
   SlotSet incomplete = *set_of(request.slots) & incomplete_here();
   for (std::uint32_t slot = page.next.slot + 1u; slot < end; ++slot) incomplete.reset(slot);
   page.incomplete = ranges_of(incomplete, request.from.slot);
+  // After the objects: a tombstone that is reaped meanwhile is in one or the other.
+  std::vector<SlotRange> ended;
+  for (const SlotRange& asked : request.slots) {
+    const SlotRange part{std::max(asked.first, request.from.slot),
+                         std::min(asked.end, page.next.slot)};
+    if (part.first < part.end) ended.push_back(part);
+  }
+  page.forgotten = fence_.forgotten_in(ended);
   return page;
 }
 

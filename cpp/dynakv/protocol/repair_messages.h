@@ -54,12 +54,20 @@ struct RecoveryRecord {
   Bytes object;
 };
 
+/// What reaped tombstones had seen, for the keys that share one record (ReapFence).
+struct ForgottenCell {
+  std::uint32_t cell = 0;
+  Context context;
+};
+
 struct RecoveryPage {
   std::vector<RecoveryRecord> records;
   /// Where the next page begins: behind the last slot when nothing is left.
   ObjectCursor next;
   /// Of the slots of this page, those in which the sender itself lacks something.
   std::vector<SlotRange> incomplete;
+  /// Of the slots that end in this page.
+  std::vector<ForgottenCell> forgotten;
 };
 
 /// The digests of a range's 2^bits equal parts, each the low half of its Hash128.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
 
@@ -46,6 +47,7 @@ Status Replica::read(const ReplicaGet& get, ReplicaGetReply& reply) {
   }
   // After the read, which may have found damage.
   reply.is_incomplete = !identity_.copy_counts(key.slot());
+  reply.forgotten = fence_.forgotten(key);
   return {};
 }
 
@@ -113,8 +115,14 @@ void Replica::handle_message(Now now, const Origin& from, const HintPut& put, Ou
   ++hint_count_;
   const KeyRef key = key_of(put.envelope);
   if (refuse_reaped(from, key, put.envelope.layout, out)) return;
-  const auto object = decode_object(put.object);
+  auto object = decode_object(put.object);
   if (!object) return out.answer(from, ReplicaError{object.error()});
+  if (const ObjectKind kind = kind_of(key); object->kind() != kind) {
+    // keep() converts to the kind of its argument, which must not undo a conversion.
+    const auto kept = hints_.find({put.owner}, key, kind);
+    if (!kept) return out.answer(from, ReplicaError{kept.error()});
+    join_as(kind, *object, *kept);
+  }
   if (const Status kept = hints_.keep(now, put.owner, key, *object); !kept) {
     return out.answer(from, ReplicaError{kept.error()});
   }

@@ -1,5 +1,6 @@
 #include "dynakv/protocol/session_memory.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/base/prefetch.h"
@@ -16,6 +17,17 @@ std::size_t dot_count(const Context& context) {
   return count;
 }
 
+/// 1 exactly when an entry can hold the version itself: one dot, and no other live value.
+std::size_t weight_of_version(const SeenVersion& seen) {
+  const auto& [context, live] = seen;
+  const std::size_t dots = dot_count(context);
+  const auto is_newest = [&](const Dot& dot) {
+    return seen.context.highest_counter_of(dot.actor) == dot.counter;
+  };
+  if (dots == 1 && (live.empty() || (live.size() == 1 && is_newest(live.front())))) return 1;
+  return dots + std::max<std::size_t>(live.size(), 1);
+}
+
 /// One of the free places, or a new one at the end.
 template <typename Items>
 std::uint32_t take_place_in(Items& items, std::vector<std::uint32_t>& free) {
@@ -30,19 +42,21 @@ std::uint32_t take_place_in(Items& items, std::vector<std::uint32_t>& free) {
 
 }  // namespace
 
-const Context* SessionMemory::find(FlowId flow, std::uint64_t scope) {
+const SeenVersion* SessionMemory::find(FlowId flow, std::uint64_t scope) {
   if (size_ == 0 || flow == FlowId{}) return nullptr;
   const Place place = index_[index_of(flow, scope)].place;
   if (place == kNone) return nullptr;
   Entry& entry = entries_[place];
   entry.was_used = true;
   if (entry.form == Form::several_dots) return &several_[entry.dot.counter];
-  found_ = Context{};
+  found_.context = Context{};
+  found_.live.clear();
   if (entry.form == Form::vector_dot) {
-    found_.advance(entry.dot);
+    found_.context.advance(entry.dot);
   } else {
-    found_.add_isolated(entry.dot);
+    found_.context.add_isolated(entry.dot);
   }
+  if (entry.is_live) found_.live.push_back(entry.dot);
   return &found_;
 }
 
@@ -57,21 +71,20 @@ void SessionMemory::expect(std::span<const Name> names) const {
   }
 }
 
-void SessionMemory::set(FlowId flow, std::uint64_t scope, Context context) {
+void SessionMemory::set(FlowId flow, std::uint64_t scope, SeenVersion seen) {
   if (flow == FlowId{} || count_max_ == 0) return;
   grow_index();
   const Place known = index_[index_of(flow, scope)].place;
-  if (context.empty()) {
+  if (seen.context.empty()) {
     if (known != kNone) erase(known);
     return;
   }
   if (known != kNone) {
-    hold(known, std::move(context));
+    hold(known, std::move(seen));
     entries_[known].was_used = true;
     return make_room(0, known);
   }
-  const std::size_t dots = dot_count(context);
-  make_room(dots == 1 ? 1 : dots + 1, kNone);
+  make_room(weight_of_version(seen), kNone);
   const Place place = take_place_in(entries_, free_);
   Entry& entry = entries_[place];
   entry.flow = flow;
@@ -81,20 +94,22 @@ void SessionMemory::set(FlowId flow, std::uint64_t scope, Context context) {
   index_[index_of(flow, scope)] = {place, hash_of(flow, scope)};
   ++size_;
   link(place);
-  hold(place, std::move(context));
+  hold(place, std::move(seen));
 }
 
-void SessionMemory::hold(Place place, Context context) {
+void SessionMemory::hold(Place place, SeenVersion&& seen) {
+  const Context& context = seen.context;
   Entry& entry = entries_[place];
   count_ -= weight_of(place);
-  const bool has_several = dot_count(context) > 1;
+  const bool has_several = weight_of_version(seen) > 1;
+  entry.is_live = !seen.live.empty();
   const bool had_several = entry.form == Form::several_dots;
   if (had_several && !has_several) drop_several(entry);
   const auto& in_vector = context.vector().entries();
   if (has_several) {
     if (!had_several) entry.dot.counter = take_place_in(several_, free_several_);
     entry.form = Form::several_dots;
-    several_[entry.dot.counter] = std::move(context);
+    several_[entry.dot.counter] = std::move(seen);
   } else if (!in_vector.empty()) {
     entry.form = Form::vector_dot;
     entry.dot = in_vector.front();
@@ -109,13 +124,13 @@ void SessionMemory::hold(Place place, Context context) {
 void SessionMemory::drop_several(const Entry& entry) {
   const auto place = static_cast<Place>(entry.dot.counter);
   // To assign an empty one would keep the memory of a long one.
-  const Context dropped = std::move(several_[place]);
+  const SeenVersion dropped = std::move(several_[place]);
   free_several_.push_back(place);
 }
 
 std::size_t SessionMemory::weight_of(Place place) const {
   const Entry& entry = entries_[place];
-  if (entry.form == Form::several_dots) return dot_count(several_[entry.dot.counter]) + 1;
+  if (entry.form == Form::several_dots) return weight_of_version(several_[entry.dot.counter]);
   return entry.dot.counter == 0 ? 0 : 1;
 }
 

@@ -21,18 +21,19 @@
 
 #include "dynakv/domain/context.h"
 #include "dynakv/protocol/client_session.h"
+#include "dynakv/protocol/seen_version.h"
 
 namespace dynakv {
 
 class SessionMemory {
  public:
-  /// A context of one dot counts as one, and a longer one as its dots and one more. The last one
-  /// that was set is kept whatever it counts.
+  /// A context of one dot counts as one, and a longer one as its dots and one more; each live value
+  /// beyond the first adds one. The last one that was set is kept whatever it counts.
   explicit SessionMemory(std::size_t count_max) : count_max_(count_max) {}
 
   /// What the flow saw of the key with this context_scope; nullptr when nothing is remembered.
   /// Valid until the next call.
-  const Context* find(FlowId flow, std::uint64_t scope);
+  const SeenVersion* find(FlowId flow, std::uint64_t scope);
 
   struct Name {
     FlowId flow{};
@@ -45,7 +46,7 @@ class SessionMemory {
   bool is_worth_expecting(std::size_t count) const { return count > 1 && size_ > 0; }
 
   /// Replaces what the flow saw. An empty context forgets it.
-  void set(FlowId flow, std::uint64_t scope, Context context);
+  void set(FlowId flow, std::uint64_t scope, SeenVersion seen);
 
   void forget(FlowId flow);
 
@@ -67,6 +68,8 @@ class SessionMemory {
     Place previous = kNone;
     Place next = kNone;
     Form form = Form::vector_dot;
+    /// Of one dot: it is the live value. Otherwise there is none.
+    bool is_live = false;
     bool was_used = false;
   };
 
@@ -82,7 +85,7 @@ class SessionMemory {
   void grow_index();
   void remove_from_index(std::size_t at);
 
-  void hold(Place place, Context context);
+  void hold(Place place, SeenVersion&& seen);
   /// The entry has several dots no more.
   void drop_several(const Entry& entry);
   std::size_t weight_of(Place place) const;
@@ -101,11 +104,11 @@ class SessionMemory {
   /// Open addressing; its size is a power of two.
   std::vector<Cell> index_;
   /// A deque, because a vector that grows would need the room twice.
-  std::deque<Context> several_;
+  std::deque<SeenVersion> several_;
   std::vector<Place> free_several_;
   /// The last entry that each flow made; none is empty.
   std::map<FlowId, Place> flows_;
-  Context found_;
+  SeenVersion found_;
 };
 
 }  // namespace dynakv

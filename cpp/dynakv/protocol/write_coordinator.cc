@@ -6,6 +6,7 @@
 
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/cluster_view.h"
+#include "dynakv/protocol/peer_clocks.h"
 #include "dynakv/protocol/request_error.h"
 #include "dynakv/protocol/sometimes.h"
 
@@ -113,6 +114,13 @@ void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox
           out);
     return forget(at);
   }
+  // This process may have been paused during the read, and its answers may be newer than the
+  // request's end.
+  if (is_expired(flight.request, now)) {
+    out.answer(flight.client, ClockReading::of(now));
+    return forget(at);
+  }
+  if (flight.deadline <= now.steady) return end(now, at, out);
   Object found = flight.reading->joined();
   const auto seen = check_precondition(flight.request, found, now.wall);
   sometimes(Sometimes::condition_failed, !seen);

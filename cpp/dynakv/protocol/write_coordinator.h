@@ -104,6 +104,8 @@ class WriteCoordinator final : public Machine {
     /// Owners that were sent the write by way of another one.
     std::vector<NodeId> relayed;
     ActorId actor{};
+    /// The bucket's kind when the write was applied; a later layout may give it another.
+    ObjectKind written_kind = ObjectKind::siblings;
     /// Of a register: its stamp with this write. A copy with an older one lacks the write.
     HybridTime stamp;
     /// Of a delete or a merge of siblings, which have no dot to be known by: what they left.
@@ -150,8 +152,8 @@ class WriteCoordinator final : public Machine {
   /// The usual case of apply_as_owner(). REQUIRES: replaces_all().
   Bytes replace_as_owner(Now now, Flight& flight, const Context& seen, OwnCopy own);
   /// Keeps what the reply and has_write() need of the object that the write has made.
-  static void note_event(Flight& flight, const AddedEvent& added, const ObjectOutline& before,
-                         const Object& after);
+  void note_event(Flight& flight, const AddedEvent& added, const ObjectOutline& before,
+                  const Object& after) const;
   Dot next_dot_of(Slot slot, const Context& stored);
   /// Finds a node to keep a hint for each owner that failed or is silent.
   void stand_in(Now now, Flights::iterator flight, Outbox& out);

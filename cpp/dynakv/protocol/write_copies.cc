@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/cluster_view.h"
 #include "dynakv/protocol/request_error.h"
@@ -24,6 +25,7 @@ HybridTime newest_stamp(const Object& object) {
 
 void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen, Outbox& out) {
   Flight& flight = at->second;
+  flight.written_kind = flight.kind();
   auto encoded =
       flight.is_owner ? apply_as_owner(now, flight, seen) : apply_as_fallback(now, flight, seen);
   if (!encoded) {
@@ -165,7 +167,7 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
   }
   auto loaded = objects_.decode(key, flight.kind(), stored);
   if (!loaded) return fail(loaded.error());
-  Object& object = *loaded;
+  Object object = as_kind(flight.kind(), std::move(*loaded));
   sometimes(Sometimes::delete_of_unwritten_key, !is_put && object.is_absent());
   // A client that knows more of this node's actor than the node itself proves a lost past (B3).
   actors_.check_against(slot, seen);
@@ -209,10 +211,15 @@ Bytes WriteCoordinator::replace_as_owner(Now now, Flight& flight, const Context&
 }
 
 void WriteCoordinator::note_event(Flight& flight, const AddedEvent& added,
-                                  const ObjectOutline& before, const Object& after) {
+                                  const ObjectOutline& before, const Object& after) const {
   flight.stamp = newest_stamp(after);
   flight.reply.context = reply_context(added.seen, added.dot, before, after);
   flight.reply.has_siblings = after.siblings().size() > 1;
+  if (flight.reply.has_siblings) {
+    flight.reply.sibling_count = static_cast<std::uint32_t>(after.siblings().size());
+    flight.reply.sibling_count_max =
+        static_cast<std::uint32_t>(std::min<std::size_t>(options_.sibling_count_max, UINT32_MAX));
+  }
   if (added.dot) {
     flight.reply.dot = *added.dot;
   } else {
@@ -238,7 +245,8 @@ Result<Bytes> WriteCoordinator::apply_as_fallback(Now now, Flight& flight, const
   // What this node keeps for the other owners of the key is known here as well.
   const auto known = hints_.find(flight.route.owners, key, flight.kind());
   if (!known) return fail(known.error());
-  draft->object.join(*known);
+  join_as(flight.kind(), draft->object, *known);
+  draft->object = as_kind(flight.kind(), std::move(draft->object));
   const ObjectOutline before(draft->object);
   draft->object.expire(now.wall);
   const auto next_dot = [&] { return hints_.next_dot(*draft, seen); };
@@ -319,7 +327,7 @@ void WriteCoordinator::keep_hint(Now now, Flight& flight, const NodeId& owner) {
 Result<Bytes> WriteCoordinator::current_object(const Flight& flight) {
   if (flight.is_owner) {
     auto own = objects_.load_encoded(flight.key_ref());
-    if (own && own->empty()) own = encode_object(Object(flight.kind()));
+    if (own && own->empty()) own = encode_object(Object(flight.written_kind));
     if (own && !has_write(flight, *own)) {
       return fail(ErrorCode::corruption, "this node's copy was damaged, and the write is gone");
     }
@@ -331,19 +339,20 @@ Result<Bytes> WriteCoordinator::current_object(const Flight& flight) {
 }
 
 bool WriteCoordinator::has_write(const Flight& flight, BytesView own) {
-  if (flight.kind() != ObjectKind::siblings) {
-    // It may have gone on to a newer write, and need not know of this one then.
-    const auto object = decode_object(own);
-    return object && newest_stamp(*object) >= flight.stamp;
-  }
   const auto outline = decode_outline(own);
   if (!outline) return false;
+  // It was converted for a later write.
+  if (outline->kind != flight.written_kind) return true;
+  if (outline->kind == ObjectKind::last_write_wins) {
+    // It may have gone on to a newer write, and need not know of this one then.
+    return newest_stamp(decode_object(own).value()) >= flight.stamp;
+  }
   return flight.left ? outline->includes(*flight.left) : outline->context.covers(flight.reply.dot);
 }
 
 Result<Object> WriteCoordinator::known_as_fallback(const Flight& flight) {
   auto object = hints_.find(flight.route.owners, flight.key_ref(), flight.kind());
-  if (object) object->join(*flight.written);
+  if (object) join_as(flight.kind(), *object, *flight.written);
   return object;
 }
 

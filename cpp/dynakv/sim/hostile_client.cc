@@ -17,15 +17,6 @@ constexpr std::uint64_t kMessagesPerLinkMax = 8;
 /// Larger than any value that a node takes.
 constexpr std::size_t kHugeValueBytes = (1u << 20) + 1;
 
-BytesView bucket_of(const Body& body) {
-  if (const auto* get = std::get_if<GetRequest>(&body)) return get->head.bucket;
-  if (const auto* write = std::get_if<WriteRequest>(&body)) return write->head.bucket;
-  if (const auto* put = std::get_if<ReplicaPut>(&body)) return put->envelope.bucket;
-  if (const auto* put = std::get_if<RelayedPut>(&body)) return put->envelope.bucket;
-  if (const auto* hint = std::get_if<HintPut>(&body)) return hint->envelope.bucket;
-  return {};
-}
-
 /// The place in Body of the answer to what a node asks; that of any message when it asks nothing.
 std::size_t answer_to(const Body& question, std::size_t otherwise) {
   if (std::holds_alternative<LayoutRequest>(question)) return kKindOf<LayoutReply>;
@@ -57,7 +48,7 @@ void HostileClient::schedule() {
 }
 
 bool HostileClient::is_of_own_key(const Message& message) {
-  return bucket_of(message.body) == kHostileBucket;
+  return written_bucket_of(message.body) == kHostileBucket;
 }
 
 void HostileClient::connect() {

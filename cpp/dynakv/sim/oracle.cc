@@ -43,18 +43,27 @@ void Oracle::operation_started(OperationId id, Started operation) {
     write.kind = operation.planned.kind;
     write.has_lifetime = operation.planned.ttl > Duration{};
     write.begun = operation.at;
+    write.deadline = operation.at + timeout_of(operation);
+    const auto saw = flow_saw_.find({operation.flow, operation.key});
+    const bool saw_nothing = saw == flow_saw_.end() || saw->second.empty();
+    write.reads_first = write.kind == PlannedKind::overwrite ||
+                        write.kind == PlannedKind::blind_remove ||
+                        (write.kind == PlannedKind::remove && saw_nothing);
     histories_[operation.key].writes.push_back(&write);
   }
   pending_[id] = std::move(operation);
 }
 
-void Oracle::message_sent(int from, const Message& message) {
+void Oracle::message_sent(int from, int to, const Message& message) {
   if (const auto* request = std::get_if<WriteRequest>(&message.body)) {
     if (from < simulation_.node_count()) return;  // forwarded: the client's own was seen
     Write& write = writes_.at(request->value);
     ++write.tries;
-    check_sent_context(*request, write);
+    if (request->has_deadline) timed_tries_[{from, message.id}] = &write;
+    if (!write.reads_first) check_sent_context(*request, write);
     note_sent_context(*request, write);
+  } else if (std::holds_alternative<ClockReading>(message.body)) {
+    if (const auto expired = timed_tries_.extract({to, message.id})) --expired.mapped()->tries;
   } else if (const auto* put = std::get_if<ReplicaPut>(&message.body)) {
     object_sent(key_named_in(put->envelope), put->object);
   } else if (const auto* relayed = std::get_if<RelayedPut>(&message.body)) {
@@ -80,6 +89,7 @@ void Oracle::note_layout(int from, const GossipHead& head) {
 void Oracle::note_reaped(const ReapRequest& request) {
   if (request.stage != ReapStage::drop) return;
   for (const ReapItem& item : request.items) {
+    if (item.bucket == kRetypedBucket) continue;
     History& history = histories_[{item.key, item.bucket}];
     history.forgotten.join(item.context);
     if (item.lives_on) continue;
@@ -134,10 +144,9 @@ void Oracle::check_sent_context(const WriteRequest& request, const Write& write)
 }
 
 void Oracle::note_sent_context(const WriteRequest& request, Write& write) {
-  if (request.precondition != Precondition::none) {
-    write.has_untold_read = true;
-    histories_.at(write.key).has_conditions = true;
-  }
+  const bool has_condition = request.precondition != Precondition::none;
+  if (has_condition) write.has_untold_read = true;
+  if (has_condition || write.reads_first) histories_.at(write.key).has_conditions = true;
   note_seen(write, request.context);
 }
 
@@ -178,6 +187,7 @@ void Oracle::note_siblings(const SimKey& key, const Object& object) {
   for (const Sibling& sibling : object.siblings()) {
     note_event(key, sibling.dot, sibling.payload.value);
     Event& event = histories_[key].events[sibling.dot];
+    if (is_register(key) && event.stamp != sibling.payload.written_at) check_stamp(sibling);
     event.stamp = sibling.payload.written_at;
     // A register forgets it with the value.
     if (!sibling.deleted) event.expires_at_ms = sibling.payload.expires_at_ms;
@@ -226,9 +236,7 @@ void Oracle::reply_came(const Reply& reply) {
   if (at == pending_.end()) return report("I13", "an operation ended twice");
   const Started started = at->second;
   pending_.erase(at);
-  const Duration timeout = started.planned.timeout > Duration{} ? started.planned.timeout
-                                                                : plan_.simulation.client.timeout;
-  const Duration late = simulation_.now() - (started.at + timeout);
+  const Duration late = simulation_.now() - (started.at + timeout_of(started));
   if (late > milliseconds(1)) report("liveness", "an operation ended after its deadline");
   if (started.planned.kind != PlannedKind::get) writes_[started.value].ended = simulation_.now();
   if (const auto* got = std::get_if<GetReply>(&reply.outcome)) {
@@ -242,6 +250,7 @@ void Oracle::reply_came(const Reply& reply) {
     ++failed_operations_;
     if (started.planned.kind == PlannedKind::get) {
       read_last_.erase(started.key);
+      if (error->error.code == ErrorCode::stale) check_stale(started);
       if (error->in_doubt) report("I13", "a failed read cannot be in doubt");
     } else if (error->in_doubt) {
       writes_[started.value].outcome = Outcome::in_doubt;
@@ -279,6 +288,7 @@ void Oracle::check_get(const Started& started, const GetReply& reply) {
       report("I12", "a read of " + started.key.text() + " went back behind its flow");
     }
     saw = object.context();
+    check_removals(started, reply, object);
   }
   if (started.flow != FlowId{}) note_shown(started, object);
   std::set<Bytes> values;
@@ -437,7 +447,16 @@ void Oracle::check_write(const Started& started, const WriteReply& reply) {
   }
   check_holders(started, reply, reached);
   histories_[started.key].acked.push_back(acked);
-  if (started.flow != FlowId{}) flow_saw_[{started.flow, started.key}].join(reply.context);
+  if (started.flow == FlowId{}) return;
+  flow_saw_[{started.flow, started.key}].join(reply.context);
+  Reached& known = flow_reached_[{started.flow, started.key}];
+  if (!known.left) known.left.emplace();
+  for (const Context& seen : write.seen) {
+    std::erase_if(*known.left, [&](const Dot& dot) { return seen.covers(dot); });
+    known.covered.join(seen);
+  }
+  // What a reply has told of a precondition's read includes the write itself.
+  known.left->insert(reply.dot);
 }
 
 // I3: an object that knows of an event does not show what that event's writer had seen.

@@ -7,8 +7,8 @@
 // The keys of an `lww` bucket are registers. Their order is that of the stamps, and contexts play
 // no part: I1, I7, I9, I10 and I11 hold of them, with "later" in place of "has seen".
 //
-// Checked while the run goes on: I3, I4, I8 to I13. Checked on the disks: I1, I2, I5. Where a plan
-// exceeds its loss budget, acknowledged writes may be gone, reads may miss them, and a deleted
+// Checked while the run goes on: I3, I4, I8 to I13, I28. Checked on the disks: I1, I2, I5. Where a
+// plan exceeds its loss budget, acknowledged writes may be gone, reads may miss them, and a deleted
 // value may outlive all copies of its delete: I1, I2, I10 and I11 are not promised then (INVARIANTS
 // §1.2), nor that every node recovers (I15), because too few nodes may be left that know anything.
 // All else is promised: the cluster must not lie, and must come to rest.
@@ -47,7 +47,7 @@ class Oracle {
   Oracle(Simulation& simulation, const Plan& plan);
 
   void operation_started(OperationId id, Started operation);
-  void message_sent(int from, const Message& message);
+  void message_sent(int from, int to, const Message& message);
   void reply_came(const Reply& reply);
   /// A node's disk lost data that it had acknowledged: it no longer counts as one of I9's holders.
   void node_lost_data(int node, FaultKind how);
@@ -115,6 +115,9 @@ class Oracle {
     bool has_lifetime = false;
     Instant begun;
     Instant ended = Instant::far_future();
+    Instant deadline;
+    /// Its client reads the key first, and the write replaces what that read found.
+    bool reads_first = false;
     /// It has a precondition: it supersedes what its coordinator read, which only a reply tells.
     bool has_untold_read = false;
     PlannedKind kind = PlannedKind::put;
@@ -196,6 +199,13 @@ class Oracle {
                       const std::string& where);
   void check_condition(const Started& started, const Write& write);
   void check_get(const Started& started, const GetReply& reply);
+  /// I12: the read shows no value that its flow has deleted, or has seen to be gone.
+  void check_removals(const Started& started, const GetReply& reply, const Object& object);
+  /// I12: when all has healed, a flow is refused only for what the cluster has really lost.
+  void check_stale(const Started& started);
+  /// I28: a register's write is not stamped after its deadline.
+  void check_stamp(const Sibling& sibling);
+  Duration timeout_of(const Started& started) const;
   void check_who_answered(const Started& started, const GetReply& reply);
   /// Holds under the owners of some time: requests begin again when these change.
   bool was_ever_true(const std::function<bool(const Simulation::Placement&)>& condition) const;
@@ -291,7 +301,12 @@ class Oracle {
   /// The object last sent to replicas: the same one goes to several.
   Bytes last_object_;
   std::map<std::pair<FlowId, SimKey>, Context> flow_saw_;
+  /// Which of the events that a flow has seen were left, by its last read and its writes since.
+  std::map<std::pair<FlowId, SimKey>, Reached> flow_reached_;
   std::map<std::pair<FlowId, SimKey>, std::vector<Context>> flow_reads_;
+  /// Tries with a deadline, by client and request: one that is answered as expired does not count.
+  std::map<std::pair<int, RequestId>, Write*> timed_tries_;
+  bool is_healed_ = false;
   /// The events that a flow was shown, or made itself.
   std::map<std::pair<FlowId, SimKey>, std::set<Dot>> flow_was_shown_;
   std::set<int> lossy_nodes_;

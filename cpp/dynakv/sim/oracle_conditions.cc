@@ -5,12 +5,6 @@
 #include "dynakv/sim/oracle.h"
 
 namespace dynakv {
-namespace {
-
-/// A coordinator may be given a request this long after its client gave up, and not later.
-constexpr Duration kRequestDelayMax = seconds(30);
-
-}  // namespace
 
 // The reply's context covers what was read. After a second try it may be that of the other one.
 void Oracle::note_told_read(const WriteReply& reply, Write& write) {
@@ -25,9 +19,14 @@ bool Oracle::may_be_superseded(const History& history, const Event& event) const
   const auto maker = writes_.find(event.value);
   const Instant begun = maker != writes_.end() ? maker->second.begun : Instant{};
   return std::any_of(history.writes.begin(), history.writes.end(), [&](const Write* write) {
-    return write->has_untold_read && write->value != event.value &&
-           begun - kRequestDelayMax < write->ended;
+    // I28: never a value that was written after the request had ended.
+    return write->has_untold_read && write->value != event.value && begun < write->ended;
   });
+}
+
+Duration Oracle::timeout_of(const Started& started) const {
+  const Duration own = started.planned.timeout;
+  return own > Duration{} ? own : plan_.simulation.client.timeout;
 }
 
 // No compare-and-set: of two writes that run beside each other both may pass. But a value that a

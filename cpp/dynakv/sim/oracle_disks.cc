@@ -164,6 +164,7 @@ int Oracle::whole_owner(const NodeId& owner) const {
 }
 
 void Oracle::check_settled() {
+  is_healed_ = true;
   read_last_.clear();  // from here on, the last reads count
   if (plan_.simulation.protocol.anti_entropy.is_on) {
     // Of a slot with a damaged object, nobody can tell what differs.

@@ -42,6 +42,17 @@ void Oracle::check_register_write(const Started& started, const WriteReply& repl
   }
 }
 
+// A stamp is at most as late as the fastest clock was when it was given.
+void Oracle::check_stamp(const Sibling& sibling) {
+  const auto write = writes_.find(sibling.payload.value);
+  // Nodes of older releases do not receive the deadline.
+  if (write == writes_.end() || !plan_.simulation.wire_versions.empty()) return;
+  const WallTime latest{walls_at(write->second.deadline).latest.milliseconds + 1};
+  if (sibling.payload.written_at <= HybridTime::from_wall(latest)) return;
+  report("I28", write->first + " of " + write->second.key.text() +
+                    " was applied after its deadline, and wins over later writes");
+}
+
 // Whatever wins, somebody wrote it, and here.
 void Oracle::check_values(const SimKey& key, const Object& object) {
   for (const Sibling& sibling : object.siblings()) {

@@ -299,6 +299,15 @@ const BucketProperties& bucket_of(const Plan& plan, int key) {
   return is_in_default ? plan.simulation.defaults : other_bucket(plan, key)->second;
 }
 
+BytesView written_bucket_of(const Body& body) {
+  if (const auto* get = std::get_if<GetRequest>(&body)) return get->head.bucket;
+  if (const auto* write = std::get_if<WriteRequest>(&body)) return write->head.bucket;
+  if (const auto* put = std::get_if<ReplicaPut>(&body)) return put->envelope.bucket;
+  if (const auto* put = std::get_if<RelayedPut>(&body)) return put->envelope.bucket;
+  if (const auto* hint = std::get_if<HintPut>(&body)) return hint->envelope.bucket;
+  return {};
+}
+
 std::string datacenter_name(const Plan& plan, int index) {
   return "dc" + std::to_string(1 + index % plan.datacenter_count);
 }
@@ -332,6 +341,9 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   draw_resizes(plan, limits, random.stream("resizes"));
   draw_dead_members(plan, limits, random.stream("dead members"));
   draw_scans(plan, limits, random.stream("scans"));
+  if (Random kinds = random.stream("kinds"); kinds.chance(limits.kind_changes_percent, 100)) {
+    plan.kind_change_at = Instant{kinds.between(1'000'000'000, plan.length.nanoseconds)};
+  }
   Random releases = random.stream("releases");
   if (releases.chance(limits.mixed_releases_percent, 100)) {
     for (int i = 0; i < plan.simulation.node_count; ++i) {
@@ -391,6 +403,7 @@ std::string describe_setup(const Plan& plan) {
               : " layout changes=" + std::to_string(plan.layout_changes.size())) +
          (plan.hostile_connection_count > 0 ? " hostile client" : "") +
          (options.wire_versions.empty() ? "" : " mixed releases") +
+         (plan.kind_change_at ? " conflict policy changes" : "") +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
          (plan.exceeds_loss_budget ? " beyond the loss budget" : "") + odd;
 }

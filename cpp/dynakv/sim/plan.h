@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -116,6 +117,9 @@ struct PlannedScan {
   int key = 0;
 };
 
+/// The bucket whose conflict policy changes under writes (sim/kind_changer.h).
+inline constexpr BytesView kRetypedBucket = "retyped";
+
 /// One failure at one place, for going through all places: the k-th call of a store, or the k-th
 /// message. 0 = none.
 struct SingleFault {
@@ -140,6 +144,8 @@ struct Plan {
   std::vector<PlannedFault> faults;
   std::vector<PlannedChange> layout_changes;
   std::vector<PlannedScan> scans;
+  /// When kRetypedBucket becomes an `lww` bucket.
+  std::optional<Instant> kind_change_at;
   SingleFault single_fault;
   /// How often a hostile client comes (sim/hostile_client.h).
   int hostile_connection_count = 0;
@@ -217,6 +223,8 @@ struct PlanLimits {
   std::uint32_t scans_percent = 25;
   /// Of all plans: in how many do some nodes run the last release. 0: as recorded seeds.
   std::uint32_t mixed_releases_percent = 15;
+  /// Of all plans: in how many a bucket changes its conflict policy. 0: as recorded seeds.
+  std::uint32_t kind_changes_percent = 15;
   /// Of all plans: how many are perturbed.
   std::uint32_t perturbed_percent = 50;
 };
@@ -237,6 +245,8 @@ std::string datacenter_name(const Plan& plan, int index);
 /// Keys go round the buckets.
 SimKey key_of(const Plan& plan, int key);
 const BucketProperties& bucket_of(const Plan& plan, int key);
+/// Of a client's request, or of a message that carries an object to a replica; otherwise empty.
+BytesView written_bucket_of(const Body& body);
 
 Plan draw_plan(std::uint64_t seed, const PlanLimits& limits);
 

@@ -8,6 +8,7 @@
 #include "dynakv/protocol/messages.h"
 #include "dynakv/sim/fault_injector.h"
 #include "dynakv/sim/hostile_client.h"
+#include "dynakv/sim/kind_changer.h"
 #include "dynakv/sim/layout_changer.h"
 #include "dynakv/sim/perturbations.h"
 #include "dynakv/sim/scan_checker.h"
@@ -56,6 +57,7 @@ class Run {
         faults_(plan_, simulation_, oracle_),
         hostile_(plan_, simulation_),
         changer_(plan_, simulation_),
+        kinds_(plan_, simulation_, oracle_),
         scans_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
   }
@@ -85,6 +87,7 @@ class Run {
   FaultInjector faults_;
   HostileClient hostile_;
   LayoutChanger changer_;
+  KindChanger kinds_;
   ScanChecker scans_;
   std::vector<SimKey> keys_;
   std::uint64_t value_count_ = 0;
@@ -95,13 +98,15 @@ class Run {
 
 RunResult Run::run(const std::function<bool()>& goes_on) {
   simulation_.on_reply = [this](int, const Reply& reply) {
-    const bool is_of_another =
-        changer_.take(reply) || scans_.take(reply) || questions_.erase(reply.operation) != 0;
+    const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || scans_.take(reply) ||
+                               questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
   };
   simulation_.on_end = [this](int node, ProcessEnd how) { oracle_.process_ended(node, how); };
-  simulation_.on_send = [this](int from, int, const Message& message) {
-    if (!HostileClient::is_of_own_key(message)) oracle_.message_sent(from, message);
+  simulation_.on_send = [this](int from, int to, const Message& message) {
+    const bool is_judged_elsewhere =
+        HostileClient::is_of_own_key(message) || written_bucket_of(message.body) == kRetypedBucket;
+    if (!is_judged_elsewhere) oracle_.message_sent(from, to, message);
   };
   simulation_.on_stray = [this](int from, const NodeId& to, const Message& message) {
     hostile_.heard(from, to, message);
@@ -121,6 +126,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   let_rounds_end();
   oracle_.check_settled();
   final_reads();
+  kinds_.check_end();
   check_membership();
   simulation_.run_for(kReapTime);
   oracle_.check_reaped();
@@ -157,6 +163,7 @@ void Run::schedule() {
   faults_.schedule();
   hostile_.schedule();
   changer_.schedule();
+  kinds_.schedule();
   scans_.schedule();
 }
 

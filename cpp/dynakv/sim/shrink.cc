@@ -77,6 +77,7 @@ class Shrinker {
     std::erase_if(plan.faults, [&](const auto& fault) { return fault.at > end; });
     std::erase_if(plan.layout_changes, [&](const auto& change) { return change.at > end; });
     std::erase_if(plan.scans, [&](const auto& scan) { return scan.at > end; });
+    if (plan.kind_change_at > end) plan.kind_change_at.reset();
     try_plan(std::move(plan));
   }
 

@@ -10,6 +10,7 @@
 #include "dynakv/protocol/hint_table.h"
 #include "dynakv/protocol/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
+#include "tests/cpp/support/refusing_replica.h"
 #include "tests/cpp/support/samples.h"
 
 namespace dynakv {
@@ -103,11 +104,11 @@ std::size_t hints_that_pass_refused_ones() {
   }
   cluster.crash(1);
   for (const auto& [stored, key] : keys) cluster.put(0, key, "v");
-  std::size_t spoilt = 0;
+  std::set<Bytes> spoilt;
   for (const auto& [stored, key] : keys) {
-    if (spoilt++ == HintOptions{}.window) break;
-    cluster.node(1).store->put(Space::objects, stored, test::object_that_refuses_all());
+    if (spoilt.size() < HintOptions{}.window) spoilt.insert(key);
   }
+  testing::refuse_puts(cluster, 1, spoilt);
   cluster.start(1, 1);
   cluster.connect(1);
   for (int i = 0; i < 50; ++i) cluster.advance(milliseconds(100));

@@ -48,7 +48,7 @@ TEST(EncodedJoin, WhatItRefusesChangesNothing) {
   Object object;
   object.put({}, dot(1, 1), payload("v"));
   ASSERT_TRUE(join.add(encode_object(object)));
-  for (const Bytes& refused : {Bytes("no object"), object_that_refuses_all()}) {
+  for (const Bytes& refused : {Bytes("no object"), encode_object(object) + "x"}) {
     const Status added = join.add(refused);
     ASSERT_FALSE(added);
     EXPECT_EQ(added.error().code, ErrorCode::corruption);

@@ -3,7 +3,7 @@
 
 #include "dynakv/protocol/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
-#include "tests/cpp/support/samples.h"
+#include "tests/cpp/support/refusing_replica.h"
 
 namespace dynakv::testing {
 namespace {
@@ -26,9 +26,9 @@ class HeldUp : public ::testing::Test {
     std::size_t place = 0;
     for (const auto& [stored, key] : keys) {
       if (place++ % each != 0 || spoilt.size() >= count_max) continue;
-      cluster.node(2).store->put(Space::objects, stored, test::object_that_refuses_all());
-      spoilt.push_back(stored);
+      spoilt.insert(key);
     }
+    refuse_puts(cluster, 2, spoilt);
     return spoilt.size();
   }
   void come_back() {
@@ -49,7 +49,7 @@ class HeldUp : public ::testing::Test {
   /// Without a memory of objects, so that a copy can be changed under a running node.
   CoreCluster cluster{3, {}, {}, {.objects = {.cache_bytes = 0}}};
   std::map<Bytes, Bytes> keys;
-  std::vector<Bytes> spoilt;
+  std::set<Bytes> spoilt;
 };
 
 TEST_F(HeldUp, AFewRefusedHintsAmongManySlowNobody) {
@@ -72,7 +72,7 @@ TEST_F(HeldUp, AWindowOfRefusedHintsInFrontIsPassed) {
   pass(seconds(5));
   EXPECT_EQ(pending(), refused);
   // The refused ones are tried again, and come home when the owner takes them.
-  for (const Bytes& stored : spoilt) cluster.node(2).store->erase(Space::objects, stored);
+  spoilt.clear();
   pass(seconds(60));
   EXPECT_EQ(pending(), 0u);
 }

@@ -355,11 +355,11 @@ TEST_F(Objects, B1AMalformedObjectIsDamageAndRetiresTheActor) {
   EXPECT_NE(actors.next_dot(slot("k")).actor, after.actor);
 }
 
-TEST_F(Objects, AnObjectOfAnotherConflictPolicyIsCorruption) {
+TEST_F(Objects, AnObjectOfAnotherConflictPolicyIsLoadedAsItIs) {
   start(1 << 20);
   save("k", object_with("v"));
   EXPECT_TRUE(load_object(ObjectKind::siblings).has_value());
-  EXPECT_EQ(load_object(ObjectKind::last_write_wins).error().code, ErrorCode::corruption);
+  EXPECT_EQ(load_object(ObjectKind::last_write_wins).value().kind(), ObjectKind::siblings);
 }
 
 TEST_F(Objects, ADamagedSlotLeavesTheActorsOfOthersAlone) {

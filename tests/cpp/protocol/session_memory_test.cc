@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 #include <utility>
 
 #include "dynakv/base/hash.h"
@@ -12,19 +13,22 @@
 namespace dynakv {
 namespace {
 
-Context context_of(std::uint64_t number) {
-  Context context;
-  context.advance({static_cast<ActorId>(7), number});
-  return context;
+SeenVersion context_of(std::uint64_t number) {
+  SeenVersion seen{{}, {Dot{static_cast<ActorId>(7), number}}};
+  seen.context.advance(seen.live.front());
+  return seen;
 }
 
-Context random_context(Random& random) {
-  Context context;
+SeenVersion random_context(Random& random) {
+  SeenVersion seen;
+  std::set<Dot> live;
   for (std::uint64_t dots = random.below(4); dots > 0; --dots) {
     const Dot dot{static_cast<ActorId>(random.below(3)), 1 + random.below(9)};
-    random.chance(1, 2) ? context.advance(dot) : context.add_isolated(dot);
+    random.chance(1, 2) ? seen.context.advance(dot) : seen.context.add_isolated(dot);
+    if (random.chance(1, 2)) live.insert(dot);
   }
-  return context;
+  seen.live.assign(live.begin(), live.end());
+  return seen;
 }
 
 constexpr FlowId kFlow{1};
@@ -45,9 +49,9 @@ TEST(SessionMemory, RemembersReplacesAndForgets) {
 }
 
 TEST(SessionMemory, KeepsEveryDotOfARun) {
-  Context context;
+  SeenVersion context;
   for (std::uint64_t count = 5; count < 8; ++count) {
-    context.add_isolated(Dot{static_cast<ActorId>(7), count});
+    context.context.add_isolated(Dot{static_cast<ActorId>(7), count});
   }
   SessionMemory memory(10);
   memory.set(kFlow, 1, context);
@@ -77,8 +81,8 @@ TEST(SessionMemory, AtTheBoundTheNewestStay) {
 }
 
 TEST(SessionMemory, LongContextsCountForMore) {
-  Context pair = context_of(5);
-  pair.advance({static_cast<ActorId>(8), 1});
+  SeenVersion pair = context_of(5);
+  pair.context.advance({static_cast<ActorId>(8), 1});
   SessionMemory memory(10);
   for (std::uint64_t scope = 0; scope < 100; ++scope) memory.set(kFlow, scope, pair);
   EXPECT_EQ(memory.size(), 3u) << "two dots count as three";
@@ -101,7 +105,7 @@ TEST(SessionMemory, AMillionKeysOfOneLoad) {
     memory.set(kFlow, hash64_of_pair(i, 0), context_of(i + 1));
   std::uint64_t known = 0;
   for (std::uint64_t i = 0; i < kCount; ++i) {
-    const Context* found = memory.find(kFlow, hash64_of_pair(i, 0));
+    const SeenVersion* found = memory.find(kFlow, hash64_of_pair(i, 0));
     known += found != nullptr && *found == context_of(i + 1) ? 1 : 0;
   }
   EXPECT_EQ(known, kCount);
@@ -111,7 +115,7 @@ TEST(SessionMemory, NeverSaysWhatItWasNotTold) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     Random random(seed);
     SessionMemory memory(1 + random.below(40));
-    std::map<std::pair<FlowId, std::uint64_t>, Context> truth;
+    std::map<std::pair<FlowId, std::uint64_t>, SeenVersion> truth;
     for (int i = 0; i < 5000; ++i) {
       const auto flow = static_cast<FlowId>(1 + random.below(5));
       const std::uint64_t scope = random.below(30);
@@ -119,13 +123,13 @@ TEST(SessionMemory, NeverSaysWhatItWasNotTold) {
         memory.forget(flow);
         std::erase_if(truth, [&](const auto& entry) { return entry.first.first == flow; });
       } else if (random.chance(1, 2)) {
-        const Context context = random_context(random);
+        const SeenVersion context = random_context(random);
         memory.set(flow, scope, context);
         truth[{flow, scope}] = context;
-        const Context* kept = memory.find(flow, scope);
-        ASSERT_EQ(kept == nullptr ? Context{} : *kept, context) << "seed " << seed;
+        const SeenVersion* kept = memory.find(flow, scope);
+        ASSERT_EQ(kept == nullptr ? SeenVersion{} : *kept, context) << "seed " << seed;
       }
-      const Context* found = memory.find(flow, scope);
+      const SeenVersion* found = memory.find(flow, scope);
       if (found == nullptr) continue;
       ASSERT_EQ(*found, (truth[{flow, scope}])) << "seed " << seed;
     }

@@ -37,14 +37,6 @@ inline Context isolated_context(std::initializer_list<Dot> dots) {
   return context;
 }
 
-/// A stored object with which its owner refuses every other: it is of another conflict policy than
-/// the default bucket.
-inline Bytes object_that_refuses_all() {
-  Object object(ObjectKind::last_write_wins);
-  object.put({}, dot(1, 1), payload("v", 1));
-  return encode_object(object);
-}
-
 inline std::vector<Bytes> values_of(const Object& object) {
   std::vector<Bytes> values;
   for (const Sibling& sibling : object.siblings()) values.push_back(sibling.payload.value);

@@ -1,0 +1,71 @@
+// Injected bugs that need a feature which few plans have. The plans here all have it.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <string>
+
+#include "dynakv/protocol/canary.h"
+#include "dynakv/sim/run.h"
+#include "tests/cpp/support/recorded_plans.h"
+
+namespace dynakv {
+namespace {
+
+class FocusedCanary : public ::testing::Test {
+ protected:
+  FocusedCanary() {
+    limits.operation_count = 400;
+    limits.length = seconds(40);
+    limits.fault_count_mean = 15;
+    limits.hostile_client_percent = 0;
+    test::ask_plainly(limits);
+  }
+  void TearDown() override { planted_canary = nullptr; }
+
+  /// Finds a seed whose run reports `words` with the bug, and checks that it passes without.
+  void expect_caught(Canary bug, const std::string& words) {
+    constexpr std::uint64_t kSeedCountMax = 300;
+    for (std::uint64_t seed = 1; seed <= kSeedCountMax; ++seed) {
+      const Plan plan = draw_plan(seed, limits);
+      planted_canary = &row_of(bug);
+      const bool is_caught =
+          std::ranges::any_of(run_plan(plan).violations, [&](const Violation& violation) {
+            return violation.detail.find(words) != std::string::npos;
+          });
+      planted_canary = nullptr;
+      if (!is_caught) continue;
+      std::printf("  \"%s\": seed %s\n", words.c_str(), std::to_string(seed).c_str());
+      EXPECT_TRUE(run_plan(plan).violations.empty()) << "seed " << seed << " without the bug";
+      return;
+    }
+    ADD_FAILURE() << row_of(bug).breaks << ": not caught within " << kSeedCountMax << " seeds";
+  }
+
+  PlanLimits limits;
+};
+
+TEST_F(FocusedCanary, I28ADelayedDeleteThatRemovesALaterValue) {
+  limits.chosen_contexts_percent = 100;
+  expect_caught(Canary::late_write_is_applied, "without holding it");
+}
+
+TEST_F(FocusedCanary, I28ADelayedWriteThatWinsARegister) {
+  limits.more_buckets_percent = 100;
+  expect_caught(Canary::late_write_is_applied, "after its deadline");
+}
+
+TEST_F(FocusedCanary, I12ASessionThatIsRefusedAfterItsKeyWasReapedAndMoved) {
+  limits.slot_moves_percent = 100;
+  limits.fault_count_mean = 1;
+  limits.operation_count = 150;
+  expect_caught(Canary::reaped_keys_do_not_move, "as stale");
+}
+
+TEST_F(FocusedCanary, AKeyThatIsUnusableAfterItsBucketChangedKind) {
+  limits.kind_changes_percent = 100;
+  expect_caught(Canary::other_kind_is_refused, "is unusable");
+}
+
+}  // namespace
+}  // namespace dynakv
