@@ -31,7 +31,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 
 # Files of one target are compiled eight at a time: most of what a small file costs is its headers,
-# and a build from nothing takes half as long (docs/decisions/structure.md). So a name in an unnamed
+# and a build from nothing takes half as long (docs/internals/execution.md). So a name in an unnamed
 # namespace is used once in a layer. `./dev clang` compiles each file by itself: there a missing
 # include shows.
 option(DYNAKV_UNITY "compile several files at once" ON)
@@ -46,7 +46,7 @@ if(DYNAKV_SANITIZE)
                       -fno-omit-frame-pointer)
   if(DYNAKV_SANITIZE MATCHES "address")
     # A null pointer that is used ends the run anyway, and no cast could misalign one. These checks
-    # stand at each access and cost a quarter of the build (docs/decisions/structure.md).
+    # stand at each access and cost a quarter of the build (docs/internals/execution.md).
     add_compile_options(-fno-sanitize=null,alignment)
     # The optimiser meets several times the code here, and a hundred seeds win little by it.
     add_compile_options(-O1)

@@ -1,6 +1,6 @@
 // Runs random schedules of layouts that change, and looks for a broken promise: an acknowledged
 // write that a read can miss or that the store itself erased, two layouts after the same one, a
-// change that does not end. docs/decisions/layouts.md has the rules in words.
+// change that does not end. docs/internals/layouts.md has the rules in words.
 //
 // Usage: dynakv_layout_model [--n 3] [--w 2] [--r 2] [--schedules 100000] [--first 1]
 //                            [--events 200] [--without RULE | each | none]

@@ -1,4 +1,4 @@
-// The rules by which layouts change, as values of a model that runs (docs/decisions/layouts.md says
+// The rules by which layouts change, as values of a model that runs (docs/internals/layouts.md says
 // them in words). One slot, one key, a few nodes.
 //
 // A layout says who owns the slot. Layouts are a chain: each has one successor. A slot moves in

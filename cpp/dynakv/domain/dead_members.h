@@ -1,4 +1,4 @@
-// Members that are gone for ever, by the word of an operator (docs/decisions/layouts.md, rule 11).
+// Members that are gone for ever, by the word of an operator (docs/internals/layouts.md, rule 11).
 //
 // Who leaves alive hands over what it has, by a move (slot_moves.h). A dead node cannot. So its
 // places go to other nodes at once, in one layout and at any stage of a move. In each slot the new

@@ -48,7 +48,7 @@ inline constexpr std::size_t kNameBytesMax = 255;
 inline constexpr std::size_t kLayoutBytesMax = 4u << 20;
 
 /// How far a move has come. Layouts whose stages follow each other get on
-/// (docs/decisions/layouts.md, rules 6 to 9).
+/// (docs/internals/layouts.md, rules 6 to 9).
 enum class MoveStage : std::uint8_t {
   /// Each slot has one group of owners.
   settled,

@@ -1,5 +1,5 @@
 // The layouts through which slots come to other owners: moving, switched and settled, each the next
-// one's parent (docs/decisions/layouts.md, rules 6 to 10).
+// one's parent (docs/internals/layouts.md, rules 6 to 10).
 //
 // All functions are pure: whoever takes a step, and each node that is asked to agree to it, come to
 // the same layout.

@@ -1,5 +1,5 @@
 // Requests of members that have a later layout than this node. They wait until it has that one too:
-// who is behind takes the missing layouts first, and then answers (docs/decisions/layouts.md, rule
+// who is behind takes the missing layouts first, and then answers (docs/internals/layouts.md, rule
 // 5). So a change of the layout fails no request.
 //
 // Invariant: it keeps a bounded number of bytes. What finds no room is refused as before, and its

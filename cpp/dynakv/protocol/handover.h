@@ -1,5 +1,5 @@
 // How a node gives away what it does not own any more, after slots have moved
-// (docs/decisions/layouts.md, rule 10). It goes over all that it holds, once for each layout under
+// (docs/internals/layouts.md, rule 10). It goes over all that it holds, once for each layout under
 // which slots have other owners:
 //
 //   a hint for a node that does not own its key any more   becomes this node's own copy

@@ -1,5 +1,5 @@
 // Chooses the layout that follows the present one: Paxos with one value for each layout, and the
-// layout's members as acceptors (docs/decisions/layouts.md, rules 1, 3 and 4).
+// layout's members as acceptors (docs/internals/layouts.md, rules 1, 3 and 4).
 //
 // Clients bring their wishes to any member, which proposes them:
 //

@@ -5,7 +5,7 @@
 // layout of the same cluster takes the place of one. Invariant 3: no layout is adopted in which
 // this node's name belongs to another id, and nobody joins a cluster without being told to.
 // Invariant 4: slots that a layout gives this node are incomplete from the step that adopts it on
-// (rule 2 of docs/decisions/layouts.md).
+// (rule 2 of docs/internals/layouts.md).
 #pragma once
 
 #include <compare>

@@ -106,7 +106,7 @@ class Machine {
   virtual void handle_peer_up(Now, const Hello&, Outbox&) {}
   virtual void handle_peer_down(Now, const NodeId&, Outbox&) {}
   /// What is open begins again under the new layout: answers under another one do not count
-  /// (docs/decisions/layouts.md, rule 5).
+  /// (docs/internals/layouts.md, rule 5).
   virtual void handle_new_layout(Now, const LayoutNews&, Outbox&) {}
   /// Another node refused this one's Hello, or took back its own.
   virtual void handle_refusal(Now, const Refusal&, Outbox&) {}

@@ -5,7 +5,7 @@
 // each slot before have listed all. So it shows each key that a read with the bucket's R would find
 // there, and what only one owner has too. It names keys and not their values: the client reads
 // these as always, with siblings and contexts. A place in the order means the same under every
-// layout, so a scan goes on while slots move (docs/decisions/scans.md).
+// layout, so a scan goes on while slots move (docs/internals/requests.md).
 //
 // Invariant 1: a page and the next one leave no gap, and no key is on both. Invariant 2: where
 // fewer than R owners can answer, the page ends before, or the request fails; nothing is left out

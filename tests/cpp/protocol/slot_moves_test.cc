@@ -1,4 +1,4 @@
-// Slots move to other owners while requests go on (docs/decisions/layouts.md, rules 5 to 10).
+// Slots move to other owners while requests go on (docs/internals/layouts.md, rules 5 to 10).
 #include <algorithm>
 #include <functional>
 #include <optional>

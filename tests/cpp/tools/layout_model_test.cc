@@ -1,4 +1,4 @@
-// The rules of layouts that change (docs/decisions/layouts.md), on the model that runs them: they
+// The rules of layouts that change (docs/internals/layouts.md), on the model that runs them: they
 // hold in some thousand random schedules, and none can be left out.
 #include "tools/layout_search.h"
 
