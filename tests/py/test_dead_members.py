@@ -281,3 +281,18 @@ def test_the_advice_ends_every_stuck_change(count, change, dead):
         assert {f"n{index}" for index in dead}.isdisjoint(names(cluster.layout()))
         assert replicas(cluster) == {cluster.layout().properties()["n"]: 16_384}
         assert present(cluster) == len(KEYS)
+
+
+@pytest.mark.extended
+def test_a_leaving_node_dies_after_reads_have_switched():
+    # With r=1, every previous owner must confirm the switch, so the move stops there.
+    with dynakv.LocalCluster(4, storage="memory", r=1, w=3) as cluster:
+        kv = fill(cluster)
+        kill(cluster, kv, 3)
+        kv.admin.commit(kv.admin.plan(leave=["n3"]))
+        cluster.wait_until(lambda: cluster.layout().stage == "switched")
+        with pytest.raises(dynakv.ConfigError, match=r"moved already.*--dead n3") as refusal:
+            kv.admin.give_up()
+        assert "cancels" not in follow_advice(cluster, str(refusal.value)).stdout
+        assert names(cluster.layout()) == ["n0", "n1", "n2"]
+        assert present(cluster) == len(KEYS)
