@@ -24,7 +24,7 @@ def run(*command, **options):
 def requirement(kind):
     if kind == "git":
         commit = run("git", "rev-parse", "HEAD", cwd=ROOT).strip()
-        return f"dynakv @ git+{ROOT.as_uri()}@{commit}"
+        return f"git+{ROOT.as_uri()}@{commit}"
     found = sorted(BUILT.glob("*.whl" if kind == "wheel" else "*.tar.gz"))
     if not found:
         pytest.skip("./dev test builds the wheel and the sdist first")
