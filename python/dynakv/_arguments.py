@@ -4,18 +4,24 @@ from __future__ import annotations
 
 import math
 import os
+import re
 from datetime import timedelta
 from decimal import Decimal
 from numbers import Number, Real
 from uuid import UUID
 
-from dynakv._exceptions import ArgumentTypeError, ConfigError
+from dynakv._exceptions import ArgumentTypeError, ConfigError, KeyTooLarge, ValueTooLarge
 
 Key = str | bytes | bytearray | memoryview
 Seconds = float | timedelta
 
 DAY_S = 86400.0
 LIFETIME_MAX_S = 100 * 365 * DAY_S
+# The bounds of the wire format (protocol/options.h). A node closes a connection that exceeds them.
+KEY_BYTES_MAX = 4096
+VALUE_BYTES_MAX = 16 << 20
+NAME_BYTES_MAX = 255
+ADDRESS_BYTES_MAX = 300
 
 
 def utf8(what: str, text: object, advice: str = "") -> bytes:
@@ -48,7 +54,19 @@ def encode_key(key: object) -> bytes:
         The key is neither str nor bytes-like.
     ConfigError
         It has no UTF-8 form.
+    KeyTooLarge
+        It has more than 4096 bytes.
     """
+    encoded = key_bytes(key)
+    if len(encoded) > KEY_BYTES_MAX:
+        raise KeyTooLarge(
+            f"the key or prefix has {len(encoded)} bytes; a key has 1 to {KEY_BYTES_MAX} bytes"
+        )
+    return encoded
+
+
+def key_bytes(key: object) -> bytes:
+    """Return the key's bytes, whatever their length; see `encode_key`."""
     if isinstance(key, str):
         return utf8("this key", key, "; give bytes, for a file's name os.fsencode(name)")
     if isinstance(key, bytes):
@@ -63,6 +81,22 @@ def encode_key(key: object) -> bytes:
     raise ArgumentTypeError(f"a key is str or bytes, not {type(key).__name__}{advice}")
 
 
+def checked_value(raw: bytes) -> bytes:
+    """Return an encoded value if it can be sent; nodes apply their own, lower limit.
+
+    Raises
+    ------
+    ValueTooLarge
+        It has more than 16 MiB.
+    """
+    if len(raw) > VALUE_BYTES_MAX:
+        raise ValueTooLarge(
+            f"the value has {len(raw)} bytes; value_bytes_max of a node can be at most "
+            f"{VALUE_BYTES_MAX} (16 MiB); split the value"
+        )
+    return raw
+
+
 def bucket_name(name: object) -> bytes:
     """Return a bucket name's bytes.
 
@@ -75,6 +109,28 @@ def bucket_name(name: object) -> bytes:
     if not 0 < len(encoded) <= 255:
         raise ConfigError(f"a bucket's name has 1 to 255 bytes; this one has {len(encoded)}")
     return encoded
+
+
+def split_address(address: str) -> tuple[str, int] | None:
+    """Return the host and port of "host:port" or "[IPv6]:port"; None if it is malformed."""
+    found = re.fullmatch(r"(\[[^\s\0]+\]|[^\s\0:\[\]/]+):([0-9]{1,9})", address)
+    return (found[1], int(found[2])) if found and int(found[2]) <= 65535 else None
+
+
+def check_address(name: str, address: object, *, may_be_free: bool = False) -> None:
+    """Refuse anything but "host:port"; port 0 only where it asks for a free one."""
+    example = 'write host:port, for example "127.0.0.1:7400" or "[::1]:7400"'
+    if not isinstance(address, str):
+        raise ArgumentTypeError(f"{name} is {address!r}; {example}")
+    if len(utf8(name, address)) > ADDRESS_BYTES_MAX:
+        raise ConfigError(f"{name} is too long; an address has at most {ADDRESS_BYTES_MAX} bytes")
+    parts = split_address(address)
+    if parts is None:
+        raise ConfigError(
+            f"{name} is {address!r}, which is not an address; {example}, with a port up to 65535"
+        )
+    if parts[1] == 0 and not may_be_free:
+        raise ConfigError(f"{name} is {address!r}; name the port where the node listens, not 0")
 
 
 def as_seconds(name: str, given: object, *, most: float = DAY_S, or_zero: bool = False) -> float:

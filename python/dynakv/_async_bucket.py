@@ -5,17 +5,30 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from datetime import datetime
 from typing import Self, TypeVar, Unpack, overload
 
 from dynakv import _core
 from dynakv._arguments import Key, Seconds, as_seconds, check_number, encode_key
 from dynakv._core import Context
 from dynakv._exceptions import ConditionFailed, DynakvError
+from dynakv._expiry import expiry_of
 from dynakv._flows import of_caller
 from dynakv._loop import Wakeup
 from dynakv._many import Items, Keys
 from dynakv._options import OptionArguments
-from dynakv._requests import PART, BucketBase, Item, Scan, backoff, precondition
+from dynakv._requests import (
+    PART,
+    BucketBase,
+    Item,
+    Scan,
+    UpdateTtl,
+    backoff,
+    expiry_arguments,
+    new_expiry,
+    precondition,
+    version_of,
+)
 from dynakv._results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
@@ -98,6 +111,7 @@ class AsyncBucket(BucketBase[V]):
         if_absent: bool = False,
         if_context: bool = False,
         ttl: Seconds | None = None,
+        expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> PutResult:
         """Write a value; see `Bucket.put`."""
@@ -105,9 +119,9 @@ class AsyncBucket(BucketBase[V]):
             context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
         )
         encoded = encode_key(key)
-        items = ((encoded, self._codec.dump(value, encoded)),)
+        items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
         tag = self._wakeup.next_tag()
-        batch = self._start_put(items, self._merged(options), tag, context, condition, ttl)
+        batch = self._start_put(items, self._merged(options), tag, context, condition, expiry)
         await self._wakeup.finished(batch)
         return self._wrote(encoded, batch)
 
@@ -130,25 +144,28 @@ class AsyncBucket(BucketBase[V]):
         *,
         resolver: Resolver[V] | None = None,
         attempts: int = 5,
+        ttl: UpdateTtl = "keep",
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
         """Change a value: read, reconcile, call `fn`, put with context; see `Bucket.update`."""
         check_number("attempts", attempts, 1, 1_000_000)
+        expiry = new_expiry(ttl)
         may_insist = (resolver or self._resolver) is not None
         for attempt in range(1, attempts + 1):
             found = await self.get(key, **options)
             value = fn(self._current(found, resolver))
             careful = attempt < attempts or not may_insist
+            ends = expiry_arguments(found, expiry)
             try:
                 wrote = await self.put(
-                    key, value, context=found.context, if_context=careful, **options
+                    key, value, context=found.context, if_context=careful, **ends, **options
                 )
             except ConditionFailed:
                 if attempt == attempts:
                     raise
                 await asyncio.sleep(backoff(attempt))
             else:
-                return self._updated(found, value, wrote)
+                return self._updated(found, value, wrote, expiry)
         raise AssertionError("unreachable")
 
     def watch(
@@ -161,11 +178,11 @@ class AsyncBucket(BucketBase[V]):
     async def _watch(
         self, key: Key, pause: float, options: OptionArguments
     ) -> AsyncIterator[GetResult[V]]:
-        last: Context | None = None
+        last = None
         while True:
             found = await self.get(key, **options)
-            if last is None or found.context != last:
-                last = found.context
+            if (version := version_of(found)) != last:
+                last = version
                 yield found
             await asyncio.sleep(pause)
 
@@ -195,18 +212,20 @@ class AsyncBucket(BucketBase[V]):
         overwrite: bool = False,
         if_absent: bool = False,
         ttl: Seconds | None = None,
+        expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> list[PutResult | DynakvError]:
         """Write many values at once, not atomically; see `Bucket.put_many`."""
         condition = precondition(None, overwrite=overwrite, if_absent=if_absent, if_context=False)
         merged = self._merged(options)
+        expiry = expiry_of(ttl, expires_at)
         given = Items(items, self._codec, if_absent=if_absent)
         timeout = self._time(merged)
         results: list[PutResult | DynakvError] = []
 
         def start(part: Sequence[tuple[bytes, bytes]]) -> _core.Batch:
             tag = self._wakeup.next_tag()
-            return self._start_put(part, merged, tag, None, condition, ttl, timeout)
+            return self._start_put(part, merged, tag, None, condition, expiry, timeout)
 
         async for part, batch in self._in_parts(given.good, start):
             results.extend(self._wrote_many(part, batch))

@@ -19,6 +19,7 @@ from dynakv._requests import PART, BucketProperties
 from dynakv._verify import newest_of, stores_in
 
 _PAGE = 1000
+_NAME_BYTES_MAX = 100  # kBackupNameBytesMax in protocol/messages.h
 _PATIENCE_S = 1.0
 _Object = tuple[bytes, bytes, bytes]  # bucket, key, and the object as it is stored
 
@@ -29,6 +30,8 @@ def make_backup(
     """Ask all members for a backup; see `Admin.backup`."""
     chosen = time.strftime("%Y-%m-%dT%H%M%SZ", time.gmtime()) if name is None else name
     folder = utf8("a backup's name", chosen)
+    if len(folder) > _NAME_BYTES_MAX:
+        raise ConfigError(f"a backup's name has at most {_NAME_BYTES_MAX} bytes, not {len(folder)}")
     # Who is down would be waited for as long as a backup may take.
     asked = native.status([member.id for member in members], b"", b"", _PATIENCE_S, 0)
     asked.wait()

@@ -3,14 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from datetime import datetime
 from typing import Self, TypeVar, Unpack, cast, overload
 
 from dynakv._arguments import Key, Seconds, as_seconds, check_number, encode_key
 from dynakv._bucket_many import BucketMany
 from dynakv._core import Context
 from dynakv._exceptions import ConditionFailed
+from dynakv._expiry import expiry_of
 from dynakv._options import OptionArguments
-from dynakv._requests import backoff, precondition
+from dynakv._requests import (
+    UpdateTtl,
+    backoff,
+    expiry_arguments,
+    new_expiry,
+    precondition,
+    version_of,
+)
 from dynakv._results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
@@ -114,6 +123,7 @@ class Bucket(BucketMany[V]):
         if_absent: bool = False,
         if_context: bool = False,
         ttl: Seconds | None = None,
+        expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> PutResult:
         """Write a value.
@@ -131,7 +141,10 @@ class Bucket(BucketMany[V]):
             Only if a quorum read sees no value, or nothing that `context` does not cover. No
             compare-and-set: two writers can both pass, and both values stay as siblings.
         ttl : float, seconds, or timedelta, optional
-            Lifetime of the value, at most 100 years. By default it has no end.
+            Time until the value expires, at most 100 years. Without it or `expires_at` the value is
+            permanent, even if it replaces one that was to expire; `update` keeps the expiry.
+        expires_at : datetime, optional
+            The time at which the value expires, with a time zone; for example that of a result.
 
         Raises
         ------
@@ -144,6 +157,11 @@ class Bucket(BucketMany[V]):
         KeyTooLarge, ValueTooLarge
             Beyond the limits.
 
+        Warns
+        -----
+        SiblingsWarning
+            The key has reached a quarter of the siblings that it may have: 25 by default.
+
         Examples
         --------
         >>> got = kv.get("list")
@@ -154,8 +172,8 @@ class Bucket(BucketMany[V]):
             context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
         )
         encoded = encode_key(key)
-        items = ((encoded, self._codec.dump(value, encoded)),)
-        batch = self._start_put(items, self._merged(options), 0, context, condition, ttl)
+        items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
+        batch = self._start_put(items, self._merged(options), 0, context, condition, expiry)
         batch.wait()
         return self._wrote(encoded, batch)
 
@@ -178,6 +196,7 @@ class Bucket(BucketMany[V]):
         *,
         resolver: Resolver[V] | None = None,
         attempts: int = 5,
+        ttl: UpdateTtl = "keep",
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
         """Change a value: read, reconcile, call `fn`, put with the context of the read.
@@ -192,6 +211,10 @@ class Bucket(BucketMany[V]):
             From the value, None when there is none, to the new one.
         attempts : int
             How often it is tried.
+        ttl : float, seconds, timedelta, None or "keep"
+            A new TTL, counted from this write; None makes the value permanent. By default the value
+            keeps its expiry time. Of several siblings it takes the latest, and is permanent if one
+            of them is, or if the key had no value.
 
         Returns
         -------
@@ -211,19 +234,23 @@ class Bucket(BucketMany[V]):
         b'1'
         """
         check_number("attempts", attempts, 1, 1_000_000)
+        expiry = new_expiry(ttl)
         may_insist = (resolver or self._resolver) is not None
         for attempt in range(1, attempts + 1):
             found = self.get(key, **options)
             value = fn(self._current(found, resolver))
             careful = attempt < attempts or not may_insist
+            ends = expiry_arguments(found, expiry)
             try:
-                wrote = self.put(key, value, context=found.context, if_context=careful, **options)
+                wrote = self.put(
+                    key, value, context=found.context, if_context=careful, **ends, **options
+                )
             except ConditionFailed:
                 if attempt == attempts:
                     raise
                 self._connection.pause(backoff(attempt))
             else:
-                return self._updated(found, value, wrote)
+                return self._updated(found, value, wrote, expiry)
         raise AssertionError("unreachable")
 
     def watch(
@@ -231,7 +258,8 @@ class Bucket(BucketMany[V]):
     ) -> Iterator[GetResult[V]]:
         """Read a key again and again, and give each result that differs from the one before.
 
-        What was replaced between two reads is never seen, and a read that fails ends it.
+        A delete or an expiry gives a result without a value. A value that is replaced between two
+        reads is never seen, and a read that fails ends the watch.
 
         Parameters
         ----------
@@ -248,11 +276,11 @@ class Bucket(BucketMany[V]):
         b'on its way'
         """
         pause = as_seconds("every", every)
-        last: Context | None = None
+        last = None
         while True:
             found = self.get(key, **options)
-            if last is None or found.context != last:
-                last = found.context
+            if (version := version_of(found)) != last:
+                last = version
                 yield found
             self._connection.pause(pause)
 

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
 from typing import TypeVar, Unpack
 
 from dynakv import _core
 from dynakv._arguments import Key, Seconds, encode_key
 from dynakv._exceptions import DynakvError
+from dynakv._expiry import expiry_of
 from dynakv._many import Items, Keys
 from dynakv._options import OptionArguments
 from dynakv._requests import PART, BucketBase, Item, Scan, precondition
@@ -53,6 +55,7 @@ class BucketMany(BucketBase[V]):
         overwrite: bool = False,
         if_absent: bool = False,
         ttl: Seconds | None = None,
+        expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> list[PutResult | DynakvError]:
         """Write many values at once; not atomic: each succeeds or fails by itself.
@@ -67,7 +70,7 @@ class BucketMany(BucketBase[V]):
         items : mapping, or iterable of pairs
             A key that comes several times is written once, and leaves what the same puts one by one
             would leave. Items of one key share the outcome of its write.
-        overwrite, if_absent, ttl : bool, bool, float
+        overwrite, if_absent, ttl, expires_at
             For each item; see `Bucket.put`.
 
         Returns
@@ -87,12 +90,13 @@ class BucketMany(BucketBase[V]):
         """
         condition = precondition(None, overwrite=overwrite, if_absent=if_absent, if_context=False)
         merged = self._merged(options)
+        expiry = expiry_of(ttl, expires_at)
         given = Items(items, self._codec, if_absent=if_absent)
         timeout = self._time(merged)
         results: list[PutResult | DynakvError] = []
         for part, batch in self._in_parts(
             given.good,
-            lambda part: self._start_put(part, merged, 0, None, condition, ttl, timeout),
+            lambda part: self._start_put(part, merged, 0, None, condition, expiry, timeout),
         ):
             results.extend(self._wrote_many(part, batch))
         self._warn_of_siblings(condition, results)

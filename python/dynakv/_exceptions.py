@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 
 class SiblingsWarning(UserWarning):
-    """A put_many left siblings: it wrote keys whose values its session had not seen."""
+    """A put brought a key near its limit of siblings, or a put_many left siblings."""
 
 
 class DynakvError(Exception):

@@ -5,9 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
-from dynakv._arguments import encode_key
+from dynakv._arguments import checked_value, key_bytes
 from dynakv._codecs import Codec
-from dynakv._exceptions import ArgumentTypeError, ConditionFailed, ConfigError, DynakvError
+from dynakv._exceptions import (
+    ArgumentTypeError,
+    ConditionFailed,
+    ConfigError,
+    DynakvError,
+    ValueTooLarge,
+)
 
 V = TypeVar("V")
 R = TypeVar("R")
@@ -32,7 +38,7 @@ class Keys(Generic[R]):
         self._outcomes: dict[bytes, R | DynakvError | None] = {}
         for key in _iterated("keys", given, "a list of keys, [key] for a single one"):
             try:
-                self._outcomes[encode_key(key)] = None
+                self._outcomes[key_bytes(key)] = None
             except ArgumentTypeError:
                 raise
             except ConfigError as error:
@@ -61,11 +67,11 @@ class Items(Generic[V]):
         for item in _iterated("items", pairs, "a dict, or a list of pairs (key, value)"):
             try:
                 key, value = _pair(item)
-                encoded = encode_key(key)
-                raw = codec.dump(value, encoded)
+                encoded = key_bytes(key)
+                raw = checked_value(codec.dump(value, encoded))
             except ArgumentTypeError:
                 raise
-            except ConfigError as error:
+            except (ConfigError, ValueTooLarge) as error:
                 self._places.append(error)
                 continue
             if if_absent and encoded in values:

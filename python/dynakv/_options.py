@@ -11,7 +11,7 @@ from typing import Any, Literal, TypedDict
 from urllib.parse import parse_qsl, urlsplit
 
 from dynakv import _core
-from dynakv._arguments import Seconds, as_seconds, check_number, utf8
+from dynakv._arguments import ADDRESS_BYTES_MAX, Seconds, as_seconds, check_number, utf8
 from dynakv._clock import monotonic
 from dynakv._exceptions import ArgumentTypeError, ConfigError, RequestTimeout
 
@@ -263,7 +263,8 @@ def parse_contact_points(
     for point in contact_points:
         if not isinstance(point, str):
             raise ArgumentTypeError(f'contact point {point!r} is no str; use "host:port"')
-        utf8("a contact point", point)
+        if len(utf8("a contact point", point.strip())) > ADDRESS_BYTES_MAX:
+            raise ConfigError(f"a contact point has at most {ADDRESS_BYTES_MAX} bytes")
         if point.strip():
             addresses.append(_with_port(point.strip()))
     if not addresses:

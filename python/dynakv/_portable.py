@@ -40,6 +40,7 @@ class PortableGot(NamedTuple):
     all_answered: bool
     strict: bool
     explain: _core._ExplainFields | None
+    read_at_ms: int = 0
 
     @classmethod
     def of(cls, got: _core.Got) -> PortableGot:

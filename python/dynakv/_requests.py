@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import inspect
 import random
 import time
 import warnings
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any, Generic, NoReturn, TypeVar, cast
+from datetime import datetime
+from typing import Any, Generic, Literal, NoReturn, TypedDict, TypeVar, cast
 
 from dynakv import _core
-from dynakv._arguments import LIFETIME_MAX_S, Key, Seconds, as_seconds, check_number, encode_key
+from dynakv._arguments import Key, Seconds, check_number, checked_value, encode_key
 from dynakv._codecs import Codec
 from dynakv._core import Context
 from dynakv._exceptions import (
@@ -19,19 +21,30 @@ from dynakv._exceptions import (
     ConfigError,
     DynakvError,
     SiblingsWarning,
+    TooManySiblings,
 )
+from dynakv._expiry import NEVER, PERMANENT, Expiry, expiry_of
 from dynakv._flows import Flow
 from dynakv._options import OptionArguments, ReadRepair, RequestOptions, time_left
+from dynakv._portable import PortableGot
 from dynakv._reading import readable
 from dynakv._results import GetResult, PutResult, Resolver
+from dynakv._siblings import Dot
 
 V = TypeVar("V")
 Item = TypeVar("Item")
+E = TypeVar("E", bound=DynakvError)
 
 # Many keys go out in parts: results of the first are made while the others are on their way.
 PART = 256
 
 PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # Precondition in protocol/messages.h
+
+_SIBLING_REMEDIES = (
+    "a put replaces only what its thread, task or session has read, so use update(), put with the "
+    "context of a get, put(..., overwrite=True), one client.session() for all writers, or a bucket "
+    'with conflict="lww"'
+)
 
 
 @dataclass(frozen=True)
@@ -70,6 +83,7 @@ class Connection:
     """Most operations that go out together; larger calls are cut."""
     pause: Callable[[float], None] = time.sleep
     """Lets time pass between two attempts of an update."""
+    wall_clock: Callable[[], float] = time.time
 
     def __reduce__(self) -> NoReturn:
         raise ArgumentTypeError(
@@ -122,6 +136,49 @@ def precondition(
     if overwrite:
         return OVERWRITE
     return IF_ABSENT if if_absent else PLAIN
+
+
+UpdateTtl = Seconds | Literal["keep"] | None
+
+
+class ExpiryArguments(TypedDict, total=False):
+    """The keywords of a put that set its expiry."""
+
+    ttl: float | None
+    expires_at: datetime | None
+
+
+def new_expiry(ttl: UpdateTtl) -> Expiry | None:
+    """Check the `ttl` of an update; None if the update keeps the expiry that it finds."""
+    if isinstance(ttl, str):
+        if ttl != "keep":
+            raise ArgumentTypeError(f'ttl is {ttl!r}; use seconds, a timedelta, None or "keep"')
+        return None
+    return expiry_of(ttl, None)
+
+
+def expiry_arguments(found: GetResult[Any], expiry: Expiry | None) -> ExpiryArguments:
+    """Return the arguments with which an update writes over what it found."""
+    return {"expires_at": found.expires_at} if expiry is None else {"ttl": expiry.ttl or None}
+
+
+def version_of(found: GetResult[Any]) -> frozenset[Dot | None]:
+    """Return what changes whenever a key's values do; the context misses deletes and expiry."""
+    return frozenset(sibling.dot for sibling in found.siblings)
+
+
+def reworded(error: E, message: str) -> E:
+    """Return the same error with another message."""
+    error.message, error.args = message, (message,)
+    return error
+
+
+def _warn(message: str) -> None:
+    """Issue a `SiblingsWarning` at the line that called into this package."""
+    level, frame = 1, inspect.currentframe()
+    while frame is not None and frame.f_globals.get("__package__") == __package__:
+        level, frame = level + 1, frame.f_back
+    warnings.warn(message, SiblingsWarning, stacklevel=level)
 
 
 def backoff(attempt: int) -> float:
@@ -198,6 +255,9 @@ class BucketBase(Generic[V]):
             replies = (each._got for each in outcomes if isinstance(each, GetResult))
             self._connection.native.remember(flow, cast("Iterable[_core.Got]", replies))
 
+    def _item(self, key: bytes, value: V) -> tuple[bytes, bytes]:
+        return key, checked_value(self._codec.dump(value, key))
+
     def _start_put(
         self,
         items: Sequence[tuple[bytes, bytes]],
@@ -205,10 +265,9 @@ class BucketBase(Generic[V]):
         tag: int,
         context: Context | None = None,
         condition: int = PLAIN,
-        ttl: Seconds | None = None,
+        expiry: Expiry = PERMANENT,
         timeout: float | None = None,
     ) -> _core.Batch:
-        lifetime = 0.0 if ttl is None else as_seconds("ttl", ttl, most=LIFETIME_MAX_S)
         return self._connection.native.put(
             self._name,
             items,
@@ -219,7 +278,8 @@ class BucketBase(Generic[V]):
             tag,
             context,
             condition,
-            lifetime,
+            expiry.ttl_from(self._connection.wall_clock) if expiry.at_ms else expiry.ttl,
+            expiry.at_ms,
         )
 
     def _start_delete(
@@ -272,18 +332,34 @@ class BucketBase(Generic[V]):
 
     def _wrote(self, key: bytes, batch: _core.Batch) -> PutResult:
         try:
-            return PutResult(key, batch.take_write())
-        except ConditionFailed as error:
-            self._explain_condition(key, error)
+            wrote = batch.take_write()
+        except DynakvError as error:
+            self._explain(key, error)
             raise
+        if wrote.has_siblings:
+            self._warn_near_limit(key, wrote)
+        return PutResult(key, wrote)
 
     def _wrote_many(
         self, items: Sequence[tuple[bytes, bytes]], batch: _core.Batch
     ) -> Iterable[PutResult | DynakvError]:
         for (key, _), wrote in zip(items, batch.take_writes(), strict=True):
-            if isinstance(wrote, ConditionFailed):
-                self._explain_condition(key, wrote)
-            yield wrote if isinstance(wrote, DynakvError) else PutResult(key, wrote)
+            if isinstance(wrote, DynakvError):
+                self._explain(key, wrote)
+                yield wrote
+            else:
+                yield PutResult(key, wrote)
+
+    def _warn_near_limit(self, key: bytes, wrote: _core.Wrote) -> None:
+        """Warn from a quarter of the sibling limit on; older nodes report no count."""
+        limit = wrote.sibling_count_max
+        threshold = max(limit // 4, 2)
+        if wrote.sibling_count >= threshold:
+            # The text has no exact count, so that Python's default filter shows it once per key.
+            _warn(
+                f"key {key!r} has {threshold} or more siblings, and puts fail beyond {limit}; "
+                + _SIBLING_REMEDIES
+            )
 
     def _warn_of_siblings(
         self, condition: int, outcomes: Sequence[PutResult | DynakvError]
@@ -293,21 +369,31 @@ class BucketBase(Generic[V]):
             return
         count = sum(isinstance(each, PutResult) and each._has_siblings for each in outcomes)
         if count and self.properties.conflict != "lww":
-            warnings.warn(
+            _warn(
                 f"{count} of {len(outcomes)} items became siblings of values that this session had "
                 "not seen, or no longer remembers; to load data again, use "
                 "put_many(..., overwrite=True)",
-                SiblingsWarning,
-                stacklevel=3,
             )
 
-    def _explain_condition(self, key: bytes, error: ConditionFailed) -> None:
-        """Turn what the condition met into the result that users know."""
-        if isinstance(error.result, _core.Got):
+    def _explain(self, key: bytes, error: DynakvError) -> None:
+        """Complete the error of a put: what its condition met, or how to avoid siblings."""
+        if isinstance(error, ConditionFailed) and isinstance(error.result, _core.Got):
             error.result = GetResult(key, error.result, self._codec, self._resolver)
+        elif isinstance(error, TooManySiblings):
+            reworded(error, f"{error.message.partition(';')[0]}; {_SIBLING_REMEDIES}")
 
     def _current(self, found: GetResult[V], resolver: Resolver[V] | None) -> V | None:
         return found.resolve(resolver).value if found.exists else None
 
-    def _updated(self, found: GetResult[V], value: V, wrote: PutResult) -> GetResult[V]:
-        return GetResult._made(found, value, self._codec.dump(value, found.key), wrote.context)
+    def _updated(
+        self, found: GetResult[V], value: V, wrote: PutResult, expiry: Expiry | None
+    ) -> GetResult[V]:
+        if expiry is None:
+            at_ms = found._expires_at_ms
+        else:  # an estimate: the coordinator's clock sets the stored time
+            at_ms = found._read_at_ms + round(expiry.ttl * 1000) if expiry.ttl else NEVER
+        raw = self._codec.dump(value, found.key)
+        when = PortableGot(
+            [], [], all_answered=False, strict=False, explain=None, read_at_ms=found._read_at_ms
+        )
+        return GetResult._made(found, value, raw, wrote.context, when, at_ms)

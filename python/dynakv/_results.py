@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Sequence
+from datetime import datetime
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from dynakv import _core
 from dynakv._codecs import Codec
 from dynakv._core import Context
 from dynakv._exceptions import NotFound, SiblingsError
+from dynakv._expiry import NEVER, as_datetime, latest
 from dynakv._explain import Explain
 from dynakv._portable import PortableGot, PortableWrote, no_resolver, portable
-from dynakv._siblings import Dot, Sibling
+from dynakv._siblings import Dot, Sibling, expiry_field
 
 V = TypeVar("V")
 
@@ -59,6 +61,11 @@ class GetResult(Generic[V]):
         Every owner answered: nothing that exists can be missing, but for hints on their way.
     explain : Explain or None
         With the option ``explain=True``.
+    expires_at : datetime or None
+        When the value expires, in UTC; of several siblings, when the last one does. None if there
+        is no value, or a permanent one.
+    ttl : float or None
+        Seconds from this read until `expires_at`, by the client's clock.
     """
 
     __slots__ = ("_codec", "_context", "_got", "_key", "_resolver", "_siblings")
@@ -83,10 +90,12 @@ class GetResult(Generic[V]):
         value: V,
         raw: bytes,
         context: Context,
-        got: _core.Got | PortableGot | None = None,
+        got: _core.Got | PortableGot | None,
+        expires_at_ms: int,
     ) -> GetResult[V]:
         made = GetResult(result._key, got, result._codec, result._resolver)
-        made._siblings = (Sibling(value, raw=raw, content_type=result._codec.content_type),)
+        kind = result._codec.content_type
+        made._siblings = (Sibling(value, raw=raw, content_type=kind, expires_at_ms=expires_at_ms),)
         made._context = context
         return made
 
@@ -156,6 +165,23 @@ class GetResult(Generic[V]):
         return self._got is not None and self._got.all_answered
 
     @property
+    def expires_at(self) -> datetime | None:
+        return as_datetime(self._expires_at_ms)
+
+    @property
+    def ttl(self) -> float | None:
+        at_ms = self._expires_at_ms
+        return None if at_ms == NEVER else max(at_ms - self._read_at_ms, 0) / 1000
+
+    @property
+    def _expires_at_ms(self) -> int:
+        return latest(sibling._expires_at_ms for sibling in self.siblings)
+
+    @property
+    def _read_at_ms(self) -> int:
+        return self._got.read_at_ms if self._got is not None else 0
+
+    @property
     def values(self) -> list[V]:
         return [sibling.value for sibling in self.siblings]
 
@@ -190,8 +216,9 @@ class GetResult(Generic[V]):
         Returns
         -------
         GetResult
-            With one value and the same context: ``put(key, result.value,
-            context=result.context)`` stores it in place of the siblings.
+            With one value, the same context, and the latest expiry of the siblings. ``put(key,
+            result.value, context=result.context, expires_at=result.expires_at)`` stores it in place
+            of the siblings; ``update(key, lambda value: value)`` does all of that in one call.
 
         Raises
         ------
@@ -203,9 +230,8 @@ class GetResult(Generic[V]):
         if len(self.siblings) == 1:
             return self
         value = self._reconciled(resolver or self._resolver)
-        return GetResult._made(
-            self, value, self._codec.dump(value, self._key), self.context, self._got
-        )
+        raw = self._codec.dump(value, self._key)
+        return GetResult._made(self, value, raw, self.context, self._got, self._expires_at_ms)
 
     def _reconciled(self, resolver: Resolver[V] | None) -> V:
         siblings = self.siblings
@@ -214,7 +240,7 @@ class GetResult(Generic[V]):
         if resolver is None:
             raise SiblingsError(
                 f"key {self._key!r} has {len(siblings)} siblings; take .values, or reconcile them "
-                "with .resolve(resolver) and put the result back with its .context",
+                "with .resolve(resolver) and put the result back with its .context and .expires_at",
                 result=self,
             )
         try:
@@ -230,7 +256,8 @@ class GetResult(Generic[V]):
             return f"GetResult(key={self._key!r}, exists=False)"
         if len(siblings) > 1:
             return f"GetResult(key={self._key!r}, siblings={list(siblings)!r})"
-        return f"GetResult(key={self._key!r}, value={siblings[0]._shown()!r})"
+        expiry = expiry_field(self.expires_at)
+        return f"GetResult(key={self._key!r}, value={siblings[0]._shown()!r}{expiry})"
 
 
 class PutResult:

@@ -9,6 +9,7 @@ from typing import Any, Generic, NamedTuple, TypeVar, cast
 from dynakv import _core
 from dynakv._codecs import Codec
 from dynakv._core import Context
+from dynakv._expiry import NEVER, as_datetime
 
 V = TypeVar("V")
 V_co = TypeVar("V_co", covariant=True)
@@ -47,6 +48,9 @@ class Sibling(Generic[V_co]):
     written_at : datetime or None
         When a coordinator took the write, by its clock; for people, it orders nothing.
     content_type : str
+    expires_at : datetime or None
+        When the value expires, in UTC; None if it is permanent. Equal siblings, which are shown
+        once, have the latest of their expiry times.
     """
 
     __slots__ = (
@@ -54,6 +58,7 @@ class Sibling(Generic[V_co]):
         "_content_type",
         "_context",
         "_dot",
+        "_expires_at_ms",
         "_key",
         "_raw",
         "_value",
@@ -70,6 +75,7 @@ class Sibling(Generic[V_co]):
         context: Context | None = None,
         written_at_packed: int = 0,
         content_type: str = "",
+        expires_at_ms: int = NEVER,
     ) -> None:
         self._value: Any = value
         self._raw = raw
@@ -77,13 +83,14 @@ class Sibling(Generic[V_co]):
         self._context = context
         self._written_at = written_at_packed
         self._content_type = content_type
+        self._expires_at_ms = expires_at_ms
         self._write_id = 0
         self._codec: Codec[Any] | None = None
         self._key = b""
 
     @staticmethod
     def _from_core(fields: _core.SiblingFields, key: bytes, codec: Codec[V]) -> Sibling[V]:
-        raw, (actor, counter), context, written_at, content_type, write_id = fields
+        raw, (actor, counter), context, written_at, content_type, write_id, expires_at_ms = fields
         sibling: Sibling[V] = Sibling(
             _NOT_DECODED,
             raw=raw,
@@ -91,6 +98,7 @@ class Sibling(Generic[V_co]):
             context=context,
             written_at_packed=written_at,
             content_type=content_type,
+            expires_at_ms=expires_at_ms,
         )
         sibling._write_id = write_id
         sibling._codec = codec
@@ -101,6 +109,11 @@ class Sibling(Generic[V_co]):
         with suppress(Exception):  # it stays as it is, and raises when it is asked for
             _ = self.value  # the codec's functions may not go where this goes
         return None, {name: getattr(self, name) for name in self.__slots__}
+
+    def __setstate__(self, state: tuple[None, dict[str, Any]]) -> None:
+        self._expires_at_ms = NEVER  # older pickles lack it
+        for name, value in state[1].items():
+            setattr(self, name, value)
 
     @property
     def value(self) -> V_co:
@@ -132,6 +145,10 @@ class Sibling(Generic[V_co]):
         return self._written_at
 
     @property
+    def expires_at(self) -> datetime | None:
+        return as_datetime(self._expires_at_ms)
+
+    @property
     def content_type(self) -> str:
         return self._content_type
 
@@ -145,4 +162,11 @@ class Sibling(Generic[V_co]):
         return self._raw if self._value is _NOT_DECODED else self._value
 
     def __repr__(self) -> str:
-        return f"Sibling({self._shown()!r}, dot={self._dot})"
+        return f"Sibling({self._shown()!r}, dot={self._dot}{expiry_field(self.expires_at)})"
+
+
+def expiry_field(expires_at: datetime | None) -> str:
+    """Return the part of a repr that shows an expiry; nothing for a permanent value."""
+    if expires_at is None:
+        return ""
+    return f", expires_at={expires_at.isoformat(timespec='milliseconds')}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Generic, Literal, TypeVar, Unpack
 
 from dynakv import _core
@@ -11,6 +12,7 @@ from dynakv._arguments import Key, Seconds, encode_key
 from dynakv._client import Client
 from dynakv._core import Context
 from dynakv._exceptions import ConfigError, DynakvError
+from dynakv._expiry import expiry_of
 from dynakv._options import OptionArguments
 from dynakv._requests import precondition
 from dynakv._results import GetResult, PutResult
@@ -115,6 +117,7 @@ class SimClient(Client):
         if_absent: bool = False,
         if_context: bool = False,
         ttl: Seconds | None = None,
+        expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> Pending[PutResult]:
         """Start a write, and let no time pass; see `Bucket.put`."""
@@ -122,8 +125,8 @@ class SimClient(Client):
             context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
         )
         encoded = encode_key(key)
-        items = ((encoded, self._codec.dump(value, encoded)),)
-        batch = self._start_put(items, self._merged(options), 0, context, condition, ttl)
+        items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
+        batch = self._start_put(items, self._merged(options), 0, context, condition, expiry)
         return Pending(batch, lambda: self._wrote(encoded, batch))
 
 

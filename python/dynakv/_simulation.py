@@ -249,7 +249,9 @@ class Simulation(SimFaults):
 
     def _made_client(self, name: str, native: _core.Client) -> SimClient:
         client = SimClient()
-        client._connection = Connection(native, self._timeout, 4096, lambda _: self.run_for(_PAUSE))
+        client._connection = Connection(
+            native, self._timeout, 4096, lambda _: self.run_for(_PAUSE), lambda: self.now
+        )
         client._name = b"default"
         client._codec = bytes_codec
         client._resolver = None

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from dynakv import _core
 from dynakv._arguments import bucket_name
 from dynakv._core import Layout
-from dynakv._exceptions import DynakvError
+from dynakv._exceptions import ConfigError, DynakvError
 
 
 @dataclass(frozen=True)
@@ -41,6 +41,8 @@ def tombstone_report(
     said: Iterable[tuple[_core.Member, _core.StatusFields | DynakvError]],
 ) -> TombstoneReport:
     """Combine what each member says that it has of the key."""
+    if not key:  # nodes take a request without a key for a plain status request
+        raise ConfigError("the key is empty; a key has 1 to 4096 bytes")
     holders: list[str] = []
     reasons: list[tuple[str, str]] = []
     digests: set[int] = set()

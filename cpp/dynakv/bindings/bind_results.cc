@@ -53,7 +53,7 @@ py::list siblings_of(Got& got) {
     const Payload& payload = shown.sibling->payload;
     fields.append(py::make_tuple(py::bytes(payload.value), as_tuple(shown.sibling->dot),
                                  ContextToken{shown.covers, got.scope()}, payload.written_at.packed,
-                                 payload.content_type, payload.write_id));
+                                 payload.content_type, payload.write_id, payload.expires_at_ms));
   }
   return fields;
 }
@@ -131,6 +131,7 @@ void bind_results(py::module_& module) {
       .def_property_readonly(
           "fallbacks",
           [](const Got& got) { return node_names(got.layout(), got.reply().fallbacks); })
+      .def_property_readonly("read_at_ms", [](const Got& got) { return got.wall().milliseconds; })
       .def_property_readonly("all_answered",
                              [](const Got& got) { return got.reply().all_answered; })
       .def_property_readonly("strict", [](const Got& got) { return got.reply().is_strict; })
@@ -150,6 +151,10 @@ void bind_results(py::module_& module) {
       .def_property_readonly("strict", [](const Wrote& wrote) { return wrote.reply.is_strict; })
       .def_property_readonly("has_siblings",
                              [](const Wrote& wrote) { return wrote.reply.has_siblings; })
+      .def_property_readonly("sibling_count",
+                             [](const Wrote& wrote) { return wrote.reply.sibling_count; })
+      .def_property_readonly("sibling_count_max",
+                             [](const Wrote& wrote) { return wrote.reply.sibling_count_max; })
       .def_property_readonly("explain", [](const Wrote& wrote) {
         return explain_fields(wrote.reply.explain, wrote.verb, wrote.layout.get());
       });

@@ -1,6 +1,7 @@
 #include "dynakv/domain/reader_view.h"
 
 #include <algorithm>
+#include <tuple>
 
 namespace dynakv {
 namespace {
@@ -8,6 +9,15 @@ namespace {
 bool is_copy(const Payload& a, const Payload& b) {
   return (a.write_id != 0 && a.write_id == b.write_id) ||
          (a.value == b.value && a.content_type == b.content_type);
+}
+
+/// Of equal siblings, a reader is shown the one that expires last, since the value is visible until
+/// then; of those the newest, so that a last-write-wins resolver sees the value's latest write.
+bool outlasts(const Payload& a, const Payload& b) {
+  const auto rank = [](const Payload& payload) {
+    return std::tuple(payload.expires_at_ms == 0, payload.expires_at_ms, payload.written_at.packed);
+  };
+  return rank(a) > rank(b);
 }
 
 }  // namespace
@@ -24,6 +34,7 @@ std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall) {
       return is_copy(other.sibling->payload, sibling.payload);
     });
     if (at == shown.end()) at = shown.insert(shown.end(), {&sibling, {}});
+    if (outlasts(sibling.payload, at->sibling->payload)) at->sibling = &sibling;
     at->covers.add_isolated(sibling.dot);
   }
   return shown;

@@ -59,6 +59,20 @@ TEST(ReaderView, EqualContentsAreShownOnceWhoeverWroteThem) {
   EXPECT_EQ(values_of(object), (std::vector<Bytes>{"v", "w"}));
 }
 
+TEST(ReaderView, EqualContentsShowTheLatestExpiry) {
+  Object object;
+  const auto shown_expiry = [&] {
+    return shown_siblings(object, kNow).at(0).sibling->payload.expires_at_ms;
+  };
+  object.put({}, dot_of(1, 1), payload("v", 7, 2'000));
+  object.put({}, dot_of(2, 1), payload("v", 8, 5'000));
+  object.put({}, dot_of(3, 1), payload("v", 9, 3'000));
+  EXPECT_EQ(shown_expiry(), 5'000);
+  object.put({}, dot_of(4, 1), payload("v", 10));
+  object.put({}, dot_of(5, 1), payload("v", 11, 9'000));
+  EXPECT_EQ(shown_expiry(), 0);
+}
+
 TEST(ReaderView, AnExpiredValueIsNotShownFromItsMillisecondOn) {
   Object object;
   object.put({}, dot_of(1, 1), payload("v", 0, 1'000));
