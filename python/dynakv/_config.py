@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import os
-import tomllib
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, fields, replace
 from difflib import get_close_matches
 from ipaddress import ip_address
-from pathlib import Path
 from typing import Any, Literal
 
 from dynakv import _core
-from dynakv._arguments import bucket_name, check_real, utf8
+from dynakv._arguments import (
+    NAME_BYTES_MAX,
+    VALUE_BYTES_MAX,
+    bucket_name,
+    check_address,
+    check_real,
+    utf8,
+)
+from dynakv._config_file import read_config_file
 from dynakv._exceptions import ArgumentTypeError, ConfigError
 from dynakv._options import Quorum, ReadRepair, check_read_repair, check_sloppy
 from dynakv._paths import absolute_path
@@ -27,13 +33,15 @@ _CHOICES = {
     "log_level": ("debug", "info", "warning", "error", "off"),
     "log_format": ("text", "json"),
 }
-_LIMITS = (
-    "value_bytes_max",
-    "in_flight_bytes_max",
-    "sibling_count_max",
-    "compaction_rate_max",
-    "recovery_rate_max",
-)
+_UNBOUNDED = (1 << 63) - 1
+# The ranges that a node enforces when it starts (protocol/options.cc).
+_LIMITS = {
+    "value_bytes_max": (1, VALUE_BYTES_MAX),
+    "in_flight_bytes_max": (34 << 20, _UNBOUNDED),
+    "sibling_count_max": (1, _UNBOUNDED),
+    "compaction_rate_max": (0, _UNBOUNDED),
+    "recovery_rate_max": (0, _UNBOUNDED),
+}
 _TEXTS = ("name", "listen", "advertise", "http", "zone")
 _PATHS = ("data_dir", "backup_dir", "tls")
 
@@ -50,6 +58,11 @@ def property_texts(properties: BucketChanges) -> dict[str, str]:
 def _check_shards(count: object) -> None:
     if isinstance(count, bool) or not isinstance(count, int) or not 1 <= count <= 64:
         raise ConfigError(f"shards is {count!r}; use 1 to 64")
+
+
+def _check_mapping(name: str, value: object, example: str) -> None:
+    if not isinstance(value, Mapping):
+        raise ArgumentTypeError(f"{name} is {value!r}; use a dict such as {example}")
 
 
 def _shard_address(address: str, index: int) -> str:
@@ -232,11 +245,49 @@ class NodeConfig:
                 raise ArgumentTypeError(f"{name} is {getattr(self, name)!r}; use a str or a path")
         if not self.name:
             raise ConfigError("name is empty; give each node a name of its own")
-        points: object = self.contact_points
-        if isinstance(points, str):
-            raise ArgumentTypeError(
-                f'contact_points is {self.contact_points!r}; use a tuple such as ("host:7400",)'
+        for name in ("name", "zone"):
+            if not 0 < len(getattr(self, name).encode()) <= NAME_BYTES_MAX:
+                raise ConfigError(f"a node's {name} has 1 to {NAME_BYTES_MAX} bytes")
+        self._validate_addresses()
+        if self.storage == "rocksdb" and not os.fspath(self.data_dir):
+            raise ConfigError('data_dir is empty; name a directory, or use storage="memory"')
+        for name in ("insecure", "rejoin", "accept_backup", "anti_entropy", "development"):
+            if not isinstance(getattr(self, name), bool):
+                raise ArgumentTypeError(f"{name} is {getattr(self, name)!r}; use True or False")
+        if self.shards is not None:
+            _check_shards(self.shards)
+        for name, (low, high) in _LIMITS.items():
+            limit = getattr(self, name)
+            if not isinstance(limit, int) or isinstance(limit, bool):
+                raise ArgumentTypeError(f"{name} is {limit!r}; use an int")
+            if not low <= limit <= high:
+                most = "2**63 - 1" if high == _UNBOUNDED else high
+                raise ConfigError(f"{name} is {limit}; use a number from {low} to {most}")
+        if 0 < self.compaction_rate_max < 1_000_000:
+            raise ConfigError(
+                "compaction_rate_max is 0, for no bound, or at least 1000000 bytes a second"
             )
+        check_sloppy(self.sloppy)
+        check_read_repair(self.read_repair)
+        check_real("capacity", self.capacity, 0.01, 16)
+        check_real("slow_request", self.slow_request, 0, 3600)
+        defaults, buckets = self.default_properties(), self.bucket_properties()
+        _core.check_properties(defaults, buckets, _core.replicas_max)
+
+    def _validate_addresses(self) -> None:
+        check_address("listen", self.listen, may_be_free=True)
+        if self.http:
+            check_address("http", self.http, may_be_free=True)
+        if self.advertise:
+            check_address("advertise", self.advertise)
+        points: object = self.contact_points
+        if isinstance(points, str) or not isinstance(points, Collection):
+            raise ArgumentTypeError(
+                f'contact_points is {points!r}; use a tuple such as ("host:7400",)'
+            )
+        for point in points:
+            check_address("a contact point", point)
+        _check_mapping("members", self.members, '{"n0": "host:7400"}')
         if self.contact_points and self.members:
             raise ConfigError(
                 "members begins a new cluster, contact_points joins a running one; use one of them"
@@ -247,26 +298,9 @@ class NodeConfig:
                 "their addresses, itself included"
             )
         for member, address in self.members.items():
-            utf8("a member's name", member), utf8("a member's address", address)
-        if self.storage == "rocksdb" and not os.fspath(self.data_dir):
-            raise ConfigError('data_dir is empty; name a directory, or use storage="memory"')
-        for name in ("insecure", "rejoin", "accept_backup", "anti_entropy", "development"):
-            if not isinstance(getattr(self, name), bool):
-                raise ArgumentTypeError(f"{name} is {getattr(self, name)!r}; use True or False")
-        if self.shards is not None:
-            _check_shards(self.shards)
-        for name in _LIMITS:
-            limit = getattr(self, name)
-            if not isinstance(limit, int) or isinstance(limit, bool):
-                raise ArgumentTypeError(f"{name} is {limit!r}; use an int")
-            if not 0 <= limit < 1 << 63:
-                raise ConfigError(f"{name} is {limit}; use a number from 0 to 2**63 - 1")
-        check_sloppy(self.sloppy)
-        check_read_repair(self.read_repair)
-        check_real("capacity", self.capacity, 0.01, 16)
-        check_real("slow_request", self.slow_request, 0, 3600)
-        defaults, buckets = self.default_properties(), self.bucket_properties()
-        _core.check_properties(defaults, buckets, _core.replicas_max)
+            if not 0 < len(utf8("a member's name", member)) <= NAME_BYTES_MAX:
+                raise ConfigError(f"a member's name has 1 to {NAME_BYTES_MAX} bytes")
+            check_address(f"the address of member {member!r}", address)
 
     @property
     def advertised(self) -> str:
@@ -285,12 +319,10 @@ class NodeConfig:
 
     def bucket_properties(self) -> dict[bytes, dict[str, str]]:
         """Properties of each named bucket, as text."""
+        _check_mapping("buckets", self.buckets, '{"votes": {"conflict": "lww"}}')
         result = {}
         for bucket, changes in self.buckets.items():
-            if not isinstance(changes, Mapping):
-                raise ArgumentTypeError(
-                    f'bucket {bucket!r} is {changes!r}; use a dict such as {{"conflict": "lww"}}'
-                )
+            _check_mapping(f"bucket {bucket!r}", changes, '{"conflict": "lww"}')
             result[bucket_name(bucket)] = property_texts(changes)
         return result
 
@@ -307,17 +339,14 @@ class NodeConfig:
 
     @staticmethod
     def read_toml(path: str | os.PathLike[str]) -> dict[str, Any]:
-        """Read a file's fields without checking them, to combine them with others.
+        """Read a file's fields, to combine them with others; their values are not checked yet.
 
         Raises
         ------
         ConfigError
-            The file is missing or no TOML.
+            The file is missing or not TOML, or a setting has the wrong type or is in a table.
         """
-        try:
-            return tomllib.loads(Path(absolute_path("path", path)).read_text(encoding="utf-8"))
-        except (OSError, ValueError) as error:
-            raise ConfigError(f"cannot read {os.fspath(path)}: {error}") from error
+        return read_config_file(path, NodeConfig(storage="memory").to_fields())
 
     @classmethod
     def from_fields(cls, content: Mapping[str, Any], *, origin: str = "config") -> NodeConfig:
@@ -344,7 +373,12 @@ class NodeConfig:
         arguments = dict(content)
         if isinstance(arguments.get("contact_points"), list):
             arguments["contact_points"] = tuple(arguments["contact_points"])
-        return cls(**arguments)
+        try:
+            return cls(**arguments)
+        except ConfigError as error:
+            if origin == "config":
+                raise
+            raise type(error)(f"{origin}: {error}") from None
 
     def to_fields(self) -> dict[str, Any]:
         """Return the fields as plain data, for JSON; the inverse of `from_fields`."""

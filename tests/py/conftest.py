@@ -95,3 +95,19 @@ def run_python() -> RunPython:
         )
 
     return run
+
+
+@pytest.fixture
+def run_cli(cluster: dynakv.LocalCluster):
+    """Return ``run_cli(*arguments, stdin=b"", exits=0)``: a command, run in this process."""
+    runner = pytest.importorskip("typer.testing").CliRunner()
+    app = pytest.importorskip("dynakv.cli._app").app
+
+    def run(*arguments, stdin=b"", exits=0):
+        words = [str(each) for each in arguments]
+        environment = {"DYNAKV_AT": cluster.addresses[0]}
+        result = runner.invoke(app, words, input=stdin, env=environment, catch_exceptions=False)
+        assert result.exit_code == exits, result.output
+        return result
+
+    return run

@@ -33,7 +33,10 @@ def show(
 ) -> None:
     """Check a file as `dynakv serve -c FILE` does, and show each value and where it is from."""
     named = dynakv.NodeConfig.read_toml(path)
-    fields = node_config(path, {}).to_fields()
+    config = node_config(path, {})
+    if config.shards is not None:
+        config.for_shards()  # their ports and names must be valid too
+    fields = config.to_fields()
     defaults = dynakv.NodeConfig(data_dir="/").to_fields()
     origins = {
         name: "file" if name in named else "default" if value == defaults[name] else "derived"
