@@ -17,6 +17,7 @@ from dynakv.cli import (
     _config,
     _data,
     _explain,
+    _transfer,
     _keep,
     _merkle,
     _plan,
@@ -26,11 +27,11 @@ from dynakv.cli import (
     _serve,
     _shell,
     _sim,
-    _transfer,
     _users,
     _verify,
     _watch,
 )
+from dynakv.cli._help import RootGroup
 from dynakv.cli._output import (
     FAILED,
     Certificate,
@@ -45,6 +46,7 @@ __all__ = ["app", "run"]
 
 app = typer.Typer(
     name="dynakv",
+    cls=RootGroup,
     help="An always-writable key-value store, from the command line.",
     epilog="Exit codes: 0 done, 1 failed, 2 used wrongly, 3 no quorum, 4 conflict.",
     no_args_is_help=True,

@@ -4,27 +4,32 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Annotated, Any, cast
 
 import typer
 
 import dynakv
 from dynakv._options import Quorum
-from dynakv._reading import counted, readable
+from dynakv._reading import counted
+from dynakv.cli._escapes import printable, quoted
 from dynakv.cli._output import (
     CONFLICT,
     FAILED,
     At,
     Json,
+    Null,
     Timeout,
     bytes_as_data,
     connect,
     context_from_token,
     context_token,
     print_data,
+    print_fields,
     print_table,
     reports_errors,
     say,
+    sibling_advice,
     text_as_bytes,
 )
 from dynakv.cli._scan import delete_all
@@ -66,12 +71,21 @@ Mode = Annotated[
 ]
 
 
+def _iso(moment: datetime | None) -> str | None:
+    return None if moment is None else moment.isoformat()
+
+
+def _shown_time(moment: datetime | None, otherwise: str = "") -> str:
+    return otherwise if moment is None else moment.isoformat(" ", "milliseconds")
+
+
 def _sibling_data(sibling: dynakv.Sibling[bytes]) -> dict[str, Any]:
     return {
         **bytes_as_data("value", sibling.raw),
         "dot": str(sibling.dot),
-        "written_at": sibling.written_at.isoformat() if sibling.written_at else None,
+        "written_at": _iso(sibling.written_at),
         "content_type": sibling.content_type,
+        "expires_at": _iso(sibling.expires_at),
     }
 
 
@@ -83,6 +97,8 @@ def _result_data(result: dynakv.GetResult[bytes]) -> dict[str, Any]:
         "answered": list(result.answered),
         "fallbacks": list(result.fallbacks),
         "strict": result.strict,
+        "expires_at": _iso(result.expires_at),
+        "ttl": result.ttl,
     }
     if len(result.siblings) == 1:
         data |= bytes_as_data("value", result.siblings[0].raw)
@@ -91,14 +107,16 @@ def _result_data(result: dynakv.GetResult[bytes]) -> dict[str, Any]:
 
 
 def show_siblings(result: dynakv.GetResult[bytes]) -> None:
-    """Print them, a line each."""
+    """Print them, a line each; with their expiry times if any has one."""
+    expiring = any(sibling.expires_at for sibling in result.siblings)
     print_table(
-        ["written at", "by actor and count", "value"],
+        ["written at", *(["expires at"] if expiring else []), "by actor and count", "value"],
         [
             [
-                sibling.written_at.isoformat(" ", "milliseconds") if sibling.written_at else "",
+                _shown_time(sibling.written_at),
+                *([_shown_time(sibling.expires_at, "never")] if expiring else []),
                 str(sibling.dot),
-                readable(sibling.raw),
+                quoted(sibling.raw),
             ]
             for sibling in result.siblings
         ],
@@ -106,12 +124,17 @@ def show_siblings(result: dynakv.GetResult[bytes]) -> None:
     say(f"context {context_token(result.context)}")
 
 
-def _show_value(raw: bytes) -> None:
-    """Print a value as it is, for pipes; a terminal gets a line end after it."""
-    sys.stdout.buffer.write(raw)
-    if sys.stdout.isatty() and not raw.endswith(b"\n"):
-        sys.stdout.buffer.write(b"\n")
-    sys.stdout.buffer.flush()
+def _show_value(found: dynakv.GetResult[bytes]) -> None:
+    """Print a value: unchanged into a pipe, with control characters escaped on a terminal."""
+    raw = found.siblings[0].raw
+    if sys.stdout.isatty():
+        text = raw.decode(errors="surrogateescape").replace("\r\n", "\n").removesuffix("\n")
+        print(printable(text, keep="\n\t"))
+    else:
+        sys.stdout.buffer.write(raw)
+    sys.stdout.flush()
+    if found.ttl is not None:
+        say(f"expires at {_shown_time(found.expires_at)}, in {found.ttl:,.1f} s", stderr=True)
 
 
 def _standard_input() -> bytes:
@@ -143,16 +166,16 @@ def get(
         if as_json:
             print_data(_result_data(found))
         elif not found.exists:
-            say(f"dynakv: {key} has no value", stderr=True)
+            say(f"dynakv: {quoted(found.key)} has no value", stderr=True)
         elif siblings or found.in_conflict:
             show_siblings(found)
         else:
-            _show_value(found.siblings[0].raw)
+            _show_value(found)
         if found.in_conflict:
             if not as_json:
                 say(
-                    f"{key} has {len(found.siblings)} siblings; settle it with: "
-                    "dynakv put KEY VALUE --context TOKEN",
+                    f"{quoted(found.key)} has {len(found.siblings)} siblings; replace them with "
+                    "dynakv resolve KEY, or dynakv put KEY VALUE --context TOKEN",
                     stderr=True,
                 )
             raise typer.Exit(CONFLICT)
@@ -173,7 +196,8 @@ def put(
         bool, typer.Option("--if-absent", help="Only if a quorum read sees no value.")
     ] = False,
     ttl: Annotated[
-        float | None, typer.Option("--ttl", metavar="SECONDS", help="Lifetime of the value.")
+        float | None,
+        typer.Option("--ttl", metavar="SECONDS", help="Expire after this time; default: never."),
     ] = None,
     bucket: BucketOption = "default",
     w: WriteQuorum = None,
@@ -188,7 +212,7 @@ def put(
     command is a session of its own and has seen nothing.
     """
     raw = _standard_input() if value == "-" else text_as_bytes(value)
-    with connect(at, timeout) as client:
+    with connect(at, timeout) as client, sibling_advice():
         values: dynakv.Bucket[bytes] = client.bucket(bucket)
         wrote = values.put(
             text_as_bytes(key),
@@ -215,6 +239,7 @@ def delete(
         ),
     ] = None,
     yes: Annotated[bool, typer.Option("--yes", help="With --prefix: really delete them.")] = False,
+    null: Null = False,
     context: ContextOption = None,
     bucket: BucketOption = "default",
     w: WriteQuorum = None,
@@ -226,27 +251,30 @@ def delete(
     """Delete what --context covers; without it, what a quorum read sees."""
     if (key is None) == (prefix is None):
         raise typer.BadParameter("give a KEY, or --prefix with the beginning of several")
+    if null and (as_json or prefix is None):
+        raise typer.BadParameter("-0 is for the keys that --prefix lists, without --json")
     with connect(at, timeout) as client:
         values: dynakv.Bucket[bytes] = client.bucket(
             bucket, w=as_quorum(w), sloppy=sloppy, timeout=timeout
         )
         if key is None:
             found = values.scan(text_as_bytes(prefix or ""))
-            _show_deleted(delete_all(found, values, really=yes), really=yes, as_json=as_json)
+            keys = delete_all(found, values, really=yes)
+            _show_deleted(keys, really=yes, null=null, as_json=as_json)
             return
         wrote = values.delete(text_as_bytes(key), context=context_from_token(context))
         _show_write("deleted", key, wrote, as_json=as_json)
 
 
-def _show_deleted(keys: Sequence[bytes], *, really: bool, as_json: bool) -> None:
+def _show_deleted(keys: Sequence[bytes], *, really: bool, null: bool, as_json: bool) -> None:
     if as_json:
         print_data({"deleted": really, "keys": [bytes_as_data("key", key) for key in keys]})
         return
     if really:
-        say(f"deleted {counted(len(keys), 'key')}")
+        say(f"deleted {counted(len(keys), 'key')}", stderr=null)
         return
     for key in keys:
-        print(readable(key))
+        print_fields(key, null=null)
     say(f"{counted(len(keys), 'key')}; nothing was deleted: add --yes to delete", stderr=True)
 
 

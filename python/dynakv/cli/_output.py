@@ -1,26 +1,30 @@
 """What commands print, and the exit code they end with.
 
 Results go to standard output, everything else to standard error. With ``--json`` standard output is
-one JSON object in any case: the result, or ``{"error": …}``.
+one JSON object in any case: the result, or ``{"error": …}``. Everything printed through this
+module has its control characters escaped.
 """
 
 from __future__ import annotations
 
 import base64
 import binascii
+import codecs
 import functools
-import json
+import io
 import os
 import sys
+import warnings
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Annotated, Any, Literal, ParamSpec
+from itertools import zip_longest
+from typing import Annotated, Any, ParamSpec
 
 import typer
+from rich.cells import cell_len
 from rich.console import Console
-from rich.markup import escape
-from rich.table import Table
+from rich.text import Text
 
 import dynakv
 from dynakv import (
@@ -32,12 +36,17 @@ from dynakv import (
     NotFound,
     QuorumError,
     SiblingsError,
+    SiblingsWarning,
+    TooManySiblings,
 )
+from dynakv._requests import reworded
+from dynakv.cli._escapes import json_text, printable, quoted
 
 __all__ = [
     "At",
     "Certificate",
     "Json",
+    "Null",
     "Timeout",
     "User",
     "bytes_as_data",
@@ -47,17 +56,22 @@ __all__ = [
     "context_from_token",
     "context_token",
     "drop_output",
+    "expiry_as_data",
     "login_in_use",
     "make_table",
     "open_streams",
     "print_data",
+    "print_fields",
     "print_table",
+    "raw_bucket",
     "reports_errors",
     "say",
+    "sibling_advice",
     "text_as_bytes",
     "unheard_is_fine",
     "use_certificate",
     "use_user",
+    "writes_utf8",
 ]
 
 FAILED, USAGE, QUORUM, CONFLICT = 1, 2, 3, 4
@@ -91,6 +105,10 @@ User = Annotated[
     ),
 ]
 Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
+Null = Annotated[
+    bool,
+    typer.Option("-0", "--null", help="Print raw bytes, each item followed by NUL, for xargs -0."),
+]
 Timeout = Annotated[
     float, typer.Option("--timeout", metavar="SECONDS", min=0.001, help="Time for a request.")
 ]
@@ -157,6 +175,13 @@ def open_streams() -> None:
                 os.close(opened)
             mode = "r" if name == "stdin" else "w"
             setattr(sys, name, open(number, mode, encoding="utf-8", closefd=False))  # noqa: SIM115
+    if isinstance(sys.stdout, io.TextIOWrapper) and not writes_utf8():
+        sys.stdout.reconfigure(errors="backslashreplace")
+
+
+def writes_utf8() -> bool:
+    """Return whether standard output can show every character."""
+    return codecs.lookup(sys.stdout.encoding or "utf-8").name == "utf-8"
 
 
 def drop_output() -> None:
@@ -186,32 +211,65 @@ def exit_code_of(error: DynakvError) -> int:
     return FAILED
 
 
+class _Console(Console):
+    """Escapes the control characters of every string that it prints."""
+
+    def render_str(self, text: str, **options: Any) -> Text:
+        return super().render_str(printable(text, keep="\n"), **options)
+
+
 def console(*, stderr: bool = False) -> Console:
     """Return a console; in a pipe its lines are not cut to the width of a terminal."""
     stream = sys.stderr if stderr else sys.stdout
     columns = None if stream.isatty() else _PIPE_COLUMNS
-    return Console(file=stream, width=columns, highlight=False, soft_wrap=True)
+    return _Console(file=stream, width=columns, highlight=False, emoji=False, soft_wrap=True)
 
 
 def say(text: str, *, stderr: bool = False) -> None:
     """Print a line of prose."""
-    console(stderr=stderr).print(escape(text))
+    console(stderr=stderr).print(text, markup=False)
 
 
 def print_data(data: Any) -> None:
     """Print one JSON object."""
-    print(json.dumps(data, indent=2, ensure_ascii=False), flush=True)
+    print(json_text(data, indent=2, ascii_only=not writes_utf8()), flush=True)
 
 
-def make_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> Table:
-    """Return rows as a table; a column whose name begins with ``>`` is aligned to the right."""
-    table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="bold")
-    for name in columns:
-        justify: Literal["left", "right"] = "right" if name.startswith(">") else "left"
-        table.add_column(name.removeprefix(">"), justify=justify, no_wrap=True)
-    for row in rows:
-        table.add_row(*map(escape, row))
-    return table
+def print_fields(*fields: bytes, null: bool = False) -> None:
+    """Print keys or values as one tab-separated line or, with `null`, raw and NUL-terminated.
+
+    Raises
+    ------
+    ConfigError
+        With `null`, a field contains NUL, so that the reader would take it for two.
+    """
+    if not null or sys.stdout.isatty():
+        print(*map(quoted, fields), sep="\t")
+        return
+    if any(b"\0" in field for field in fields):
+        raise ConfigError(
+            f"-0 cannot print {quoted(fields[0])}: the key or its value contains NUL; use --json"
+        )
+    sys.stdout.buffer.write(b"".join(field + b"\0" for field in fields))
+
+
+def make_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> Text:
+    """Return rows as a table; a column whose name begins with ``>`` is aligned to the right.
+
+    No cell is cut or folded to fit a terminal, so that keys and values can be copied.
+    """
+    header = [name.removeprefix(">") for name in columns]
+    cells = [[printable(cell) for cell in row] for row in (header, *rows)]
+    widths = [max(map(cell_len, column)) for column in zip_longest(*cells, fillvalue="")]
+
+    def line(row: Sequence[str]) -> str:
+        padded = []
+        for name, width, cell in zip(columns, widths, row, strict=False):
+            padding = " " * (width - cell_len(cell))
+            padded.append(padding + cell if name.startswith(">") else cell + padding)
+        return "  ".join(padded).rstrip(" ")
+
+    return Text.assemble((line(cells[0]), "bold"), *(f"\n{line(row)}" for row in cells[1:]))
 
 
 def print_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
@@ -236,6 +294,24 @@ def error_as_data(error: DynakvError) -> dict[str, Any]:
             "alive": error.alive,
         }
     return data
+
+
+@contextmanager
+def sibling_advice() -> Iterator[None]:
+    """Have the warning and the error about a key's siblings name the command line's remedies."""
+    advice = (
+        "Each run of dynakv is a new session. Merge the siblings with dynakv resolve KEY, "
+        "and replace a value with --context or --overwrite."
+    )
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always", SiblingsWarning)
+        try:
+            yield
+        except TooManySiblings as error:
+            raise reworded(error, f"{error.message.partition(';')[0]}. {advice}") from None
+    for each in caught:
+        if each.category is SiblingsWarning:
+            say(f"dynakv: warning: {str(each.message).rpartition('; ')[0]}. {advice}", stderr=True)
 
 
 def reports_errors(command: Callable[Parameters, None]) -> Callable[Parameters, None]:
@@ -270,6 +346,16 @@ def bytes_as_data(name: str, raw: bytes) -> dict[str, str]:
         return {name: raw.decode()}
     except UnicodeDecodeError:
         return {f"{name}_base64": base64.b64encode(raw).decode()}
+
+
+def expiry_as_data(sibling: dynakv.Sibling[Any]) -> dict[str, str]:
+    """Return ``{"expires_at": …}``, or nothing for a permanent value."""
+    return {} if sibling.expires_at is None else {"expires_at": sibling.expires_at.isoformat()}
+
+
+def raw_bucket(client: dynakv.Client, name: str, content_type: str) -> dynakv.Bucket[bytes]:
+    """Return a handle that writes bytes unchanged, with this content type."""
+    return client.bucket(name, codec=dynakv.Codec("bytes", content_type, bytes, bytes))
 
 
 def context_token(context: Context) -> str:

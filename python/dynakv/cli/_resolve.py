@@ -16,6 +16,7 @@ from dynakv.cli._output import (
     bytes_as_data,
     connect,
     print_data,
+    raw_bucket,
     reports_errors,
     say,
     text_as_bytes,
@@ -34,23 +35,34 @@ def resolve(
     value: Annotated[
         str | None, typer.Option("--value", metavar="TEXT", help="Put this in place of all.")
     ] = None,
+    ttl: Annotated[
+        float | None,
+        typer.Option("--ttl", metavar="SECONDS", help="A new TTL; default: keep the expiry."),
+    ] = None,
     bucket: BucketOption = "default",
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Make one value of the siblings of a key: one of them, or another one."""
+    """Make one value of the siblings of a key: one of them, or another one.
+
+    With --pick the value keeps its own expiry. With --value it expires when the last sibling would
+    have, and is permanent if one of them is.
+    """
     if pick is not None and value is not None:
         raise typer.BadParameter("--pick and --value exclude each other")
     with connect(at, timeout) as client:
         entries = client.bucket(bucket, timeout=timeout)
         found = entries.get(text_as_bytes(key))
         if value is not None:
-            chosen = text_as_bytes(value)
+            chosen, expires_at = text_as_bytes(value), found.expires_at
+            types = {sibling.content_type for sibling in found.siblings}
+            content_type = types.pop() if len(types) == 1 else ""
         elif pick is not None:
             if not 1 <= pick <= len(found.siblings):
                 raise typer.BadParameter(f"--pick {pick}: there are {len(found.siblings)} values")
-            chosen = found.siblings[pick - 1].raw
+            picked = found.siblings[pick - 1]
+            chosen, expires_at, content_type = picked.raw, picked.expires_at, picked.content_type
         elif found.in_conflict:
             show_siblings(found)
             say("Choose one with --pick N, from 1 on, or another one with --value.", stderr=True)
@@ -59,7 +71,14 @@ def resolve(
             say("The key has no conflict.", stderr=True)
             raise typer.Exit(0 if found.exists else FAILED)
         # A value that came meanwhile is not in the context, and stays.
-        entries.put(text_as_bytes(key), chosen, context=found.context)
+        raw_bucket(client, bucket, content_type).put(
+            found.key,
+            chosen,
+            context=found.context,
+            ttl=ttl,
+            expires_at=expires_at if ttl is None else None,
+            timeout=timeout,
+        )
         left = len(entries.get(text_as_bytes(key)).siblings)
     if as_json:
         print_data({**bytes_as_data("value", chosen), "siblings": left})

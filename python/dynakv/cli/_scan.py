@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 from collections.abc import Iterator
 from itertools import islice
 from typing import Annotated, Any
@@ -9,25 +10,56 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
-from dynakv._reading import readable
+from dynakv.cli._escapes import is_plain
 from dynakv.cli._output import (
     At,
     Json,
+    Null,
     Timeout,
     bytes_as_data,
     connect,
+    expiry_as_data,
     print_data,
+    print_fields,
     reports_errors,
     say,
     text_as_bytes,
+    writes_utf8,
 )
 
 __all__ = ["delete_all", "scan"]
 
 
 def _values_as_data(found: dynakv.GetResult[bytes]) -> dict[str, Any]:
-    values = [bytes_as_data("value", sibling.raw) for sibling in found.siblings]
+    values = [bytes_as_data("value", each.raw) | expiry_as_data(each) for each in found.siblings]
     return {**bytes_as_data("key", found.key), "values": values}
+
+
+def _start_key(after: str | None, after_base64: str | None) -> bytes | None:
+    if after_base64 is None:
+        return None if after is None else text_as_bytes(after)
+    if after is not None:
+        raise typer.BadParameter("--after and --after-base64 exclude each other")
+    try:
+        return base64.b64decode(after_base64, validate=True)
+    except ValueError:
+        raise typer.BadParameter(f"--after-base64 {after_base64!r} is not Base64") from None
+
+
+def _after_option(key: bytes) -> str:
+    """Return the option that continues after a key, in a form that any shell passes on intact."""
+    if is_plain(key) and (key.isascii() or writes_utf8()):
+        return "--after '" + key.decode().replace("'", "'\\''") + "'"
+    return f"--after-base64 {base64.b64encode(key).decode()}"
+
+
+def _print_key(found: dynakv.GetResult[bytes], *, values: bool, null: bool) -> None:
+    raws = [sibling.raw for sibling in found.siblings] if values else []
+    if null and raws:  # pairs, since the reader cannot know how many siblings follow
+        for raw in raws:
+            print_fields(found.key, raw, null=True)
+    else:
+        print_fields(found.key, *raws, null=null)
 
 
 @reports_errors
@@ -36,17 +68,24 @@ def scan(
     *,
     bucket: Annotated[str, typer.Option("--bucket", metavar="NAME")] = "default",
     after: Annotated[
-        str | None, typer.Option("--after", metavar="KEY", help="Go on behind this key.")
+        str | None, typer.Option("--after", metavar="KEY", help="Continue after this key.")
+    ] = None,
+    after_base64: Annotated[
+        str | None,
+        typer.Option("--after-base64", metavar="BASE64", help="The same, for a binary key."),
     ] = None,
     limit: Annotated[int, typer.Option("--limit", min=1, help="The most keys to show.")] = 1000,
     values: Annotated[bool, typer.Option("--values", help="Show the values, too.")] = False,
+    null: Null = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
     """Show the keys of a bucket, in the order of their hashes."""
+    if null and as_json:
+        raise typer.BadParameter("-0 and --json exclude each other")
+    behind = _start_key(after, after_base64)
     with connect(at, timeout) as client:
-        behind = None if after is None else text_as_bytes(after)
         found = client.bucket(bucket).scan(text_as_bytes(prefix), after=behind, timeout=timeout)
         last = b""
         shown = []
@@ -54,20 +93,14 @@ def scan(
             last = each.key
             if as_json:
                 shown.append(_values_as_data(each))
-            elif values:
-                print(
-                    readable(each.key),
-                    *(readable(sibling.raw) for sibling in each.siblings),
-                    sep="\t",
-                )
             else:
-                print(readable(each.key))
+                _print_key(each, values=values, null=null)
         has_more = next(found, None) is not None
     if as_json:
         more = bytes_as_data("after", last) if has_more else {}
         print_data({"bucket": bucket, "keys": shown, **more})
     elif has_more:
-        say(f"There are more; go on with --after {readable(last)!r}.", stderr=True)
+        say(f"There are more; go on with {_after_option(last)}", stderr=True)
 
 
 def delete_all(

@@ -4,20 +4,59 @@ from __future__ import annotations
 
 import code
 import sys
+import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
+from types import ModuleType
+from typing import Any
+
+import typer
 
 import dynakv
-from dynakv.cli._output import At, Timeout, connect, reports_errors
+from dynakv.cli._output import FAILED, At, Timeout, connect, reports_errors, say
 
 __all__ = ["shell"]
 
 
+@contextmanager
+def _main_module(names: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Set up what ``python -`` does: pickle and dataclasses look for classes in ``__main__``."""
+    module = ModuleType("__main__")
+    vars(module).update(names)
+    before = sys.modules["__main__"], sys.argv, sys.path
+    sys.modules["__main__"], sys.argv, sys.path = module, ["-"], ["", *sys.path]
+    try:
+        yield vars(module)
+    finally:
+        sys.modules["__main__"], sys.argv, sys.path = before
+
+
+def _run_script(source: bytes, names: dict[str, Any]) -> None:
+    try:
+        exec(compile(source, "<stdin>", "exec", dont_inherit=True), names)
+    except SystemExit as exit:
+        if exit.code is None or isinstance(exit.code, int):
+            raise
+        say(str(exit.code), stderr=True)
+        raise typer.Exit(FAILED) from None
+    except dynakv.DynakvError:  # these have exit codes of their own
+        raise
+    except Exception as error:
+        in_script = error.__traceback__.tb_next if error.__traceback__ else None
+        lines = traceback.format_exception(type(error), error, in_script)
+        say("".join(lines).rstrip(), stderr=True)
+        raise typer.Exit(FAILED) from None
+
+
 @reports_errors
 def shell(*, at: At = "127.0.0.1:7400", timeout: Timeout = 5.0) -> None:
-    """Open Python with `kv`, a client of the cluster; or run what comes by standard input."""
-    with connect(at, timeout) as client:
-        names = {"dynakv": dynakv, "kv": client, "admin": client.admin}
+    """Open Python with `kv`, a client of the cluster; or run a script from standard input."""
+    with (
+        connect(at, timeout) as client,
+        _main_module({"dynakv": dynakv, "kv": client, "admin": client.admin}) as names,
+    ):
         if not sys.stdin.isatty():
-            exec(compile(sys.stdin.read(), "standard input", "exec"), names)
+            _run_script(sys.stdin.buffer.read(), names)
             return
         banner = f"{client!r}: kv.put(KEY, VALUE), kv.get(KEY), admin.status(). Ctrl-D ends it."
         code.interact(banner, local=names, exitmsg="")

@@ -61,7 +61,10 @@ def _pauses(every: float, count: int | None) -> Iterator[None]:
 
 
 def rates(before: Statuses, after: Statuses, seconds: float) -> list[dict[str, Any]]:
-    """Return what each node did in between, a second; None where it was down or new."""
+    """Return what each node did in between, a second; None where it was down or new.
+
+    A rate is also None if the node does not report its counter.
+    """
     known = {node.id: node for node in before if node.state == "up"}
     rows = []
     for node in sorted(after, key=lambda node: by_name(node.name)):
@@ -70,8 +73,8 @@ def rates(before: Statuses, after: Statuses, seconds: float) -> list[dict[str, A
         same_run = earlier is not None and earlier.incarnation == node.incarnation
         for name, counter in _RATES.items():
             row[name] = None
-            if node.state == "up" and earlier is not None and same_run:
-                done = node.counters.get(counter, 0) - earlier.counters.get(counter, 0)
+            if counter in node.counters and earlier is not None and same_run:
+                done = node.counters[counter] - earlier.counters.get(counter, 0)
                 row[name] = round(max(done, 0) / seconds, 1)
         for name, counter in _GAUGES.items():
             row[name] = node.counters.get(counter, 0) if node.state == "up" else None
@@ -82,7 +85,8 @@ def rates(before: Statuses, after: Statuses, seconds: float) -> list[dict[str, A
 def _rows_as_text(rows: Sequence[Mapping[str, Any]]) -> list[list[str]]:
     total: dict[str, Any] = {"node": "all", "state": ""}
     for name in (*_RATES, *_GAUGES):
-        total[name] = sum(row[name] or 0 for row in rows)
+        known = [row[name] for row in rows if row[name] is not None]
+        total[name] = sum(known) if known else None
     return [
         [f"{cell:,.0f}" if isinstance(cell, float | int) else cell or "" for cell in row.values()]
         for row in (*rows, total)
