@@ -17,7 +17,8 @@ from dynakv.cli import (
     _config,
     _data,
     _explain,
-    _transfer,
+    _export,
+    _import,
     _keep,
     _merkle,
     _plan,
@@ -106,8 +107,8 @@ app.command(rich_help_panel=_USE)(_scan.scan)
 app.command(rich_help_panel=_USE)(_shell.shell)
 app.command(rich_help_panel=_KEEP)(_keep.backup)
 app.command(rich_help_panel=_KEEP)(_keep.restore)
-app.command(rich_help_panel=_KEEP)(_transfer.export)
-app.command("import", rich_help_panel=_KEEP)(_transfer.load)
+app.command(rich_help_panel=_KEEP)(_export.export)
+app.command("import", rich_help_panel=_KEEP)(_import.load)
 app.add_typer(_explain.app, name="explain", rich_help_panel=_USE)
 app.add_typer(_sim.app, name="sim", rich_help_panel=_TEST)
 app.command(rich_help_panel=_TEST)(_bench.bench)

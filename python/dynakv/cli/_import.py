@@ -1,0 +1,210 @@
+"""import: JSON Lines, JSON, CSV or TSV into a cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from enum import StrEnum
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from dynakv import ConfigError, DynakvError
+from dynakv._arguments import bucket_name
+from dynakv._expiry import expiry_of
+from dynakv._reading import counted
+from dynakv._requests import PART, reworded
+from dynakv.cli._escapes import printable, quoted
+from dynakv.cli._importer import Counts, Importer
+from dynakv.cli._keep import Progress
+from dynakv.cli._output import At, Json, Timeout, connect, print_data, reports_errors, say
+from dynakv.cli._records import Schema, read_records
+from dynakv.cli._text_input import LineError, open_text
+
+if TYPE_CHECKING:
+    from dynakv.cli._staging import Staging
+
+__all__ = ["load"]
+
+_INPUT = "Reading the file"
+
+
+class _Format(StrEnum):
+    AUTO = "auto"
+    JSON = "json"
+    JSONL = "jsonl"
+    CSV = "csv"
+    TSV = "tsv"
+
+
+class _Repeated(StrEnum):
+    SIBLINGS = "siblings"
+    FIRST = "first"
+    LAST = "last"
+    ERROR = "error"
+
+
+def _as_delimiter(text: str | None) -> str | None:
+    if text in ("tab", "\\t"):
+        return "\t"
+    if text is not None and (len(text) != 1 or text in '"\r\n\0'):
+        raise typer.BadParameter(f"{text!r}; use one character, or tab", param_hint="--delimiter")
+    return text
+
+
+@contextmanager
+def _reading(name: str) -> Iterator[None]:
+    try:
+        yield
+    except ConfigError as error:
+        raise ConfigError(f"{name}: {error.message}. Nothing was imported.") from None
+
+
+def _refuse_repetition(staging: Staging) -> None:
+    if repetition := staging.first_repetition():
+        key, first, last = repetition
+        raise LineError(last, f"the key {quoted(key)} appears already in line {first}")
+
+
+def _write(staging: Staging, importer: Importer, name: str) -> None:
+    progress = Progress("imported")
+    try:
+        for count, records in enumerate(staging.by_key(), 1):
+            importer.add(records)
+            if count % PART == 0:
+                progress(count)
+        importer.flush()
+        progress(importer.counts.keys)
+    except DynakvError as error:
+        written = counted(importer.counts.written, "key")
+        message = f"{name}: {error.message}. The import is incomplete ({written} written)"
+        raise reworded(error, f"{message}; it is safe to run it again.") from None
+    finally:
+        progress.end()
+
+
+def _report(counts: Counts, *, as_json: bool) -> None:
+    occasional = {
+        "expired": counts.expired,
+        "with_siblings": counts.with_siblings,
+        "values_dropped": counts.values_dropped,
+    }
+    if as_json:
+        always = {
+            "written": counts.written,
+            "there_already": counts.there_already,
+            "left_alone": counts.left_alone,
+        }
+        print_data(always | {name: count for name, count in occasional.items() if count})
+        return
+    say(
+        f"wrote {counted(counts.written, 'key')}; {counts.there_already:,} were there already; "
+        f"{counts.left_alone:,} have other values, which were left alone"
+    )
+    if counts.expired:
+        say(f"skipped {counted(counts.expired, 'key')} that had expired")
+    if counts.with_siblings:
+        say(
+            f"stored siblings for {counted(counts.with_siblings, 'repeated key')}; "
+            "--repeated last keeps one value instead"
+        )
+    if counts.values_dropped:
+        say(f"dropped {counted(counts.values_dropped, 'value')} of repeated keys")
+
+
+@reports_errors
+def load(
+    file: Annotated[str, typer.Argument(metavar="FILE", help="- is standard input.")] = "-",
+    *,
+    bucket: Annotated[
+        str | None, typer.Option("--bucket", metavar="NAME", help="For records without a bucket.")
+    ] = None,
+    overwrite: Annotated[
+        bool, typer.Option("--overwrite", help="Replace the values of existing keys.")
+    ] = False,
+    repeated: Annotated[
+        _Repeated,
+        typer.Option(
+            "--repeated",
+            metavar="RULE",
+            help="For a key that appears several times: siblings keeps all its values, first and "
+            "last keep one, error refuses the file.",
+        ),
+    ] = _Repeated.SIBLINGS,
+    ttl: Annotated[
+        float | None,
+        typer.Option("--ttl", metavar="SECONDS", help="For records without an expiry."),
+    ] = None,
+    kind: Annotated[
+        _Format,
+        typer.Option(
+            "--format", metavar="FORMAT", help="json, jsonl, csv or tsv.", rich_help_panel=_INPUT
+        ),
+    ] = _Format.AUTO,
+    key_column: Annotated[
+        str,
+        typer.Option(metavar="NAME", help="Column or field of the key.", rich_help_panel=_INPUT),
+    ] = "key",
+    value_column: Annotated[
+        str,
+        typer.Option(metavar="NAME", help="Column or field of the value.", rich_help_panel=_INPUT),
+    ] = "value",
+    whole_record: Annotated[
+        bool,
+        typer.Option(
+            "--whole-record", help="Store each object or row as JSON.", rich_help_panel=_INPUT
+        ),
+    ] = False,
+    json_strings: Annotated[
+        bool,
+        typer.Option(
+            "--json-strings", help="Store strings as JSON, with quotes.", rich_help_panel=_INPUT
+        ),
+    ] = False,
+    encoding: Annotated[
+        str | None,
+        typer.Option(metavar="NAME", help="Default: UTF-8, -16 or -32.", rich_help_panel=_INPUT),
+    ] = None,
+    delimiter: Annotated[
+        str | None,
+        typer.Option(metavar="CHAR", help="Default: tab or one of , ; |", rich_help_panel=_INPUT),
+    ] = None,
+    no_quotes: Annotated[
+        bool,
+        typer.Option(
+            "--no-quotes", help="Quotes in cells are ordinary text.", rich_help_panel=_INPUT
+        ),
+    ] = False,
+    at: At = "127.0.0.1:7400",
+    timeout: Timeout = 5.0,
+    as_json: Json = False,
+) -> None:
+    """Load keys from JSON Lines, JSON, CSV or TSV, which may be compressed.
+
+    The whole file is checked before the first write. Existing keys keep their values, so it is safe
+    to run an import again, for example after an interruption.
+    """
+    from dynakv.cli._staging import staged  # the other commands work without sqlite3
+
+    if whole_record and value_column != "value":
+        raise typer.BadParameter("--whole-record and --value-column exclude each other")
+    if bucket is not None:
+        bucket_name(bucket)
+    value = None if whole_record else value_column
+    schema = Schema(key_column, value, bucket, expiry_of(ttl, None), json_strings)
+    separator = _as_delimiter(delimiter)
+    name = "standard input" if file == "-" else printable(file)
+    with connect(at, timeout, sessions=False) as client, ExitStack() as stack:
+        with _reading(name), open_text(file, encoding) as text:
+            records = read_records(
+                file, text, schema, kind=kind, delimiter=separator, quotes=not no_quotes
+            )
+            staging = stack.enter_context(staged(records))
+            if repeated is _Repeated.ERROR:
+                _refuse_repetition(staging)
+        patient = client.with_options(timeout=timeout)
+        importer = Importer(patient, overwrite=overwrite, repeated=repeated)
+        _write(staging, importer, name)
+    if not importer.counts.keys:
+        say(f"dynakv: warning: {name} has no records", stderr=True)
+    _report(importer.counts, as_json=as_json)

@@ -1,0 +1,185 @@
+"""Writes the records of an import, such that running it again is always safe.
+
+A key that has a value is never changed without --overwrite: its values may have been resolved or
+updated since an earlier import. A key with several values takes several writes, so the first value
+is written with the content type `_PENDING`, and gets its own once the others are stored. A later
+import thus tells a key that was interrupted from one that was resolved.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+import warnings
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+import dynakv
+from dynakv import ConditionFailed, Context, DynakvError, SiblingsWarning, TooManySiblings
+from dynakv._expiry import Expiry, as_datetime
+from dynakv._requests import IF_ABSENT, OVERWRITE, PART, reworded
+from dynakv.cli._escapes import quoted
+from dynakv.cli._output import raw_bucket
+from dynakv.cli._records import Record
+
+__all__ = ["Counts", "Importer"]
+
+_PENDING = "application/x-dynakv-import-pending"
+_BATCH_BYTES = 4 << 20
+
+
+@dataclass
+class Counts:
+    """What became of the keys."""
+
+    written: int = 0
+    there_already: int = 0
+    left_alone: int = 0
+    expired: int = 0
+    with_siblings: int = 0
+    """Of the keys written."""
+    values_dropped: int = 0
+    """Records that lost against another one for the same key."""
+
+    @property
+    def keys(self) -> int:
+        return self.written + self.there_already + self.left_alone + self.expired
+
+
+def _end_ms(record: Record) -> float:
+    """Return when a record would expire if it were written now."""
+    ttl, at_ms = record.expiry
+    return (time.time() + ttl) * 1000 if ttl else at_ms or math.inf
+
+
+@contextmanager
+def _about(record: Record) -> Iterator[None]:
+    """Name the line and the key in the errors of a block."""
+    try:
+        yield
+    except DynakvError as error:
+        cause = error.message
+        if isinstance(error, TooManySiblings):
+            cause = (
+                "the file has more values for this key than it may have siblings; import it with "
+                "--overwrite and --repeated last or first"
+            )
+        raise reworded(error, f"line {record.line}, key {quoted(record.key)}: {cause}") from None
+
+
+class Importer:
+    """Takes the records of one key after another, and writes them in batches.
+
+    The client must have no sessions, or the values of a key would replace each other.
+    """
+
+    def __init__(self, client: dynakv.Client, *, overwrite: bool, repeated: str) -> None:
+        self._client = client
+        self._condition = OVERWRITE if overwrite else IF_ABSENT
+        self._repeated = repeated
+        self._batch: list[list[Record]] = []
+        self._batch_bytes = 0
+        self.counts = Counts()
+
+    def add(self, records: Iterable[Record]) -> None:
+        """Queue the records of one key."""
+        values = self._chosen(records)
+        if not values:
+            self.counts.expired += 1
+            return
+        self._batch.append(values)
+        self._batch_bytes += sum(len(each.value) for each in values)
+        if len(self._batch) == PART or self._batch_bytes >= _BATCH_BYTES:
+            self.flush()
+
+    def _chosen(self, records: Iterable[Record]) -> list[Record]:
+        """Return the distinct, unexpired values that a key is to have."""
+        values: dict[tuple[bytes, str], Record] = {}
+        for record in records:
+            if values and self._repeated != "siblings":
+                self.counts.values_dropped += 1
+                if self._repeated == "first":
+                    continue
+                values.clear()
+            same = record.value, record.content_type
+            values[same] = max(record, values.get(same, record), key=_end_ms)
+        now_ms = time.time() * 1000
+        live = [each for each in values.values() if each.expiry.ttl or _end_ms(each) > now_ms]
+        if len(live) > 1 and self._client.bucket(live[0].bucket).properties.conflict == "lww":
+            self.counts.values_dropped += len(live) - 1
+            return [max(reversed(live), key=lambda each: each.line)]
+        return live
+
+    def flush(self) -> None:
+        """Write what is queued.
+
+        Raises
+        ------
+        DynakvError
+            The first write that failed; the other keys of the batch are completed before.
+        """
+        groups: dict[tuple[str, str, Expiry], list[list[Record]]] = {}
+        for values in self._batch:
+            first = values[0]
+            content_type = first.content_type if len(values) == 1 else _PENDING
+            groups.setdefault((first.bucket, content_type, first.expiry), []).append(values)
+        self._batch, self._batch_bytes = [], 0
+        # Unlike put_many, this has all groups in flight together: each key may have its own expiry.
+        started = []
+        for (bucket, content_type, expiry), group in groups.items():
+            handle = raw_bucket(self._client, bucket, content_type)
+            items = [(values[0].key, values[0].value) for values in group]
+            batch = handle._start_put(items, handle._options, 0, None, self._condition, expiry)
+            started.append((group, batch, handle._wrote_many(items, batch)))
+        failure: DynakvError | None = None
+        for group, batch, outcomes in started:
+            batch.wait()
+            for values, outcome in zip(group, outcomes, strict=True):
+                try:
+                    if failure is None or len(values) == 1:
+                        self._complete(values, outcome)
+                except DynakvError as error:
+                    failure = failure or error
+        if failure is not None:
+            raise failure
+
+    def _complete(self, values: list[Record], outcome: dynakv.PutResult | DynakvError) -> None:
+        if isinstance(outcome, ConditionFailed) and outcome.result is not None:
+            self._meet_existing(values, outcome.result)
+        elif isinstance(outcome, DynakvError):
+            with _about(values[0]):
+                raise outcome
+        elif len(values) > 1:
+            self._add_siblings(values[0], outcome.context, values[1:])
+        else:
+            self.counts.written += 1
+
+    def _meet_existing(self, values: list[Record], found: dynakv.GetResult[bytes]) -> None:
+        present = {sibling.raw for sibling in found.siblings}
+        missing = [each for each in values if each.value not in present]
+        for sibling in found.siblings:
+            if sibling.content_type == _PENDING and sibling.raw == values[0].value:
+                return self._add_siblings(values[0], sibling.context, missing)
+        if missing:
+            self.counts.left_alone += 1
+        else:
+            self.counts.there_already += 1
+        return None
+
+    def _add_siblings(self, first: Record, pending: Context | None, others: list[Record]) -> None:
+        for record in others:
+            self._put(record, None)
+        self._put(first, pending)
+        self.counts.written += 1
+        self.counts.with_siblings += 1
+
+    def _put(self, record: Record, context: Context | None) -> None:
+        with _about(record), warnings.catch_warnings(action="ignore", category=SiblingsWarning):
+            raw_bucket(self._client, record.bucket, record.content_type).put(
+                record.key,
+                record.value,
+                context=context,
+                ttl=record.expiry.ttl or None,
+                expires_at=as_datetime(record.expiry.at_ms),
+            )

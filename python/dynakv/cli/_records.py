@@ -1,0 +1,233 @@
+"""What a JSON object or a table row means to import: a bucket, a key, a value and an expiry."""
+
+from __future__ import annotations
+
+import base64
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from functools import lru_cache
+from itertools import chain
+from pathlib import PurePath
+from typing import Any, NamedTuple
+
+from dynakv import ConfigError, DynakvError, json_codec
+from dynakv._arguments import bucket_name, checked_value, encode_key
+from dynakv._expiry import PERMANENT, Expiry, expiry_of
+from dynakv.cli._json_input import BLANK, Number, compact_json, json_objects, kind_of
+from dynakv.cli._table_input import DELIMITERS, TableFormat, table_rows
+from dynakv.cli._text_input import LineError
+
+__all__ = ["Record", "Schema", "read_records"]
+
+_JSON_SUFFIXES = {".json", ".jsonl", ".ndjson"}
+_TABLE_SUFFIXES = {".csv", ".tsv", ".tab"}
+_CONTENT_TYPE_BYTES_MAX = 255
+_BLANK_LINES_MAX = 1000
+
+
+class Record(NamedTuple):
+    """One value of a key."""
+
+    line: int
+    bucket: str
+    key: bytes
+    value: bytes
+    content_type: str
+    expiry: Expiry
+
+
+@lru_cache(maxsize=1024)
+def _folded(name: str) -> str:
+    """Return what "Expires At", "expiresAt" and "expires_at" have in common."""
+    return re.sub(r"(?<=[^\W_])[\s_-]+(?=[^\W_])", "", name.strip()).casefold()
+
+
+class _Fields:
+    """The fields of an object or row; a name may be spelt differently if none matches exactly."""
+
+    def __init__(self, fields: Mapping[str, Any]) -> None:
+        self._fields = fields
+        self._folded = {_folded(name): name for name in fields}
+
+    def _name(self, name: str) -> str | None:
+        return name if name in self._fields else self._folded.get(_folded(name))
+
+    def has(self, name: str) -> bool:
+        return self._name(name) is not None
+
+    def get(self, name: str) -> Any:
+        found = self._name(name)
+        return None if found is None else self._fields[found]
+
+    def text(self, name: str) -> str:
+        """Return a string or number as text; "" if it is missing or null."""
+        value = self.get(name)
+        if value is not None and not isinstance(value, str):
+            raise ConfigError(f"{name!r} is {kind_of(value)}; use a string")
+        return str(value or "")
+
+    def binary(self, name: str) -> bytes | None:
+        """Return the bytes in the field NAME_base64, if that stands in for the field NAME."""
+        encoded = f"{name}_base64"
+        if self.get(encoded) is None or (self.has(name) and not self.text(encoded)):
+            return None
+        text = self.text(encoded)
+        try:
+            return base64.b64decode(text, validate=True)
+        except ValueError as error:
+            raise ConfigError(f"{encoded!r} is not valid Base64: {error}") from None
+
+    def require(self, name: str, option: str) -> None:
+        if not self.has(name):
+            present = ", ".join(repr(each[:40]) for each in list(self._fields)[:20]) or "none"
+            raise ConfigError(
+                f"there is no field {name!r} (the fields are: {present}); name another one with "
+                + option
+            )
+
+
+def _utf8(what: str, text: str) -> bytes:
+    try:
+        return text.encode()
+    except UnicodeEncodeError as error:
+        half = ord(text[error.start])
+        raise ConfigError(f"the {what} has a lone surrogate, \\u{half:04x}") from None
+
+
+def _expiry_in(fields: _Fields) -> Expiry | None:
+    if text := fields.text("expires_at").strip():
+        try:
+            moment = datetime.fromisoformat(text)
+        except ValueError:
+            moment = None
+        if moment is None or moment.tzinfo is None:
+            raise ConfigError(
+                f"'expires_at' is {text[:40]!r}; use ISO 8601 with a time zone, such as "
+                "2030-01-31T12:00:00Z"
+            )
+        return expiry_of(None, moment)
+    if text := fields.text("ttl").strip():
+        try:
+            seconds = float(text)
+        except ValueError:
+            raise ConfigError(f"'ttl' is {text[:40]!r}; use seconds, such as 90 or 0.5") from None
+        return PERMANENT if seconds in (0, -1) else expiry_of(seconds, None)  # as other stores do
+    return None
+
+
+@dataclass(frozen=True)
+class Schema:
+    """Which fields hold what, and what applies where a record is silent."""
+
+    key: str = "key"
+    value: str | None = "value"
+    """None: the whole record is the value."""
+    bucket: str | None = None
+    expiry: Expiry = PERMANENT
+    json_strings: bool = False
+
+    def missing(self, names: Iterable[str]) -> list[str]:
+        """Return the required fields that are not among these."""
+        present = set(map(_folded, names))
+        return [
+            name
+            for name in (self.key, self.value)
+            if name is not None and present.isdisjoint((_folded(name), _folded(f"{name}_base64")))
+        ]
+
+    def record(self, line: int, given: Mapping[str, Any]) -> Record:
+        """Return the record in an object or row.
+
+        Raises
+        ------
+        LineError
+            A field is missing, or cannot be stored.
+        """
+        fields = _Fields(given)
+        try:
+            key = self._key(fields)
+            value, content_type = self._value(fields, given)
+            expiry = None
+            # In a file with a schema of its own, these names may mean something else.
+            if self.value == "value":
+                content_type = fields.text("content_type") or content_type
+                expiry = _expiry_in(fields)
+            if len(_utf8("content type", content_type)) > _CONTENT_TYPE_BYTES_MAX:
+                raise ConfigError(f"a content type has at most {_CONTENT_TYPE_BYTES_MAX} bytes")
+            bucket = self._bucket(fields)
+            return Record(
+                line, bucket, key, checked_value(value), content_type, expiry or self.expiry
+            )
+        except DynakvError as error:
+            raise LineError(line, error.message) from None
+        except RecursionError:
+            raise LineError(line, "the JSON is nested too deeply") from None
+
+    def _bucket(self, fields: _Fields) -> str:
+        is_data = "bucket" in (_folded(self.key), _folded(self.value or ""))
+        name = ("" if is_data else fields.text("bucket")) or self.bucket
+        if not name:
+            raise ConfigError("the record has no bucket; name one with --bucket")
+        bucket_name(name)
+        return name
+
+    def _key(self, fields: _Fields) -> bytes:
+        key = fields.binary(self.key)
+        if key is None:
+            fields.require(self.key, "--key-column")
+            key = _utf8("key", fields.text(self.key))
+        if not key:
+            raise ConfigError(f"the key ({self.key!r}) is empty or null")
+        return encode_key(key)
+
+    def _value(self, fields: _Fields, given: Mapping[str, Any]) -> tuple[bytes, str]:
+        value: Any = given
+        if self.value is not None:
+            if (raw := fields.binary(self.value)) is not None:
+                return raw, ""
+            fields.require(self.value, "--value-column, or pass --whole-record")
+            value = fields.get(self.value)
+        if isinstance(value, str) and not isinstance(value, Number) and not self.json_strings:
+            return _utf8("value", value), ""
+        return _utf8("value", compact_json(value)), json_codec.content_type
+
+
+def _detect_format(file: str, pieces: Iterator[str]) -> tuple[str, Iterator[str]]:
+    """Return "json" or "csv", and the text from its beginning."""
+    start = []
+    for piece in pieces:
+        start.append(piece)
+        if piece.strip(BLANK) or len(start) == _BLANK_LINES_MAX:
+            break
+    first = "".join(start).lstrip(BLANK)[:1]
+    suffixes = {suffix.lower() for suffix in PurePath(file).suffixes[-2:]}
+    # "[" may also begin a title above a header, and a file's name may be wrong.
+    is_json = first in ("", "{") or (first == "[" and not suffixes & _TABLE_SUFFIXES)
+    return "json" if is_json or suffixes & _JSON_SUFFIXES else "csv", chain(start, pieces)
+
+
+def read_records(
+    file: str,
+    pieces: Iterator[str],
+    schema: Schema,
+    *,
+    kind: str,
+    delimiter: str | None,
+    quotes: bool,
+) -> Iterator[Record]:
+    """Yield the records of a text of that kind: "json", "jsonl", "csv", "tsv" or "auto".
+
+    Raises
+    ------
+    LineError
+        At the first line that cannot be used.
+    """
+    if kind == "auto" and delimiter is None:
+        kind, pieces = _detect_format(file, pieces)
+    table = TableFormat(
+        delimiter or ("\t" if kind == "tsv" else DELIMITERS), quotes, schema.missing
+    )
+    rows = json_objects(pieces) if kind in ("json", "jsonl") else table_rows(pieces, table)
+    return (schema.record(line, fields) for line, fields in rows)

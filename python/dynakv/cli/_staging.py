@@ -1,0 +1,62 @@
+"""Records sorted by key in a temporary file, so that import needs little memory for any input."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterable, Iterator
+from contextlib import closing, contextmanager
+from itertools import groupby
+
+from dynakv import StorageError
+from dynakv._expiry import Expiry
+from dynakv.cli._records import Record
+
+__all__ = ["Staging", "staged"]
+
+
+class Staging:
+    """All records of one input."""
+
+    def __init__(self, database: sqlite3.Connection, records: Iterable[Record]) -> None:
+        self._database = database
+        database.execute(
+            "CREATE TABLE records (line, bucket, key, value, content_type, ttl, expires_at_ms)"
+        )
+        database.executemany(
+            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?)",
+            ((*record[:-1], *record.expiry) for record in records),
+        )
+        database.execute("CREATE INDEX by_key ON records (bucket, key)")
+
+    def first_repetition(self) -> tuple[bytes, int, int] | None:
+        """Return a key that appears more than once, with its first and its last line."""
+        found: tuple[bytes, int, int] | None = self._database.execute(
+            "SELECT key, min(line), max(line) FROM records GROUP BY bucket, key "
+            "HAVING count(*) > 1 ORDER BY 3 LIMIT 1"
+        ).fetchone()
+        return found
+
+    def by_key(self) -> Iterator[Iterator[Record]]:
+        """Yield the records of each key, in the order of the input."""
+        rows = self._database.execute("SELECT * FROM records ORDER BY bucket, key, rowid")
+        records = (Record._make((*row[:-2], Expiry(*row[-2:]))) for row in rows)
+        return (group for _, group in groupby(records, lambda each: (each.bucket, each.key)))
+
+
+@contextmanager
+def staged(records: Iterable[Record]) -> Iterator[Staging]:
+    """Read all records into a temporary database, which SQLite removes however the process ends.
+
+    Raises
+    ------
+    StorageError
+        The temporary file cannot be written.
+    """
+    try:
+        with closing(sqlite3.connect("")) as database:
+            yield Staging(database, records)
+    except sqlite3.OperationalError as error:
+        raise StorageError(
+            f"cannot sort the input in a temporary file: {error}; set TMPDIR to a directory with "
+            "as much free space as the input needs"
+        ) from None

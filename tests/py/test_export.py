@@ -1,0 +1,110 @@
+"""export replaces a file only with a complete export."""
+
+from __future__ import annotations
+
+import errno
+import fcntl
+import json
+import os
+import stat
+
+import dynakv
+import pytest
+
+pytest.importorskip("typer")
+
+from dynakv.cli import _export
+
+
+@pytest.fixture
+def file(tmp_path, kv, key):
+    kv.bucket(key).put_many({f"k{n}": b"v" for n in range(10)})
+    path = tmp_path / "all.jsonl"
+    path.write_text("yesterday\n")
+    return path
+
+
+def keys_in(path):
+    return sorted(json.loads(line)["key"] for line in path.read_text().splitlines())
+
+
+def test_a_misspelt_bucket_is_refused(run_cli, file, key):
+    refused = run_cli("export", file, "--bucket", key, "--bucket", f"{key}z", exits=2)
+    assert f"no bucket '{key}z'" in refused.stderr
+    assert f"did you mean '{key}'" in refused.stderr
+    assert file.read_text() == "yesterday\n"
+    assert list(file.parent.iterdir()) == [file]
+
+
+@pytest.mark.parametrize(
+    ("error", "exits", "words"),
+    [
+        (dynakv.QuorumUnavailable("too few owners"), 3, "too few owners"),
+        (dynakv.RequestTimeout("no reply"), 1, "dynakv: no reply"),
+        (OSError(errno.ENOSPC, "No space left"), 1, "all.jsonl: No space left"),
+    ],
+)
+def test_a_failed_export_keeps_the_old_file_and_can_be_continued(
+    run_cli, file, key, monkeypatch, error, exits, words
+):
+    lines_of, done = _export._lines_of, []
+
+    def failing(bucket, found):
+        if len(done) == 4:
+            raise error
+        done.append(found.key)
+        return lines_of(bucket, found)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(_export, "_lines_of", failing)
+        failed = run_cli("export", file, "--bucket", key, exits=exits)
+    assert words in failed.stderr
+    assert "--continue" in failed.stderr
+    assert file.read_text() == "yesterday\n"
+    assert "exported 7 keys" in run_cli("export", file, "--bucket", key, "--continue").stderr
+    assert keys_in(file) == [f"k{n}" for n in range(10)]
+    assert list(file.parent.iterdir()) == [file]
+
+
+@pytest.mark.parametrize("content", ["yesterday\n", "yesterday"])
+def test_another_kind_of_file_is_not_continued(run_cli, file, key, content):
+    file.write_text(content)
+    assert "line 1" in run_cli("export", file, "--bucket", key, "--continue", exits=2).stderr
+    assert file.read_text() == content
+    assert list(file.parent.iterdir()) == [file]
+
+
+def test_links_and_permissions_stay(run_cli, file, key):
+    file.chmod(0o640)
+    link = file.with_name("latest")
+    link.symlink_to(file.name)
+    file.with_name("all.jsonl.partial").write_text("left over\n" * 1000)
+    run_cli("export", link, "--bucket", key, "--bucket", key)
+    assert link.is_symlink()
+    assert stat.S_IMODE(file.stat().st_mode) == 0o640
+    assert len(keys_in(file)) == 10
+
+
+def test_a_named_pipe_is_written_and_not_replaced(run_cli, file, key):
+    pipe = file.with_name("pipe")
+    os.mkfifo(pipe)
+    with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        run_cli("export", pipe, "--bucket", key)
+        assert reader.read().count(b"\n") == 10
+    assert pipe.is_fifo()
+
+
+def test_two_exports_do_not_share_a_file(run_cli, file, key):
+    with file.with_name("all.jsonl.partial").open("w") as other:
+        fcntl.flock(other, fcntl.LOCK_EX)
+        assert "another export" in run_cli("export", file, "--bucket", key, exits=2).stderr
+    assert file.read_text() == "yesterday\n"
+
+
+def test_any_bytes_survive_export_and_import(run_cli, kv, key):
+    content = {b"\xff\0": bytes(range(256)), "a\u2028b\x85".encode(): b"", b" 1": b"null"}
+    kv.bucket(key).put_many(content)
+    lines = run_cli("export", "--bucket", key).stdout
+    assert len(lines.splitlines()) == 3
+    run_cli("import", stdin=lines.replace(f'"{key}"', f'"{key}-copy"'))
+    assert {each.key: each.value for each in kv.bucket(f"{key}-copy").scan()} == content
