@@ -21,6 +21,7 @@
 
 #include "dynakv/base/buffered_writer.h"
 #include "dynakv/base/byte_io.h"
+#include "dynakv/base/hash.h"
 #include "dynakv/base/result.h"
 #include "dynakv/domain/object.h"
 
@@ -37,7 +38,12 @@ Bytes encode_object(const Object& object);
 /// Errors: corruption.
 Result<Object> decode_object(BytesView bytes);
 
-/// The same without the values. It refuses what decode_object() refuses.
+/// The digest of an encoded object; zero for a key that was never written (empty bytes).
+inline Hash128 digest_of_object(BytesView encoded) {
+  return encoded.empty() ? Hash128{} : hash128(encoded);
+}
+
+/// Decodes an object without its values. It refuses what decode_object() refuses.
 Result<ObjectOutline> decode_outline(BytesView bytes);
 
 /// What an encoded object begins with: enough to compare it with others.

@@ -6,21 +6,10 @@
 #include "dynakv/domain/context_token.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/request_error.h"
+#include "dynakv/protocol/request_parameters.h"
 #include "dynakv/protocol/sometimes.h"
 
 namespace dynakv {
-
-Status validate_key(BytesView bucket, BytesView key) {
-  if (const Status valid = validate_bucket_name(bucket); !valid) return fail(valid.error());
-  if (key.empty()) {
-    return fail(ErrorCode::invalid_argument, "the key is empty; a key has 1 to 4096 bytes");
-  }
-  if (key.size() > kKeyBytesMax) {
-    return fail(ErrorCode::key_too_large,
-                "the key has " + std::to_string(key.size()) + " bytes; a key has 1 to 4096 bytes");
-  }
-  return {};
-}
 
 Status validate_write(const WriteRequest& request, const KeyRef& key,
                       const AdmissionOptions& options) {

@@ -22,9 +22,6 @@
 
 namespace dynakv {
 
-/// Errors: invalid_argument (empty key, bucket's name), key_too_large.
-Status validate_key(BytesView bucket, BytesView key);
-
 /// Errors: as validate_key; value_too_large; context_mismatch when the context belongs to another
 /// key; invalid_argument.
 /// REQUIRES: `key` is the request's.

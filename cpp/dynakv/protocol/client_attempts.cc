@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/admission.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/client_session_parts.h"
 #include "dynakv/protocol/request_error.h"
+#include "dynakv/protocol/request_parameters.h"
 #include "dynakv/protocol/sometimes.h"
 
 namespace dynakv {

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "dynakv/protocol/client_session_parts.h"
-#include "dynakv/protocol/get_coordinator.h"
 #include "dynakv/protocol/request_error.h"
+#include "dynakv/protocol/request_parameters.h"
 #include "dynakv/protocol/sometimes.h"
 
 namespace dynakv {
@@ -36,8 +36,8 @@ bool ClientSession::Parts::ask_owners(Now now, ClientFlight& flight, Outbox& out
   }
   auto request = std::get<GetRequest>(request_for(flight, flight.deadline - now.steady));
   Route route = view.route_to(key_of(flight), request.head.mode);
-  const QuorumSize r = GetCoordinator::r_of(request, route.bucket);
-  const ReadRepair repair = GetCoordinator::repair_of(request, route.bucket);
+  const QuorumSize r = r_of(request, route.bucket);
+  const ReadRepair repair = repair_of(request, route.bucket);
   const auto required = r.resolve(route.bucket.n);
   const bool is_usual = required && *required > 1 && !r.is_by_datacenter() &&
                         repair != ReadRepair::blocking && route.others.empty() &&

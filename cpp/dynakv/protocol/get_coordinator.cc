@@ -6,6 +6,7 @@
 #include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/cluster_view.h"
 #include "dynakv/protocol/request_error.h"
+#include "dynakv/protocol/request_parameters.h"
 #include "dynakv/protocol/sometimes.h"
 
 namespace dynakv {

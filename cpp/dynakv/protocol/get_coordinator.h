@@ -51,15 +51,6 @@ class GetCoordinator final : public Machine {
         fence_(needs.fence),
         options_(needs.options) {}
 
-  /// What the request asks for, or else its bucket.
-  static QuorumSize r_of(const GetRequest& request, const BucketProperties& bucket) {
-    return request.r.is_default() ? bucket.r : request.r;
-  }
-  static ReadRepair repair_of(const GetRequest& request, const BucketProperties& bucket) {
-    const bool is_default = request.read_repair == ReadRepair::bucket_default;
-    return is_default ? bucket.read_repair : request.read_repair;
-  }
-
   MachineInputs inputs() const override;
   /// REQUIRES: the request is valid, and this node is an owner of the key, or the quorum is sloppy
   /// and no owner can be reached.

@@ -4,9 +4,9 @@
 #include <limits>
 #include <utility>
 
+#include "dynakv/domain/object_format.h"
 #include "dynakv/domain/slot_moves.h"
 #include "dynakv/protocol/canary.h"
-#include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
 #include "dynakv/protocol/store_keys.h"
 

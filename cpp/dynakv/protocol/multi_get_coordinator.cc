@@ -4,7 +4,7 @@
 
 #include "dynakv/base/prefetch.h"
 #include "dynakv/domain/object_format.h"
-#include "dynakv/protocol/get_coordinator.h"
+#include "dynakv/protocol/request_parameters.h"
 #include "dynakv/protocol/sometimes.h"
 
 namespace dynakv {
@@ -24,8 +24,8 @@ void MultiGetCoordinator::add_to(Counters& counters) const { counters["gets"] +=
 
 bool MultiGetCoordinator::begin(Now now, const GetRequest& terms, Flight& flight) const {
   const BucketProperties& bucket = view_.layout().properties_of(terms.head.bucket);
-  const QuorumSize r = GetCoordinator::r_of(terms, bucket);
-  const ReadRepair repair = GetCoordinator::repair_of(terms, bucket);
+  const QuorumSize r = r_of(terms, bucket);
+  const ReadRepair repair = repair_of(terms, bucket);
   const auto required = r.resolve(bucket.n);
   if (!required || r.is_by_datacenter() || repair == ReadRepair::blocking || terms.head.explain) {
     return false;

@@ -10,10 +10,6 @@
 
 namespace dynakv {
 
-Hash128 digest_of_object(BytesView encoded) {
-  return encoded.empty() ? Hash128{} : hash128(encoded);
-}
-
 ReadPhase::ReadPhase(ObjectKind kind, int required, const std::vector<NodeId>& owners)
     : tally_(required, owners), joined_(kind), owner_count_(owners.size()) {}
 

@@ -28,9 +28,6 @@
 
 namespace dynakv {
 
-/// The digest of an object's byte form; zero for a key that was never written (empty bytes).
-Hash128 digest_of_object(BytesView encoded);
-
 class ReadPhase {
  public:
   ReadPhase(ObjectKind kind, int required, const std::vector<NodeId>& owners);

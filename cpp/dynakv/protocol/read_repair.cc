@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/get_coordinator.h"
 #include "dynakv/protocol/sometimes.h"

@@ -5,7 +5,6 @@
 
 #include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/canary.h"
-#include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
 #include "dynakv/protocol/store_keys.h"
 #include "dynakv/protocol/store_scan.h"

@@ -8,7 +8,6 @@
 #include "dynakv/base/check.h"
 #include "dynakv/base/prefetch.h"
 #include "dynakv/domain/object_format.h"
-#include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
 #include "dynakv/protocol/store_keys.h"
 

@@ -4,7 +4,6 @@
 
 #include "dynakv/domain/object_format.h"
 #include "dynakv/domain/object_kinds.h"
-#include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/sometimes.h"
 
 namespace dynakv {

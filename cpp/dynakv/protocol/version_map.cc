@@ -1,8 +1,8 @@
 #include "dynakv/protocol/version_map.h"
 
 #include "dynakv/base/check.h"
+#include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/canary.h"
-#include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/store_keys.h"
 
 namespace dynakv {

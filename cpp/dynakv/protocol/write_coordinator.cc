@@ -8,6 +8,7 @@
 #include "dynakv/protocol/cluster_view.h"
 #include "dynakv/protocol/peer_clocks.h"
 #include "dynakv/protocol/request_error.h"
+#include "dynakv/protocol/request_parameters.h"
 #include "dynakv/protocol/sometimes.h"
 
 namespace dynakv {

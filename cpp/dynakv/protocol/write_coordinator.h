@@ -125,9 +125,6 @@ class WriteCoordinator final : public Machine {
   };
   using Flights = IdMap<RequestId, Flight>;
 
-  static QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket) {
-    return request.w.is_default() ? bucket.w : request.w;
-  }
   void begin_reading(Now now, Flights::iterator flight, int r, Outbox& out);
   /// Goes from reading to storing when the read is decided; ends the flight when it cannot.
   void continue_after_read(Now now, Flights::iterator flight, Outbox& out);

@@ -9,6 +9,7 @@
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/cluster_view.h"
 #include "dynakv/protocol/request_error.h"
+#include "dynakv/protocol/request_parameters.h"
 #include "dynakv/protocol/sometimes.h"
 #include "dynakv/protocol/write_coordinator.h"
 

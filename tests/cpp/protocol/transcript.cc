@@ -6,6 +6,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/cluster_view.h"
 
 namespace dynakv::testing {

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <set>
 
+#include "dynakv/domain/object_format.h"
 #include "tests/cpp/support/transcript.h"
 
 namespace dynakv::testing {

@@ -1,6 +1,7 @@
 // A put that replaces a large value does not read it; all other writes do.
 #include "dynakv/protocol/version_map.h"
 
+#include "dynakv/domain/object_format.h"
 #include "dynakv/protocol/read_phase.h"
 #include "dynakv/protocol/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
