@@ -1,5 +1,9 @@
-// A key of a bucket together with the hashes of both. A request hashes them once, where it comes
-// in, and hands this on.
+// A bucket and a key with their hashes. A request computes the hashes once, on arrival.
+//
+// A key has a placement and an identity, and code must not use one for the other. The token decides
+// the slot, the order in the store and the Merkle leaf; several keys may share it. The key hash
+// distinguishes keys in context scopes, sessions, Merkle entries and hash tables. Both values are
+// part of the stored and wire formats.
 #pragma once
 
 #include <cstdint>
@@ -10,23 +14,39 @@
 
 namespace dynakv {
 
-/// A view: the bytes belong to the request, which must outlive it.
-struct KeyRef {
-  KeyRef(BytesView bucket_name, BytesView key_bytes)
-      : KeyRef(bucket_name, key_bytes, token_of_key(key_bytes)) {}
-  /// REQUIRES: `hash` is token_of_key(key_bytes).
-  KeyRef(BytesView bucket_name, BytesView key_bytes, Token hash)
-      : KeyRef(bucket_name, key_bytes, hash, hash64(bucket_name)) {}
-  /// REQUIRES: the same, and `of_bucket` is hash64(bucket_name).
-  KeyRef(BytesView bucket_name, BytesView key_bytes, Token hash, std::uint64_t of_bucket)
-      : bucket(bucket_name), key(key_bytes), token(hash), bucket_hash(of_bucket) {}
+struct KeyHashes {
+  /// Placement: the position on the ring.
+  Token token{};
+  /// Identity within the bucket.
+  std::uint64_t key_hash = 0;
+  std::uint64_t bucket_hash = 0;
 
   Slot slot() const { return slot_of(token); }
+};
+
+inline KeyHashes hashes_of(BytesView bucket, BytesView key) {
+  const std::uint64_t key_hash = hash64(key);
+  // Each key is placed by its own hash. This equals token_of_key(key) without hashing twice.
+  return {static_cast<Token>(key_hash), key_hash, hash64(bucket)};
+}
+
+/// A view: the bytes belong to the request, which must outlive it.
+struct KeyRef : KeyHashes {
+  KeyRef(BytesView bucket_name, BytesView key_bytes)
+      : KeyRef(bucket_name, key_bytes, hashes_of(bucket_name, key_bytes)) {}
+  /// REQUIRES: `hashes` belong to this bucket and key.
+  KeyRef(BytesView bucket_name, BytesView key_bytes, const KeyHashes& hashes)
+      : KeyHashes(hashes), bucket(bucket_name), key(key_bytes) {}
+
+  /// The position before all keys of the bucket that have this token. It identifies no object.
+  static KeyRef position(BytesView bucket_name, Token at) {
+    return {bucket_name, {}, {.token = at, .bucket_hash = hash64(bucket_name)}};
+  }
+
+  const KeyHashes& hashes() const { return *this; }
 
   BytesView bucket;
   BytesView key;
-  Token token;
-  std::uint64_t bucket_hash;
 };
 
 }  // namespace dynakv

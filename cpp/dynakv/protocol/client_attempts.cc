@@ -37,10 +37,10 @@ void admit_doubt(const ClientFlight& flight, ErrorReply& error) {
 
 KeyRef key_of(const ClientFlight& flight) {
   if (const auto* get = std::get_if<GetOperation>(&flight.what)) {
-    return {get->bucket, get->key, flight.token, flight.bucket_hash};
+    return {get->bucket, get->key, flight.hashes};
   }
   const auto& write = std::get<WriteOperation>(flight.what);
-  return {write.bucket, write.key, flight.token, flight.bucket_hash};
+  return {write.bucket, write.key, flight.hashes};
 }
 
 Status ClientSession::Parts::check_new(const ClientFlight& flight, Duration timeout) const {

@@ -129,7 +129,8 @@ void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Out
     p.prepare_write(*write, flight);
   } else if (const auto* scan = std::get_if<ScanOperation>(&flight.what)) {
     const Bytes& from = scan->question.from;
-    if (!from.empty()) flight.token = range_of(static_cast<Slot>(slot_of_place(from))).first();
+    if (!from.empty())
+      flight.hashes.token = range_of(static_cast<Slot>(slot_of_place(from))).first();
   }
   p.begin(now, flight, out);
 }
@@ -137,8 +138,7 @@ void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Out
 const SeenVersion* ClientSession::Parts::aim_at(const KeyRef& key, FlowId flow,
                                                 ClientFlight& flight) {
   view.expect(key.slot());
-  flight.token = key.token;
-  flight.bucket_hash = key.bucket_hash;
+  flight.hashes = key.hashes();
   flight.scope = context_scope(key);
   return flow == FlowId{} ? nullptr : memory.find(flow, flight.scope);
 }

@@ -42,8 +42,7 @@ struct ClientFlight {
   Instant deadline;
   /// Of a get or a write: the hashes of its key and bucket, and what its contexts are bound to. Of
   /// a scan: the token where it begins.
-  Token token{};
-  std::uint64_t bucket_hash = 0;
+  KeyHashes hashes;
   std::uint64_t scope = 0;
   /// Tries that count: not those that were refused for their layout.
   int attempts = 0;

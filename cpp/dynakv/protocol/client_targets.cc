@@ -100,7 +100,7 @@ NodeId ClientSession::Parts::choose_target(Now now, const ClientFlight& flight) 
     std::copy_if(near.begin(), near.end(), std::back_inserter(owners), is_good);
     if (!owners.empty()) return pacer.idlest_of(owners, kind);
   }
-  const std::vector<NodeId> walk = view.walk(slot_of(flight.token));
+  const std::vector<NodeId> walk = view.walk(flight.hashes.slot());
   // Owners first, then those that stand in for them, then anybody; a second time round also those
   // that are silent or failed before.
   if (const NodeId node = first_of(walk, is_good); !node.is_nil()) return node;

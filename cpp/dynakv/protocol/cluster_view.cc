@@ -55,8 +55,7 @@ Route ClusterView::route_to(const KeyRef& key, QuorumMode mode) const {
   const BucketProperties& bucket = layout_->properties_of(key.bucket);
   const BucketProperties& other_bucket = layout_->other_properties_of(key.bucket);
   const QuorumMode wanted = mode == QuorumMode::bucket_default ? bucket.mode : mode;
-  Route route{.token = key.token,
-              .bucket_hash = key.bucket_hash,
+  Route route{.hashes = key.hashes(),
               .layout = stamp(),
               .bucket = bucket,
               .other_r = other_bucket.r,

@@ -22,7 +22,7 @@ ObjectMark mark_of(const KeyRef& key, const Hash128& object) {
 }
 
 /// Equal objects of two keys must not cancel each other out, so an entry depends on this as well.
-std::uint64_t tree_name_of(const KeyRef& key) { return to_number(key.token) ^ key.bucket_hash; }
+std::uint64_t tree_name_of(const KeyRef& key) { return key.key_hash ^ key.bucket_hash; }
 
 /// What an object of this digest adds to its slot's tree; zero for none.
 Hash128 entry_of(std::uint64_t name, const Hash128& object) {

@@ -484,7 +484,7 @@ Message alone(const MultiGet& of, SingleGet get);
 /// Binds a context to the key it was read from: actors count for a whole slot, so a context of
 /// another key would cover events it never saw.
 inline std::uint64_t context_scope(const KeyRef& key) {
-  return hash64_of_pair(key.bucket_hash, to_number(key.token));
+  return hash64_of_pair(key.bucket_hash, key.key_hash);
 }
 inline std::uint64_t context_scope(BytesView bucket, BytesView key) {
   return context_scope(KeyRef(bucket, key));

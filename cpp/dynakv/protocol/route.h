@@ -21,9 +21,8 @@
 namespace dynakv {
 
 struct Route {
-  /// Both as in the KeyRef that it was found for.
-  Token token{};
-  std::uint64_t bucket_hash = 0;
+  /// Of the key that it was found for.
+  KeyHashes hashes;
   /// The layouts under which the route was found.
   LayoutStamp layout;
   BucketProperties bucket;
@@ -43,7 +42,7 @@ struct Route {
   /// Owners in other datacenters were left out.
   bool is_partial = false;
 
-  Slot slot() const { return slot_of(token); }
+  Slot slot() const { return hashes.slot(); }
   bool is_owner(const NodeId& node) const {
     return std::ranges::find(owners, node) != owners.end();
   }
@@ -64,9 +63,7 @@ struct Route {
   /// it has none, the same route.
   Route nearby(const NodeId& self) const;
 
-  KeyRef key_in(BytesView bucket_name, BytesView key) const {
-    return {bucket_name, key, token, bucket_hash};
-  }
+  KeyRef key_in(BytesView bucket_name, BytesView key) const { return {bucket_name, key, hashes}; }
   /// What messages to these nodes about the key begin with.
   Envelope envelope(const KeyRef& key) const { return {key.bucket, key.key, layout}; }
 };

@@ -192,7 +192,8 @@ QuorumState ScanCoordinator::state_of(const Flight& flight, std::uint32_t slot,
     return !at->incomplete[slot] && has_listed(*at) ? Answer::listed : Answer::failed;
   };
   if (bucket.r.is_by_datacenter() && ring.has_datacenters()) {
-    const KeyRef first(flight.question.bucket, {}, range_of(static_cast<Slot>(slot)).first());
+    const KeyRef first =
+        KeyRef::position(flight.question.bucket, range_of(static_cast<Slot>(slot)).first());
     const Route route = view_.route_to(first, QuorumMode::strict);
     const QuorumGroups groups = route.read_groups(bucket.r, identity_.id());
     JointCount count(groups);

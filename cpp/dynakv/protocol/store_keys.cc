@@ -70,7 +70,7 @@ void write_object_key(const KeyRef& key, Bytes& out) {
 }
 
 std::uint64_t object_key_hash(const KeyRef& key) {
-  return to_number(key.token) + (canary(Canary::buckets_share_records) ? 0 : key.bucket_hash);
+  return key.key_hash + (canary(Canary::buckets_share_records) ? 0 : key.bucket_hash);
 }
 
 bool is_object_key_of(const KeyRef& key, BytesView store_key) {
@@ -84,7 +84,9 @@ bool is_object_key_of(const KeyRef& key, BytesView store_key) {
 
 Bytes place_behind(const KeyRef& key) { return object_key(key) + '\0'; }
 
-Bytes object_place(BytesView bucket, Token token) { return object_key({bucket, {}, token}); }
+Bytes object_place(BytesView bucket, Token token) {
+  return object_key(KeyRef::position(bucket, token));
+}
 
 Bytes end_of_bucket(BytesView bucket, Slot slot) {
   Bytes prefix;

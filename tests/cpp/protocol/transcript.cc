@@ -122,7 +122,7 @@ Object Transcript::written(char actor, std::uint64_t counter, const std::string&
 
 void Transcript::have(const Object& object) {
   is_quiet_ = true;
-  const Route route{.token = token_of_key(key_), .layout = layout()};
+  const Route route{.hashes = hashes_of(kDefaultBucket, key_), .layout = layout()};
   Outbox out;
   const Body put = ReplicaPut{route.envelope({kDefaultBucket, key_}), encode_object(object)};
   (void)text_of(put);  // so that its digest is known
