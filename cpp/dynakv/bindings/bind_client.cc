@@ -11,6 +11,7 @@
 #include "dynakv/bindings/client_handle.h"
 #include "dynakv/bindings/layout_view.h"
 #include "dynakv/bindings/results.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/node/resources.h"
 #include "dynakv/protocol/store_keys.h"
 
@@ -72,7 +73,7 @@ void remember(ClientHandle& client, std::uint64_t flow, const py::iterable& resu
   for (const py::handle result : results) {
     const Got& got = result.cast<const Got&>();
     ObjectOutline outline = got.outline();
-    if (outline.kind != ObjectKind::siblings || outline.is_absent()) continue;
+    if (!traits_of(outline.kind).has_sessions || outline.is_absent()) continue;
     keys.push_back({got.scope(), {std::move(outline.context), std::move(outline.dots)}});
   }
   if (!keys.empty()) client.remember(static_cast<FlowId>(flow), std::move(keys));

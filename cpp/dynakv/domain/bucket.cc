@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "dynakv/domain/object_kinds.h"
+
 namespace dynakv {
 namespace {
 
@@ -66,11 +68,12 @@ Result<BucketProperties> apply_properties(BucketProperties base, const PropertyL
       if (!size) return fail(size.error());
       (name == "r" ? base.r : base.w) = *size;
     } else if (name == "conflict") {
-      if (value != "siblings" && value != "lww") {
+      const auto kind = object_kind_named(value);
+      if (!kind) {
         return fail(ErrorCode::invalid_argument,
-                    "conflict is '" + value + "'; use 'siblings' or 'lww'");
+                    "conflict is '" + value + "'; use " + object_kind_names());
       }
-      base.kind = value == "lww" ? ObjectKind::last_write_wins : ObjectKind::siblings;
+      base.kind = *kind;
     } else if (name == "quorum") {
       if (value != "sloppy" && value != "strict") {
         return fail(ErrorCode::invalid_argument,
@@ -119,7 +122,7 @@ PropertyList to_property_list(const BucketProperties& properties) {
   return {{"n", std::to_string(properties.n)},
           {"r", properties.r.text()},
           {"w", properties.w.text()},
-          {"conflict", properties.kind == ObjectKind::siblings ? "siblings" : "lww"},
+          {"conflict", std::string(traits_of(properties.kind).name)},
           {"quorum", properties.mode == QuorumMode::strict ? "strict" : "sloppy"},
           {"read_repair", text_of(properties.read_repair)}};
 }

@@ -8,6 +8,7 @@
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/find_sorted.h"
 #include "dynakv/domain/datacenters.h"
+#include "dynakv/domain/object_kinds.h"
 
 namespace dynakv {
 namespace {
@@ -55,7 +56,7 @@ BucketProperties read_properties(ByteReader& in, std::uint8_t format) {
   properties.r = QuorumSize::from_number(static_cast<std::int16_t>(in.fixed<std::uint16_t>()));
   properties.w = QuorumSize::from_number(static_cast<std::int16_t>(in.fixed<std::uint16_t>()));
   const auto kind = in.fixed<std::uint8_t>();
-  if (kind > 1) in.refuse();
+  if (!is_object_kind(kind)) in.refuse();
   properties.kind = static_cast<ObjectKind>(kind);
   if (format == kLayoutFormatOldest) return properties;
   const auto mode = in.fixed<std::uint8_t>();

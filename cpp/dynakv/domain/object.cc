@@ -7,11 +7,16 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/canary.h"
+#include "dynakv/domain/object_kinds.h"
 
 namespace dynakv {
 namespace {
 
 bool dot_less(const Sibling& a, const Sibling& b) { return a.dot < b.dot; }
+
+bool is_expired_value(const Sibling& sibling, WallTime wall) {
+  return sibling.payload.is_expired(wall) && !sibling.deleted;
+}
 
 bool wins_over(const Sibling& a, const Sibling& b) {
   // An expired copy of a write wins over one that has not expired yet (B20).
@@ -35,31 +40,40 @@ void Object::put(const Context& seen, const Dot& dot, Payload payload) {
   DYNAKV_CHECK(context_.highest_counter_of(dot.actor) < dot.counter);
   DYNAKV_CHECK(seen.highest_counter_of(dot.actor) < dot.counter);
   Sibling fresh{dot, std::move(payload), false};
-  if (kind_ == ObjectKind::last_write_wins) {
-    Object other(kind_);
-    other.context_.add_isolated(dot);
-    other.siblings_.push_back(std::move(fresh));
-    join_register(other);
-    return;
+  switch (traits_of(kind_).join_rule) {
+    case JoinRule::causal:
+      return put_sibling(seen, std::move(fresh));
+    case JoinRule::latest_timestamp:
+      return put_register(std::move(fresh));
   }
+}
+
+void Object::put_register(Sibling&& fresh) {
+  Object other(kind_);
+  other.context_.add_isolated(fresh.dot);
+  other.siblings_.push_back(std::move(fresh));
+  join_register(other);
+}
+
+void Object::put_sibling(const Context& seen, Sibling&& fresh) {
   const bool keeps_all = canary(DomainCanary::clock_without_dots) && !seen.descends(context_);
   std::erase_if(siblings_, [&](const Sibling& sibling) {
     return (seen.covers(sibling.dot) && !keeps_all) || canary(DomainCanary::put_drops_unseen);
   });
   context_.join(seen);
-  context_.advance(dot);
+  context_.advance(fresh.dot);
   siblings_.insert(std::lower_bound(siblings_.begin(), siblings_.end(), fresh, dot_less),
                    std::move(fresh));
 }
 
 void Object::remove(const Context& seen) {
-  DYNAKV_CHECK(kind_ == ObjectKind::siblings);
+  DYNAKV_CHECK(is_causal(kind_));
   std::erase_if(siblings_, [&](const Sibling& sibling) { return seen.covers(sibling.dot); });
   if (!canary(DomainCanary::delete_forgets_context)) context_.join(seen);
 }
 
 void Object::put_deletion(const Dot& dot, HybridTime at, std::uint64_t write_id) {
-  DYNAKV_CHECK(kind_ == ObjectKind::last_write_wins && dot.counter > 0);
+  DYNAKV_CHECK(traits_of(kind_).join_rule == JoinRule::latest_timestamp && dot.counter > 0);
   Object other(kind_);
   Payload payload;
   payload.written_at = at;
@@ -71,10 +85,11 @@ void Object::put_deletion(const Dot& dot, HybridTime at, std::uint64_t write_id)
 
 void Object::join(const Object& other) {
   DYNAKV_CHECK(kind_ == other.kind_);
-  if (kind_ == ObjectKind::last_write_wins) {
-    join_register(other);
-  } else {
-    join_siblings(other);
+  switch (traits_of(kind_).join_rule) {
+    case JoinRule::causal:
+      return join_siblings(other);
+    case JoinRule::latest_timestamp:
+      return join_register(other);
   }
 }
 
@@ -111,21 +126,30 @@ void Object::join_register(const Object& other) {
 }
 
 void Object::shorten_context() {
-  DYNAKV_CHECK(kind_ == ObjectKind::siblings);
+  DYNAKV_CHECK(is_causal(kind_));
   context_ = Context{};
   for (const Sibling& sibling : siblings_) context_.advance(sibling.dot);
 }
 
 std::size_t Object::expire(WallTime wall) {
-  const auto is_over = [&](const Sibling& sibling) {
-    return sibling.payload.is_expired(wall) && !sibling.deleted;
-  };
-  if (kind_ == ObjectKind::siblings) {
-    const std::size_t dropped = std::erase_if(siblings_, is_over);
-    if (siblings_.empty() && canary(DomainCanary::expiry_forgets_context)) context_ = Context{};
-    return dropped;
+  switch (traits_of(kind_).join_rule) {
+    case JoinRule::causal:
+      return expire_siblings(wall);
+    case JoinRule::latest_timestamp:
+      return expire_register(wall);
   }
-  if (siblings_.empty() || !is_over(siblings_.front())) return 0;
+  return 0;
+}
+
+std::size_t Object::expire_siblings(WallTime wall) {
+  const std::size_t dropped = std::erase_if(
+      siblings_, [wall](const Sibling& sibling) { return is_expired_value(sibling, wall); });
+  if (siblings_.empty() && canary(DomainCanary::expiry_forgets_context)) context_ = Context{};
+  return dropped;
+}
+
+std::size_t Object::expire_register(WallTime wall) {
+  if (siblings_.empty() || !is_expired_value(siblings_.front(), wall)) return 0;
   // Without its stamp a register would let an older value win again.
   Sibling& expired = siblings_.front();
   expired.deleted = true;
@@ -154,15 +178,21 @@ bool ObjectOutline::is_well_formed() const {
     if (before != nullptr && !(*before < dot)) return false;
     before = &dot;
   }
-  if (kind == ObjectKind::siblings) return !has_deletion;
-  Context own;
-  for (const Dot& dot : dots) own.add_isolated(dot);
-  return dots.size() <= 1 && context == own;
+  switch (traits_of(kind).join_rule) {
+    case JoinRule::causal:
+      return !has_deletion;
+    case JoinRule::latest_timestamp: {
+      Context own;
+      for (const Dot& dot : dots) own.add_isolated(dot);
+      return dots.size() <= 1 && context == own;
+    }
+  }
+  return false;
 }
 
 bool ObjectOutline::replaces(const Context& older) const {
   // What the older one has is covered here, and it has none of the siblings that are here.
-  return kind == ObjectKind::siblings && context.descends(older) &&
+  return is_causal(kind) && context.descends(older) &&
          std::ranges::none_of(dots, [&](const Dot& dot) { return older.covers(dot); });
 }
 
@@ -199,8 +229,7 @@ Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectO
   // which no context of this key can mean. So a writer that has seen the last one has seen all. A
   // register does not remember the last one.
   const Dot last{dot->actor, before.context.highest_counter_of(dot->actor)};
-  const bool follows =
-      before.kind == ObjectKind::siblings && last.counter < dot->counter && seen.covers(last);
+  const bool follows = is_causal(before.kind) && last.counter < dot->counter && seen.covers(last);
   reply.add_isolated({dot->actor, follows ? last.counter + 1 : dot->counter, dot->counter});
   return reply;
 }

@@ -48,6 +48,7 @@ struct Sibling {
   bool operator==(const Sibling&) const = default;
 };
 
+/// The values are stored. domain/object_kinds.h defines the behaviour of each kind.
 enum class ObjectKind : std::uint8_t { siblings = 0, last_write_wins = 1 };
 
 class Object {
@@ -64,7 +65,7 @@ class Object {
   void put(const Context& seen, const Dot& dot, Payload payload);
 
   /// A delete that had seen `seen`: what it had not seen survives (observed-remove). This is also
-  /// right for an absent key, since its values may arrive later. REQUIRES: kind is siblings.
+  /// right for an absent key, since its values may arrive later. REQUIRES: the kind is causal.
   void remove(const Context& seen);
 
   /// A register's deletion is a write with a timestamp and a dot. REQUIRES: last_write_wins.
@@ -78,8 +79,9 @@ class Object {
   /// how many values were dropped.
   std::size_t expire(WallTime wall);
 
-  /// Makes the context cover the siblings and nothing that is gone. REQUIRES: kind is siblings, and
-  /// no other copy, stored or on its way, holds an event that only the old context covers (Reaper).
+  /// Makes the context cover the siblings and nothing that is gone. REQUIRES: the kind is causal,
+  /// and no other copy, stored or on its way, holds an event that only the old context covers
+  /// (Reaper).
   void shorten_context();
 
   ObjectKind kind() const { return kind_; }
@@ -94,6 +96,10 @@ class Object {
   bool operator==(const Object&) const = default;
 
  private:
+  std::size_t expire_siblings(WallTime wall);
+  std::size_t expire_register(WallTime wall);
+  void put_sibling(const Context& seen, Sibling&& fresh);
+  void put_register(Sibling&& fresh);
   void join_siblings(const Object& other);
   void join_register(const Object& other);
 
@@ -135,7 +141,7 @@ struct ObjectOutline {
   /// be read.
   bool replaces(const Context& older) const;
   /// Whether a join with that object would leave this one as it is. Contexts alone cannot tell: a
-  /// delete may leave the context as it was. REQUIRES: both are of the kind `siblings`.
+  /// delete may leave the context as it was. REQUIRES: both are of one causal kind.
   bool includes(const ObjectOutline& other) const;
 };
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "dynakv/domain/object_kinds.h"
+
 // Each put reads objects five times, field by field. The functions that it calls for that are
 // flattened, so that the reader stays in registers.
 
@@ -102,7 +104,7 @@ std::size_t room_for_sibling(BytesView value) { return 64 + value.size(); }
 ObjectKind read_head(ByteReader& in, Context& context) {
   if (in.fixed<std::uint8_t>() != kObjectFormat) in.refuse();
   const auto kind = in.fixed<std::uint8_t>();
-  if (kind > static_cast<std::uint8_t>(ObjectKind::last_write_wins)) in.refuse();
+  if (!is_object_kind(kind)) in.refuse();
   decode_context(in, context);
   return static_cast<ObjectKind>(kind);
 }
@@ -153,7 +155,7 @@ Bytes encode_object(const Object& object) {
   Bytes encoded;
   encoded.reserve(room_for_head(context) + (sibling ? room_for_sibling(sibling->value) : 0));
   BufferedWriter out(&encoded);
-  write_head(ObjectKind::siblings, context, out);
+  write_head(SimpleObject::kKind, context, out);
   out.varint(sibling ? 1 : 0);
   if (sibling) write_sibling(*sibling, out);
   out.flush();
@@ -197,7 +199,7 @@ Result<Object> decode_object(BytesView bytes) {
 
 [[gnu::flatten]] Bytes without_values(BytesView encoded) {
   auto head = decode_object_head(encoded);
-  if (!head || head->kind != ObjectKind::siblings) return Bytes(encoded);
+  if (!head || head->kind != SimpleObject::kKind) return Bytes(encoded);
   return encode_object(SimpleObject{std::move(head->context), std::nullopt});
 }
 
@@ -212,7 +214,7 @@ Result<ObjectHead> decode_object_head(BytesView bytes) {
 [[gnu::flatten]] bool decode_simple_object(BytesView bytes, SimpleObject& object) {
   if (bytes.empty()) return true;
   ByteReader in(bytes);
-  if (read_head(in, object.context) != ObjectKind::siblings) return false;
+  if (read_head(in, object.context) != SimpleObject::kKind) return false;
   const std::uint64_t count = in.varint();
   if (count != 1) return count == 0 && in.finished();
   const SiblingView& sibling = object.sibling.emplace(read_sibling(in));
@@ -220,7 +222,7 @@ Result<ObjectHead> decode_object_head(BytesView bytes) {
 }
 
 ObjectOutline SimpleObject::outline() const {
-  ObjectOutline outline(ObjectKind::siblings, context);
+  ObjectOutline outline(SimpleObject::kKind, context);
   if (sibling) outline.add(sibling->dot, sibling->deleted, sibling->expires_at_ms);
   return outline;
 }

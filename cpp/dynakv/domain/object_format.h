@@ -72,6 +72,9 @@ struct SiblingView {
 /// An object of the kind `siblings` with one value at the most, as nearly all are. It is read and
 /// written without a copy of that value.
 struct SimpleObject {
+  /// Objects of all other kinds take the general paths.
+  static constexpr ObjectKind kKind = ObjectKind::siblings;
+
   Context context;
   std::optional<SiblingView> sibling;
 

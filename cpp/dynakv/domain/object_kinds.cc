@@ -24,6 +24,23 @@ Object as_register(const Object& object) {
 
 }  // namespace
 
+std::optional<ObjectKind> object_kind_named(std::string_view name) {
+  for (std::uint8_t number = 0; is_object_kind(number); ++number) {
+    const auto kind = static_cast<ObjectKind>(number);
+    if (traits_of(kind).name == name) return kind;
+  }
+  return std::nullopt;
+}
+
+std::string object_kind_names() {
+  std::string names;
+  for (std::uint8_t number = 0; is_object_kind(number); ++number) {
+    if (number > 0) names += is_object_kind(static_cast<std::uint8_t>(number + 1)) ? ", " : " or ";
+    names.append("'").append(traits_of(static_cast<ObjectKind>(number)).name).append("'");
+  }
+  return names;
+}
+
 Object as_kind(ObjectKind kind, Object object) {
   if (object.kind() == kind) return object;
   switch (kind) {

@@ -4,6 +4,7 @@
 
 #include "dynakv/adapters/rocksdb_reader.h"
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/domain/v1_format.h"
 #include "dynakv/node/node_options.h"
 #include "dynakv/node/store_format.h"
@@ -18,7 +19,7 @@ namespace {
 std::optional<Hash128> digest_of_shown(Object object, WallTime wall) {
   object.expire(wall);
   if (object.live_count() == 0) return std::nullopt;
-  if (object.kind() == ObjectKind::siblings) object.shorten_context();
+  if (is_causal(object.kind())) object.shorten_context();
   return hash128(encode_object(object));
 }
 

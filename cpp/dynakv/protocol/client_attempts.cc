@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/client_session_parts.h"
 #include "dynakv/protocol/request_error.h"
@@ -96,7 +97,7 @@ Body ClientSession::Parts::request_for(const ClientFlight& flight, Duration time
     const bool needs_deadline =
         write->precondition != Precondition::none ||
         (write->kind != WriteKind::merge &&
-         view.layout().properties_of(write->bucket).kind != ObjectKind::siblings);
+         !traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context);
     const ClockReading deadline =
         needs_deadline ? clocks.deadline_at(flight.target, flight.deadline) : ClockReading{};
     return WriteRequest{std::move(head),       write->kind,         write->precondition,
@@ -123,7 +124,8 @@ void ClientSession::Parts::defer_overwrite(ClientFlight& flight) const {
   if (write == nullptr || write->precondition != Precondition::overwrite || !view.has_layout()) {
     return;
   }
-  const bool has_contexts = view.layout().properties_of(write->bucket).kind == ObjectKind::siblings;
+  const bool has_contexts =
+      traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context;
   if (!has_contexts || flight.maybe_applied || canary(Canary::late_write_is_applied)) return;
   // Only owners can say what is not there (B34). The write repairs them.
   GetOperation get{write->bucket,
@@ -293,7 +295,7 @@ void ClientSession::Parts::handle_lost_target(Now now, ClientFlight& flight, Out
 /// A register's context is only its last writer's dot, which a later context need not descend.
 bool ClientSession::Parts::remembers(const ClientFlight& flight, FlowId flow) const {
   const BytesView bucket = key_of(flight).bucket;
-  return flow != FlowId{} && view.layout().properties_of(bucket).kind == ObjectKind::siblings;
+  return flow != FlowId{} && traits_of(view.layout().properties_of(bucket).kind).has_sessions;
 }
 
 void ClientSession::Parts::handle_get_reply(Now now, ClientFlight& flight, GetReply&& reply,

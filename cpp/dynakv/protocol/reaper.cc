@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/sometimes.h"
 #include "dynakv/protocol/store_keys.h"
@@ -195,7 +196,7 @@ bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
       const bool is_gone = shows_nothing(*object, now);
       slot_tombstones_ += is_gone ? 1 : 0;
       const bool is_wanted = is_gone || slots_.has_long_context(*object);
-      if (!is_led || !is_wanted || object->kind() != ObjectKind::siblings) continue;
+      if (!is_led || !is_wanted || !traits_of(object->kind()).is_reaped) continue;
       found_.push_back({Bytes(parts->bucket), Bytes(parts->key), digest_of_object(encoded),
                         object->context(), !is_gone});
     }

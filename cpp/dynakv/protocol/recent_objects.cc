@@ -38,10 +38,8 @@ const Hash128& RecentObject::digest() {
 
 void RecentObject::note_outline(const ObjectOutline& outline) {
   const bool is_special = outline.has_lifetime || outline.is_absent();
-  const bool is_register = outline.kind == ObjectKind::last_write_wins;
-  content_ = is_special    ? Content::special
-             : is_register ? Content::last_write_wins
-                           : Content::siblings;
+  content_ = is_special ? Content::special : Content::plain;
+  kind_ = outline.kind;
 }
 
 bool RecentObject::is_plain(ObjectKind kind) {
@@ -49,8 +47,7 @@ bool RecentObject::is_plain(ObjectKind kind) {
     content_ = Content::special;
     if (const auto outline = decode_outline(encoded())) note_outline(*outline);
   }
-  return content_ ==
-         (kind == ObjectKind::last_write_wins ? Content::last_write_wins : Content::siblings);
+  return content_ == Content::plain && kind_ == kind;
 }
 
 void RecentObject::assign(BytesView encoded, const Hash128& digest) {

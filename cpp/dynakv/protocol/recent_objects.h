@@ -73,8 +73,10 @@ class RecentObject {
   /// Its block is a hole in its segment.
   bool is_erased_ = false;
   /// What its outline says; unknown until somebody asks or tells.
-  enum class Content : std::uint8_t { unknown, special, siblings, last_write_wins };
+  enum class Content : std::uint8_t { unknown, special, plain };
   Content content_ = Content::unknown;
+  /// Valid while the content is plain.
+  ObjectKind kind_{};
 };
 
 /// Where an object is. In neither place: it is absent, too large to be kept, or damaged.

@@ -1,5 +1,6 @@
 #include "dynakv/protocol/tombstone_slots.h"
 
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/domain/ring.h"
 #include "dynakv/protocol/store_keys.h"
 
@@ -8,7 +9,7 @@ namespace dynakv {
 bool TombstoneSlots::has_long_context(const ObjectOutline& object) const {
   const Context& context = object.context;
   const std::size_t entries = context.vector().entries().size() + context.isolated().size();
-  return object.kind == ObjectKind::siblings &&
+  return traits_of(object.kind).is_reaped &&
          entries > object.dots.size() + options_.spare_entries_max;
 }
 

@@ -152,7 +152,7 @@ Result<Bytes> WriteCoordinator::apply_as_owner(Now now, Flight& flight, const Co
   }
   const KeyRef key = flight.key_ref();
   ObjectTable::Place place = objects_.find(key);
-  const bool is_usual = flight.kind() == ObjectKind::siblings && !flight.found;
+  const bool is_usual = flight.kind() == SimpleObject::kKind && !flight.found;
   if (place.recent == nullptr && is_usual && objects_.has_version_of(key)) {
     auto version = objects_.version_of(key);
     if (version && replaces_all(flight.request, seen, *version)) {
@@ -344,11 +344,15 @@ bool WriteCoordinator::has_write(const Flight& flight, BytesView own) {
   if (!outline) return false;
   // It was converted for a later write.
   if (outline->kind != flight.written_kind) return true;
-  if (outline->kind == ObjectKind::last_write_wins) {
-    // It may have gone on to a newer write, and need not know of this one then.
-    return newest_stamp(decode_object(own).value()) >= flight.stamp;
+  switch (traits_of(outline->kind).join_rule) {
+    case JoinRule::causal:
+      return flight.left ? outline->includes(*flight.left)
+                         : outline->context.covers(flight.reply.dot);
+    case JoinRule::latest_timestamp:
+      // A newer write may have replaced this one without recording its dot.
+      return newest_stamp(decode_object(own).value()) >= flight.stamp;
   }
-  return flight.left ? outline->includes(*flight.left) : outline->context.covers(flight.reply.dot);
+  return false;
 }
 
 Result<Object> WriteCoordinator::known_as_fallback(const Flight& flight) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/domain/object_kinds.h"
 #include "dynakv/domain/reader_view.h"
 #include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/sometimes.h"
@@ -23,10 +24,14 @@ const Sibling* earlier_try(const WriteRequest& request, const Object& object) {
 }
 
 HybridTime stamp_for(Now now, const Object& object) {
-  // Only registers are ordered by time; elsewhere a stamp is for people.
-  const bool is_register = object.kind() == ObjectKind::last_write_wins;
-  if (!is_register || object.siblings().empty()) return HybridTime::from_wall(now.wall);
-  return stamp_after(now.wall, object.siblings().front().payload.written_at);
+  switch (traits_of(object.kind()).join_rule) {
+    case JoinRule::causal:
+      break;  // The timestamp is only informational.
+    case JoinRule::latest_timestamp:
+      if (object.siblings().empty()) break;
+      return stamp_after(now.wall, object.siblings().front().payload.written_at);
+  }
+  return HybridTime::from_wall(now.wall);
 }
 
 /// Zero: never.
@@ -83,7 +88,7 @@ Result<Context> check_precondition(const WriteRequest& request, const Object& fo
 }
 
 Status EventMaker::check_siblings(const WriteEvent& event, const Object& object) const {
-  if (object.kind() != ObjectKind::siblings) return {};
+  if (!traits_of(object.kind()).limits_siblings) return {};
   std::size_t surviving = 0;
   std::size_t surviving_bytes = 0;
   for (const Sibling& sibling : object.siblings()) {
@@ -124,7 +129,7 @@ Result<AddedEvent> EventMaker::add(Now now, const WriteEvent& event, Object& obj
     object.join(*given);
     return AddedEvent{{}, event.seen};
   }
-  if (object.kind() == ObjectKind::siblings && request.kind == WriteKind::remove) {
+  if (is_causal(object.kind()) && request.kind == WriteKind::remove) {
     object.remove(event.seen);
     return AddedEvent{{}, event.seen};
   }

@@ -17,6 +17,24 @@ Object written(ObjectKind kind, const Dot& name, const Bytes& value, std::uint64
   return object;
 }
 
+TEST(ObjectKinds, NamesAndNumbersAreStable) {
+  EXPECT_EQ(object_kind_named("siblings"), static_cast<ObjectKind>(0));
+  EXPECT_EQ(object_kind_named("lww"), static_cast<ObjectKind>(1));
+  EXPECT_EQ(object_kind_named(""), std::nullopt);
+  EXPECT_EQ(object_kind_names(), "'siblings' or 'lww'");
+}
+
+TEST(ObjectKinds, EveryKindHasConsistentTraits) {
+  for (int number = 0; number <= UINT8_MAX; ++number) {
+    if (!is_object_kind(static_cast<std::uint8_t>(number))) continue;
+    const auto kind = static_cast<ObjectKind>(number);
+    const KindTraits traits = traits_of(kind);
+    EXPECT_EQ(object_kind_named(traits.name), kind);
+    const bool needs_history = traits.is_reaped || traits.has_sessions || traits.writes_by_context;
+    EXPECT_TRUE(is_causal(kind) || !needs_history) << traits.name;
+  }
+}
+
 TEST(ObjectKinds, ARegisterKeepsTheLatestSibling) {
   Object object = written(ObjectKind::siblings, dot(1, 1), "later", 9);
   object.put({}, dot(2, 1), payload("earlier", 5));
