@@ -37,6 +37,7 @@
 #include "dynakv/protocol/reap_fence.h"
 #include "dynakv/protocol/reaper.h"
 #include "dynakv/protocol/recovery.h"
+#include "dynakv/protocol/recovery_source.h"
 #include "dynakv/protocol/rejoin.h"
 #include "dynakv/protocol/replica.h"
 #include "dynakv/protocol/rollback_detector.h"
@@ -120,6 +121,7 @@ struct NodeCore::Parts {
       .options = options.protocol.objects,
   }};
   HintTable hints{store, random.stream("hint actors"), options.protocol.hints};
+  ScanReplica scan_replica{identity, store, objects, options.protocol.scans};
   Membership membership;
   Leftovers leftovers;
   Foreground foreground;
@@ -187,8 +189,7 @@ struct NodeCore::Parts {
       .identity = identity,
       .view = view,
       .admission = admission,
-      .store = store,
-      .objects = objects,
+      .replica = scan_replica,
       .options = options.protocol.scans,
   });
   Replica& replica = add<Replica>(Replica::Needs{
@@ -206,10 +207,19 @@ struct NodeCore::Parts {
       .fence = fence,
       .options = options.protocol.hints,
   });
-  Recovery& recovery = add<Recovery>(Recovery::Needs{
+  RecoverySource& recovery_source = add<RecoverySource>(RecoverySource::Needs{
       .identity = identity,
       .view = view,
       .store = store,
+      .objects = objects,
+      .trees = trees,
+      .fence = fence,
+      .foreground = foreground,
+      .options = options.protocol.recovery,
+  });
+  Recovery& recovery = add<Recovery>(Recovery::Needs{
+      .identity = identity,
+      .view = view,
       .objects = objects,
       .trees = trees,
       .fence = fence,

@@ -21,9 +21,7 @@ constexpr int kTimerBits = 32;
 }  // namespace
 
 MachineInputs Recovery::inputs() const {
-  return {.timers = {TimerKind::recovery},
-          .waiter = Waiter::recovery,
-          .requests = {kKindOf<RecoveryRequest>}};
+  return {.timers = {TimerKind::recovery}, .waiter = Waiter::recovery};
 }
 
 Status Recovery::start(Now now, Outbox& out) {

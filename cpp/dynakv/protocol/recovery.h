@@ -1,6 +1,7 @@
 // How a node gets back what it lost, in all slots after a wipe or in a few after damage: it pulls,
 // from the other owners of its incomplete slots, every object that it owns there, and joins it
 // (B31, I15, I20). A slot's copies count in R again as soon as that slot is complete.
+// The other owners answer with their RecoverySource.
 //
 // A page holds objects in the order of ObjectCursor. One page of each peer is under way at a time,
 // while the one before it is merged, a few records in each step. Few peers are pulled from at once,
@@ -51,7 +52,6 @@ class Recovery final : public Machine {
   struct Needs {
     Identity& identity;
     const ClusterView& view;
-    Store& store;
     ObjectTable& objects;
     const MerkleTrees& trees;
     ReapFence& fence;
@@ -61,7 +61,6 @@ class Recovery final : public Machine {
   explicit Recovery(const Needs& needs)
       : identity_(needs.identity),
         view_(needs.view),
-        store_(needs.store),
         objects_(needs.objects),
         trees_(needs.trees),
         fence_(needs.fence),
@@ -91,11 +90,6 @@ class Recovery final : public Machine {
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   void add_to(Counters& counters) const override;
 
-  /// The other half: what of this node's objects the sender owns.
-  void handle_message(Now now, const Origin& from, const RecoveryRequest& request, Outbox& out);
-  /// What the store should have read before the request comes.
-  std::optional<ReadAhead> reads_of(Now now, const NodeId& from,
-                                    const RecoveryRequest& request) const;
   void handle_message(Now now, const Origin& from, RecoveryPage page, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
 
@@ -181,28 +175,8 @@ class Recovery final : public Machine {
   void merge_some(Now now, Source& source, Outbox& out);
   /// The page is merged: returns the slots of which everything has come from the source.
   SlotSet take(const Arrived& arrived, Source& source) const;
-  struct Wish {
-    const NodeId& requester;
-    const SlotSet& slots;
-    /// Of the objects in one page.
-    std::size_t bytes_max;
-  };
   enum class Merged { yes, not_now, never };
   Merged merge(const RecoveryRecord& record);
-  /// Bytes of the objects in a page that is made now.
-  std::size_t page_bytes(Now now) const;
-  /// The slots of which there is something to send. Errors: invalid_argument.
-  Result<SlotSet> wished_by(const NodeId& requester, const RecoveryRequest& request) const;
-  Result<RecoveryPage> make_page(const NodeId& requester, const RecoveryRequest& request,
-                                 std::size_t bytes_max);
-  /// The slots in which this node's copies do not count.
-  SlotSet incomplete_here() const {
-    return identity_.is_past_checked() ? identity_.incomplete().slots() : ~SlotSet();
-  }
-  /// Adds what the requester owns, up to the bounds. False when it stopped before the last record.
-  bool add_records(const Wish& wish, ScannedPage&& scanned, RecoveryPage& page, std::size_t& bytes);
-  /// Goes on behind a slot of which something cannot be read here: it is incomplete from now on.
-  void leave_out(Slot damaged, RecoveryPage& page);
   /// Notes which of these slots are complete now.
   void finish(Now now, const SlotSet& slots, Outbox& out);
   bool is_complete(Slot slot) const;
@@ -220,7 +194,6 @@ class Recovery final : public Machine {
 
   Identity& identity_;
   const ClusterView& view_;
-  Store& store_;
   ObjectTable& objects_;
   const MerkleTrees& trees_;
   ReapFence& fence_;

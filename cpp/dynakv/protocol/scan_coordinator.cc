@@ -76,7 +76,7 @@ void ScanCoordinator::begin(Now now, Flight flight, Outbox& out) {
   for (Asked& asked : flight.asked) {
     const NodeId& node = view_.ring().node(asked.member);
     if (node == identity_.id()) {
-      take_page(asked, make_page(now, request));
+      take_page(asked, replica_.make_page(now, request));
     } else if (view_.is_usable(node)) {
       others.push_back(node);
     } else {
@@ -147,6 +147,13 @@ void ScanCoordinator::handle_message(Now, const Origin& from, const ReplicaError
   if (asked == nullptr || error.error.code == ErrorCode::stale_layout) return;
   asked->answer = Answer::failed;
   advance(flight, false, out);
+}
+
+void ScanCoordinator::handle_message(Now now, const Origin& from, const ReplicaScan& request,
+                                     Outbox& out) {
+  auto page = replica_.make_page(now, request);
+  if (!page) return out.answer(from, ReplicaError{page.error()});
+  out.answer(from, std::move(*page));
 }
 
 void ScanCoordinator::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {

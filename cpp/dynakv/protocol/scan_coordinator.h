@@ -24,8 +24,8 @@
 #include "dynakv/protocol/identity.h"
 #include "dynakv/protocol/incomplete_slots.h"
 #include "dynakv/protocol/machine.h"
-#include "dynakv/protocol/object_table.h"
 #include "dynakv/protocol/options.h"
+#include "dynakv/protocol/scan_replica.h"
 
 namespace dynakv {
 
@@ -35,16 +35,14 @@ class ScanCoordinator final : public Machine {
     const Identity& identity;
     const ClusterView& view;
     const Admission& admission;
-    Store& store;
-    ObjectTable& objects;
+    ScanReplica& replica;
     const ScanOptions& options;
   };
   explicit ScanCoordinator(const Needs& needs)
       : identity_(needs.identity),
         view_(needs.view),
         admission_(needs.admission),
-        store_(needs.store),
-        objects_(needs.objects),
+        replica_(needs.replica),
         options_(needs.options) {}
 
   MachineInputs inputs() const override;
@@ -59,10 +57,8 @@ class ScanCoordinator final : public Machine {
   void handle_message(Now now, const Origin& from, ReplicaScanPage page, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
 
-  /// The other half: what this node has.
+  /// Answers another coordinator with this node's page.
   void handle_message(Now now, const Origin& from, const ReplicaScan& request, Outbox& out);
-  /// What the store should have read before the question comes; nothing for other messages.
-  std::optional<ReadAhead> reads_of(Now now, const Message& message) const;
 
  private:
   enum class Answer : std::uint8_t { pending, listed, failed };
@@ -102,13 +98,10 @@ class ScanCoordinator final : public Machine {
   static ScanReply make_reply(Flight& flight, Bytes end);
   void end(Flights::iterator flight, Body&& answer, Outbox& out);
 
-  Result<ReplicaScanPage> make_page(Now now, const ReplicaScan& request);
-
   const Identity& identity_;
   const ClusterView& view_;
   const Admission& admission_;
-  Store& store_;
-  ObjectTable& objects_;
+  ScanReplica& replica_;
   const ScanOptions& options_;
   RequestIds ids_{Waiter::scan_coordinator};
   Flights in_flight_;

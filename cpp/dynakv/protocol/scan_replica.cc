@@ -1,12 +1,14 @@
-// The other half of a ScanCoordinator: what one owner has.
+#include "dynakv/protocol/scan_replica.h"
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "dynakv/domain/bucket.h"
 #include "dynakv/domain/merkle_tree.h"
 #include "dynakv/domain/object_format.h"
 #include "dynakv/domain/reader_view.h"
-#include "dynakv/protocol/scan_coordinator.h"
+#include "dynakv/protocol/incomplete_slots.h"
 #include "dynakv/protocol/store_keys.h"
 #include "dynakv/protocol/store_scan.h"
 
@@ -33,8 +35,8 @@ Result<bool> shows_value(BytesView encoded, WallTime wall) {
                      [wall](const Sibling& sibling) { return is_visible(sibling, wall); });
 }
 
-/// Walks over the store from place to place, and collects names. It never goes back, because what
-/// was read ahead is handed out once.
+/// Collects names while a cursor advances through the store. The cursor never moves back, because
+/// records that were read ahead are returned only once.
 class Lister {
  public:
   Lister(Scanner& store, const ReplicaScan& request, const ScanOptions& options, WallTime wall)
@@ -50,8 +52,8 @@ class Lister {
   bool is_done() const {
     return limit_.is_reached() || steps_left_ == 0 || slot_of_place(place_) >= slot_end_;
   }
-  /// Looks at the next records. Errors: corruption in the slot damaged(), behind which the next
-  /// step begins; storage.
+  /// Lists the next records. Errors: corruption in the slot damaged(), which the next step skips;
+  /// storage.
   Status step() {
     --steps_left_;
     damaged_nearby_.reset();
@@ -61,7 +63,7 @@ class Lister {
     return listed;
   }
   std::uint32_t damaged() const { return looked_at_; }
-  /// A slot in which the last step met damage that need not concern this bucket.
+  /// A slot in which the last step found corruption that may belong to another bucket.
   std::optional<std::uint32_t> damaged_nearby() const { return damaged_nearby_; }
 
   ReplicaScanPage take() { return {std::move(names_), std::move(place_), {}}; }
@@ -84,12 +86,12 @@ class Lister {
     }
     if (limit_.is_reached()) return {};
     if (!has_met_other_buckets_) return list_across_slots();
-    // Their objects may be large. They are only looked at to pass over slots that are empty.
+    // Other buckets' objects may be large, so read them only to skip empty slots.
     place_ = begin_of_slot(slot + 1);
     return has_keys || is_done() ? Status{} : list_across_slots();
   }
 
-  /// Looks at whatever comes next, and at more each time while no other bucket is in between.
+  /// Reads the next records of any bucket. The batch grows until another bucket appears.
   Status list_across_slots() {
     auto page = scan_round_damage(store_, {.first = place_, .slot_end = slot_end_},
                                   limit_.at_most(stride_));
@@ -105,7 +107,7 @@ class Lister {
       }
     }
     if (page->has_damage) {
-      // It may be another bucket's. The next step asks that slot for this bucket alone.
+      // The corrupt record may be in another bucket. The next step reads only this bucket there.
       has_met_other_buckets_ = true;
       place_ = std::max(place_, begin_of_slot(*damaged_nearby_));
     } else {
@@ -137,14 +139,14 @@ class Lister {
     const bool is_known = std::any_of(names_.begin(), names_.end(),
                                       [name](const ListedName& each) { return each.name == name; });
     if (is_wanted && !is_known && shown->is_shown) names_.push_back({Bytes(name)});
-    // Behind a deleted key, the bucket may have another one.
+    // A live key of the bucket may follow a deleted one.
     const bool is_told = !is_wanted || is_known || shown->is_shown;
     place_ = is_told ? end_of_bucket(name, shown->parts.slot) : next->front().first + '\0';
     return {};
   }
 
-  /// The first record from `place_` on. None: `place_` is behind what was found empty. Errors:
-  /// corruption of that record, in the slot damaged(), which may lie far behind this page.
+  /// The first record from `place_` on. If there is none, `place_` skips the empty range. Errors:
+  /// corruption of that record, in the slot damaged(), which may lie far beyond this page.
   Result<std::vector<ScanLimit::Record>> next_record() {
     auto found = scan_round_damage(store_, {.first = place_, .slot_end = slot_end_}, 1);
     if (!found) return fail(found.error());
@@ -173,7 +175,7 @@ class Lister {
   const std::uint32_t slot_end_;
   const WallTime wall_;
   Bytes place_;
-  /// The slot of what was looked at last.
+  /// The slot of the last record examined.
   std::uint32_t looked_at_ = 0;
   std::optional<std::uint32_t> damaged_nearby_;
   ScanLimit limit_;
@@ -191,14 +193,7 @@ bool has_slots(const ReplicaScan& request) {
 
 }  // namespace
 
-void ScanCoordinator::handle_message(Now now, const Origin& from, const ReplicaScan& request,
-                                     Outbox& out) {
-  auto page = make_page(now, request);
-  if (!page) return out.answer(from, ReplicaError{page.error()});
-  out.answer(from, std::move(*page));
-}
-
-Result<ReplicaScanPage> ScanCoordinator::make_page(Now now, const ReplicaScan& request) {
+Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& request) {
   const std::uint32_t first = slot_of_place(request.question.from);
   if (!has_slots(request)) {
     return fail(ErrorCode::invalid_argument, "there are no such slots to scan");
@@ -224,11 +219,11 @@ Result<ReplicaScanPage> ScanCoordinator::make_page(Now now, const ReplicaScan& r
   return page;
 }
 
-std::optional<ReadAhead> ScanCoordinator::reads_of(Now now, const Message& message) const {
+std::optional<ReadAhead> ScanReplica::reads_of(Now now, const Message& message) const {
   const auto* asked = std::get_if<ScanRequest>(&message.body);
   const auto* passed_on = std::get_if<ReplicaScan>(&message.body);
   if (asked == nullptr && passed_on == nullptr) return std::nullopt;
-  // Where a coordinator's own page ends is not chosen yet.
+  // The coordinator has not yet chosen the end of its own page.
   ReplicaScan request =
       passed_on != nullptr ? *passed_on : ReplicaScan{{}, asked->question, kSlotCount};
   if (request.question.from.empty()) request.question.from = begin_of_slot(0);

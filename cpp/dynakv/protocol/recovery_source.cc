@@ -1,17 +1,17 @@
-// The other half of a Recovery: the pages that a source makes for the node that asks.
+#include "dynakv/protocol/recovery_source.h"
+
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/recovery.h"
 #include "dynakv/protocol/store_keys.h"
 
 namespace dynakv {
 namespace {
 
-/// Stretches of slots that are scanned for one page: many of them may be empty.
-constexpr std::size_t kStretchesMax = 256;
+/// Slot ranges scanned for one page; many of them may be empty.
+constexpr std::size_t kRecoveryRangesMax = 256;
 
-/// The first store key at or behind the cursor.
+/// The first store key at or after the cursor.
 Bytes store_key_at(const ObjectCursor& cursor) {
   if (cursor.key.empty()) return begin_of_slot(cursor.slot);
   return object_key({cursor.bucket, cursor.key}) + '\0';
@@ -19,82 +19,84 @@ Bytes store_key_at(const ObjectCursor& cursor) {
 
 }  // namespace
 
-std::size_t Recovery::page_bytes(Now now) const {
+std::size_t RecoverySource::page_bytes(Now now) const {
   return foreground_.is_busy(now.steady) ? std::min(options_.page_bytes, options_.busy_page_bytes)
                                          : options_.page_bytes;
 }
 
-void Recovery::handle_message(Now now, const Origin& from, const RecoveryRequest& request,
-                              Outbox& out) {
-  auto page = make_page(from.node, request, page_bytes(now));
-  if (!page) return out.answer(from, ReplicaError{page.error()});
-  out.answer(from, std::move(*page));
+void RecoverySource::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  const Origin origin{from, message.id};
+  auto page = make_page(from, std::get<RecoveryRequest>(message.body), page_bytes(now));
+  if (!page) return out.answer(origin, ReplicaError{page.error()});
+  out.answer(origin, std::move(*page));
 }
 
-std::optional<ReadAhead> Recovery::reads_of(Now now, const NodeId& from,
-                                            const RecoveryRequest& request) const {
+std::optional<ReadAhead> RecoverySource::reads_of(Now now, const NodeId& from,
+                                                  const RecoveryRequest& request) const {
   if (!view_.has_layout()) return std::nullopt;
-  const auto wished = wished_by(from, request);
-  if (!wished) return std::nullopt;
+  const auto wanted = slots_to_send(from, request);
+  if (!wanted) return std::nullopt;
   std::vector<KeyRange> ranges;
-  for (const auto& [begin, end] : ranges_of(*wished, request.from.slot)) {
+  for (const auto& [begin, end] : ranges_of(*wanted, request.from.slot)) {
     const bool is_in_slot = begin == request.from.slot;
     ranges.push_back(
         {is_in_slot ? store_key_at(request.from) : begin_of_slot(begin), begin_of_slot(end)});
-    if (ranges.size() == kStretchesMax) break;
+    if (ranges.size() == kRecoveryRangesMax) break;
   }
   if (ranges.empty()) return std::nullopt;
   return reads_of_ranges(std::move(ranges), {options_.scan_count, page_bytes(now)});
 }
 
-Result<SlotSet> Recovery::wished_by(const NodeId& requester, const RecoveryRequest& request) const {
+Result<SlotSet> RecoverySource::slots_to_send(const NodeId& requester,
+                                              const RecoveryRequest& request) const {
   const auto asked = set_of(request.slots);
   if (!asked) return fail(asked.error());
   if (request.slots.empty() || request.from.slot >= request.slots.back().end) {
     return fail(ErrorCode::invalid_argument, "nothing is asked for");
   }
-  SlotSet wished = request.only_whole ? *asked & ~incomplete_here() : *asked;
+  SlotSet wanted = request.only_whole ? *asked & ~incomplete_here() : *asked;
   const SharedObjects shared(view_, identity_.id(), requester);
-  // What is surely empty need not be looked at on the disk, again and again while others are away.
-  SlotSet maybe_empty = wished & trees_.sure_slots();
+  // Skip slots known to be empty: requests for them repeat while other owners are down.
+  SlotSet maybe_empty = wanted & trees_.sure_slots();
   for (const auto& [slot, digest] : request.known) {
     if (slot >= kSlotCount) return fail(ErrorCode::invalid_argument, "no such slot");
     const auto own = trees_.sure_digest_of(static_cast<Slot>(slot), shared);
-    if (own == digest || own == 0) wished.reset(slot);
+    if (own == digest || own == 0) wanted.reset(slot);
     maybe_empty.reset(slot);
   }
   for (std::uint32_t slot = next_slot(maybe_empty, 0); slot < kSlotCount;
        slot = next_slot(maybe_empty, slot + 1)) {
-    if (trees_.sure_digest_of(static_cast<Slot>(slot), shared) == 0) wished.reset(slot);
+    if (trees_.sure_digest_of(static_cast<Slot>(slot), shared) == 0) wanted.reset(slot);
   }
-  return wished;
+  return wanted;
 }
 
-Result<RecoveryPage> Recovery::make_page(const NodeId& requester, const RecoveryRequest& request,
-                                         std::size_t bytes_max) {
-  const auto wished = wished_by(requester, request);
-  if (!wished) return fail(wished.error());
-  const SlotSet unwished = ~*wished;
+Result<RecoveryPage> RecoverySource::make_page(const NodeId& requester,
+                                               const RecoveryRequest& request,
+                                               std::size_t bytes_max) {
+  const auto wanted = slots_to_send(requester, request);
+  if (!wanted) return fail(wanted.error());
+  const SlotSet excluded = ~*wanted;
   const std::uint32_t end = request.slots.back().end;
   RecoveryPage page;
   page.next = request.from;
   std::size_t bytes = 0;
   std::size_t looked_at = 0;
-  for (std::size_t stretches = 0; stretches < kStretchesMax; ++stretches) {
+  for (std::size_t scans = 0; scans < kRecoveryRangesMax; ++scans) {
     if (looked_at >= options_.scan_count || bytes >= bytes_max) break;
-    const std::uint32_t slot = next_slot(*wished, page.next.slot);
+    const std::uint32_t slot = next_slot(*wanted, page.next.slot);
     if (slot != page.next.slot) page.next = {.slot = static_cast<std::uint16_t>(slot)};
     if (slot >= end) break;
     const ScanLimit limit(options_.scan_count - looked_at, bytes_max - bytes);
-    const ScanStart start{.first = store_key_at(page.next), .slot_end = next_slot(unwished, slot)};
+    const ScanStart start{.first = store_key_at(page.next), .slot_end = next_slot(excluded, slot)};
     auto scanned = scan_round_damage(store_, start, limit);
     if (!scanned) return fail(scanned.error());
     looked_at += scanned->records.size();
     const ObjectCursor behind{.slot = static_cast<std::uint16_t>(slot_of_place(scanned->next))};
     const bool is_through = scanned->is_last || scanned->has_damage;
-    // Also where nobody asked for that slot.
+    // Record the corruption even if its slot was not requested.
     if (scanned->has_damage) objects_.note_damage(static_cast<Slot>(behind.slot - 1));
-    if (!add_records({requester, *wished, bytes_max}, std::move(*scanned), page, bytes)) continue;
+    if (!add_records({requester, *wanted, bytes_max}, std::move(*scanned), page, bytes)) continue;
     if (is_through) page.next = behind;
   }
   if (page.next.slot >= end) page.next = {.slot = static_cast<std::uint16_t>(end)};
@@ -112,29 +114,29 @@ Result<RecoveryPage> Recovery::make_page(const NodeId& requester, const Recovery
   return page;
 }
 
-void Recovery::leave_out(Slot damaged, RecoveryPage& page) {
+void RecoverySource::skip_slot(Slot damaged, RecoveryPage& page) {
   objects_.note_damage(damaged);
   page.next = {.slot = static_cast<std::uint16_t>(to_number(damaged) + 1u)};
 }
 
-bool Recovery::add_records(const Wish& wish, ScannedPage&& scanned, RecoveryPage& page,
-                           std::size_t& bytes) {
+bool RecoverySource::add_records(const PageFilter& filter, ScannedPage&& scanned,
+                                 RecoveryPage& page, std::size_t& bytes) {
   const int n_max = view_.layout().copies_max();
   for (auto& [store_key, object] : scanned.records) {
-    if (bytes >= wish.bytes_max) return false;
+    if (bytes >= filter.bytes_max) return false;
     const auto parts = parse_object_key(store_key);
     if (!parts) {
-      leave_out(static_cast<Slot>(slot_of_place(store_key)), page);
+      skip_slot(static_cast<Slot>(slot_of_place(store_key)), page);
       return false;
     }
     const std::uint32_t slot = to_number(parts->slot);
-    if (!wish.slots[slot] || !view_.ring().owns(wish.requester, parts->slot, n_max)) {
-      page.next = {.slot = static_cast<std::uint16_t>(next_slot(wish.slots, slot + 1))};
+    if (!filter.slots[slot] || !view_.ring().owns(filter.requester, parts->slot, n_max)) {
+      page.next = {.slot = static_cast<std::uint16_t>(next_slot(filter.slots, slot + 1))};
       return false;
     }
     page.next = {static_cast<std::uint16_t>(slot), Bytes(parts->bucket), Bytes(parts->key)};
     const int copies = view_.layout().copies_of(parts->bucket);
-    if (!view_.ring().owns(wish.requester, parts->slot, copies)) continue;
+    if (!view_.ring().owns(filter.requester, parts->slot, copies)) continue;
     bytes += store_key.size() + object.size();
     page.records.push_back({Bytes(parts->bucket), Bytes(parts->key), std::move(object)});
   }
