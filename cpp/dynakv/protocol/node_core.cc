@@ -201,17 +201,7 @@ void NodeCore::handle_refusal(Now now, const Refusal& refusal, Outbox& out) {
   parts_->follow(now, out);
 }
 
-std::optional<ReadAhead> NodeCore::reads_of(Now now, const NodeId& from,
-                                            const Message& message) const {
-  const auto* request = std::get_if<RecoveryRequest>(&message.body);
-  if (request != nullptr) return parts_->recovery_source.reads_of(now, from, *request);
-  const auto* status = std::get_if<StatusRequest>(&message.body);
-  if (status != nullptr && status->key.empty() && !status->bucket.empty()) {
-    return ReadAhead{
-        [bucket = status->bucket](Scanner& store) { (void)has_objects_of(store, bucket); }};
-  }
-  return parts_->scan_replica.reads_of(now, message);
-}
+ReadPrefetcher& NodeCore::prefetcher() { return parts_->prefetcher; }
 
 void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
   Parts& p = *parts_;

@@ -22,7 +22,7 @@
 #include "dynakv/domain/membership.h"
 #include "dynakv/protocol/node_core_options.h"
 #include "dynakv/protocol/outbox.h"
-#include "dynakv/protocol/recent_objects.h"
+#include "dynakv/protocol/read_prefetcher.h"
 #include "dynakv/protocol/start_evidence.h"
 #include "dynakv/protocol/store.h"
 
@@ -96,17 +96,8 @@ class NodeCore {
   void note_waiting_bytes(std::size_t bytes);
   /// Those, and what the core itself holds for requests under way.
   std::size_t in_flight_bytes() const;
-  /// What the store should read before the message is handed in, if that is worth a wait.
-  std::optional<ReadAhead> reads_of(Now now, const NodeId& from, const Message& message) const;
-  /// Whether the message reads one object that is not in memory. Its key in the store is then
-  /// `store_key`.
-  bool needs_object(const Message& message, Bytes& store_key) const;
-  /// These will soon be handed in: what they look up is looked up together.
-  void expect(std::span<const Message> messages);
-  void expect(const MultiGet& request);
-  bool has_in_memory(const KeyRef& key) const;
-  /// See ObjectTable::look_for().
-  Whereabouts look_for(const KeyRef& key);
+  /// Predicts the reads of messages that will be handled next.
+  ReadPrefetcher& prefetcher();
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out);
   void handle_timer(Now now, TimerId timer, Outbox& out);
 
@@ -143,9 +134,6 @@ class NodeCore {
   std::map<std::string, std::uint64_t> counters() const;
 
  private:
-  /// The processor fetches what is known of the slot, as far as this message needs it.
-  void expect_slot(const Body& body, Slot slot) const;
-
   struct Parts;
   std::unique_ptr<Parts> parts_;
 };

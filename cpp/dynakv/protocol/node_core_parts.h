@@ -261,6 +261,15 @@ struct NodeCore::Parts {
       .options = options.protocol.reaping,
   });
 
+  ReadPrefetcher prefetcher{{
+      .view = view,
+      .actors = actors,
+      .trees = trees,
+      .objects = objects,
+      .recovery = recovery_source,
+      .scans = scan_replica,
+  }};
+
   std::vector<const Machine*> with_requests;
   std::map<TimerKind, Machine*> by_timer;
   std::array<Machine*, 256> by_waiter{};

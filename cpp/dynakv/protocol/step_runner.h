@@ -11,18 +11,17 @@
 // after kRoomRetryPause at the latest; the effects of its steps wait for it (I22). Invariant 3:
 // timers are effects: a core that set one does not see it fire before its step is released.
 // Invariant 4: no Hello speaks of a step that could still be lost. Source: DESIGN §3, "The step
-// contract". Invariant 5: a message whose reads wait for the disk is handed in when they have
-// ended, in a later step: to the core it is one that came later. Others go past it.
+// contract".
 //
-// Threads: one strand; the store's sync() may run elsewhere between begin_sync() and end_sync(),
-// finish_reads() between begin_reads() and end_reads(), and fetch() at any time.
+// Messages reach the core through a ReadScheduler, which holds back those that would block on the
+// disk.
+//
+// Threads: one strand; the store's sync() may run elsewhere between begin_sync() and end_sync().
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <functional>
-#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -31,16 +30,12 @@
 #include "dynakv/protocol/effect_queue.h"
 #include "dynakv/protocol/handshake.h"
 #include "dynakv/protocol/node_core.h"
+#include "dynakv/protocol/read_scheduler.h"
 
 namespace dynakv {
 
 /// Pause before a batch or a sync that met a full disk is tried again.
 inline constexpr Duration kRoomRetryPause = milliseconds(200);
-/// Objects that messages may wait for. The next one reads its object from the disk at once, and so
-/// holds up whoever sends more.
-inline constexpr std::size_t kFetchCountMax = 4096;
-/// Of gets that came together, so many wait for the disk together: each waits for the slowest.
-inline constexpr std::size_t kFetchTogetherMax = 16;
 
 struct StepCounters {
   std::uint64_t steps = 0;
@@ -58,10 +53,12 @@ class StepRunner final : public Greeter {
   Status start(Now now, const StartEvidence& evidence);
 
   /// These will be the next inputs. Only speed depends on it.
-  void expect(std::span<const Message> messages) { core_.expect(messages); }
+  void expect(std::span<const Message> messages) { reads_.prefetch(messages); }
 
   // Inputs. Each belongs to the step that is under way, and begins one where there is none.
-  void handle_message(Now now, const NodeId& from, Message&& message);
+  void handle_message(Now now, const NodeId& from, Message&& message) {
+    reads_.submit(step_at(now), from, std::move(message));
+  }
   void handle_peer_up(Now now, const Hello& hello);
   void handle_peer_down(Now now, const NodeId& peer);
   void handle_refusal(Now now, const Refusal& refusal);
@@ -84,21 +81,12 @@ class StepRunner final : public Greeter {
   /// process must end.
   Status end_step(Now now);
 
-  /// True when the store should read ahead now. REQUIRES: the driver then lets it finish_reads(),
-  /// and calls end_reads().
-  bool begin_reads();
-  /// Hands in the messages that waited for that.
-  void end_reads(Now now);
-
-  /// The objects that a message waits for, by their keys in the store: one at least.
-  struct Fetch {
-    std::uint64_t id = 0;
-    std::vector<Bytes> keys;
-  };
-  /// The next one that the driver is to fetch() from the store, on any thread.
-  std::optional<Fetch> take_fetch();
-  /// Hands in the message that waited for it, unless its sender has gone.
-  void end_fetch(Now now, std::uint64_t id);
+  // The driver's side of disk reads: see ReadScheduler.
+  using Fetch = ReadScheduler::Fetch;
+  bool begin_reads() { return reads_.begin_reads(); }
+  void end_reads(Now now) { reads_.end_reads(step_at(now)); }
+  std::optional<Fetch> take_fetch() { return reads_.take_fetch(); }
+  void end_fetch(Now now, std::uint64_t id) { reads_.end_fetch(step_at(now), id); }
 
   /// True when a sync should begin now; it must cover all that is written. REQUIRES: the driver
   /// then syncs the store and calls end_sync().
@@ -127,7 +115,7 @@ class StepRunner final : public Greeter {
 
   /// The process is to end soon: see NodeCore::begin_stop().
   void begin_stop() { core_.begin_stop(); }
-  bool is_settled() const { return fetching_.empty() && core_.is_settled(); }
+  bool is_settled() const { return !reads_.has_fetches() && core_.is_settled(); }
   /// Ends the process cleanly: all is durable then, and all effects are released. Takes the place
   /// of a sync that is under way. REQUIRES: nothing else syncs the store. Errors: disk_full,
   /// storage.
@@ -151,24 +139,9 @@ class StepRunner final : public Greeter {
   const StepCounters& counters() const { return counters_; }
 
  private:
-  struct Unread {
-    NodeId from;
-    Message message;
-    std::size_t bytes = 0;
-    std::size_t object_count = 0;
-  };
-  /// How gets that came together wait for the disk.
-  enum class ColdGets : std::uint8_t { together, alone };
-
-  /// What the message is to wait for.
-  std::vector<Bytes> slow_objects_of(const Message& message);
-  std::vector<Bytes> slow_objects_of(const ReplicaMultiGet& request);
-  /// Hands in those whose objects are in memory, and lets the others wait.
-  void handle_gets(Now now, const NodeId& from, MultiGet&& request, ColdGets cold_gets);
-  void wait_for(std::vector<Bytes> keys, const NodeId& from, Message&& message);
-  void end_wait(const Unread& unread);
-  void hand_in(Now now, const NodeId& from, Message&& message);
-  std::size_t waiting_bytes();
+  ReadScheduler::Step step_at(Now now) {
+    return {now, out_, driver_bytes_ + queue_.bytes(), step_is_open_};
+  }
   /// The last batch that effects need not wait for.
   std::uint64_t durable() const;
   void wait_for_room(Now now);
@@ -177,19 +150,10 @@ class StepRunner final : public Greeter {
   DurableStore& store_;
   const bool effects_wait_for_sync_;
   NodeCore core_;
+  ReadScheduler reads_{core_, store_};
   Outbox out_;
   std::size_t driver_bytes_ = 0;
   bool step_is_open_ = false;
-  /// Messages that the store is to read for, and how many of them it reads for now.
-  std::deque<std::pair<NodeId, Message>> unread_;
-  std::optional<std::size_t> reading_count_;
-  /// Messages that wait for an object, by Fetch::id, and those that take_fetch() has not given yet.
-  std::map<std::uint64_t, Unread> fetching_;
-  std::deque<Fetch> unfetched_;
-  std::uint64_t fetch_count_ = 0;
-  std::size_t fetching_bytes_ = 0;
-  std::size_t fetching_object_count_ = 0;
-  Bytes object_key_;
   std::vector<Waiter> waiters_;
   EffectQueue queue_;
   TimerQueue<TimerId> timers_;

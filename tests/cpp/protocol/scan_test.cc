@@ -214,7 +214,11 @@ class ScanOfOneOwner : public ::testing::Test {
   Answer ask(Body question) {
     Message message{RequestId{}, std::move(question)};
     store_->ranges.clear();
-    cluster_.core(0).reads_of(cluster_.now, cluster_.id(1), message).value().rehearse(*store_);
+    cluster_.core(0)
+        .prefetcher()
+        .reads_of(cluster_.now, cluster_.id(1), message)
+        .value()
+        .rehearse(*store_);
     const auto rehearsed = std::exchange(store_->ranges, {});
     for (std::size_t i = 1; i < rehearsed.size(); ++i) {
       EXPECT_LE(rehearsed[i - 1].second, rehearsed[i].first) << "a record is handed out once";

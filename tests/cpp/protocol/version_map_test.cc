@@ -71,7 +71,7 @@ class LargePuts : public ::testing::Test {
   /// Whether a driver must fetch the object first.
   bool needs_object(Body body) {
     Bytes store_key;
-    return cluster_.core(0).needs_object({{}, std::move(body)}, store_key);
+    return cluster_.core(0).prefetcher().needs_object({{}, std::move(body)}, store_key);
   }
 
   CoreCluster cluster_{3};

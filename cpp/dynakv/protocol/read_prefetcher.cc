@@ -1,18 +1,24 @@
-// What messages will look up, for a driver that prepares for it before it hands them in.
+#include "dynakv/protocol/read_prefetcher.h"
+
 #include <optional>
 #include <type_traits>
 #include <vector>
 
 #include "dynakv/domain/object_format.h"
-#include "dynakv/protocol/node_core.h"
-#include "dynakv/protocol/node_core_parts.h"
+#include "dynakv/protocol/actor_table.h"
+#include "dynakv/protocol/cluster_view.h"
+#include "dynakv/protocol/merkle_trees.h"
+#include "dynakv/protocol/object_table.h"
+#include "dynakv/protocol/recovery_source.h"
+#include "dynakv/protocol/scan_replica.h"
 #include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/store_scan.h"
 #include "dynakv/protocol/write_event.h"
 
 namespace dynakv {
 namespace {
 
-/// The key of the object that the receiver of this reads, or joins something into.
+/// The key of the object that the message reads or merges into.
 std::optional<KeyRef> object_read_by(const Body& body) {
   return std::visit(
       [](const auto& message) -> std::optional<KeyRef> {
@@ -45,53 +51,63 @@ bool needs_only_version(const Body& body, const KeyRef& key, const ObjectTable& 
 
 }  // namespace
 
-void NodeCore::expect_slot(const Body& body, Slot slot) const {
-  parts_->view.expect(slot);
+void ReadPrefetcher::prefetch_slot(const Body& body, Slot slot) const {
+  view_.expect(slot);
   if (std::holds_alternative<WriteRequest>(body) || std::holds_alternative<ReplicaPut>(body)) {
-    parts_->actors.expect(slot);
-    parts_->trees.expect(slot);
+    actors_.expect(slot);
+    trees_.expect(slot);
   }
 }
 
-bool NodeCore::needs_object(const Message& message, Bytes& store_key) const {
+bool ReadPrefetcher::needs_object(const Message& message, Bytes& store_key) const {
   const auto key = object_read_by(message.body);
   if (!key) return false;
-  expect_slot(message.body, key->slot());  // it waits for memory together with the lookup below
+  prefetch_slot(message.body, key->slot());  // overlaps with the cache miss of the next lookup
   if (has_in_memory(*key)) return false;
-  const ObjectTable& objects = parts_->objects;
-  if (needs_only_version(message.body, *key, objects)) return false;
+  if (needs_only_version(message.body, *key, objects_)) return false;
   write_object_key(*key, store_key);
   return true;
 }
 
-void NodeCore::expect(std::span<const Message> messages) {
-  ObjectTable& objects = parts_->objects;
+void ReadPrefetcher::prefetch(std::span<const Message> messages) {
   std::vector<KeyRef> keys;
   for (const Message& message : messages) {
     const auto key = object_read_by(message.body);
     if (!key) continue;
-    expect_slot(message.body, key->slot());
-    if (needs_only_version(message.body, *key, objects)) continue;
+    prefetch_slot(message.body, key->slot());
+    if (needs_only_version(message.body, *key, objects_)) continue;
     if (keys.empty()) keys.reserve(messages.size());
     keys.push_back(*key);
   }
-  if (!keys.empty()) objects.expect(keys);
+  if (!keys.empty()) objects_.expect(keys);
 }
 
-void NodeCore::expect(const MultiGet& request) {
+void ReadPrefetcher::prefetch(const MultiGet& request) {
   std::vector<KeyRef> keys;
   keys.reserve(request.gets.size());
   for (const SingleGet& get : request.gets) keys.emplace_back(request.terms.head.bucket, get.key);
-  parts_->objects.expect(keys);
+  objects_.expect(keys);
 }
 
-bool NodeCore::has_in_memory(const KeyRef& key) const {
-  return parts_->objects.recent(key) != nullptr;
+bool ReadPrefetcher::has_in_memory(const KeyRef& key) const {
+  return objects_.recent(key) != nullptr;
 }
 
-Whereabouts NodeCore::look_for(const KeyRef& key) {
-  parts_->view.expect(key.slot());
-  return parts_->objects.look_for(key);
+Whereabouts ReadPrefetcher::look_for(const KeyRef& key) {
+  view_.expect(key.slot());
+  return objects_.look_for(key);
+}
+
+std::optional<ReadAhead> ReadPrefetcher::reads_of(Now now, const NodeId& from,
+                                                  const Message& message) const {
+  const auto* request = std::get_if<RecoveryRequest>(&message.body);
+  if (request != nullptr) return recovery_.reads_of(now, from, *request);
+  const auto* status = std::get_if<StatusRequest>(&message.body);
+  if (status != nullptr && status->key.empty() && !status->bucket.empty()) {
+    return ReadAhead{
+        [bucket = status->bucket](Scanner& store) { (void)has_objects_of(store, bucket); }};
+  }
+  return scans_.reads_of(now, message);
 }
 
 }  // namespace dynakv
