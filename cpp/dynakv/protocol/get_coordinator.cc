@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/domain/object_format.h"
+#include "dynakv/protocol/canary.h"
 #include "dynakv/protocol/cluster_view.h"
 #include "dynakv/protocol/request_error.h"
 #include "dynakv/protocol/request_parameters.h"
@@ -218,7 +219,7 @@ void GetCoordinator::handle_message(Now now, const Origin& from, ReplicaGetReply
   Flight& flight = at->second;
   if (flight.is_settled) return;
   if (!flight.phase.is_asked(from.node)) {
-    flight.others_have[from.node] = reply.digest;
+    flight.repairs.note_other_owner(from.node, reply.digest);
     return advance(now, at, out);
   }
   if (reply.is_incomplete) {
@@ -239,12 +240,12 @@ void GetCoordinator::handle_message(Now now, const Origin& from, ReplicaGetReply
 void GetCoordinator::handle_message(Now now, const Origin& from, const ReplicaPutReply& reply,
                                     Outbox& out) {
   const auto at = in_flight_.find(from.request);
-  if (at == in_flight_.end() || !at->second.was_repaired(from.node)) return;
+  if (at == in_flight_.end() || !at->second.repairs.was_sent_to(from.node)) return;
   identity_.peers().hear(from.node, reply.progress);
   if (at->second.stage != Stage::repairing) return end_repair(at, from.node);
-  std::erase(at->second.repairs_under_way, from.node);
+  at->second.repairs.note_finished(from.node);
   at->second.explain.note(now.steady, ExplainKind::repaired, from.node);
-  add_holder(at->second, from.node);
+  at->second.repairs.note_holder(from.node);
   continue_repairing(now, at, out);
 }
 
@@ -256,7 +257,7 @@ void GetCoordinator::handle_message(Now now, const Origin& from, const ReplicaEr
   // The read begins again when this node has the owner's layout.
   if (error.error.code == ErrorCode::stale_layout) return;
   if (at->second.is_settled) return end_repair(at, from.node);
-  std::erase(at->second.repairs_under_way, from.node);
+  at->second.repairs.note_finished(from.node);
   at->second.phase.add_failure(from.node, error.error.code);
   at->second.explain.note(now.steady, ExplainKind::failed, from.node);
   advance(now, at, out);
@@ -317,7 +318,7 @@ void GetCoordinator::ask_late_owners(Flights::iterator at, Outbox& out) {
   if (!flight.is_settled) {
     return out.send(flight.phase.owners_pending(), id, ReplicaGet{flight.envelope(), true});
   }
-  out.send(flight.repairs_under_way, id,
+  out.send(flight.repairs.unacknowledged(), id,
            ReplicaPut{flight.envelope(), flight.phase.joined_encoded(), {}, identity_.progress()});
 }
 
@@ -352,7 +353,7 @@ void GetCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
 
 void GetCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
-  set_bytes(flight, flight.phase.bytes() + flight.shown.size() +
+  set_bytes(flight, flight.phase.bytes() + flight.repairs.shown().size() +
                         (flight.reply ? flight.reply->object.size() : 0));
   if (flight.stage == Stage::repairing) return continue_repairing(now, at, out);
   if (flight.stage == Stage::reading) {
@@ -442,6 +443,92 @@ void GetCoordinator::forget(Flights::iterator at) {
   set_bytes(at->second, 0);
   deadlines_.remove(at->second.wake_at, at->first);
   in_flight_.erase(at);
+}
+
+void GetCoordinator::repair(Now now, Flights::iterator at, Outbox& out) {
+  Flight& flight = at->second;
+  if (flight.repair == ReadRepair::off) return;
+  // Hints that were read are in the join too, so agreement among owners alone is not enough.
+  if (flight.phase.is_unanimous()) return;
+  const Bytes object = flight.phase.joined_encoded();
+  send_repair(now, at, {flight.repairs.plan_background(flight.phase, object), object}, out);
+}
+
+void GetCoordinator::note_planned_repair(Now now, Flight& flight) {
+  if (!flight.explain.is_on() || flight.repair == ReadRepair::off) return;
+  if (flight.phase.is_unanimous()) return;
+  const Hash128 digest = digest_of_object(flight.phase.joined_encoded());
+  for (const NodeId& owner : flight.phase.owners_behind(digest)) {
+    flight.explain.note(now.steady, ExplainKind::repair_planned, owner);
+  }
+}
+
+void GetCoordinator::send_repair(Now now, Flights::iterator at, Repair repair, Outbox& out) {
+  auto& [id, flight] = *at;
+  auto& [owners, object] = repair;
+  repaired_count_ += owners.size();
+  sometimes(Sometimes::read_repaired, !owners.empty());
+  const auto self = std::find(owners.begin(), owners.end(), identity_.id());
+  if (self != owners.end()) {
+    owners.erase(self);
+    // A copy that cannot be read or written stays as it is, and does not count as a holder.
+    const auto merged = objects_.merge(flight.key_ref(), flight.route.bucket.kind, object);
+    flight.repairs.note_local_repair(identity_.id(), merged.has_value());
+  }
+  for (const NodeId& owner : owners) {
+    flight.explain.note(now.steady, ExplainKind::repair_sent, owner);
+    flight.repairs.note_sent(owner);
+  }
+  out.send(owners, id, ReplicaPut{flight.envelope(), object, {}, identity_.progress()});
+}
+
+void GetCoordinator::repair_again(Flights::iterator at, const NodeId& owner, std::uint64_t epoch,
+                                  Outbox& out) {
+  auto& [id, flight] = *at;
+  if (!flight.repairs.was_sent_to(owner)) return;
+  sometimes(Sometimes::read_repair_passed_fence_again);
+  // No round takes a key that is being read here, so none forgot it under the owner's epoch.
+  fence_.follow(epoch);
+  flight.route.layout.reap_epoch = fence_.epoch();
+  const Bytes object =
+      flight.stage == Stage::repairing ? flight.repairs.shown() : flight.phase.joined_encoded();
+  out.send(owner, id, ReplicaPut{flight.envelope(), object, {}, identity_.progress()});
+}
+
+void GetCoordinator::end_repair(Flights::iterator at, const NodeId& owner) {
+  at->second.repairs.note_finished(owner);
+  if (at->second.is_settled && at->second.repairs.unacknowledged().empty()) forget(at);
+}
+
+void GetCoordinator::settle(Now now, Flights::iterator at, Outbox& out) {
+  Flight& flight = at->second;
+  if (!flight.is_settled) repair(now, at, out);
+  if (flight.is_settled || flight.repairs.unacknowledged().empty()) return forget(at);
+  flight.is_settled = true;
+  deadlines_.remove(flight.wake_at, at->first);
+  flight.wake_at = now.steady + options_.hint_timeout;
+  deadlines_.add(flight.wake_at, at->first, out);
+}
+
+// The reply is made now: it names the nodes whose answers are in it. An owner that answers while
+// others are repaired may bring more; this read does not show that, and does not claim to.
+void GetCoordinator::begin_repairing(Now now, Flights::iterator at, Outbox& out) {
+  Flight& flight = at->second;
+  flight.stage = Stage::repairing;
+  flight.reply = std::make_unique<GetReply>(make_reply(now, flight));
+  flight.repairs.begin_blocking(flight.phase.joined_encoded());
+  continue_repairing(now, at, out);
+}
+
+void GetCoordinator::continue_repairing(Now now, Flights::iterator at, Outbox& out) {
+  Flight& flight = at->second;
+  std::vector<NodeId> lacking = flight.repairs.plan_blocking(flight.phase);
+  if (!lacking.empty()) send_repair(now, at, {std::move(lacking), flight.repairs.shown()}, out);
+  const QuorumGroups groups = flight.route.groups_that_meet(flight.r, identity_.id());
+  if (!flight.repairs.is_held_by(groups) && !canary(Canary::blocking_repair_skipped)) return;
+  sometimes(Sometimes::read_waited_for_repair, flight.repairs.has_sent_any());
+  reply(now, flight, out);
+  forget_if_done(now, at, out);
 }
 
 }  // namespace dynakv

@@ -14,7 +14,6 @@
 // different ones. Invariant 4: owners that agree are sent nothing (I19).
 #pragma once
 
-#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -28,6 +27,7 @@
 #include "dynakv/protocol/options.h"
 #include "dynakv/protocol/reachability.h"
 #include "dynakv/protocol/read_phase.h"
+#include "dynakv/protocol/read_repair.h"
 #include "dynakv/protocol/reap_fence.h"
 #include "dynakv/protocol/route.h"
 
@@ -99,17 +99,10 @@ class GetCoordinator final : public Machine {
     ShortList<NodeId> spared;
     /// How many of the route's fallbacks have been tried.
     std::size_t fallbacks_used = 0;
-    /// While repairing: the reply, what it shows with expired values, and which nodes hold that.
+    /// While repairing: the reply that waits.
     std::unique_ptr<GetReply> reply;
-    Bytes shown;
-    Hash128 shown_digest;
-    std::vector<NodeId> holders;
-    std::vector<NodeId> sent_repair;
-    /// While the slot moves: what its other owners answered, which are not read.
-    std::map<NodeId, Hash128> others_have;
-    /// Owners that have not said yet that they took their repair.
-    std::vector<NodeId> repairs_under_way;
-    /// Replied, and nothing is left to do but to wait for these.
+    ReadRepairTracker repairs;
+    /// Replied, and nothing is left to do but to wait for the acknowledgements of repairs.
     bool is_settled = false;
     Explainer explain;
     /// Its part of in_flight().bytes.
@@ -117,9 +110,6 @@ class GetCoordinator final : public Machine {
 
     bool is_asked(const NodeId& node) const {
       return phase.is_asked(node) || (repair == ReadRepair::blocking && route.is_holder(node));
-    }
-    bool was_repaired(const NodeId& owner) const {
-      return std::find(sent_repair.begin(), sent_repair.end(), owner) != sent_repair.end();
     }
     KeyRef key_ref() const { return route.key_in(request.head.bucket, request.head.key); }
     /// What messages about the key begin with.
@@ -143,9 +133,6 @@ class GetCoordinator final : public Machine {
   void advance(Now now, Flights::iterator flight, Outbox& out);
   void begin_repairing(Now now, Flights::iterator flight, Outbox& out);
   void continue_repairing(Now now, Flights::iterator flight, Outbox& out);
-  void add_holder(Flight& flight, const NodeId& owner);
-  /// Enough owners of each group hold what the reply shows.
-  bool is_held(const Flight& flight) const;
   /// Sends the join to every owner that answered with less.
   void repair(Now now, Flights::iterator flight, Outbox& out);
   /// Notes which owners are known to need that when the reply leaves.
