@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "dynakv/protocol/canary.h"
@@ -64,14 +65,14 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
     const int owners_alive = peers_.usable_count(route.owners, self);
     if (!route.is_owner(self) || owners_alive < r) return refuse({r, owners_alive}, true);
   }
+  LocalWrite local(local_needs_, route.is_holder(self));
   const RequestId flight_id = ids_.next(identity_.progress());
-  const auto at =
-      in_flight_.add(flight_id, routed.origin(), std::move(request), std::move(routed.route));
+  const auto at = in_flight_.add(flight_id, routed.origin(), std::move(request),
+                                 std::move(routed.route), std::move(local));
   Flight& flight = at->second;
   flight.deadline = now.steady + flight.request.head.time_left;
   flight.wake_at = std::min(flight.deadline, now.steady + options_.hint_timeout);
   flight.w = w;
-  flight.is_owner = flight.route.is_holder(self);
   if (flight.request.head.explain) flight.explain = begin_explain(now, self, flight.route, need);
   flight.explain.set_request(flight_id);
   if (must_read) {
@@ -131,7 +132,7 @@ void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox
     reply(now, flight, std::move(error), out);
     return forget(at);
   }
-  flight.found = std::make_unique<Object>(std::move(found));
+  flight.local.set_base(std::move(found));
   flight.reading.reset();
   store(now, at, *seen, out);
 }
@@ -159,8 +160,8 @@ void WriteCoordinator::handle_message(Now now, const Origin& from, const Replica
   Flight& flight = at->second;
   if (!flight.copies.is_asked(from.node)) return;
   identity_.peers().hear(from.node, reply.progress);
-  if (flight.is_owner) {
-    actors_.check_against(flight.route.slot(), Dot{flight.actor, reply.highest_counter});
+  if (flight.local.is_owner()) {
+    actors_.check_against(flight.route.slot(), Dot{flight.local.actor(), reply.highest_counter});
   }
   const std::size_t hints_before = flight.copies.hinted().size();
   if (!flight.copies.add_held(from.node)) return;
@@ -365,6 +366,181 @@ void WriteCoordinator::forget(Flights::iterator at) {
   set_bytes(at->second, 0);
   deadlines_.remove(at->second.wake_at, at->first);
   in_flight_.erase(at);
+}
+
+void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen, Outbox& out) {
+  Flight& flight = at->second;
+  auto encoded = flight.local.apply(now, {flight.request, flight.route, seen, flight.reply});
+  if (!encoded) {
+    reply(now, flight, refused(encoded.error()), out);
+    return forget(at);
+  }
+  // From here on the value is in the messages that carry it. A fallback keeps what it wrote.
+  set_bytes(flight, flight.local.is_owner() ? 0 : encoded->size());
+  release(flight.request.value);
+  send_copies(now, at, std::move(*encoded), out);
+}
+
+void WriteCoordinator::send_copies(Now now, Flights::iterator at, Bytes&& object, Outbox& out) {
+  Flight& flight = at->second;
+  const QuorumGroups groups = flight.route.write_groups(flight.w, identity_.id());
+  flight.copies.begin(flight.route.is_sloppy, groups);
+  if (!flight.local.is_owner() && flight.copies.is_asked(flight.local.hinted_for())) {
+    // The owner's place: the hint that this node has written.
+    flight.copies.add_failed(flight.local.hinted_for());
+    flight.copies.add_stand_in(identity_.id(), flight.local.hinted_for());
+    ++hinted_count_;
+  }
+  // Counts for nothing when the slot has moved away from here.
+  if (flight.copies.add_held(identity_.id())) {
+    flight.explain.note(now.steady,
+                        flight.local.is_owner() ? ExplainKind::acked : ExplainKind::hint_stored,
+                        identity_.id(), flight.local.hinted_for());
+  }
+  ShortList<NodeId> others;
+  for (const auto& [owner, in] : groups.members()) {
+    if (owner == identity_.id()) continue;
+    if (peers_.is_usable(owner)) {
+      others.push_back(owner);
+      flight.explain.note(now.steady, ExplainKind::sent, owner);
+    } else if (flight.copies.add_failed(owner)) {
+      flight.node_errors.push_back({owner, ErrorCode::no_nodes_available});
+      flight.explain.note(now.steady, ExplainKind::skipped, owner);
+    }
+  }
+  if (!others.empty()) send_to(others, at, std::move(object), out);
+  if (!flight.node_errors.empty()) stand_in(now, at, out);
+  advance(now, at, out);
+}
+
+void WriteCoordinator::send_to(std::span<const NodeId> owners, Flights::iterator at, Bytes&& object,
+                               Outbox& out) {
+  auto& [id, flight] = *at;
+  ReplicaPut put{flight.envelope(), std::move(object), flight.local.actor(),
+                 identity_.promise_step()};
+  const auto here = flight.route.datacenter_of(identity_.id());
+  if (!here) return out.send(owners, id, std::move(put));
+  flight.relayed.clear();
+  std::vector<NodeId> near;
+  std::map<std::uint16_t, std::vector<NodeId>> distant;
+  for (const NodeId& owner : owners) {
+    const auto there = flight.route.datacenter_of(owner);
+    (there == here ? near : distant[*there]).push_back(owner);
+  }
+  out.send(near, id, put);
+  for (auto& [datacenter, others] : distant) {
+    const NodeId relay = others.front();
+    others.erase(others.begin());
+    sometimes(Sometimes::write_was_relayed, !others.empty());
+    flight.relayed.insert(flight.relayed.end(), others.begin(), others.end());
+    if (others.empty()) {
+      out.send(relay, id, put);
+    } else {
+      out.send(relay, id, RelayedPut{put, identity_.id(), std::move(others)});
+    }
+  }
+}
+
+void WriteCoordinator::send_past_relays(Flights::iterator at, Outbox& out) {
+  const RequestId id = at->first;
+  auto& flight = at->second;
+  std::vector<NodeId> left = std::exchange(flight.relayed, {});
+  std::erase_if(
+      left, [&](const NodeId& owner) { return flight.copies.owner_awaited_at(owner) != owner; });
+  if (left.empty()) return;
+  auto object = flight.current_object();
+  if (!object) return;
+  sometimes(Sometimes::relay_was_passed_by);
+  out.send(left, id,
+           ReplicaPut{flight.envelope(), std::move(*object), flight.local.actor(),
+                      identity_.promise_step()});
+}
+
+bool WriteCoordinator::send_copies_again(Now now, Flights::iterator at, const ClusterView& view,
+                                         Outbox& out) {
+  auto object = at->second.current_object();
+  // It is damaged here, or was handed over. What waits for owners goes on as if they were silent.
+  if (!object) return false;
+  sometimes(Sometimes::write_was_sent_again);
+  // Under a new id: acknowledgements of the old layout do not count.
+  const RequestId id = ids_.next(identity_.progress());
+  deadlines_.remove(at->second.wake_at, at->first);
+  in_flight_.erase(std::exchange(at, in_flight_.add(id, std::move(at->second))));
+  Flight& flight = at->second;
+  deadlines_.add(flight.wake_at, id, out);
+  flight.explain.set_request(id);
+  flight.route = view.route_to(flight.key_ref(), flight.request.head.mode);
+  if (!flight.local.is_owner() && flight.route.is_holder(identity_.id())) {
+    // What this node kept for another one is a copy of its own now.
+    if (!flight.local.become_owner(flight.key_ref(), flight.kind(), *object)) {
+      end(now, at, out);
+      return true;
+    }
+  }
+  flight.w = w_of(flight.request, flight.route.bucket);
+  flight.fallbacks_used = 0;
+  flight.node_errors.clear();
+  send_copies(now, at, std::move(*object), out);
+  return true;
+}
+
+void WriteCoordinator::stand_in(Now now, Flights::iterator at, Outbox& out) {
+  Flight& flight = at->second;
+  for (const NodeId& owner : flight.copies.uncovered_owners()) {
+    if (send_hint(now, at, owner, out)) continue;
+    flight.copies.set_exhausted();
+    keep_hint(now, flight, owner);
+  }
+}
+
+bool WriteCoordinator::send_hint(Now now, Flights::iterator at, const NodeId& owner, Outbox& out) {
+  auto& [id, flight] = *at;
+  const NodeId fallback = next_fallback(flight);
+  if (fallback.is_nil()) return false;
+  auto object = flight.current_object();
+  if (!object) return false;
+  flight.copies.add_stand_in(fallback, owner);
+  ++hinted_count_;
+  flight.explain.note(now.steady, ExplainKind::hint_sent, fallback, owner);
+  out.send(fallback, id,
+           HintPut{flight.envelope(), owner, std::move(*object), identity_.promise_step()});
+  return true;
+}
+
+bool WriteCoordinator::send_again(Flights::iterator at, const NodeId& to, std::uint64_t reap_epoch,
+                                  Outbox& out) {
+  auto& [id, flight] = *at;
+  const NodeId owner = flight.copies.owner_awaited_at(to);
+  auto object = flight.current_object();
+  if (owner.is_nil() || !object) return false;
+  sometimes(Sometimes::write_passed_fence_again);
+  // This node holds the write, so its key cannot be reaped under an epoch that it goes to now.
+  fence_.follow(reap_epoch);
+  flight.route.layout.reap_epoch = reap_epoch;
+  const Progress step = identity_.promise_step();
+  if (owner == to) {
+    out.send(to, id, ReplicaPut{flight.envelope(), std::move(*object), flight.local.actor(), step});
+  } else {
+    out.send(to, id, HintPut{flight.envelope(), owner, std::move(*object), step});
+  }
+  return true;
+}
+
+NodeId WriteCoordinator::next_fallback(Flight& flight) const {
+  const std::vector<NodeId>& fallbacks = flight.route.fallbacks;
+  while (flight.fallbacks_used < fallbacks.size()) {
+    const NodeId& node = fallbacks[flight.fallbacks_used++];
+    if (peers_.is_usable(node) && !flight.copies.is_asked(node)) return node;
+  }
+  return {};
+}
+
+void WriteCoordinator::keep_hint(Now now, Flight& flight, const NodeId& owner) {
+  const bool is_kept = flight.local.keep_hint(now, owner, flight.key_ref(), flight.route);
+  // A hint that is refused leaves the owner to read repair and anti-entropy.
+  sometimes(Sometimes::coordinator_kept_hint, is_kept);
+  if (is_kept) ++hinted_count_;
+  flight.copies.cover(owner);
 }
 
 }  // namespace dynakv

@@ -1,13 +1,14 @@
 // The coordinator of puts and deletes (Dynamo §4.5, §4.6, DESIGN §4 and §6).
 //
-// It joins the write into its own copy, sends the finished object (never "please coordinate", B10)
-// to the other owners, and replies after W durable acknowledgements of distinct nodes. For an owner
-// that is down, or silent past the hint timeout, the next fallback keeps a hint; when there is none
-// left, the coordinator does. It stays with a write until each owner has it or some node keeps it
-// for them, and before its process ends properly (B45). An owner that is only behind, because it
-// still acknowledges earlier writes, gets the time it needs once the client has its reply. When no
-// owner can be reached at all, a fallback coordinates, and its own copy is a hint. A write with a
-// precondition first reads a quorum. Messages per put at N=3: 2 objects and 2 replies of 40 bytes.
+// It joins the write into its own copy (LocalWrite), sends the finished object (never "please
+// coordinate", B10) to the other owners, and replies after W durable acknowledgements of distinct
+// nodes. For an owner that is down, or silent past the hint timeout, the next fallback keeps a
+// hint; when there is none left, the coordinator does. It stays with a write until each owner has
+// it or some node keeps it for them, and before its process ends properly (B45). An owner that is
+// only behind, because it still acknowledges earlier writes, gets the time it needs once the client
+// has its reply. When no owner can be reached at all, a fallback coordinates, and its own copy is a
+// hint. A write with a precondition first reads a quorum. Messages per put at N=3: 2 objects and 2
+// replies of 40 bytes.
 //
 // Invariant 1: each request gets exactly one reply, at its deadline at the latest. Invariant 2: a
 // write makes at most one dot (B10, B11). Invariant 3: an error says "not applied" only when
@@ -25,6 +26,7 @@
 #include "dynakv/protocol/deadlines.h"
 #include "dynakv/protocol/hint_table.h"
 #include "dynakv/protocol/identity.h"
+#include "dynakv/protocol/local_write.h"
 #include "dynakv/protocol/machine.h"
 #include "dynakv/protocol/object_table.h"
 #include "dynakv/protocol/options.h"
@@ -53,9 +55,9 @@ class WriteCoordinator final : public Machine {
         peers_(needs.peers),
         objects_(needs.objects),
         actors_(needs.actors),
-        hints_(needs.hints),
         fence_(needs.fence),
-        options_(needs.options) {}
+        options_(needs.options),
+        local_needs_{needs.identity, needs.objects, needs.actors, needs.hints, needs.options} {}
 
   MachineInputs inputs() const override;
   /// REQUIRES: the request is valid, and this node is an owner of the key, or the quorum is sloppy
@@ -77,8 +79,8 @@ class WriteCoordinator final : public Machine {
 
  private:
   struct Flight {
-    Flight(const Origin& from, WriteRequest&& asked, Route&& way)
-        : client(from), request(std::move(asked)), route(std::move(way)) {}
+    Flight(const Origin& from, WriteRequest&& asked, Route&& way, LocalWrite&& write)
+        : client(from), request(std::move(asked)), route(std::move(way)), local(std::move(write)) {}
 
     Origin client;
     WriteRequest request;
@@ -88,31 +90,16 @@ class WriteCoordinator final : public Machine {
     /// as an owner is behind.
     Instant wake_at;
     QuorumSize w = QuorumSize::bucket_default();
-    /// The write is in this node's own copy, not in a hint.
-    bool is_owner = false;
-    /// Else: the owner for which it is kept.
-    NodeId hinted_for;
+    LocalWrite local;
     bool is_replied = false;
     /// While the precondition's quorum read goes on; nothing is stored yet.
     std::unique_ptr<ReadPhase> reading;
-    /// What that read brought. The write goes on top of it.
-    std::unique_ptr<Object> found;
     Replication copies;
     /// How many of the route's fallbacks have been tried.
     std::size_t fallbacks_used = 0;
     std::vector<NodeError> node_errors;
     /// Owners that were sent the write by way of another one.
     std::vector<NodeId> relayed;
-    ActorId actor{};
-    /// The bucket's kind when the write was applied; a later layout may give it another.
-    ObjectKind written_kind = ObjectKind::siblings;
-    /// Of a register: its stamp with this write. A copy with an older one lacks the write.
-    HybridTime stamp;
-    /// Of a delete or a merge of siblings, which have no dot to be known by: what they left.
-    std::unique_ptr<ObjectOutline> left;
-    /// The object that a fallback wrote. Its own hint may come home, and be forgotten here, before
-    /// it asks another node to stand in.
-    std::unique_ptr<Object> written;
     WriteReply reply;
     Explainer explain;
     /// Its part of in_flight().bytes.
@@ -122,6 +109,7 @@ class WriteCoordinator final : public Machine {
     /// What messages about the key begin with.
     Envelope envelope() const { return route.envelope(key_ref()); }
     ObjectKind kind() const { return route.bucket.kind; }
+    Result<Bytes> current_object() const { return local.current_object(key_ref(), route); }
   };
   using Flights = IdMap<RequestId, Flight>;
 
@@ -139,19 +127,6 @@ class WriteCoordinator final : public Machine {
   void send_past_relays(Flights::iterator flight, Outbox& out);
   /// False, and nothing is sent, when this node has the write no more.
   bool send_copies_again(Now now, Flights::iterator flight, const ClusterView& view, Outbox& out);
-  /// The local half of store(): the new object in its byte form. Errors: nothing was stored.
-  Result<Bytes> apply_as_owner(Now now, Flight& flight, const Context& seen);
-  Result<Bytes> apply_as_fallback(Now now, Flight& flight, const Context& seen);
-  struct OwnCopy {
-    ObjectTable::Place& place;
-    SimpleObject& object;
-  };
-  /// The usual case of apply_as_owner(). REQUIRES: replaces_all().
-  Bytes replace_as_owner(Now now, Flight& flight, const Context& seen, OwnCopy own);
-  /// Keeps what the reply and has_write() need of the object that the write has made.
-  void note_event(Flight& flight, const AddedEvent& added, const ObjectOutline& before,
-                  const Object& after) const;
-  Dot next_dot_of(Slot slot, const Context& stored);
   /// Finds a node to keep a hint for each owner that failed or is silent.
   void stand_in(Now now, Flights::iterator flight, Outbox& out);
   bool send_hint(Now now, Flights::iterator flight, const NodeId& owner, Outbox& out);
@@ -162,11 +137,6 @@ class WriteCoordinator final : public Machine {
                   Outbox& out);
   /// This node keeps the hint itself.
   void keep_hint(Now now, Flight& flight, const NodeId& owner);
-  /// The hint that a stand-in is to keep, or is asked to keep in place of another node.
-  /// Errors: corruption, when this node has the write no more; storage.
-  Result<Bytes> current_object(const Flight& flight);
-  static bool has_write(const Flight& flight, BytesView own);
-  Result<Object> known_as_fallback(const Flight& flight);
   void advance(Now now, Flights::iterator flight, Outbox& out);
   /// Replies; the flight goes on until its copies are settled.
   void reply(Now now, Flight& flight, ErrorReply&& error, Outbox& out);
@@ -192,10 +162,9 @@ class WriteCoordinator final : public Machine {
   const Reachability& peers_;
   ObjectTable& objects_;
   ActorTable& actors_;
-  HintTable& hints_;
   ReapFence& fence_;
   const CoordinatorOptions& options_;
-  EventMaker events_{options_};
+  const LocalWrite::Needs local_needs_;
   RequestIds ids_{Waiter::write_coordinator};
   Flights in_flight_;
   Deadlines deadlines_{TimerKind::write_deadline};
