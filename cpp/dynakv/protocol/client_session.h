@@ -12,98 +12,37 @@
 // delayed write cannot remove a later one (I28). For siblings it names what it removes by a
 // context; other writes that depend on the stored state carry a deadline in their receiver's clock.
 //
+// This class schedules attempts and retries. LayoutTracker, ReplicaSelector, ClientPacer,
+// DirectReads and SessionGuarantees make the other decisions.
+//
 // Threads: one strand. The driver's contract is NodeCore's, without a store.
 #pragma once
 
-#include <memory>
-#include <optional>
+#include <cstdint>
 #include <span>
-#include <string>
-#include <variant>
 #include <vector>
 
+#include "dynakv/base/id_map.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/result.h"
 #include "dynakv/domain/layout.h"
 #include "dynakv/domain/ring.h"
+#include "dynakv/protocol/client_operations.h"
+#include "dynakv/protocol/client_pacer.h"
+#include "dynakv/protocol/deadlines.h"
+#include "dynakv/protocol/direct_reads.h"
 #include "dynakv/protocol/handshake.h"
+#include "dynakv/protocol/layout_tracker.h"
+#include "dynakv/protocol/node_silence.h"
 #include "dynakv/protocol/options.h"
 #include "dynakv/protocol/outbox.h"
-#include "dynakv/protocol/seen_version.h"
+#include "dynakv/protocol/peer_clocks.h"
+#include "dynakv/protocol/pending_operation.h"
+#include "dynakv/protocol/replica_selector.h"
+#include "dynakv/protocol/retry_budget.h"
+#include "dynakv/protocol/session_guarantees.h"
 
 namespace dynakv {
-
-/// Names a flow; 0 = no flow: nothing is remembered.
-enum class FlowId : std::uint64_t {};
-
-struct OperationOptions {
-  /// R of a get, W of a put or delete.
-  QuorumSize quorum = QuorumSize::bucket_default();
-  /// Zero = the client's default.
-  Duration timeout;
-  FlowId flow{};
-  QuorumMode mode = QuorumMode::bucket_default;
-  /// Of a get.
-  ReadRepair read_repair = ReadRepair::bucket_default;
-  /// The reply carries the coordinator's decision record.
-  bool explain = false;
-  /// Of a get whose result may never reach the application: it is checked against what the flow has
-  /// seen, but counts as seen only after ClientSession::remember().
-  bool is_provisional = false;
-};
-
-/// The result of a provisional get, when the application has received it.
-struct SeenKey {
-  /// context_scope() of the key.
-  std::uint64_t scope = 0;
-  SeenVersion version;
-};
-
-struct GetOperation {
-  Bytes bucket;
-  Bytes key;
-  OperationOptions options;
-};
-
-struct WriteOperation {
-  Bytes bucket;
-  Bytes key;
-  WriteKind kind = WriteKind::put;
-  Precondition precondition = Precondition::none;
-  /// An explicit context replaces what the flow remembers.
-  bool has_context = false;
-  Context context;
-  std::uint64_t context_scope = 0;
-  Bytes value;
-  Bytes content_type;
-  Duration ttl;
-  OperationOptions options;
-  /// See WriteRequest::expires_at_ms.
-  std::int64_t expires_at_ms = 0;
-};
-
-/// Asks one member, or any member (nil), for its status, and what it has of a key (empty: of none).
-struct StatusOperation {
-  NodeId node;
-  Bytes bucket;
-  Bytes key;
-  OperationOptions options;
-  /// Asks only this instead.
-  std::optional<RangeRequest> range;
-  /// Wishes that the cluster goes on under this layout (encode_layout()) instead. The reply has the
-  /// one that it went on under.
-  std::optional<Bytes> next_layout;
-  /// Wishes a backup of the node's store instead.
-  std::optional<BackupRequest> backup;
-};
-
-/// Asks for one page of keys or buckets.
-struct ScanOperation {
-  ScanQuestion question;
-  OperationOptions options;
-};
-
-using AnyOperation = std::variant<GetOperation, WriteOperation, StatusOperation, ScanOperation>;
 
 class ClientSession final : public Greeter {
  public:
@@ -156,11 +95,65 @@ class ClientSession final : public Greeter {
   void handle_timer(Now now, TimerId timer, Outbox& out);
 
  private:
-  struct Parts;
+  Status check_new(const PendingOperation& pending, Duration timeout) const;
+  /// Makes the first attempt of a new operation, or fails it.
+  void begin(Now now, PendingOperation& pending, Outbox& out);
+  void attempt(Now now, PendingOperation& pending, Outbox& out);
+  void send_request(Now now, PendingOperation& pending, Outbox& out);
+  /// Sends operations that were queued for the node, as far as its window allows.
+  void send_waiting(Now now, const NodeId& node, Outbox& out);
+  /// Chooses a node again for operations that were taken from a queue.
+  void place_again(Now now, const std::vector<OperationId>& line, Outbox& out);
+  bool may_try_again(const PendingOperation& pending) const {
+    return pending.attempts < options_.attempts_max && budget_.allows();
+  }
+  void wait_and_retry(Now now, PendingOperation& pending, Duration pause, Outbox& out);
+  /// Retries operations that waited for a node's layout. Those that were already sent under the
+  /// newest layout back off first, so that the node can catch up.
+  void retry_under_layout(Now now, Outbox& out);
+  void fall_back_to_coordinator(Now now, PendingOperation& pending, Outbox& out);
 
-  void handle_layout_reply(Now now, const NodeId& from, const LayoutReply& reply, Outbox& out);
+  void arm_silence_timer(Now now, Outbox& out);
+  /// Retries overdue reads at other nodes, and probes unresponsive nodes.
+  void look_for_silence(Now now, Outbox& out);
+  /// The operations that wait for an answer, in order. Under overload far more are queued.
+  std::vector<OperationId> operations_out() const;
 
-  std::unique_ptr<Parts> parts_;
+  template <typename Answer>
+  void expect_answers(std::span<const Answer> answers) const;
+  /// The operation that waits for this answer, or null. It accepts no further answer.
+  PendingOperation* take_asker(Now now, const Origin& answer);
+  void handle_answer(Now now, const NodeId& from, Message&& message, Outbox& out);
+  /// Handles one reply of a MultiGetReply.
+  void handle_single_reply(Now now, const NodeId& from, SingleGetReply&& single, Outbox& out);
+  void handle_direct_answer(Now now, const NodeId& from, Message&& message, Outbox& out);
+  void handle_get_reply(Now now, PendingOperation& pending, GetReply&& reply, Outbox& out);
+  /// The node did not apply a write because its deadline had passed by the node's clock.
+  void handle_expired(Now now, PendingOperation& pending, const ClockReading& clock, Outbox& out);
+  void handle_failure(Now now, PendingOperation& pending, ErrorReply error, Outbox& out);
+  void handle_lost_target(Now now, PendingOperation& pending, Outbox& out);
+  void finish(PendingOperation& pending, Reply::Outcome&& outcome, Outbox& out);
+  void finish_at_deadline(PendingOperation& pending, Outbox& out);
+
+  ClientOptions options_;
+  Random random_;
+  NodeId id_;
+  LayoutTracker layouts_;
+  const ClusterView& view_ = layouts_.view();
+  SessionGuarantees sessions_{view_, options_.session_context_count_max};
+  NodeSilence silence_{options_.silent_after};
+  ClientPacer pacer_{options_.window_bytes};
+  RetryBudget budget_{options_.retry_percent, options_.retry_burst};
+  PeerClocks clocks_;
+  ReplicaSelector selector_{layouts_, silence_, pacer_};
+  ClientRequestIds request_ids_;
+  DirectReads direct_reads_{{view_, selector_, silence_, pacer_, request_ids_}};
+  IdMap<OperationId, PendingOperation> operations_;
+  /// Requests to coordinators that are in flight.
+  IdMap<RequestId, OperationId> requests_;
+  Deadlines deadlines_;
+  Deadlines retries_;
+  bool silence_timer_is_armed_ = false;
 };
 
 }  // namespace dynakv

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "dynakv/domain/context.h"
-#include "dynakv/protocol/client_session.h"
+#include "dynakv/protocol/client_operations.h"
 #include "dynakv/protocol/seen_version.h"
 
 namespace dynakv {
