@@ -13,13 +13,20 @@
 #include "dynakv/protocol/request_id.h"
 
 namespace dynakv {
+namespace {
+
+/// The end of a process is noticed when the operating system resets its connections.
+constexpr Duration kResetNoticedMean = milliseconds(5);
+
+}  // namespace
+
 Simulation::Simulation(SimulationOptions options)
     : options_(std::move(options)),
       random_(options_.seed),
       events_(random_.stream("events")),
-      connection_random_(random_.stream("connections")),
       network_(events_, random_.stream("network"), options_.network,
-               [this](int to, int from, const Bytes& frame) { deliver(to, from, frame); }) {
+               [this](int to, int from, const Bytes& frame) { deliver(to, from, frame); }),
+      connections_({*this, *this, network_}, random_.stream("connections"), options_.node_count) {
   DYNAKV_CHECK(options_.node_count >= 1);
   clocks_.resize(static_cast<std::size_t>(options_.node_count));
   std::vector<Member> members;
@@ -57,8 +64,7 @@ Simulation::Simulation(SimulationOptions options)
   layout_ = std::move(*layout);
   (void)ring_of(layout_);
   for (int i = 0; i < node_count(); ++i) node(i).adopt_layout(layout_);
-  make_connections();
-  for (int i = 0; i < node_count(); ++i) connect_all(i);
+  for (int i = 0; i < node_count(); ++i) connections_.connect_all(i);
 }
 
 Simulation::~Simulation() = default;
@@ -106,7 +112,7 @@ int Simulation::add_client(const std::string& datacenter) {
   put_into(host, datacenter.empty() ? datacenters_.front() : datacenter);
   hosts_[session(client).id()] = host;
   clocks_.emplace_back();
-  make_connections();
+  connections_.add_client();
   Outbox out;
   if (options_.clients_are_told) {
     session(client).set_layout(now_at(host), layout_, out);
@@ -114,7 +120,7 @@ int Simulation::add_client(const std::string& datacenter) {
     session(client).open(now_at(host), out);
   }
   take_client_effects(client, out);
-  for (int i = 0; i < node_count(); ++i) dial_after(host, i, {});
+  connections_.connect_all(host);
   return client;
 }
 
@@ -192,7 +198,7 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
   for (const NodeId& id : to) {
     const int host = host_of(id);
     if (host < 0 && on_stray) on_stray(from, id, message);
-    if (host < 0 || !connection(from, host).is_up) continue;
+    if (host < 0 || !connections_.is_up(from, host)) continue;
     if (on_send) on_send(from, host, message);
     if (options_.tracing) remark_repair(from, host, message);
     const std::uint8_t version = std::min(wire_version_of(from), wire_version_of(host));
@@ -206,8 +212,7 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
       DYNAKV_CHECK(encode_message(message, *frame, kMessageBytesMax, version));
     }
     network_.send(from, host, frame, is_request);
-    const std::uint32_t reset = options_.disturbances.reset_permille;
-    if (reset > 0 && connection_random_.chance(reset, 1000)) {
+    if (connections_.draw_reset()) {
       events_.schedule_in({}, [this, from, host] { reset_connection(from, host); });
     }
   }
@@ -227,7 +232,7 @@ void Simulation::answer_unknown(int from, int to, const Message& message) {
   DYNAKV_CHECK(encode_message(Message{message.id, answer->body}, frame));
   events_.schedule_in({}, [this, from, to, frame = std::move(frame)] {
     const bool is_there = is_client(from) || node(from).is_running();
-    if (is_there && connection(from, to).is_up) deliver(from, to, frame);
+    if (is_there && connections_.is_up(from, to)) deliver(from, to, frame);
   });
 }
 
@@ -243,7 +248,7 @@ void Simulation::remark_repair(int from, int to, const Message& message) {
 }
 
 void Simulation::deliver(int to, int from, const Bytes& frame) {
-  const NodeId sender = is_client(from) ? session(from - node_count()).id() : node(from).id();
+  const NodeId sender = id_of(from);
   FrameReader reader;
   reader.accept(sender_of(is_client(from) ? Role::client : Role::node));
   reader.feed(frame);
@@ -266,10 +271,186 @@ int Simulation::host_of(const NodeId& id) const {
 }
 
 bool Simulation::all_ready() const {
-  const auto count = static_cast<std::size_t>(node_count());
-  return node_links_up_ == count * (count - 1) &&
+  return connections_.are_all_nodes_connected() &&
          std::all_of(nodes_.begin(), nodes_.end(),
                      [](const auto& n) { return n->is_running() && n->core().is_ready(); });
+}
+
+void Simulation::crash(int i, bool lose_power) {
+  if (!node(i).is_running()) return;
+  if (on_end) on_end(i, ProcessEnd::killed);
+  trace({now(), lose_power ? "power loss" : "crash", i, -1, {}});
+  node(i).crash(lose_power);
+  // The end of a process resets its connections; a machine without power just falls silent.
+  if (lose_power) {
+    connections_.process_ended(i, milliseconds(500), options_.silence_noticed_mean);
+  } else {
+    connections_.process_ended(i, {}, kResetNoticedMean);
+  }
+}
+
+Status Simulation::restart(int i) {
+  if (node(i).is_running()) return {};
+  std::vector<std::string> others;
+  for (const Member& member : layout_.members) {
+    if (member.name != node(i).name()) others.push_back(member.address);
+  }
+  node(i).set_contact_points(std::move(others));
+  const Status started = node(i).start();
+  trace({now(), started ? "start" : "start refused", i, -1,
+         started ? std::string() : started.error().message});
+  if (!started) return started;
+  // A wiped node learns the layout from the others, if they accept it under its old name.
+  const bool is_member = layout_.find(node(i).id()) != nullptr && !wiped_.contains(i);
+  if (is_member && node(i).core().layout() == nullptr) node(i).adopt_layout(layout_);
+  connections_.process_started(i);
+  if (on_start) on_start(i);
+  return {};
+}
+
+void Simulation::reboot(int i) {
+  if (node(i).is_running()) return;
+  trace({now(), "reboot", i, -1, {}});
+  node(i).reboot();
+}
+
+void Simulation::stop_cleanly(int i, Duration drain) {
+  if (!node(i).is_running()) return;
+  if (drain > Duration{}) {
+    node(i).begin_stop();
+    return events_.schedule_in(drain, [this, i, run = node(i).run()] {
+      if (node(i).run() == run) stop_cleanly(i);
+    });
+  }
+  if (on_end) on_end(i, ProcessEnd::stopped);
+  trace({now(), "clean stop", i, -1, {}});
+  if (!node(i).stop_cleanly()) {
+    // Its last step was not stored.
+    if (on_end) on_end(i, ProcessEnd::killed);
+    node(i).crash(false);
+  }
+  connections_.process_ended(i, {}, kResetNoticedMean);
+}
+
+void Simulation::host_failed(int host, const std::string& reason) {
+  trace({now(), "storage failed", host, -1, reason});
+  const auto& failure = node(host).core().failure();
+  // A directory that never had a layout holds no data, so it cannot be an outdated backup.
+  DYNAKV_CHECK(!node(host).core().is_outdated() || node(host).has_layout());
+  // An outdated backup, an identity that lives on elsewhere, or a node that has left the cluster.
+  const bool is_useless =
+      node(host).core().is_outdated() ||
+      (failure && (failure->code == ErrorCode::auth || failure->code == ErrorCode::closed));
+  crash(host, false);
+  if (is_useless && on_useless_directory) on_useless_directory(host);
+}
+
+void Simulation::pause(int i) {
+  if (!node(i).is_running() || node(i).is_paused()) return;
+  trace({now(), "pause", i, -1, {}});
+  node(i).pause();
+}
+
+void Simulation::resume(int i) {
+  if (!node(i).is_paused()) return;
+  trace({now(), "resume", i, -1, {}});
+  node(i).resume();
+}
+
+void Simulation::set_slowness(int i, std::int64_t factor) {
+  trace({now(), "slowness " + std::to_string(factor), i, -1, {}});
+  node(i).set_slowness(factor);
+  network_.set_slowness(i, factor);
+}
+
+void Simulation::wipe(int i) {
+  crash(i);
+  trace({now(), "wipe", i, -1, {}});
+  node(i).disk().wipe();
+  wiped_.insert(i);
+}
+
+void Simulation::partition(const std::vector<int>& a, const std::vector<int>& b, bool one_way) {
+  for (const int x : a) {
+    for (const int y : b) {
+      if (x == y) continue;
+      trace({now(), one_way ? "block one way" : "block", x, y, {}});
+      network_.set_blocked(x, y, true);
+      if (!one_way) network_.set_blocked(y, x, true);
+      connections_.time_out(x, y, options_.silence_noticed_mean);
+    }
+  }
+}
+
+void Simulation::mend(const std::vector<int>& a, const std::vector<int>& b) {
+  for (const int x : a) {
+    for (const int y : b) {
+      if (!network_.is_blocked(x, y) && !network_.is_blocked(y, x)) continue;
+      trace({now(), "unblock", x, y, {}});
+      connections_.end_if_blocked(x, y);
+      connections_.end_if_blocked(y, x);
+      network_.set_blocked(x, y, false);
+      network_.set_blocked(y, x, false);
+    }
+  }
+}
+
+void Simulation::heal() {
+  trace({now(), "heal", -1, -1, {}});
+  for (int from = 0; from < host_count(); ++from) {
+    for (int to = 0; to < node_count(); ++to) connections_.end_if_blocked(from, to);
+  }
+  network_.unblock_all();
+}
+
+void Simulation::calm() {
+  options_.disturbances = {};
+  network_.options().late_permille = 0;
+}
+
+void Simulation::set_clock_drift(int host, std::int64_t ppm) {
+  trace({now(), "clock drift " + std::to_string(ppm), host, -1, {}});
+  clock(host).set_drift(now(), ppm);
+}
+
+void Simulation::reset_connection(int a, int b) {
+  trace({now(), "reset", a, b, {}});
+  connections_.reset(a, b);
+}
+
+void Simulation::identity_changed(int i) {
+  hosts_[node(i).id()] = i;
+  trace({now(), "identity", i, -1, to_string(node(i).id())});
+  connections_.disconnect_all(i);
+}
+
+NodeId Simulation::id_of(int host) {
+  return is_client(host) ? session(host - node_count()).id() : node(host).id();
+}
+
+const Greeter& Simulation::greeter(int host) {
+  if (is_client(host)) return session(host - node_count());
+  return node(host).greeter();
+}
+
+void Simulation::refused(int host, const Refusal& refusal) {
+  if (!is_client(host)) node(host).refused(refusal);
+}
+
+void Simulation::peer_up(int host, Hello hello) {
+  if (!is_client(host)) return node(host).peer_up(std::move(hello));
+  Outbox out;
+  const int client = host - node_count();
+  session(client).handle_peer_up(now_at(host), hello, out);
+  take_client_effects(client, out);
+}
+
+void Simulation::peer_down(int host, const NodeId& peer) {
+  if (!is_client(host)) return node(host).peer_down(peer);
+  Outbox out;
+  const int client = host - node_count();
+  session(client).handle_peer_down(now_at(host), peer, out);
+  take_client_effects(client, out);
 }
 
 void Simulation::trace(SimEvent event) {

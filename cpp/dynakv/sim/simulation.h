@@ -19,6 +19,7 @@
 
 #include "dynakv/protocol/client_session.h"
 #include "dynakv/sim/host_clock.h"
+#include "dynakv/sim/sim_connections.h"
 #include "dynakv/sim/sim_network.h"
 #include "dynakv/sim/sim_node.h"
 #include "dynakv/sim/sim_world.h"
@@ -54,7 +55,7 @@ enum class ProcessEnd : std::uint8_t { killed, stopped };
 
 using SimOperation = AnyOperation;
 
-class Simulation final : private SimWorld {
+class Simulation final : private SimWorld, private SimEndpoints {
  public:
   /// Starts all nodes and connects them; time has to pass before they are ready.
   /// Errors of the options are DYNAKV_CHECKed: validate before.
@@ -159,13 +160,6 @@ class Simulation final : private SimWorld {
     ClientSession session;
     std::map<TimerId, Instant> timers;
   };
-  /// One direction: `from` may send to `to`.
-  struct Connection {
-    bool is_up = false;
-    NodeId peer;  // of `to`, as it said in its Hello
-    bool is_dialling = false;
-    std::uint64_t epoch = 0;
-  };
 
   EventQueue& events() override { return events_; }
   Now now_at(int host) override;
@@ -177,55 +171,37 @@ class Simulation final : private SimWorld {
   void remark(SimEvent event) override;
   bool is_tracing() const override { return options_.tracing; }
   const Disturbances& disturbances() const override { return options_.disturbances; }
+
+  bool is_running(int host) const override { return is_client(host) || node(host).is_running(); }
+  bool is_paused(int host) const override { return !is_client(host) && node(host).is_paused(); }
+  NodeId id_of(int host) override;
+  const Greeter& greeter(int host) override;
+  void refused(int host, const Refusal& refusal) override;
+  void peer_up(int host, Hello hello) override;
+  void peer_down(int host, const NodeId& peer) override;
+
   std::uint8_t wire_version_of(int host) const;
   void answer_unknown(int from, int to, const Message& message);
   void remark_repair(int from, int to, const Message& message);
 
   bool is_client(int host) const { return host >= node_count(); }
   void put_into(int host, const std::string& datacenter);
-  bool is_serving(int host) const;
   void deliver(int to, int from, const Bytes& frame);
-  void connect_all(int host);
-  void dial(int from, int to);
-  void dial_after(int from, int to, Duration delay);
-  void establish(int from, int to);
-  const Greeter& greeter(int host);
-  struct Handshakes {
-    Handshake& speaker;
-    Handshake& listener;
-  };
-  /// The Hello of `by`, if `to` accepts it; else `by` hears why not.
-  std::optional<Hello> say_hello(int by, int to, Handshakes sides);
   /// All nodes and clients share the rings of layouts with the same places.
   RingSource shared_ring();
-  void lose_connection(int from, int to);
-  void lose_connection_later(int from, int to, Duration delay);
-  void lose_connections_of(int host, Duration notice_min, Duration notice_mean);
   void take_client_effects(int client, Outbox& out);
   void schedule_client_timer(int client, TimerId timer, Instant at);
   HostClock& clock(int host) { return clocks_[static_cast<std::size_t>(host)]; }
-  /// Of `from` to `to`, if bytes of it were lost in a partition.
-  void end_broken_streams(int from, int to);
-  Connection& connection(int from, int to) {
-    return connections_[static_cast<std::size_t>(from)][static_cast<std::size_t>(to)];
-  }
-  /// Makes room for the connections of every host.
-  void make_connections();
-  void set_up(int from, int to, bool is_up);
   void mix(BytesView kind, std::uint64_t a, std::uint64_t b);
 
   SimulationOptions options_;
   Random random_;
   EventQueue events_;
-  Random connection_random_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
   std::vector<std::unique_ptr<Client>> clients_;
   SimNetwork network_;
+  SimConnections connections_;
   std::map<NodeId, int> hosts_;
-  /// A row for each host: there are a million of them between a thousand nodes.
-  std::vector<std::vector<Connection>> connections_;
-  /// Directions between two nodes that are up: counted, as all_ready() is asked after each event.
-  std::size_t node_links_up_ = 0;
   std::vector<HostClock> clocks_;
   /// By their numbers in the network.
   std::vector<std::string> datacenters_;
