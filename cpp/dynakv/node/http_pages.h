@@ -18,7 +18,7 @@
 
 #include "dynakv/adapters/beast_http.h"
 #include "dynakv/adapters/stream_filter.h"
-#include "dynakv/node/node.h"
+#include "dynakv/node/node_status.h"
 #include "dynakv/node/request_meter.h"
 #include "dynakv/protocol/node_core.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "dynakv/node/node.h"
+#include "dynakv/node/node_status.h"
 #include "dynakv/node/request_meter.h"
 
 namespace dynakv {

@@ -125,7 +125,9 @@ Node::~Node() { parts_->end(NodeLoop::End::graceful); }
 NodeId Node::id() const { return parts_->loop.board().id; }
 const std::string& Node::name() const { return parts_->options.name; }
 const std::string& Node::address() const { return parts_->loop.address(); }
-const std::string& Node::http_address() const { return parts_->loop.http_address(); }
+const std::string& Node::http_address() const {
+  return parts_->loop.frontends().address_of("http");
+}
 
 Member Node::member() const {
   const NodeOptions& options = parts_->options;

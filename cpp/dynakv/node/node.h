@@ -12,7 +12,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,30 +24,11 @@
 #include "dynakv/domain/bucket.h"
 #include "dynakv/domain/layout.h"
 #include "dynakv/node/node_options.h"
+#include "dynakv/node/node_status.h"
 #include "dynakv/protocol/local_requests.h"
 #include "dynakv/protocol/messages.h"
 
 namespace dynakv {
-
-struct NodeStatus {
-  NodeId id;
-  std::string name;
-  std::string address;
-  LayoutVersion layout{};
-  std::uint64_t incarnation = 0;
-  /// Has a layout and may coordinate writes.
-  bool ready = false;
-  /// Its copies do not count in R until it has recovered what it lost.
-  bool recovering = false;
-  /// False once the node was stopped or has failed.
-  bool running = false;
-  /// The other members, and other nodes that were heard of, in the order of their ids.
-  std::vector<PeerStatus> peers;
-  /// How many slots each member owns, in buckets without properties of their own.
-  std::map<NodeId, std::uint32_t> slots;
-  /// The core's counters and the driver's ("node." in front), in the order of their names.
-  std::map<std::string, std::uint64_t> counters;
-};
 
 class Node {
  public:

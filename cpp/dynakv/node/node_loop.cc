@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "dynakv/adapters/system_clock.h"
+#include "dynakv/adapters/system_directories.h"
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/slow_requests.h"
 #include "dynakv/protocol/admission.h"
@@ -15,11 +16,6 @@
 namespace dynakv {
 namespace {
 
-/// Messages that find room where larger ones do not, bytes: all answers without a value.
-constexpr std::size_t kSmallMessageBytes = 4u << 10;
-/// How long there may be no room before clients that hold some of it lose it. A busy node has room
-/// again and again.
-constexpr Duration kFullPatience = seconds(1);
 /// Between two looks for tasks of a paused node.
 constexpr std::chrono::milliseconds kPausedLook{2};
 
@@ -46,14 +42,8 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
       backups_(*store_, backup_directory(options_), [this] { reactor_.wake(); }) {}
 
 Status NodeLoop::open(const StartEvidence& evidence, Random random) {
-  started_at_ = link_now().wall;
   protect_data();
-  if (const Status encrypted = use_tls(); !encrypted) return encrypted;
-  const bool any_interface = options_.insecure || tls_ != nullptr;
-  const auto listening = links_.transport().listen(options_.listen, any_interface);
-  if (!listening) return fail(listening.error());
-  address_ = options_.advertise.empty() ? *listening : options_.advertise;
-  if (const Status opened = open_http(any_interface); !opened) return opened;
+  if (Status listening = listen(); !listening) return listening;
   if (const Status valid = validate_advertised(address_); !valid) return valid;
   NodeCoreOptions core_options;
   core_options.name = options_.name;
@@ -94,9 +84,44 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   }
   links_.set_faults(options_.link_faults);
   follow_peers();
-  follow_users();
+  access_.follow_users(core().layout());
   end_turn();
   return {};
+}
+
+void NodeLoop::protect_data() {
+  if (!store_->is_on_disk()) return;
+  // The data directory itself and a configured backup directory may be shared with other programs.
+  std::vector<std::string> own{store_directory(options_.data_dir)};
+  if (options_.backup_dir.empty()) own.push_back(backup_directory(options_));
+  for (const std::string& directory : own) {
+    if (const Status closed = close_to_others(directory); !closed) {
+      log_.write(LogLevel::warning, "other users can read the data: " + closed.error().message);
+    }
+  }
+}
+
+Status NodeLoop::listen() {
+  if (Status loaded = access_.load_certificates(); !loaded) return loaded;
+  if (access_.tls() != nullptr) links_.set_filters(*access_.tls());
+  {
+    const std::lock_guard lock(board_mutex_);
+    board_.certificate_problem = access_.certificate_problem();
+  }
+  const bool any_interface = access_.allows_any_interface();
+  const auto listening = links_.transport().listen(options_.listen, any_interface);
+  if (!listening) return fail(listening.error());
+  address_ = options_.advertise.empty() ? *listening : options_.advertise;
+  const bool logs_slow = options_.slow_request > Duration{};
+  if (logs_slow || !options_.http.empty()) meter_ = std::make_unique<RequestMeter>(logs_slow);
+  return frontends_.open({.options = options_,
+                          .node_address = address_,
+                          .host = *this,
+                          .reactor = reactor_,
+                          .problems = monitor_,
+                          .tls = access_.tls(),
+                          .meter = meter_.get()},
+                         any_interface);
 }
 
 void NodeLoop::run() {
@@ -159,11 +184,11 @@ void NodeLoop::end_turn() {
     advance_reads();
     advance_durability();
     release();
-    limit_input();
+    backpressure_.limit_input(*runner_);
     // A connection that fails here is news for the core: another step.
     links_.transport().flush();
-    if (http_ != nullptr) http_->flush();
-    make_room();
+    frontends_.flush();
+    backpressure_.reclaim_memory(*runner_, link_now().steady);
   } while (runner_->has_open_step() || !own_answers_.empty() ||
            (local_.has_waiting() && takes_local_requests()));
   publish();
@@ -179,7 +204,7 @@ void NodeLoop::run_timers() {
   const Now now = link_now();
   runner_->wake(now);
   links_.run_timers(now.steady);
-  if (http_ != nullptr) http_->run_timers(now.steady);
+  frontends_.run_timers(now.steady);
   for (Send& answer : backups_.take_answers()) send(answer);
   for (auto& [from, message] : std::exchange(own_answers_, {})) {
     handle_peer_message(from, std::move(message));
@@ -191,8 +216,8 @@ void NodeLoop::finish_step() {
   if (const Status ended = runner_->end_step(link_now()); !ended) stop_for_good(ended.error());
   store_->note_busy(link_now().steady, core().is_busy(link_now()));
   follow_peers();
-  follow_users();
-  follow_disk();
+  access_.follow_users(core().layout());
+  monitor_.follow_disk(*store_, *runner_);
 }
 
 void NodeLoop::advance_reads() {
@@ -274,21 +299,11 @@ bool NodeLoop::is_unknown_to(const NodeId& to, const Message& message) {
 }
 
 bool NodeLoop::finds_no_room(const NodeId& to, const Message& message) {
-  const std::size_t waiting = links_.output_bytes(to);
-  if (waiting <= options_.output_bytes_max) return false;
-  // Small messages, most of them answers, have room of their own; so have small answers together.
-  const bool is_small = message_bytes(message.body) <= kSmallMessageBytes ||
-                        std::holds_alternative<MultiGetReply>(message.body);
-  if (is_small && waiting <= 2 * options_.output_bytes_max) return false;
-  ++counters_.sends_dropped;
-  auto answer = answer_to_unsent(
-      message.body,
-      {ErrorCode::overloaded,
-       "too many answers wait for the other side to read them; ask for less at once"});
-  // What a request would have done is not known here: its sender's timers take care of it.
-  if (is_small || !answer || answer->is_for_sender) return true;
-  Send instead({to}, message.id, std::move(answer->body));
-  send(instead);
+  if (!backpressure_.drops(to, message.body)) return false;
+  if (auto error = Backpressure::substitute_for(message.body)) {
+    Send instead({to}, message.id, std::move(*error));
+    send(instead);
+  }
   return true;
 }
 
@@ -306,34 +321,9 @@ void NodeLoop::answer_too_large(Send& effect) {
   send(effect);
 }
 
-void NodeLoop::limit_input() {
-  is_input_held_ = runner_->waiting().effect_count() > options_.unsynced_effect_count_max ||
-                   runner_->waiting().bytes() > options_.unsynced_bytes_max;
-  if (is_input_held_) ++counters_.reading_pauses;
-  links_.transport().set_reading_paused(is_input_held_);
-}
-
-std::size_t NodeLoop::in_flight_bytes() {
-  runner_->note_driver_bytes(links_.held_bytes() + local_bytes_.load());
-  return runner_->in_flight_bytes();
-}
-
-bool NodeLoop::has_room() {
-  return in_flight_bytes() < options_.protocol.admission.in_flight_bytes_max;
-}
-
-void NodeLoop::make_room() {
-  const Instant now = link_now().steady;
-  full_since_ = has_room() ? Instant::far_future() : std::min(full_since_, now);
-  if (now - full_since_ < kFullPatience) return;
-  counters_.connections_closed_full += links_.hang_up_largest_clients(
-      options_.protocol.admission.in_flight_bytes_max / 2, "it held memory that others wait for");
-  full_since_ = Instant::far_future();
-}
-
 void NodeLoop::arm_alarm() {
-  const Instant http = http_ == nullptr ? Instant::far_future() : http_->next_timer();
-  const Instant next = std::min({runner_->next_wake(), links_.next_timer(), http, drained_by_});
+  const Instant next =
+      std::min({runner_->next_wake(), links_.next_timer(), frontends_.next_timer(), drained_by_});
   if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);
 }
 
@@ -408,6 +398,13 @@ void NodeLoop::handle_dial_failed(const std::string& address, const std::string&
   if (log_.is_on(LogLevel::debug)) log_.write(LogLevel::debug, address + ": " + reason);
 }
 
+void NodeLoop::handle_handshake_failed(const HandshakeFailure& failure) {
+  monitor_.handle_handshake_failed(failure);
+  if (!failure.dialled || access_.tls() == nullptr) return;
+  const std::lock_guard lock(board_mutex_);
+  board_.handshake_failure = NodeMonitor::describe(failure);
+}
+
 void NodeLoop::handle_wake() { mailbox_.run_all(); }
 
 void NodeLoop::post(Mailbox::Task task) {
@@ -416,23 +413,14 @@ void NodeLoop::post(Mailbox::Task task) {
 
 void NodeLoop::submit(LocalRequest request, LocalDone done) {
   const std::size_t bytes = bytes_of(request);
-  const auto settle = [this, bytes] {
-    --local_count_;
-    local_bytes_ -= bytes;
-  };
-  // Both are counted before either is looked at, or two threads could pass the bound together.
-  const std::size_t others = local_count_.fetch_add(1);
-  const std::size_t bytes_of_others = local_bytes_.fetch_add(bytes);
-  if (others >= options_.local_request_count_max ||
-      (others > 0 && bytes_of_others + bytes > options_.local_request_bytes_max)) {
-    settle();
+  if (!backpressure_.admit_local(bytes)) {
     return done(refused(ErrorCode::overloaded,
                         "this node has too many requests of its own process; slow down"));
   }
   // A std::function is copied where it goes, and a request may be large.
   auto shared = std::make_shared<LocalRequest>(std::move(request));
-  auto settled = [settle, done = std::move(done)](Body reply) {
-    settle();
+  auto settled = [this, bytes, done = std::move(done)](Body reply) {
+    backpressure_.release_local(bytes);
     done(std::move(reply));
   };
   post([this, shared, settled](bool running) {
@@ -457,6 +445,94 @@ void NodeLoop::request_end(End end) {
   End none = End::none;
   end_.compare_exchange_strong(none, end);
   reactor_.wake();
+}
+
+NodeStatus NodeLoop::status() const {
+  NodeStatus status{.id = core().id(),
+                    .name = core().name(),
+                    .address = address_,
+                    .incarnation = core().incarnation(),
+                    .ready = core().is_ready(),
+                    .recovering = core().lacks_what_is_read(),
+                    .running = true,
+                    .slots = core().slots_owned(),
+                    .counters = core().counters()};
+  if (const Layout* layout = core().layout()) status.layout = layout->version;
+  status.peers = core().peer_statuses(system_now());
+  status.counters.merge(own_counters());
+  return status;
+}
+
+std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
+  return monitor_.counters(
+      {counters_, reactor_, links_, access_, backpressure_, *runner_, *store_});
+}
+
+void NodeLoop::add_own_counters(StatusReply& reply) const {
+  for (const auto& [name, value] : own_counters()) reply.counters.emplace_back(name, value);
+  std::ranges::sort(reply.counters);
+}
+
+std::string NodeLoop::name_of_peer(const NodeId& peer) const {
+  const MemberState* known = core().membership().find(peer);
+  return known != nullptr && !known->name.empty() ? printable(known->name)
+                                                  : name_in(core().layout(), peer);
+}
+
+Bytes NodeLoop::encoded_layout() const {
+  const Layout* layout = core().layout();
+  return layout == nullptr ? Bytes() : encode_layout(*layout);
+}
+
+void NodeLoop::publish() {
+  const bool ready = core().is_ready();
+  const std::size_t connected = links_.up_count();
+  const std::lock_guard lock(board_mutex_);
+  if (board_.ready == ready && board_.connected_peer_count == connected &&
+      board_.id == core().id()) {
+    return;
+  }
+  board_.id = core().id();
+  board_.ready = ready;
+  board_.connected_peer_count = connected;
+  board_changed_.notify_all();
+}
+
+NodeBoard NodeLoop::board() const {
+  const std::lock_guard lock(board_mutex_);
+  return board_;
+}
+
+void NodeLoop::close(const Status& end_status) {
+  NodeStatus last = status();
+  last.running = false;
+  last.ready = false;
+  Bytes layout = encoded_layout();
+  const bool failed = !end_status && end_.load() == End::none;
+  if (failed) log_.write(LogLevel::error, "stopped for good: " + end_status.error().message);
+  const Status closed = failed ? end_status : fail(ErrorCode::closed, "the node was stopped");
+  links_.transport().close_all();
+  frontends_.close();
+  {
+    const std::lock_guard lock(board_mutex_);
+    board_.ready = false;
+    board_.ended = true;
+    board_.connected_peer_count = 0;
+    // A node that has left the cluster has done what it was asked for.
+    const bool has_left = failed && end_status.error().code == ErrorCode::closed;
+    board_.end_status = has_left ? Status{} : end_status;
+    if (failed) board_.failure = end_status.error();
+    board_.last_status = std::move(last);
+    board_.last_layout = std::move(layout);
+  }
+  runner_->abandon(closed);
+  local_.close();
+  mailbox_.close();
+  syncer_.reset();
+  reader_.reset();
+  runner_.reset();
+  store_.reset();
+  board_changed_.notify_all();
 }
 
 void NodeLoop::stop_for_good(const Error& error) { throw StoppedForGood{error}; }

@@ -18,16 +18,17 @@
 #include <string>
 #include <vector>
 
+#include "dynakv/node/access_control.h"
+#include "dynakv/node/backpressure.h"
 #include "dynakv/node/backups.h"
 #include "dynakv/node/fetchers.h"
+#include "dynakv/node/frontends.h"
 #include "dynakv/node/helper.h"
-#include "dynakv/node/http_door.h"
-#include "dynakv/node/http_hosts.h"
 #include "dynakv/node/links.h"
 #include "dynakv/node/log.h"
-#include "dynakv/node/log_throttle.h"
 #include "dynakv/node/mailbox.h"
-#include "dynakv/node/node.h"
+#include "dynakv/node/node_monitor.h"
+#include "dynakv/node/node_status.h"
 #include "dynakv/node/request_meter.h"
 #include "dynakv/node/syncer.h"
 #include "dynakv/protocol/local_requests.h"
@@ -56,7 +57,7 @@ struct NodeBoard {
   Bytes last_layout;
 };
 
-class NodeLoop final : private LinksHandler, private ReactorHandler {
+class NodeLoop final : public FrontendHost, private LinksHandler, private ReactorHandler {
  public:
   enum class End : int { none = 0, graceful = 1, kill = 2 };
 
@@ -67,9 +68,9 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   /// Until the end is requested, or something fails; then everything is closed.
   void run();
 
-  void post(Mailbox::Task task);
+  void post(Mailbox::Task task) override;
   /// See Node::submit().
-  void submit(LocalRequest request, LocalDone done);
+  void submit(LocalRequest request, LocalDone done) override;
   void request_end(End end);
   /// Waits until `is_done(board)`; false at the timeout.
   template <typename Predicate>
@@ -77,10 +78,10 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   NodeBoard board() const;
 
   /// The rest is for open() and for tasks that run on the loop's thread.
-  const NodeCore& core() const { return runner_->core(); }
+  const NodeCore& core() const override { return runner_->core(); }
   const std::string& address() const { return address_; }
-  const std::string& http_address() const { return http_address_; }
-  NodeStatus status() const;
+  const Frontends& frontends() const { return frontends_; }
+  NodeStatus status() const override;
   void set_link_faults(const std::vector<LinkFault>& faults) { links_.set_faults(faults); }
   /// While paused, only tasks run.
   void set_paused(bool paused) { paused_ = paused; }
@@ -91,18 +92,6 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   void form_cluster(const FirstCluster& first, std::function<void(const Status&)> done);
 
  private:
-  struct Counters {
-    std::uint64_t syncs = 0;
-    std::uint64_t sends_dropped = 0;
-    std::uint64_t frames_too_large = 0;
-    std::uint64_t reading_pauses = 0;
-    std::uint64_t requests_skipped = 0;
-    std::uint64_t connections_closed_full = 0;
-    std::uint64_t requests_denied = 0;
-    std::uint64_t handshakes_failed = 0;
-    std::uint64_t resource_shortages = 0;
-  };
-
   Now link_now() override;
   void note_input() override { now_.reset(); }
   const Greeter& greeter() const override { return *runner_; }
@@ -111,33 +100,32 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   void handle_peer_down(const NodeId& peer) override;
   void expect(std::span<const Message> messages) override { runner_->expect(messages); }
   void handle_peer_message(const NodeId& from, Message&& message) override;
-  Status check_client(const ClientProof& proof) override;
-  Status check_client(const ClientProof& proof, const Body& body) override;
-  bool has_room() override;
+  Status check_client(const ClientProof& proof) override {
+    return check_proof(core().layout(), proof);
+  }
+  Status check_client(const ClientProof& proof, const Body& body) override {
+    return access_.authorize(core().layout(), proof, body, links_);
+  }
+  bool has_room() override { return backpressure_.has_capacity(*runner_); }
   void handle_message_skipped(const NodeId& from, RequestId id) override;
   void handle_dial_failed(const std::string& address, const std::string& reason) override;
   void handle_handshake_failed(const HandshakeFailure& failure) override;
-  void handle_resource_shortage(const std::string& reason) override;
+  void handle_resource_shortage(const std::string& reason) override {
+    monitor_.handle_resource_shortage(reason);
+  }
   void handle_wake() override;
   /// Writes share a sync. What writes nothing is answered at once.
   bool takes_more() override { return store_->has_pending(); }
 
-  /// Logs a warning, unless one on this topic was logged recently.
-  void warn_throttled(LogThrottle& throttle, const std::string& topic, const std::string& line);
   /// The driver's counters and gauges; their names begin with "node.".
   std::map<std::string, std::uint64_t> own_counters() const;
   void add_own_counters(StatusReply& reply) const;
-  bool is_disk_full() const;
-  /// Logs when the disk becomes full, and when it has space again.
-  void follow_disk();
   /// Revokes world access to data that an earlier release has written.
   void protect_data();
   std::string name_of_peer(const NodeId& peer) const;
 
-  Status use_tls();
-  Status open_http(bool any_interface);
-  /// Nothing: it comes later.
-  std::optional<HttpAnswer> page(const HttpCall& call);
+  /// Opens the native port and the front ends.
+  Status listen();
   void turn();
   void wait_while_paused();
   void end_turn();
@@ -149,7 +137,7 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   void end_sync(const Status& result);
   void release();
   /// A pause may begin within a turn, which then goes on to its end.
-  bool takes_local_requests() const { return !is_input_held_ && !paused_; }
+  bool takes_local_requests() const { return !backpressure_.is_input_held() && !paused_; }
   void take_local_requests();
   void send(Send& effect);
   void note_reply(const Send& effect, const ExplainRecord& record);
@@ -161,12 +149,6 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   /// when somebody waits for it.
   bool finds_no_room(const NodeId& to, const Message& message);
   void follow_peers();
-  /// Clients may come without a certificate once users have passwords.
-  void follow_users();
-  void limit_input();
-  std::size_t in_flight_bytes();
-  /// Where nothing moves, what clients hold is taken back: others wait for the room.
-  void make_room();
   void arm_alarm();
   void publish();
   /// Takes no new requests, and waits for those under way.
@@ -178,32 +160,20 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
 
   const NodeOptions options_;
   Log log_;
-  LogThrottle handshake_throttle_;
-  LogThrottle shortage_throttle_;
-  WallTime started_at_;
-  bool was_disk_full_ = false;
+  NodeMonitor monitor_{options_, log_};
   std::string address_;
-  std::string http_address_;
   std::unique_ptr<DurableStore> store_;
   std::unique_ptr<StepRunner> runner_;
   bool paused_ = false;
   std::optional<Now> now_;
   LocalRequests local_;
-  /// Requests of submit() that have had no reply, and what they keep.
-  std::atomic<std::size_t> local_count_ = 0;
-  std::atomic<std::size_t> local_bytes_ = 0;
   Instant drained_by_ = Instant::far_future();
-  /// Too much waits for a sync: nothing new is taken in.
-  bool is_input_held_ = false;
-  /// Since when there has been no room at the end of any turn.
-  Instant full_since_ = Instant::far_future();
   /// Answers of this node to itself, for requests that nobody else can be asked.
   std::vector<std::pair<NodeId, Message>> own_answers_;
   /// Whom to be connected to may have changed.
   bool peers_changed_ = true;
   std::uint64_t followed_peers_ = 0;
-  LayoutVersion followed_users_{};
-  Counters counters_;
+  LoopCounters counters_;
 
   Mailbox mailbox_;
   std::atomic<End> end_{End::none};
@@ -212,14 +182,12 @@ class NodeLoop final : private LinksHandler, private ReactorHandler {
   NodeBoard board_;
 
   AsioReactor reactor_{{}, *this};
-  /// Null: nothing is encrypted.
-  std::unique_ptr<StreamFilters> tls_;
+  AccessControl access_{options_, log_};
   Links links_;
-  /// Both null without an HTTP port.
+  Backpressure backpressure_{options_, links_};
+  /// Null unless the node has an HTTP port or logs slow requests.
   std::unique_ptr<RequestMeter> meter_;
-  std::unique_ptr<HttpDoor> http_;
-  /// Only for an HTTP port without TLS.
-  std::optional<HttpHosts> http_hosts_;
+  Frontends frontends_;
   /// Last: they wake the reactor.
   std::unique_ptr<Syncer> syncer_;
   std::unique_ptr<Helper> reader_;
