@@ -46,7 +46,6 @@ class CountingStore final : public DurableStore {
   bool has_reads() const override { return store_.has_reads(); }
   void finish_reads() override { store_.finish_reads(); }
   bool is_on_disk() const override { return store_.is_on_disk(); }
-  void expect(std::span<const Bytes> object_keys) override { store_.expect(object_keys); }
   bool is_slow(BytesView object_key) override { return store_.is_slow(object_key); }
   std::size_t fetch(std::span<const Bytes> object_keys) override {
     return store_.fetch(object_keys);
@@ -92,7 +91,6 @@ class RocksDbSimStore final : public SimStore {
     options.directory = kDirectory;
     options.boot_id = boot_id;
     options.block_cache_bytes = 0;  // memory would hide damage
-    options.small_object_bytes_max = ObjectTableOptions().cache_item_bytes_max;
     options.memtable_bytes = kMemtableBytes;
     options.reserve_bytes = kReserveBytes;
     options.log_zero_bytes = log_zero_bytes_;

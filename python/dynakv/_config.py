@@ -43,6 +43,14 @@ _LIMITS = {
     "recovery_rate_max": (0, _UNBOUNDED),
 }
 _TEXTS = ("name", "listen", "advertise", "http", "zone")
+_SWITCHES = (
+    "insecure",
+    "rejoin",
+    "accept_backup",
+    "anti_entropy",
+    "development",
+    "custom_memtable",
+)
 _PATHS = ("data_dir", "backup_dir", "tls")
 
 
@@ -171,6 +179,9 @@ class NodeConfig:
         know that, each request is recorded, which takes a few microseconds. 0: none.
     development : bool
         Obey the faults that a `LocalCluster` injects, which sets it. Never for data that matters.
+    custom_memtable : bool
+        Use DynaKV's memtable, which is faster for random keys. False selects RocksDB's skip list.
+        Both write the same files, so the setting can change at any restart.
 
     Raises
     ------
@@ -217,6 +228,7 @@ class NodeConfig:
     log_format: Literal["text", "json"] = "text"
     slow_request: float = 0.0
     development: bool = False
+    custom_memtable: bool = True
 
     def __post_init__(self) -> None:
         self.validate()
@@ -251,7 +263,7 @@ class NodeConfig:
         self._validate_addresses()
         if self.storage == "rocksdb" and not os.fspath(self.data_dir):
             raise ConfigError('data_dir is empty; name a directory, or use storage="memory"')
-        for name in ("insecure", "rejoin", "accept_backup", "anti_entropy", "development"):
+        for name in _SWITCHES:
             if not isinstance(getattr(self, name), bool):
                 raise ArgumentTypeError(f"{name} is {getattr(self, name)!r}; use True or False")
         if self.shards is not None:

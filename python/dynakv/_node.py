@@ -102,6 +102,7 @@ class Node:
                 "accept_backup": config.accept_backup,
                 "anti_entropy": config.anti_entropy,
                 "development": config.development,
+                "custom_memtable": config.custom_memtable,
             },
             limits={
                 "capacity_percent": round(config.capacity * 100),

@@ -154,3 +154,16 @@ def test_an_empty_node_whose_first_start_reached_no_peer_recovers_at_the_second(
     assert sim.nodes[2].ready
     assert sim.nodes[2].counters["recovered_records"] > 0
     assert kv.get("kept", r="all").value == b"v"
+
+
+def test_data_survives_a_change_of_memtable(tmp_path):
+    for start, custom in enumerate([True, False, True]):
+        config = config_of(tmp_path, None, custom_memtable=custom)
+        with running(config) as [node], dynakv.connect(node.address) as kv:
+            bucket = kv.bucket("b")
+            bucket.put(f"k{start}", b"v")
+            assert sorted(item.key for item in bucket.scan()) == [
+                b"k%d" % i for i in range(start + 1)
+            ]
+        options = max(tmp_path.rglob("OPTIONS-*")).read_text()
+        assert ("SlotMemtableFactory" in options) == custom

@@ -32,12 +32,4 @@ void EntryIndex::expect_inserts(std::span<const BytesView> keys) const {
   for (const BytesView key : keys) prefetch(&chains_[chain_of(key)]);
 }
 
-void EntryIndex::expect_finds(std::span<const BytesView> keys) const {
-  expect_inserts(keys);
-  for (const BytesView key : keys) {
-    const char* entry = chains_[chain_of(key)].load();
-    if (entry != nullptr) prefetch(&SlotLists::spare_link_of(entry), kUsualEntryBytes);
-  }
-}
-
 }  // namespace dynakv

@@ -31,9 +31,8 @@ class EntryIndex {
   /// search gave up.
   std::optional<const char*> find(const EntryKey& key) const;
 
-  /// Each brings into the processor's cache what those calls will look at.
+  /// Brings into the processor's cache what those inserts will look at.
   void expect_inserts(std::span<const BytesView> keys) const;
-  void expect_finds(std::span<const BytesView> keys) const;
 
  private:
   std::size_t chain_of(BytesView key) const;

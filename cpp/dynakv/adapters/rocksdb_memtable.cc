@@ -96,7 +96,6 @@ class SlotMemtable final : public rocksdb::MemTableRep {
   /// Only RocksDB's own Get() can read a LookupKey. It asks for an iterator, which it never ends:
   /// that one lives on this stack.
   void Get(const rocksdb::LookupKey& key, void* state, bool (*visit)(void*, const char*)) override {
-    if (announced_keys.size() > 1) index_.expect_finds(std::exchange(announced_keys, {}));
     alignas(KeyCursor) std::byte room[sizeof(KeyCursor)];
     room_for_get_ = room;
     MemTableRep::Get(key, state, visit);

@@ -18,7 +18,7 @@ namespace dynakv {
 /// REQUIRES: the column family orders its keys by their bytes, and one thread writes at a time.
 std::shared_ptr<rocksdb::MemTableRepFactory> new_slot_memtable_factory(std::size_t bytes);
 
-/// While it lives, the next of these memtables that this thread reads or writes prepares for all
+/// While it lives, the next of these memtables that this thread writes prepares for all
 /// the keys at once. RocksDB itself hands them over one by one. Only speed depends on it.
 class AnnouncedKeys {
  public:

@@ -4,7 +4,7 @@
 // compactions that fall behind what comes in.
 //
 // What a heavy load leaves behind is not urgent once little is written. Then compactions are
-// gentle: they have a part of the rate, and yield their core to requests (rocksdb_yield.h).
+// gentle: they have a part of the rate.
 //
 // Threads: note_written() and note_busy() belong to one thread; the rest to any.
 #pragma once

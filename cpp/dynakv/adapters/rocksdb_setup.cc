@@ -55,7 +55,7 @@ rocksdb::CompressionType compression() {
   return has_lz4 ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
 }
 
-rocksdb::ColumnFamilyOptions family_options(std::size_t memtable_bytes,
+rocksdb::ColumnFamilyOptions family_options(const RocksDbOptions& store, std::size_t memtable_bytes,
                                             const std::shared_ptr<rocksdb::Cache>& block_cache) {
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormatVersion;
@@ -68,7 +68,9 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t memtable_bytes,
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.write_buffer_size = std::max(memtable_bytes, kMemtableBytesMin);
   options.max_write_buffer_number = 3;
-  options.memtable_factory = new_slot_memtable_factory(options.write_buffer_size);
+  if (store.has_slot_memtable) {
+    options.memtable_factory = new_slot_memtable_factory(options.write_buffer_size);
+  }
   // Absent keys, the common case of a first put, cost 0.6 instead of 5.9 µs (PERFORMANCE §1).
   options.memtable_whole_key_filtering = true;
   options.memtable_prefix_bloom_size_ratio = 0.015;  // some 25 bits for an object of 100 bytes
@@ -126,10 +128,10 @@ RocksDbThreads::~RocksDbThreads() { --open_database_count; }
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(
     const RocksDbOptions& options, const std::shared_ptr<rocksdb::Cache>& block_cache) {
   const std::size_t bytes = options.memtable_bytes;
-  return {{"objects", family_options(bytes, block_cache)},
-          {"hints", family_options(bytes / 4, block_cache)},
-          {"node_state", family_options(bytes / 16, block_cache)},
-          {rocksdb::kDefaultColumnFamilyName, family_options(0, block_cache)}};
+  return {{"objects", family_options(options, bytes, block_cache)},
+          {"hints", family_options(options, bytes / 4, block_cache)},
+          {"node_state", family_options(options, bytes / 16, block_cache)},
+          {rocksdb::kDefaultColumnFamilyName, family_options(options, 0, block_cache)}};
 }
 
 std::shared_ptr<rocksdb::Cache> new_block_cache(std::size_t bytes) {

@@ -8,16 +8,13 @@
 #include <array>
 #include <atomic>
 #include <mutex>
-#include <thread>
 #include <utility>
 
 #include "dynakv/adapters/rocksdb_batch.h"
 #include "dynakv/adapters/rocksdb_compat.h"
-#include "dynakv/adapters/rocksdb_fetched.h"
 #include "dynakv/adapters/rocksdb_health.h"
 #include "dynakv/adapters/rocksdb_log_env.h"
 #include "dynakv/adapters/rocksdb_log_gaps.h"
-#include "dynakv/adapters/rocksdb_lookups.h"
 #include "dynakv/adapters/rocksdb_manifest.h"
 #include "dynakv/adapters/rocksdb_mark.h"
 #include "dynakv/adapters/rocksdb_memtable.h"
@@ -28,7 +25,6 @@
 #include "dynakv/adapters/rocksdb_setup.h"
 #include "dynakv/adapters/rocksdb_status.h"
 #include "dynakv/adapters/rocksdb_table_env.h"
-#include "dynakv/adapters/rocksdb_yield.h"
 
 namespace dynakv {
 namespace {
@@ -42,11 +38,6 @@ void stop_counting_on_this_thread() {
   done = true;
 }
 
-/// Fetched objects that nobody has taken yet may have this part of the block cache's bytes.
-constexpr std::size_t kFetchedShare = 16;
-/// Where the tables have so many times the bytes of the block cache, a block is pushed out long
-/// before another of its objects is asked for.
-constexpr std::uint64_t kCacheUselessRatio = 8;
 /// Between the sizes that were measured: 100 bytes, and 4,000.
 constexpr std::size_t kSmallObjectBytes = 512;
 
@@ -74,7 +65,6 @@ struct RocksDbStore::Parts {
   std::size_t fetch(BytesView object_key);
   /// After each change of the set of tables, on RocksDB's threads.
   void note_tables();
-  void note_size();
 
   RocksDbOptions options;
   RocksDbTableEnv table_env{env()};
@@ -95,12 +85,12 @@ struct RocksDbStore::Parts {
   /// What is above serves its threads until it is gone.
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<RocksDbReadAhead> ahead;
-  RocksDbFetched fetched{options.block_cache_bytes / kFetchedShare};
-  /// Later changes are in `pending`, which is asked first.
-  std::optional<RocksDbLookups> lookups;
-  /// Both tell fetch() whether to leave blocks in the cache.
-  std::atomic<bool> is_far_larger_than_cache{false};
-  std::atomic<bool> last_fetched_was_small{false};
+  /// What the last is_slow() found in memory. The get() that follows needs no second lookup.
+  struct Probed {
+    Bytes key;
+    std::optional<Bytes> object;
+  };
+  std::optional<Probed> probed;
   PendingChanges pending;
   RocksDbBatch batch;
   /// Written since the last early flush.
@@ -123,17 +113,10 @@ void RocksDbStore::Parts::note_tables() {
   if (!noted) health->note_failure(noted.error());
   const std::lock_guard lock(closing);
   if (families.empty()) return;
-  note_size();
   std::string young;
   if (pace && db->GetProperty(&family(Space::objects), "rocksdb.num-files-at-level0", &young)) {
     pace->note_young_tables(std::stoi(young));
   }
-}
-
-void RocksDbStore::Parts::note_size() {
-  std::uint64_t bytes = 0;
-  if (!db->GetIntProperty(&family(Space::objects), "rocksdb.live-sst-files-size", &bytes)) return;
-  is_far_larger_than_cache = bytes / kCacheUselessRatio > options.block_cache_bytes;
 }
 
 Status RocksDbStore::Parts::open_database() {
@@ -144,13 +127,10 @@ Status RocksDbStore::Parts::open_database() {
   setup.env = &writing_env();
   setup.wal_filter = &log_gaps;
   block_cache = new_block_cache(options.block_cache_bytes);
-  std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
+  const std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
   if (options.compaction_rate_max > 0) {
     pace = std::make_shared<RocksDbPace>(options.compaction_rate_max);
     setup.rate_limiter = pace;
-    const auto yielding = new_yielding_collectors([this] { return pace->is_gentle(); },
-                                                  [] { std::this_thread::yield(); });
-    for (auto& space : spaces) space.options.table_properties_collector_factories = {yielding};
   }
   setup.create_if_missing = !mark->is_formatted();
   setup.create_missing_column_families = !mark->is_formatted();
@@ -173,8 +153,6 @@ Status RocksDbStore::Parts::open_database() {
   if (!extent) return fail(extent.error());
   if (Status begun = mark->begin(sequence, *extent); !begun) return begun;
   ahead = std::make_unique<RocksDbReadAhead>(*db, family(Space::objects));
-  lookups.emplace(*db, family(Space::objects), fetched);
-  note_size();
   is_open = true;
   return {};
 }
@@ -199,8 +177,8 @@ Result<std::unique_ptr<RocksDbStore>> RocksDbStore::open(RocksDbOptions options)
 
 Result<std::optional<Bytes>> RocksDbStore::get(Space space, BytesView key) {
   if (const PendingChange* change = parts_->pending.find(space, key)) return change->record();
-  if (space == Space::objects) {
-    if (auto known = parts_->lookups->take(key)) return std::move(*known);
+  if (auto& probed = parts_->probed; space == Space::objects && probed && probed->key == key) {
+    return std::exchange(probed, std::nullopt)->object;
   }
   stop_counting_on_this_thread();
   Bytes value;
@@ -244,15 +222,18 @@ bool RocksDbStore::has_reads() const { return parts_->ahead->has_waiting(); }
 
 void RocksDbStore::finish_reads() { parts_->ahead->read_waiting(); }
 
-void RocksDbStore::expect(std::span<const Bytes> object_keys) {
-  stop_counting_on_this_thread();
-  parts_->lookups->expect(object_keys);
-}
-
 bool RocksDbStore::is_slow(BytesView object_key) {
   if (parts_->pending.find(Space::objects, object_key) != nullptr) return false;
   stop_counting_on_this_thread();
-  return parts_->lookups->is_slow(object_key);
+  if (parts_->probed && parts_->probed->key == object_key) return false;
+  rocksdb::ReadOptions in_memory = read_options();
+  in_memory.read_tier = rocksdb::kBlockCacheTier;
+  Bytes value;
+  const rocksdb::Status status =
+      parts_->db->Get(in_memory, &parts_->family(Space::objects), slice_of(object_key), &value);
+  if (status.ok()) parts_->probed = {Bytes(object_key), std::move(value)};
+  if (status.IsNotFound()) parts_->probed = {Bytes(object_key), std::nullopt};
+  return status.IsIncomplete();
 }
 
 std::size_t RocksDbStore::fetch(std::span<const Bytes> object_keys) {
@@ -262,7 +243,7 @@ std::size_t RocksDbStore::fetch(std::span<const Bytes> object_keys) {
   std::vector<BytesView> awaited{object_keys.front()};
   std::size_t bytes = 0;
   for (const Bytes& key : object_keys.subspan(1)) {
-    ReadsWithoutWaiting reads(ReadsWithoutWaiting::Reach::system);
+    ReadsWithoutWaiting reads;
     bytes += parts_->fetch(key);
     if (reads.has_put_off_any()) awaited.push_back(key);
   }
@@ -272,31 +253,9 @@ std::size_t RocksDbStore::fetch(std::span<const Bytes> object_keys) {
 
 std::size_t RocksDbStore::Parts::fetch(BytesView object_key) {
   rocksdb::PinnableSlice value;
-  const auto read = [&](bool fills_cache) {
-    rocksdb::ReadOptions how = read_options();
-    how.fill_cache = fills_cache;
-    value.Reset();
-    return db->Get(how, &family(Space::objects), slice_of(object_key), &value);
-  };
-  const RocksDbFetched::Ticket ticket = fetched.begin(object_key);
-  // Nobody knows yet how large the object is; most are like the last one.
-  const bool fills_cache = !is_far_larger_than_cache || !last_fetched_was_small;
-  const rocksdb::Status status = read(fills_cache);
-  if (!status.ok() && !status.IsNotFound()) {
-    fetched.give_up(object_key, ticket);  // whoever asks meets the error, if it lasts
-    return 0;
-  }
-  const std::size_t bytes_max = options.small_object_bytes_max;
-  const bool is_small = bytes_max > 0 && value.size() <= bytes_max;
-  last_fetched_was_small.store(is_small, std::memory_order_relaxed);
-  if (is_small && status.ok()) {
-    fetched.keep(object_key, ticket, value.ToString());
-  } else {
-    // Whoever asks finds the answer in RocksDB's cache. That a key is absent, no other memory
-    // keeps.
-    fetched.give_up(object_key, ticket);
-    if (!fills_cache) read(true).PermitUncheckedError();
-  }
+  // The block stays in RocksDB's cache. An error is met again by the get() that follows.
+  db->Get(read_options(), &family(Space::objects), slice_of(object_key), &value)
+      .PermitUncheckedError();
   return value.size();
 }
 
@@ -306,7 +265,7 @@ bool RocksDbStore::has_pending() const { return !parts_->pending.is_empty(); }
 
 Status RocksDbStore::write_step() {
   // Also when nothing is written: whoever wanted an answer has had it by now, and it may be large.
-  parts_->lookups->forget();
+  parts_->probed.reset();
   RocksDbHealth& health = *parts_->health;
   if (const auto failure = health.failure()) return fail(*failure);
   if (!has_pending()) return {};
@@ -322,7 +281,6 @@ Status RocksDbStore::write_step() {
   std::ranges::transform(objects, keys.begin(), &PendingChange::key);
   const AnnouncedKeys announced(keys);
   const rocksdb::Status status = parts_->db->Write(rocksdb::WriteOptions(), &batch);
-  parts_->fetched.note_written(objects);
   if (const auto failure = health.failure()) return fail(*failure);  // the listener came first
   if (is_no_space(status)) {
     health.note_refusal();

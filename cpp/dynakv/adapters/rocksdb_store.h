@@ -45,13 +45,12 @@ struct RocksDbOptions {
   /// Bytes of data and index blocks kept in memory.
   std::size_t block_cache_bytes = std::size_t{64} << 20;
 
-  /// Whoever uses the store keeps objects up to this size in a memory of its own; 0: none. fetch()
-  /// hands these over directly, and leaves only the others in the block cache of a large store.
-  std::size_t small_object_bytes_max = 0;
-
   /// Bytes of a memtable of objects; up to three exist. The log, and so a restart, grows with them.
   /// Large objects fill only half of it. Hints get a quarter, node state a sixteenth.
   std::size_t memtable_bytes = std::size_t{64} << 20;
+
+  /// False: RocksDB's skip list instead of rocksdb_memtable.h. The files are the same.
+  bool has_slot_memtable = true;
 
   /// Bytes a second that compactions write while the node is busy, because syncs of the log wait
   /// for them (RocksDbPace); 0: as fast as they can.
@@ -90,7 +89,6 @@ class RocksDbStore final : public DurableStore {
   /// May be called from another thread.
   void finish_reads() override;
   bool is_on_disk() const override { return true; }
-  void expect(std::span<const Bytes> object_keys) override;
   /// True also for what the system has in its cache of files: only RocksDB's own is looked at.
   bool is_slow(BytesView object_key) override;
   /// Asks the disk for all of them before it waits for any. May be called from other threads.

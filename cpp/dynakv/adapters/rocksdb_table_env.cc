@@ -28,13 +28,11 @@ class TableFile final : public rocksdb::RandomAccessFileWrapper {
   rocksdb::Status Read(std::uint64_t offset, std::size_t bytes, rocksdb::Slice* result,
                        char* scratch) const override {
     if (ReadsWithoutWaiting* reads = reads_without_waiting) {
-      const bool asks_system = reads->reach() == ReadsWithoutWaiting::Reach::system;
-      if (asks_system && of_system_ != nullptr &&
-          of_system_->read_at_once(offset, bytes, scratch)) {
+      if (of_system_ != nullptr && of_system_->read_at_once(offset, bytes, scratch)) {
         *result = {scratch, bytes};
         return rocksdb::Status::OK();
       }
-      if (!asks_system || file_->Prefetch(offset, bytes).ok()) {
+      if (file_->Prefetch(offset, bytes).ok()) {
         reads->note_put_off();
         *result = {};
         return rocksdb::Status::TryAgain();
@@ -100,9 +98,7 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-ReadsWithoutWaiting::ReadsWithoutWaiting(Reach reach) : reach_(reach) {
-  reads_without_waiting = this;
-}
+ReadsWithoutWaiting::ReadsWithoutWaiting() { reads_without_waiting = this; }
 
 ReadsWithoutWaiting::~ReadsWithoutWaiting() { reads_without_waiting = nullptr; }
 

@@ -20,33 +20,24 @@ class RocksDbTableEnv final : public rocksdb::EnvWrapper {
   const char* Name() const override { return "RocksDbTableEnv"; }
 };
 
-/// While it lives, this thread's reads of tables do not wait for the disk. They are put off: they
-/// fail at once with TryAgain.
+/// While it lives, this thread's reads of tables do not wait for the disk. What is in the page
+/// cache is read; for the rest the system is asked to prefetch, and the read fails at once with
+/// TryAgain. Where the system cannot prefetch, the read waits after all.
 ///
 /// Why: RocksDB 7.8 waits for one block after the other, also in MultiGet(). A disk does far more
 /// when it has many reads at a time, and their thread sleeps once for all of them.
 class ReadsWithoutWaiting {
  public:
-  enum class Reach : std::uint8_t {
-    /// Each read is put off, so RocksDB finds only what is in its own memory.
-    process,
-    /// What is in the system's cache is read, and the system is asked to bring the rest there.
-    /// Where it cannot do that, the read waits after all.
-    system,
-  };
-
   /// REQUIRES: the thread has no other.
-  explicit ReadsWithoutWaiting(Reach reach);
+  ReadsWithoutWaiting();
   ~ReadsWithoutWaiting();
   ReadsWithoutWaiting(const ReadsWithoutWaiting&) = delete;
   ReadsWithoutWaiting& operator=(const ReadsWithoutWaiting&) = delete;
 
-  Reach reach() const { return reach_; }
   void note_put_off() { has_put_off_any_ = true; }
   bool has_put_off_any() const { return has_put_off_any_; }
 
  private:
-  const Reach reach_;
   bool has_put_off_any_ = false;
 };
 

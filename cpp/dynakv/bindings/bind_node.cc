@@ -96,6 +96,7 @@ SharedNode start(const Texts& texts, std::vector<std::string> contact_points,
   options.log_format = log_format_from(texts.at("log_format"));
   options.contact_points = std::move(contact_points);
   options.insecure = switches.at("insecure");
+  options.has_slot_memtable = switches.at("custom_memtable");
   options.rejoin = switches.at("rejoin");
   options.accept_backup = switches.at("accept_backup");
   options.protocol.anti_entropy.is_on = switches.at("anti_entropy");

@@ -45,11 +45,8 @@ Result<std::unique_ptr<DurableStore>> open_store(const NodeOptions& options,
   store.directory = store_directory(options.data_dir);
   store.boot_id = evidence.boot_id;
   store.block_cache_bytes = options.block_cache_bytes;
-  const ObjectTableOptions& recent = options.protocol.objects;
-  // Where the node keeps few objects itself, it needs the block cache for small ones too.
-  const bool has_memory = recent.cache_bytes >= options.block_cache_bytes / 4;
-  store.small_object_bytes_max = has_memory ? recent.cache_item_bytes_max : 0;
   store.memtable_bytes = options.memtable_bytes;
+  store.has_slot_memtable = options.has_slot_memtable;
   store.compaction_rate_max = options.compaction_rate_max;
   auto opened = RocksDbStore::open(std::move(store));
   if (!opened) return fail(opened.error());

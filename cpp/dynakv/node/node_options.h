@@ -71,6 +71,8 @@ struct NodeOptions {
   std::size_t block_cache_bytes = 64u << 20;
   /// A memtable of RocksDB, bytes. With half as much, small puts took a tenth more CPU time.
   std::size_t memtable_bytes = 64u << 20;
+  /// False: RocksDB's own memtable, which is slower but uses none of its internal interfaces.
+  bool has_slot_memtable = true;
   /// Bytes a second that RocksDB's compactions write while clients use the node, or 0: no bound.
   /// Without one, syncs, and so writes, take several times as long while much data comes in. When
   /// compactions fall behind, they may write more. While little comes in, they write a quarter.

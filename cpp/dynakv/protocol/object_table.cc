@@ -85,10 +85,7 @@ bool ObjectTable::replaces_version(const KeyRef& key, const ObjectOutline& incom
   return version && incoming.replaces(version->object.context);
 }
 
-void ObjectTable::expect(std::span<const KeyRef> keys) {
-  const std::vector<Bytes> missing = recent_.expect(keys);
-  if (missing.size() > 1) store_.expect(missing);
-}
+void ObjectTable::expect(std::span<const KeyRef> keys) { recent_.expect(keys); }
 
 Whereabouts ObjectTable::look_for(const KeyRef& key) {
   if (RecentObject* known = recent(key); known != nullptr || recent_.is_off()) return {known};

@@ -71,20 +71,15 @@ RecentObject* RecentObjects::find(const KeyRef& key) const {
   return found != nullptr ? *found : nullptr;
 }
 
-std::vector<Bytes> RecentObjects::expect(std::span<const KeyRef> keys) const {
+void RecentObjects::expect(std::span<const KeyRef> keys) const {
   std::vector<std::uint64_t> hashes(keys.size());
   std::transform(keys.begin(), keys.end(), hashes.begin(), object_key_hash);
   for (const std::uint64_t hash : hashes) index_.expect(hash);
-  std::vector<Bytes> missing;
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    if (const auto* likely = index_.find(hashes[i], [](const RecentObject*) { return true; })) {
+  for (const std::uint64_t hash : hashes) {
+    if (const auto* likely = index_.find(hash, [](const RecentObject*) { return true; })) {
       prefetch(*likely, kLookedAtBytes);
-    } else {
-      if (missing.empty()) missing.reserve(keys.size() - i);
-      missing.push_back(object_key(keys[i]));
     }
   }
-  return missing;
 }
 
 RecentObject* RecentObjects::set(RecentObject* known, const KeyRef& key, BytesView encoded,

@@ -102,9 +102,8 @@ class RecentObjects {
   /// Null when it is not here. Valid until the next set() or erase().
   RecentObject* find(const KeyRef& key) const;
 
-  /// find() will soon be asked for these. The lookups then wait for memory together. Returns the
-  /// keys in the store of those that are surely not here.
-  std::vector<Bytes> expect(std::span<const KeyRef> keys) const;
+  /// find() will soon be asked for these. The lookups then wait for memory together.
+  void expect(std::span<const KeyRef> keys) const;
 
   /// Keeps the object in place of `known`, which find() gave for the key. A zero `digest` is not
   /// known yet. Returns null when there is no room for it: then there is nothing under the key.

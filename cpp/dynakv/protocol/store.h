@@ -105,9 +105,6 @@ class Store : public Scanner {
     return false;
   }
 
-  /// These objects will soon be asked for. Only speed depends on it.
-  virtual void expect(std::span<const Bytes> object_keys) { (void)object_keys; }
-
   /// Whether get() of this object would wait for the disk.
   virtual bool is_slow(BytesView object_key) {
     (void)object_key;

@@ -104,10 +104,6 @@ void SimDisk::finish_reads() {
   has_reads_ = false;
 }
 
-void SimDisk::expect(std::span<const Bytes> object_keys) {
-  if (opened_ != nullptr) opened_->expect(object_keys);
-}
-
 bool SimDisk::is_slow(BytesView object_key) {
   return opened_ != nullptr ? opened_->is_slow(object_key) : ++asked_count_ % 8 == 0;
 }

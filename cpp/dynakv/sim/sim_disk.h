@@ -79,7 +79,6 @@ class SimDisk final : public DurableStore {
   bool has_reads() const override;
   void finish_reads() override;
   bool is_on_disk() const override { return true; }
-  void expect(std::span<const Bytes> object_keys) override;
   bool is_slow(BytesView object_key) override;
   std::size_t fetch(std::span<const Bytes> object_keys) override;
   StoreCondition condition() const override;

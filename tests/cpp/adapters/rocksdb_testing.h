@@ -28,7 +28,6 @@ inline RocksDbOptions small_options(std::string directory) {
   options.boot_id = "boot 1";
   options.memtable_bytes = 256 << 10;
   options.block_cache_bytes = 1 << 20;
-  options.small_object_bytes_max = 32;
   options.reserve_bytes = 0;
   return options;
 }

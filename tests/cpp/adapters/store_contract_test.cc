@@ -22,17 +22,21 @@ class MemoryFixture {
   MemoryStore store_;
 };
 
+template <bool kHasSlotMemtable>
 class RocksDbFixture {
  public:
+  RocksDbFixture() { reopen(); }
   DurableStore& store() { return *store_; }
   void reopen() {
     store_.reset();
-    store_ = open_or_die(small_options(directory_.path()));
+    RocksDbOptions options = small_options(directory_.path());
+    options.has_slot_memtable = kHasSlotMemtable;
+    store_ = open_or_die(options);
   }
 
  private:
   TempDirectory directory_;
-  std::unique_ptr<RocksDbStore> store_ = open_or_die(small_options(directory_.path()));
+  std::unique_ptr<RocksDbStore> store_;
 };
 
 template <typename Fixture>
@@ -60,7 +64,7 @@ class StoreContract : public testing::Test {
   Fixture fixture_;
 };
 
-using Fixtures = testing::Types<MemoryFixture, RocksDbFixture>;
+using Fixtures = testing::Types<MemoryFixture, RocksDbFixture<true>, RocksDbFixture<false>>;
 TYPED_TEST_SUITE(StoreContract, Fixtures);
 
 TYPED_TEST(StoreContract, FreshStoreIsEmptyAndHealthy) {
@@ -213,7 +217,6 @@ TYPED_TEST(StoreContract, AgreesWithAMapOverManyRandomSteps) {
     // What is read ahead changes no answer, whenever it is read.
     const std::array asked{key(), key(), key()};
     if (this->store().is_slow(asked[0]) || random.chance(1, 2)) this->store().fetch(asked);
-    if (random.chance(1, 2)) this->store().expect(std::array{key(), key(), key(), key()});
     if (random.chance(1, 2)) {
       const Bytes begin = key();
       const Bytes middle = std::max(begin, key());

@@ -32,13 +32,11 @@ class WatchedStore final : public Store {
     if (scans_fail) return fail(ErrorCode::corruption, "planted");
     return memory.scan(space, first, last, limit);
   }
-  void expect(std::span<const Bytes> keys) override { expected.assign(keys.begin(), keys.end()); }
   bool is_slow(BytesView) override { return has_slow_objects; }
   StoreCondition condition() const override { return memory.condition(); }
 
   MemoryStore memory;
   int reads = 0;
-  std::vector<Bytes> expected;
   bool has_slow_objects = false;
   std::optional<Error> error;
   bool scans_fail = false;
@@ -93,13 +91,6 @@ TEST_F(Objects, AKeyThatWasNeverWrittenIsEmptyAndNoError) {
   ASSERT_TRUE(object.has_value());
   EXPECT_TRUE(object->is_absent());
   EXPECT_EQ(object->kind(), ObjectKind::last_write_wins);
-}
-
-TEST_F(Objects, TheStoreExpectsOnlyWhatIsNotInMemory) {
-  start(1 << 20);
-  save("k", "one");
-  table->expect(std::vector<KeyRef>{{"b", "x"}, {"b", "k"}, {"b", "y"}});
-  EXPECT_EQ(store.expected, (std::vector{object_key({"b", "x"}), object_key({"b", "y"})}));
 }
 
 TEST_F(Objects, WhatIsSavedGoesToTheStoreAndIsReadFromMemory) {

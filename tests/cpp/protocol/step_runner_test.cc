@@ -32,7 +32,6 @@ class ScriptedStore final : public DurableStore {
   bool has_reads() const override { return has_reads_; }
   void finish_reads() override { has_reads_ = false; }
   bool is_on_disk() const override { return true; }
-  void expect(std::span<const Bytes> keys) override { expected.assign(keys.begin(), keys.end()); }
   bool is_slow(BytesView) override {
     ++slow_questions;
     return has_slow_objects;
@@ -48,7 +47,6 @@ class ScriptedStore final : public DurableStore {
   bool has_slow_scans = false;
   bool has_slow_objects = false;
   int slow_questions = 0;
-  std::vector<Bytes> expected;
 
  private:
   MemoryStore memory_;
@@ -450,15 +448,6 @@ TEST_F(ColdGetsTest, AreTakenToBeOnTheDiskWhereTheFirstOnesAre) {
   store_.slow_questions = 0;
   get_all();
   EXPECT_EQ(store_.slow_questions, 2);
-}
-
-TEST_F(ColdGetsTest, AreLookedUpTogetherAlsoAsMessagesOfTheirOwn) {
-  runner_->expect(std::vector<Message>{
-      {{}, GetRequest{head_of("0")}}, {{}, StatusRequest{}}, {{}, WriteRequest{head_of("1")}}});
-  EXPECT_EQ(store_.expected,
-            (std::vector{object_key({"bucket", "0"}), object_key({"bucket", "1"})}));
-  get_all();
-  EXPECT_EQ(store_.expected.size(), kCold);
 }
 
 TEST_F(ColdGetsTest, EndAlsoWhereTheStoreKeepsNothingThatWasFetched) {

@@ -69,7 +69,6 @@ class ObjectsTogether : public testing::Test {
 
   void SetUp() override {
     options_.env = &env_;
-    options_.small_object_bytes_max = 1000;
     options_.block_cache_bytes = 64 << 10;
     store_ = open_or_die(options_);
     for (int i = 100; i < 300; ++i) put(std::to_string(i));
@@ -115,7 +114,6 @@ TEST_F(ObjectsTogether, LookupsLeaveTheDiskAloneAndSayWhatIsThere) {
   put("young");
   ASSERT_TRUE(store_->write_step());
   table_calls.clear();
-  store_->expect(Keys{"young", "200", "101", "absent", "201", "101"});
   for (const Bytes& key : Keys{"young", "101", "absent", "101"}) {
     EXPECT_TRUE(!store_->is_slow(key) && reads_rightly(key)) << key;
   }
@@ -130,23 +128,10 @@ TEST_F(ObjectsTogether, I20WhatCannotBeReadIsNotTakenForAbsent) {
   write_file(table, Bytes(read_file(table).size(), '\0'));
   const Keys keys{"100", "101", "200"};
   store_->fetch(keys);
-  store_->expect(keys);
   for (const Bytes& key : keys) {
     const auto read = store_->get(Space::objects, key);
     EXPECT_TRUE(!read && read.error().code == ErrorCode::corruption) << key;
   }
-}
-
-TEST_F(ObjectsTogether, WhatIsBeyondTheBoundOnBytesIsReadAlone) {
-  const Keys keys{"a", "b", "c", "d", "e"};
-  store_.reset();
-  options_.memtable_bytes = 4 << 20;
-  store_ = open_or_die(options_);
-  for (const Bytes& key : keys) put(key, 150'000);
-  ASSERT_TRUE(store_->write_step());
-  store_->expect(Keys{"a", "b", "c", "d", "e", "100"});
-  for (const Bytes& key : keys) EXPECT_TRUE(reads_rightly(key)) << key;
-  EXPECT_TRUE(reads_rightly("100"));
 }
 
 TEST(RocksDbBlockCache, MayHaveAnySize) {
@@ -171,7 +156,6 @@ TEST_F(ObjectsTogether, NoAnswerChangesWhereverTheObjectsAre) {
     Keys keys(1 + random_.below(50));
     std::ranges::generate(keys, key);
     if (random_.chance(1, 4)) store_->fetch(keys);
-    store_->expect(keys);
     for (const Bytes& each : keys) {
       if (random_.chance(1, 10)) put(key(), random_.below(400));
       if (const Bytes gone = key(); random_.chance(1, 30) && model_.erase(gone) > 0) {
@@ -202,18 +186,16 @@ TEST(ReadsWithoutWaiting, TakeWhatTheSystemHasInItsCache) {
   const RocksDbTableEnv env(*rocksdb::Env::Default());
   std::unique_ptr<rocksdb::FSRandomAccessFile> table;
   ASSERT_TRUE(env.GetFileSystem()->NewRandomAccessFile(path, {}, &table, nullptr).ok());
-  const auto read = [&](ReadsWithoutWaiting::Reach reach, std::size_t bytes) {
+  const auto read = [&](std::size_t bytes) {
     char room[20];
     rocksdb::Slice result;
-    ReadsWithoutWaiting reads(reach);
+    ReadsWithoutWaiting reads;
     const rocksdb::Status status = table->Read(3, bytes, {}, &result, room, nullptr);
     EXPECT_EQ(status.IsTryAgain(), reads.has_put_off_any());
     return result.ToString();
   };
-  using enum ReadsWithoutWaiting::Reach;
-  EXPECT_EQ(read(system, 4), can_read_without_waiting(path) ? "3456" : "");
-  EXPECT_EQ(read(system, 20), "") << "a part is not taken for all";
-  EXPECT_EQ(read(process, 4), "");
+  EXPECT_EQ(read(4), can_read_without_waiting(path) ? "3456" : "");
+  EXPECT_EQ(read(20), "") << "a part is not taken for all";
 }
 
 TEST(RocksDbSystemTable, ReadsUpToItsEndAndSaysWhatFails) {
