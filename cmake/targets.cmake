@@ -1,8 +1,8 @@
 # Where a file lies decides what it becomes. Include root is cpp/.
 #
-#   cpp/dynakv/<layer>/*.cc          library dynakv_<layer>, without the *_main.cc
-#   cpp/dynakv/adapters/asio_*.cc    library dynakv_sockets, which the simulator does without; also
-#                                    beast_*.cc and openssl_*.cc
+#   cpp/dynakv/<layer>/**/*.cc       library dynakv_<layer>, without the *_main.cc
+#   cpp/dynakv/adapters/asio/*.cc    library dynakv_sockets, which the simulator does without; also
+#                                    the folders beast and openssl
 #   cpp/dynakv/<layer>/<x>_main.cc   program dynakv_<x>_run (layer node)
 #   cpp/sim_run/*.cc                 program dynakv_sim_run, and library dynakv_sim_store for tests
 #   cpp/tools/<x>.cc                 program dynakv_<x>
@@ -41,16 +41,16 @@ endfunction()
 
 # dynakv_add_layer(<layer> [USES <layer>...] [THIRD_PARTY <target>...])
 function(dynakv_add_layer layer)
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/${layer}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "_main\\.cc$|/(asio|beast|openssl)_")
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/${layer}/*.cc)
+  list(FILTER sources EXCLUDE REGEX "_main\\.cc$|/adapters/(asio|beast|openssl)/")
   dynakv_add_layer_library(${layer} SOURCES ${sources} ${ARGN})
 endfunction()
 
 # dynakv_add_sockets([USES <layer>...] [THIRD_PARTY <target>...])
 function(dynakv_add_sockets)
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/asio_*.cc
-                                      ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/beast_*.cc
-                                      ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/openssl_*.cc)
+  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/asio/*.cc
+                                      ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/beast/*.cc
+                                      ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/openssl/*.cc)
   dynakv_add_layer_library(sockets SOURCES ${sources} ${ARGN})
 endfunction()
 
@@ -141,12 +141,16 @@ endfunction()
 # Tests spend their time in the libraries; their own code is compiled faster than it is optimised.
 set(DYNAKV_TEST_FLAGS -O1 CACHE STRING "compiler flags for the code of the tests")
 # It replaces operator new, which no other file may see defined.
-set_source_files_properties(${PROJECT_SOURCE_DIR}/tests/cpp/adapters/wire_allocation_count.cc
-                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(
+  ${PROJECT_SOURCE_DIR}/tests/cpp/adapters/wire/wire_allocation_count.cc
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # One program per folder rather than one CTest entry per test: thousands of tests start once.
 # A test reads its files from DYNAKV_TESTDATA_DIR, which is tests/cpp/<folder>/testdata.
+# The target dynakv_ci is what ./dev test builds without --all.
 function(dynakv_add_tests)
+  add_custom_target(dynakv_ci)
+  add_dependencies(dynakv_ci dynakv_sim_run)
   file(GLOB folders CONFIGURE_DEPENDS LIST_DIRECTORIES true ${PROJECT_SOURCE_DIR}/tests/cpp/*)
   foreach(path IN LISTS folders)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${path}/*.cc)
@@ -167,6 +171,7 @@ function(dynakv_add_tests)
     target_link_libraries(${target} PRIVATE GTest::gtest_main)
     add_test(NAME ${target} COMMAND ${target} --gtest_brief=1)
     set_tests_properties(${target} PROPERTIES TIMEOUT 1800)
+    add_dependencies(dynakv_ci ${target})
   endforeach()
   # It takes as long as all others together, so it begins first.
   set_tests_properties(dynakv_sim_tests PROPERTIES COST 1000)
@@ -215,7 +220,7 @@ endfunction()
 function(dynakv_add_canary_tests)
   set(asking)
   foreach(layer IN LISTS dynakv_all_layers)
-    file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/${layer}/*.cc)
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/${layer}/*.cc)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
     foreach(source IN LISTS sources)
       file(STRINGS ${source} asks REGEX "^#include \".*/canary\\.h\"")
@@ -233,5 +238,5 @@ function(dynakv_add_canary_tests)
   dynakv_link(dynakv_canary_tests base domain protocol adapters sim)
   target_link_libraries(dynakv_canary_tests PRIVATE GTest::gtest_main)
   add_test(NAME dynakv_canary_tests COMMAND dynakv_canary_tests --gtest_brief=1)
-  set_tests_properties(dynakv_canary_tests PROPERTIES TIMEOUT 1800)
+  set_tests_properties(dynakv_canary_tests PROPERTIES TIMEOUT 1800 LABELS extended)
 endfunction()

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/openssl_certificates.h"
+#include "dynakv/adapters/openssl/openssl_certificates.h"
 #include "bench/rows.h"
 #include "bench/store_load.h"
 #include "bench/temp_directory.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "dynakv/base/spare_blocks.h"
-#include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object/object_format.h"
 #include "bench/measure.h"
 
 namespace dynakv::bench {

@@ -6,8 +6,8 @@
 #include <memory>
 #include <vector>
 
-#include "dynakv/adapters/memory_store.h"
-#include "dynakv/protocol/node_core.h"
+#include "dynakv/adapters/memory/memory_store.h"
+#include "dynakv/protocol/core/node_core.h"
 
 namespace dynakv::bench {
 

@@ -13,10 +13,10 @@
 #include <thread>
 #include <vector>
 
-#include "dynakv/adapters/rocksdb_compat.h"
-#include "dynakv/adapters/rocksdb_setup.h"
+#include "dynakv/adapters/rocksdb/rocksdb_compat.h"
+#include "dynakv/adapters/rocksdb/rocksdb_setup.h"
 #include "dynakv/base/random.h"
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "bench/replicas.h"
 #include "bench/rows.h"
 

@@ -10,7 +10,7 @@
 #include <bit>
 #include <cstring>
 
-#include "dynakv/adapters/rocksdb_compat.h"
+#include "dynakv/adapters/rocksdb/rocksdb_compat.h"
 
 #include "bench/floor_wire.h"
 

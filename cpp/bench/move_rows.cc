@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/domain/next_layout.h"
-#include "dynakv/domain/slot_moves.h"
+#include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/domain/layout/slot_moves.h"
 #include "bench/replicas.h"
 #include "bench/rows.h"
 

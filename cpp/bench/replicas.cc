@@ -6,11 +6,11 @@
 #include <stop_token>
 #include <utility>
 
-#include "dynakv/adapters/rocksdb_store.h"
+#include "dynakv/adapters/rocksdb/rocksdb_store.h"
 #include "dynakv/base/random.h"
-#include "dynakv/domain/object_format.h"
-#include "dynakv/protocol/store_keys.h"
-#include "dynakv/protocol/tombstone_slots.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/protocol/storage/tombstone_slots.h"
 #include "bench/verdict.h"
 
 namespace dynakv::bench {

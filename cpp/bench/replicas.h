@@ -11,8 +11,8 @@
 #include <thread>
 #include <vector>
 
-#include "dynakv/node/client.h"
-#include "dynakv/node/node.h"
+#include "dynakv/node/client/client.h"
+#include "dynakv/node/server/node.h"
 #include "bench/measure.h"
 #include "bench/temp_directory.h"
 

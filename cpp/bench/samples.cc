@@ -1,6 +1,6 @@
 #include "bench/samples.h"
 
-#include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object/object_format.h"
 #include "bench/measure.h"
 
 namespace dynakv::bench {

@@ -4,9 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "dynakv/adapters/wire_codec.h"
-#include "dynakv/domain/object.h"
-#include "dynakv/protocol/messages.h"
+#include "dynakv/adapters/wire/wire_codec.h"
+#include "dynakv/domain/object/object.h"
+#include "dynakv/protocol/messages/messages.h"
 
 namespace dynakv::bench {
 

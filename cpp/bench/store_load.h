@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/node/client.h"
-#include "dynakv/node/node.h"
+#include "dynakv/node/client/client.h"
+#include "dynakv/node/server/node.h"
 #include "bench/floor.h"
 #include "bench/measure.h"
 

@@ -1,11 +1,11 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/adapters/wire_codec.h"
+#include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/base/random.h"
-#include "dynakv/domain/object_format.h"
-#include "dynakv/domain/ring.h"
+#include "dynakv/domain/layout/ring.h"
+#include "dynakv/domain/object/object_format.h"
 #include "bench/floor_wire.h"
 #include "bench/rows.h"
 #include "bench/samples.h"

@@ -4,7 +4,7 @@
 #include <array>
 #include <iterator>
 
-#include "dynakv/adapters/wire_codec.h"
+#include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/sim/run.h"
 #include "dynakv/sim/simulation.h"
 #include "bench/core_pump.h"

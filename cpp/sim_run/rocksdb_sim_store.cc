@@ -4,9 +4,9 @@
 #include <type_traits>
 #include <utility>
 
-#include "dynakv/adapters/rocksdb_store.h"
+#include "dynakv/adapters/rocksdb/rocksdb_store.h"
 #include "dynakv/base/check.h"
-#include "dynakv/protocol/options.h"
+#include "dynakv/protocol/config/options.h"
 #include "sim_run/memory_env.h"
 #include "sim_run/memory_files.h"
 

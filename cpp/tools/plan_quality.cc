@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "dynakv/base/random.h"
-#include "dynakv/domain/placement.h"
-#include "dynakv/domain/plan_report.h"
-#include "dynakv/domain/planner.h"
-#include "dynakv/domain/shares.h"
+#include "dynakv/domain/layout/placement.h"
+#include "dynakv/domain/layout/plan_report.h"
+#include "dynakv/domain/layout/planner.h"
+#include "dynakv/domain/layout/shares.h"
 
 namespace {
 

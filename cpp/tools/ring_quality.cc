@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "dynakv/base/random.h"
-#include "dynakv/domain/placement.h"
-#include "dynakv/domain/ring.h"
-#include "dynakv/domain/shares.h"
+#include "dynakv/domain/layout/placement.h"
+#include "dynakv/domain/layout/ring.h"
+#include "dynakv/domain/layout/shares.h"
 
 namespace {
 

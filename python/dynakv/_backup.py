@@ -19,7 +19,7 @@ from dynakv._requests import PART, BucketProperties
 from dynakv._verify import newest_of, stores_in
 
 _PAGE = 1000
-_NAME_BYTES_MAX = 100  # kBackupNameBytesMax in protocol/messages.h
+_NAME_BYTES_MAX = 100  # kBackupNameBytesMax in protocol/messages/messages.h
 _PATIENCE_S = 1.0
 _Object = tuple[bytes, bytes, bytes]  # bucket, key, and the object as it is stored
 

@@ -34,7 +34,7 @@ _CHOICES = {
     "log_format": ("text", "json"),
 }
 _UNBOUNDED = (1 << 63) - 1
-# The ranges that a node enforces when it starts (protocol/options.cc).
+# The ranges that a node enforces when it starts (protocol/config/options.cc).
 _LIMITS = {
     "value_bytes_max": (1, VALUE_BYTES_MAX),
     "in_flight_bytes_max": (34 << 20, _UNBOUNDED),

@@ -21,7 +21,7 @@ ReadRepair = Literal["off", "background", "blocking"]
 DEFAULT_PORT = 7400
 DEFAULT_TIMEOUT = 5.0
 _NAMED_QUORUMS = {"quorum": -1, "all": -2, "local_quorum": -3, "each_quorum": -4}
-# The numbers of QuorumMode and ReadRepair in domain/bucket.h; None is the bucket's default.
+# The numbers of QuorumMode and ReadRepair in domain/bucket/bucket.h; None is the bucket's default.
 _MODES = {None: 0, False: 1, True: 2}
 _REPAIRS = {None: 0, "off": 1, "background": 2, "blocking": 3}
 

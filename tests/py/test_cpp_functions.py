@@ -33,8 +33,8 @@ BEYOND = {
     # RocksDB's signatures.
     "cpp/sim_run/memory_env.cc: MemoryEnv::Schedule": (8, 5),
     "cpp/sim_run/memory_env_files.h: read_into": (8, 6),
-    "tests/cpp/domain/causality_exhaustive_test.cc: try_step": (23, 7),
-    "tests/cpp/domain/membership_test.cc: state_of": (8, 5),
+    "tests/cpp/domain/object/causality_exhaustive_test.cc: try_step": (23, 7),
+    "tests/cpp/domain/membership/membership_test.cc: state_of": (8, 5),
     "tests/cpp/support/causality_model.h: finish_write": (14, 7),
 }
 

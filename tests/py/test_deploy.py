@@ -142,7 +142,7 @@ def test_the_dashboard_is_one() -> None:
 
 @pytest.mark.parametrize("name", ["alerts.yml", "grafana.json"])
 def test_alerts_and_panels_ask_for_metrics_that_there_are(name: str) -> None:
-    source = (ROOT / "cpp/dynakv/node/metrics.cc").read_text()
+    source = (ROOT / "cpp/dynakv/node/observe/metrics.cc").read_text()
     there_are = set(re.findall(r'"(dynakv_[a-z_]+)', source))
     rules = (DEPLOY / name).read_text()
     asked = {re.sub("_(bucket|count|sum)$", "", name) for name in re.findall(r"dynakv_\w+", rules)}

@@ -47,7 +47,7 @@ def test_named_paths_exist(document: str) -> None:
 
 def test_paths_are_found_at_all() -> None:
     assert "docs/tutorial.md" in named_paths("README.md")
-    assert "protocol/node_core.h" in named_paths("ARCHITECTURE.md")
+    assert "protocol/core/node_core.h" in named_paths("ARCHITECTURE.md")
 
 
 def test_each_layer_is_described() -> None:

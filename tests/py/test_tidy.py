@@ -56,9 +56,9 @@ LAYERS = {
     "dynakv/sim": Layer(
         uses("base", "domain", "protocol"),
         headers=uses(
-            "dynakv/adapters/memory_store.h",
-            "dynakv/adapters/wire_codec.h",
-            "dynakv/adapters/wire_sampler.h",
+            "dynakv/adapters/memory/memory_store.h",
+            "dynakv/adapters/wire/wire_codec.h",
+            "dynakv/adapters/wire/wire_sampler.h",
         ),
     ),
     "dynakv/node": Layer(
@@ -68,13 +68,13 @@ LAYERS = {
     ),
     "dynakv/bindings": Layer(
         uses("base", "domain", "protocol", "node", "sim"),
-        headers=uses("dynakv/adapters/openssl_certificates.h"),
+        headers=uses("dynakv/adapters/openssl/openssl_certificates.h"),
         third_party=("pybind11/", "cxxabi.h"),  # the latter for threads that the interpreter ends
     ),
     # The simulator as a program: it puts the real store under the simulated disks.
     "sim_run": Layer(
         uses("base", "domain", "protocol", "sim"),
-        headers=uses("dynakv/adapters/rocksdb_store.h"),
+        headers=uses("dynakv/adapters/rocksdb/rocksdb_store.h"),
         third_party=("rocksdb/",),
     ),
     "tools": Layer(uses("base", "domain")),
@@ -381,11 +381,11 @@ PLANTED = [
     ("cpp/dynakv/protocol/a.cc", "x = token_of_key(key);\n", check_hashes, "hashes a key"),
     (
         "cpp/dynakv/sim/a.h",
-        '#include "dynakv/protocol/canary.h"\n',
+        '#include "dynakv/protocol/config/canary.h"\n',
         check_canaries,
         "asks for a planted bug",
     ),
-    ("cpp/dynakv/base/a.h", '#include "dynakv/domain/ring.h"\n', check_layers, "may not include"),
+    ("cpp/dynakv/base/a.h", '#include "dynakv/domain/layout/ring.h"\n', check_layers, "may not include"),
     ("cpp/dynakv/base/a.h", "#include <asio.hpp>\n", check_layers, "may not include asio.hpp"),
     ("cpp/dynakv/domain/a.h", "#include <xxhash.h>\n", check_layers, "may not include xxhash.h"),
     ("cpp/dynakv/domain/a.h", "#include <sys/stat.h>\n", check_layers, "may not include sys"),
@@ -393,26 +393,26 @@ PLANTED = [
     ("cpp/dynakv/protocol/a.cc", '#include "dynakv/adapters/x.h"\n', check_layers, "adapters/x.h"),
     (
         "cpp/dynakv/sim/a.cc",
-        '#include "dynakv/adapters/rocksdb_store.h"\n',
+        '#include "dynakv/adapters/rocksdb/rocksdb_store.h"\n',
         check_layers,
         "rocksdb",
     ),
-    ("cpp/dynakv/sim/a.cc", '#include "dynakv/node/node.h"\n', check_layers, "node/node.h"),
+    ("cpp/dynakv/sim/a.cc", '#include "dynakv/node/server/node.h"\n', check_layers, "node/server/node.h"),
     ("cpp/dynakv/node/a.cc", '#include "dynakv/sim/sim.h"\n', check_layers, "sim/sim.h"),
     ("cpp/dynakv/node/a.cc", "#include <rocksdb/db.h>\n", check_layers, "rocksdb/db.h"),
     ("cpp/dynakv/bindings/a.cc", '#include "dynakv/adapters/x.h"\n', check_layers, "adapters/x.h"),
     ("cpp/dynakv/helpers/a.h", "int a;\n", check_layers, "is no layer"),
-    ("cpp/sim_run/a.cc", '#include "dynakv/node/node.h"\n', check_layers, "node/node.h"),
+    ("cpp/sim_run/a.cc", '#include "dynakv/node/server/node.h"\n', check_layers, "node/server/node.h"),
     ("cpp/sim_run/a.cc", "std::jthread t;\n", check_determinism, "thread"),
-    ("cpp/tools/a.cc", '#include "dynakv/node/node.h"\n', check_layers, "node/node.h"),
+    ("cpp/tools/a.cc", '#include "dynakv/node/server/node.h"\n', check_layers, "node/server/node.h"),
     (
-        "cpp/dynakv/adapters/wire_codec.cc",
-        '#include "dynakv/adapters/memory_store.h"\n',
+        "cpp/dynakv/adapters/wire/wire_codec.cc",
+        '#include "dynakv/adapters/memory/memory_store.h"\n',
         check_adapters,
         "another adapter",
     ),
     (
-        "cpp/dynakv/adapters/wire_codec.cc",
+        "cpp/dynakv/adapters/wire/wire_codec.cc",
         "#include <asio/buffer.hpp>\n#include <cereal/cereal.hpp>\n",
         check_adapters,
         "several libraries: ['asio', 'cereal']",
@@ -456,17 +456,17 @@ def test_check_finds_planted_violation(
 
 ALLOWED = {
     "cpp/dynakv/base/result.h": "#include <tl/expected.hpp>\n#include <vector>\n",
-    "cpp/dynakv/domain/ring.h": (
+    "cpp/dynakv/domain/layout/ring.h": (
         '#include "dynakv/base/types.h"\n'
         '// A steady_clock in prose, "std::mutex" too, and std::unordered_map.\n'
         'const char* kText = "std::thread /* not a comment";\n'
         "int separated = 1'000'000;  // lookup only\n"
         "std::unordered_map<int, int> m;\n"
     ),
-    "cpp/dynakv/adapters/rocksdb_store.cc": (
+    "cpp/dynakv/adapters/rocksdb/rocksdb_store.cc": (
         '#include "dynakv/adapters/rocksdb_keys.h"\n#include <rocksdb/db.h>\n#include <fcntl.h>\n'
     ),
-    "cpp/dynakv/sim/simulation.cc": '#include "dynakv/adapters/wire_codec.h"\n',
+    "cpp/dynakv/sim/simulation.cc": '#include "dynakv/adapters/wire/wire_codec.h"\n',
     "cpp/dynakv/sim/draws.cc": (
         "int a = random.chance(1, 2) ? random.below(2) : random.below(3) + 1;\n"
         "if (random_.chance(1, 2) && random_.chance(1, 3)) n = 3 * random_.below(2);\n"
@@ -476,10 +476,10 @@ ALLOWED = {
         "int quick = exponential(random, mean) + late;\n"
     ),
     "cpp/sim_run/store.cc": (
-        '#include "dynakv/adapters/rocksdb_store.h"\n#include <rocksdb/env.h>\n'
+        '#include "dynakv/adapters/rocksdb/rocksdb_store.h"\n#include <rocksdb/env.h>\n'
     ),
-    "cpp/dynakv/node/node.cc": (
-        '#include "dynakv/adapters/asio_transport.h"\n#include <spdlog/spdlog.h>\nstd::mutex m;\n'
+    "cpp/dynakv/node/server/node.cc": (
+        '#include "dynakv/adapters/asio/asio_transport.h"\n#include <spdlog/spdlog.h>\nstd::mutex m;\n'
     ),
     "build/a.cc": "x" * 200 + "\n",
 }

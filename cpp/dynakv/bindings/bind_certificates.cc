@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/openssl_certificates.h"
+#include "dynakv/adapters/openssl/openssl_certificates.h"
 #include "dynakv/bindings/bind_errors.h"
 
 namespace dynakv {

@@ -11,9 +11,9 @@
 #include "dynakv/bindings/client_handle.h"
 #include "dynakv/bindings/layout_view.h"
 #include "dynakv/bindings/results.h"
-#include "dynakv/domain/object_kinds.h"
-#include "dynakv/node/resources.h"
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/node/support/resources.h"
+#include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/domain/layout.h"
-#include "dynakv/protocol/messages.h"
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/protocol/messages/messages.h"
 
 namespace dynakv {
 

@@ -13,8 +13,8 @@
 
 #include "dynakv/base/result.h"
 #include "dynakv/bindings/results.h"
-#include "dynakv/domain/layout.h"
-#include "dynakv/protocol/messages.h"
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/protocol/messages/messages.h"
 
 namespace dynakv {
 

@@ -12,13 +12,13 @@
 #include "dynakv/base/hash.h"
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/layout_view.h"
-#include "dynakv/domain/bucket_copies.h"
-#include "dynakv/domain/dead_members.h"
-#include "dynakv/domain/next_layout.h"
-#include "dynakv/domain/plan_report.h"
-#include "dynakv/domain/shares.h"
-#include "dynakv/domain/slot_moves.h"
-#include "dynakv/protocol/options.h"
+#include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/dead_members.h"
+#include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/domain/layout/plan_report.h"
+#include "dynakv/domain/layout/shares.h"
+#include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/protocol/config/options.h"
 
 namespace dynakv {
 namespace {

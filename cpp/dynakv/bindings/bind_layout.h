@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "dynakv/domain/bucket.h"
+#include "dynakv/domain/bucket/bucket.h"
 
 namespace dynakv {
 

@@ -17,7 +17,7 @@
 #include "dynakv/bindings/layout_view.h"
 #include "dynakv/bindings/process_life.h"
 #include "dynakv/bindings/results.h"
-#include "dynakv/node/node.h"
+#include "dynakv/node/server/node.h"
 
 namespace dynakv {
 namespace {

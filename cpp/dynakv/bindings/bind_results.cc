@@ -8,7 +8,7 @@
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/explain_fields.h"
 #include "dynakv/bindings/results.h"
-#include "dynakv/domain/context_token.h"
+#include "dynakv/domain/object/context_token.h"
 
 namespace dynakv {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/layout_view.h"
-#include "dynakv/node/stored_copies.h"
+#include "dynakv/node/disk/stored_copies.h"
 
 namespace dynakv {
 namespace {

@@ -8,7 +8,7 @@
 #include "dynakv/bindings/bind_client.h"
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/results.h"
-#include "dynakv/protocol/peer_state.h"
+#include "dynakv/protocol/messages/peer_state.h"
 
 namespace dynakv {
 

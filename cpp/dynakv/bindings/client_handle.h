@@ -15,8 +15,8 @@
 
 #include "dynakv/bindings/layout_view.h"
 #include "dynakv/bindings/process_life.h"
-#include "dynakv/domain/context_token.h"
-#include "dynakv/node/client.h"
+#include "dynakv/domain/object/context_token.h"
+#include "dynakv/node/client/client.h"
 
 namespace dynakv {
 

@@ -3,8 +3,8 @@
 
 #include <pybind11/pybind11.h>
 
-#include "dynakv/domain/layout.h"
-#include "dynakv/protocol/explain.h"
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/protocol/messages/explain.h"
 
 namespace dynakv {
 

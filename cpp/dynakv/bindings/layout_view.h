@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "dynakv/domain/layout.h"
-#include "dynakv/domain/ring.h"
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/domain/layout/ring.h"
 
 namespace dynakv {
 

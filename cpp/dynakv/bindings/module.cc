@@ -13,7 +13,7 @@
 #include "dynakv/bindings/bind_sim_runs.h"
 #include "dynakv/bindings/bind_store.h"
 #include "dynakv/bindings/process_life.h"
-#include "dynakv/domain/bucket.h"
+#include "dynakv/domain/bucket/bucket.h"
 
 namespace dynakv {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "dynakv/bindings/bind_errors.h"
-#include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object/object_format.h"
 
 namespace dynakv {
 std::vector<std::string> node_names(const Layout* layout, std::span<const NodeId> ids) {

@@ -1,5 +1,5 @@
 // What a client's replies look like to Python. They are decoded when first asked for; what of them
-// a reader may see is in domain/reader_view.h.
+// a reader may see is in domain/object/reader_view.h.
 #pragma once
 
 #include <algorithm>
@@ -11,11 +11,11 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/domain/context_token.h"
-#include "dynakv/domain/layout.h"
-#include "dynakv/domain/object.h"
-#include "dynakv/domain/reader_view.h"
-#include "dynakv/protocol/messages.h"
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/domain/object/context_token.h"
+#include "dynakv/domain/object/object.h"
+#include "dynakv/domain/object/reader_view.h"
+#include "dynakv/protocol/messages/messages.h"
 
 namespace dynakv {
 

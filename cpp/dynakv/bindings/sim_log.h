@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "dynakv/node/client.h"
+#include "dynakv/node/client/client.h"
 #include "dynakv/sim/simulation.h"
 
 namespace dynakv {

@@ -4,10 +4,10 @@
 #include <cstdlib>
 #include <utility>
 
-#include "dynakv/domain/object_format.h"
-#include "dynakv/protocol/hint_table.h"
-#include "dynakv/protocol/reap_fence.h"
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/storage/hint_table.h"
+#include "dynakv/protocol/storage/reap_fence.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/host_clock.h"
 
 namespace dynakv::checks {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "dynakv/protocol/hint_table.h"
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/storage/hint_table.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/checker.h"
 
 namespace dynakv::checks {

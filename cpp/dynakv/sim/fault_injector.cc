@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {

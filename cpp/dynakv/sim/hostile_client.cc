@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/domain/object_format.h"
-#include "dynakv/protocol/machine.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/machine/machine.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {

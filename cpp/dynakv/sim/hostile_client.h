@@ -12,8 +12,8 @@
 #include <deque>
 #include <memory>
 
-#include "dynakv/adapters/wire_codec.h"
-#include "dynakv/adapters/wire_sampler.h"
+#include "dynakv/adapters/wire/wire_codec.h"
+#include "dynakv/adapters/wire/wire_sampler.h"
 #include "dynakv/sim/plan.h"
 
 namespace dynakv {

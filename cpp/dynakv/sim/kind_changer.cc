@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "dynakv/domain/next_layout.h"
-#include "dynakv/domain/object_format.h"
+#include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/domain/object/object_format.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "dynakv/base/check.h"
-#include "dynakv/domain/bucket_copies.h"
-#include "dynakv/domain/datacenters.h"
-#include "dynakv/domain/dead_members.h"
-#include "dynakv/domain/next_layout.h"
-#include "dynakv/domain/slot_moves.h"
+#include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/datacenters.h"
+#include "dynakv/domain/layout/dead_members.h"
+#include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {

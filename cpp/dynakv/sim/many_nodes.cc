@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object/object_format.h"
 #include "dynakv/sim/simulation.h"
 
 namespace dynakv {

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object/object_format.h"
 
 namespace dynakv {
 namespace {

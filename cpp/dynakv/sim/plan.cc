@@ -4,7 +4,7 @@
 #include <array>
 #include <cstdio>
 
-#include "dynakv/adapters/wire_codec.h"
+#include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/sim/perturbations.h"
 #include "dynakv/sim/plan_buckets.h"
 #include "dynakv/sim/plan_faults.h"

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "dynakv/domain/slot_moves.h"
+#include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/sim/checker.h"
 
 namespace dynakv::checks {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/base/check.h"
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/checker.h"
 
 namespace dynakv::checks {

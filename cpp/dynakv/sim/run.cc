@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "dynakv/base/spare_blocks.h"
-#include "dynakv/protocol/messages.h"
+#include "dynakv/protocol/messages/messages.h"
 #include "dynakv/sim/fault_injector.h"
 #include "dynakv/sim/hostile_client.h"
 #include "dynakv/sim/kind_changer.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {

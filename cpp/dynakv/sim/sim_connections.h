@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "dynakv/protocol/handshake.h"
+#include "dynakv/protocol/messages/handshake.h"
 #include "dynakv/sim/sim_network.h"
 #include "dynakv/sim/sim_world.h"
 

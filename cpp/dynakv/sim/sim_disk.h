@@ -24,9 +24,9 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/memory_store.h"
+#include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/base/random.h"
-#include "dynakv/protocol/store.h"
+#include "dynakv/protocol/storage/store.h"
 #include "dynakv/sim/sim_store.h"
 
 namespace dynakv {

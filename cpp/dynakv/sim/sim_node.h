@@ -13,7 +13,7 @@
 #include <variant>
 #include <vector>
 
-#include "dynakv/protocol/step_runner.h"
+#include "dynakv/protocol/core/step_runner.h"
 #include "dynakv/sim/sim_disk.h"
 #include "dynakv/sim/sim_world.h"
 

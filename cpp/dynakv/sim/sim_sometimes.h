@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "dynakv/base/sometimes.h"
-#include "dynakv/protocol/sometimes.h"
+#include "dynakv/protocol/config/sometimes.h"
 
 namespace dynakv {
 

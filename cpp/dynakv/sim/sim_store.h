@@ -15,7 +15,7 @@
 #include <string>
 
 #include "dynakv/base/random.h"
-#include "dynakv/protocol/store.h"
+#include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
 

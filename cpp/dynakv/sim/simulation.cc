@@ -4,13 +4,13 @@
 #include <array>
 #include <utility>
 
-#include "dynakv/adapters/wire_codec.h"
+#include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/check.h"
 #include "dynakv/base/hash.h"
-#include "dynakv/domain/next_layout.h"
-#include "dynakv/protocol/gather_gets.h"
-#include "dynakv/protocol/request_error.h"
-#include "dynakv/protocol/request_id.h"
+#include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/protocol/client/gather_gets.h"
+#include "dynakv/protocol/messages/request_id.h"
+#include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
 namespace {

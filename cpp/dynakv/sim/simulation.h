@@ -17,7 +17,7 @@
 #include <variant>
 #include <vector>
 
-#include "dynakv/protocol/client_session.h"
+#include "dynakv/protocol/client/client_session.h"
 #include "dynakv/sim/host_clock.h"
 #include "dynakv/sim/sim_connections.h"
 #include "dynakv/sim/sim_network.h"

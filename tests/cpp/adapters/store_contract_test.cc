@@ -1,11 +1,11 @@
-// One suite for every DurableStore: what the port's comments promise (protocol/store.h).
+// One suite for every DurableStore: what the port's comments promise (protocol/storage/store.h).
 
 #include <gtest/gtest.h>
 
-#include "dynakv/adapters/memory_store.h"
+#include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/base/random.h"
-#include "dynakv/protocol/store_scan.h"
-#include "tests/cpp/adapters/rocksdb_testing.h"
+#include "dynakv/protocol/storage/store_scan.h"
+#include "tests/cpp/adapters/rocksdb/rocksdb_testing.h"
 
 namespace dynakv {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include "dynakv/adapters/system_clock.h"
-#include "dynakv/adapters/system_identity.h"
-#include "tests/cpp/adapters/rocksdb_testing.h"
+#include "dynakv/adapters/system/system_clock.h"
+#include "dynakv/adapters/system/system_identity.h"
+#include "tests/cpp/adapters/rocksdb/rocksdb_testing.h"
 
 namespace dynakv {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "dynakv/domain/canary.h"
-#include "dynakv/protocol/canary.h"
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/sim/run.h"
 #include "tests/cpp/support/check_guard.h"
 #include "tests/cpp/support/recorded_plans.h"

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "dynakv/domain/canary.h"
-#include "dynakv/domain/object.h"
-#include "dynakv/protocol/canary.h"
-#include "dynakv/protocol/handshake.h"
+#include "dynakv/domain/object/object.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/handshake.h"
 #include "tests/cpp/support/check_guard.h"
 #include "tests/cpp/support/core_cluster.h"
 

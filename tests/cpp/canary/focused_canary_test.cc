@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <string>
 
-#include "dynakv/protocol/canary.h"
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/sim/run.h"
 #include "tests/cpp/support/recorded_plans.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/protocol/canary.h"
+#include "dynakv/protocol/config/canary.h"
 #include "tests/cpp/support/reaping.h"
 
 namespace dynakv {

@@ -5,10 +5,10 @@
 #include <map>
 #include <string>
 
-#include "dynakv/adapters/memory_store.h"
-#include "dynakv/protocol/canary.h"
-#include "dynakv/protocol/hint_table.h"
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/adapters/memory/memory_store.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/storage/hint_table.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/refusing_replica.h"
 #include "tests/cpp/support/samples.h"

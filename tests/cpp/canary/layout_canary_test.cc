@@ -4,8 +4,8 @@
 #include <set>
 #include <vector>
 
-#include "dynakv/domain/slot_moves.h"
-#include "dynakv/protocol/canary.h"
+#include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/protocol/config/canary.h"
 #include "tests/cpp/support/layout_changes.h"
 
 namespace dynakv {

@@ -5,8 +5,8 @@
 
 #include "dynakv/base/random.h"
 #include "dynakv/domain/canary.h"
-#include "dynakv/domain/membership.h"
-#include "dynakv/protocol/canary.h"
+#include "dynakv/domain/membership/membership.h"
+#include "dynakv/protocol/config/canary.h"
 
 namespace dynakv {
 namespace {

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "dynakv/domain/canary.h"
-#include "dynakv/protocol/canary.h"
+#include "dynakv/protocol/config/canary.h"
 #include "tests/cpp/support/recorded_plans.h"
 
 namespace dynakv {

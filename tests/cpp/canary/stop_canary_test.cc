@@ -1,7 +1,7 @@
 // The planted bug of graceful stops: a plan of seeds has too few keys that nobody writes again.
 #include <gtest/gtest.h>
 
-#include "dynakv/protocol/canary.h"
+#include "dynakv/protocol/config/canary.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv {

@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "dynakv/adapters/wire_codec.h"
+#include "dynakv/adapters/wire/wire_codec.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/domain/object_format.h"
-#include "dynakv/node/client.h"
-#include "dynakv/node/node.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/node/client/client.h"
+#include "dynakv/node/server/node.h"
 #include "tests/cpp/support/temp_directory.h"
 #include "tests/cpp/support/wait.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/simulation.h"
 
 namespace dynakv {

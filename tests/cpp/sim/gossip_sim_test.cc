@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/adapters/wire_codec.h"
+#include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/sim/simulation.h"
 
 namespace dynakv {

@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object/object_format.h"
 #include "dynakv/sim/many_nodes.h"
 #include "dynakv/sim/run.h"
 #include "dynakv/sim/shrink.h"

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "dynakv/base/hash.h"
-#include "dynakv/domain/object.h"
+#include "dynakv/domain/object/object.h"
 
 namespace dynakv::test {
 

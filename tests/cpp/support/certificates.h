@@ -6,7 +6,7 @@
 #include <fstream>
 #include <string>
 
-#include "dynakv/adapters/openssl_certificates.h"
+#include "dynakv/adapters/openssl/openssl_certificates.h"
 #include "dynakv/base/check.h"
 
 namespace dynakv {

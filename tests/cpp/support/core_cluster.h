@@ -16,11 +16,11 @@
 #include <variant>
 #include <vector>
 
-#include "dynakv/adapters/memory_store.h"
-#include "dynakv/domain/object_format.h"
-#include "dynakv/protocol/client_session.h"
-#include "dynakv/protocol/gather_gets.h"
-#include "dynakv/protocol/node_core.h"
+#include "dynakv/adapters/memory/memory_store.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/client/client_session.h"
+#include "dynakv/protocol/client/gather_gets.h"
+#include "dynakv/protocol/core/node_core.h"
 
 namespace dynakv::testing {
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/memory_store.h"
+#include "dynakv/adapters/memory/memory_store.h"
 
 namespace dynakv {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <set>
 
-#include "dynakv/domain/context.h"
+#include "dynakv/domain/object/context.h"
 
 namespace dynakv::test {
 

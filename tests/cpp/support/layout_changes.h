@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "dynakv/domain/next_layout.h"
+#include "dynakv/domain/layout/next_layout.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {

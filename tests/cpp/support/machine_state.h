@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/memory_store.h"
-#include "dynakv/protocol/cluster_formation.h"
-#include "dynakv/protocol/contacts.h"
-#include "dynakv/protocol/past_check.h"
+#include "dynakv/adapters/memory/memory_store.h"
+#include "dynakv/protocol/identity/past_check.h"
+#include "dynakv/protocol/membership/cluster_formation.h"
+#include "dynakv/protocol/membership/contacts.h"
 
 namespace dynakv::testing {
 

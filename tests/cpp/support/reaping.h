@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "dynakv/protocol/store_keys.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {

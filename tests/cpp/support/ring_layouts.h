@@ -10,8 +10,8 @@
 #include "dynakv/base/hash.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/types.h"
-#include "dynakv/domain/layout.h"
-#include "dynakv/domain/ring.h"
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/domain/layout/ring.h"
 
 namespace dynakv::test {
 

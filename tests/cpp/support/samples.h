@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "dynakv/base/random.h"
-#include "dynakv/domain/object.h"
-#include "dynakv/domain/object_format.h"
+#include "dynakv/domain/object/object.h"
+#include "dynakv/domain/object/object_format.h"
 
 namespace dynakv::test {
 

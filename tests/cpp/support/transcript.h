@@ -16,11 +16,11 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/adapters/memory_store.h"
-#include "dynakv/domain/object_format.h"
-#include "dynakv/protocol/node_core.h"
-#include "dynakv/protocol/read_phase.h"
-#include "dynakv/protocol/route.h"
+#include "dynakv/adapters/memory/memory_store.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/core/node_core.h"
+#include "dynakv/protocol/requests/read_phase.h"
+#include "dynakv/protocol/routing/route.h"
 
 namespace dynakv::testing {
 

@@ -1,0 +1,50 @@
+// Scans of a RocksDB: whole records, and an error is never the end of the data (B43).
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "dynakv/adapters/rocksdb/rocksdb_batch.h"
+#include "dynakv/protocol/storage/store.h"
+
+namespace dynakv {
+
+using Records = std::vector<std::pair<Bytes, Bytes>>;
+
+/// The records of [first, last), up to the limit. An empty `last` means "to the end".
+struct RecordScan {
+  BytesView first;
+  BytesView last;
+  ScanLimit limit;
+};
+
+/// Scans that share an iterator, and with it the blocks that it has read. They need not see what is
+/// written after the first one.
+class RocksDbCursor {
+ public:
+  /// `bytes_at_a_time` are read from the disk; 0: RocksDB begins with single blocks.
+  RocksDbCursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                std::size_t bytes_at_a_time = 0)
+      : db_(db), family_(family), bytes_at_a_time_(bytes_at_a_time) {}
+  RocksDbCursor(const RocksDbCursor&) = delete;
+  RocksDbCursor& operator=(const RocksDbCursor&) = delete;
+
+  /// Adds the records to `found` as they will be after `changes`, which are of the same range.
+  /// Errors: corruption, storage.
+  Status scan(RecordScan wanted, ChangeRange changes, Records& found);
+
+ private:
+  void seek(BytesView first, BytesView last);
+
+  rocksdb::DB& db_;
+  rocksdb::ColumnFamilyHandle& family_;
+  const std::size_t bytes_at_a_time_;
+  /// The iterator points to this. RocksDB lets it change before a seek (IterReseekNewUpperBound).
+  rocksdb::Slice end_;
+  std::unique_ptr<rocksdb::Iterator> stored_;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,395 @@
+#include "dynakv/adapters/rocksdb/rocksdb_store.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/perf_level.h>
+#include <rocksdb/utilities/checkpoint.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <mutex>
+#include <utility>
+
+#include "dynakv/adapters/rocksdb/rocksdb_batch.h"
+#include "dynakv/adapters/rocksdb/rocksdb_compat.h"
+#include "dynakv/adapters/rocksdb/rocksdb_health.h"
+#include "dynakv/adapters/rocksdb/rocksdb_log_env.h"
+#include "dynakv/adapters/rocksdb/rocksdb_log_gaps.h"
+#include "dynakv/adapters/rocksdb/rocksdb_manifest.h"
+#include "dynakv/adapters/rocksdb/rocksdb_mark.h"
+#include "dynakv/adapters/rocksdb/rocksdb_memtable.h"
+#include "dynakv/adapters/rocksdb/rocksdb_pace.h"
+#include "dynakv/adapters/rocksdb/rocksdb_private_env.h"
+#include "dynakv/adapters/rocksdb/rocksdb_read_ahead.h"
+#include "dynakv/adapters/rocksdb/rocksdb_scan.h"
+#include "dynakv/adapters/rocksdb/rocksdb_setup.h"
+#include "dynakv/adapters/rocksdb/rocksdb_status.h"
+#include "dynakv/adapters/rocksdb/rocksdb_table_env.h"
+
+namespace dynakv {
+namespace {
+
+/// RocksDB counts every comparison of keys in a thread-local record of its library, a function call
+/// each: in a profile of puts about 5 % of a node's CPU time, for figures that nobody reads.
+void stop_counting_on_this_thread() {
+  thread_local bool done = false;
+  if (done) return;
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+  done = true;
+}
+
+/// Between the sizes that were measured: 100 bytes, and 4,000.
+constexpr std::size_t kSmallObjectBytes = 512;
+
+}  // namespace
+
+struct RocksDbStore::Parts {
+  explicit Parts(RocksDbOptions options_in) : options(std::move(options_in)) {}
+  ~Parts();
+
+  rocksdb::Env& env() { return options.env == nullptr ? *rocksdb::Env::Default() : *options.env; }
+  /// Creates files. An Env from the options need not be backed by real ones.
+  rocksdb::Env& writing_env() {
+    if (options.env != nullptr) return log_env;
+    return private_env;
+  }
+  rocksdb::ColumnFamilyHandle& family(Space space) {
+    return *families[static_cast<std::size_t>(space)];
+  }
+  Status open_database();
+  Status flush(bool waits);
+  /// Begins a flush after half a memtable of large objects. With whole ones, compactions are
+  /// longer, and slow a node down more after an overload.
+  void flush_large_early(std::span<const PendingChange> written);
+  /// Returns the object's size; 0 where none was read.
+  std::size_t fetch(BytesView object_key);
+  /// After each change of the set of tables, on RocksDB's threads.
+  void note_tables();
+
+  RocksDbOptions options;
+  RocksDbTableEnv table_env{env()};
+  RocksDbLogEnv log_env{table_env, options.log_zero_bytes};
+  RocksDbPrivateEnv private_env{log_env};
+  std::optional<RocksDbThreads> threads;
+  RocksDbLogGaps log_gaps;
+  std::unique_ptr<RocksDbMark> mark;
+  std::shared_ptr<RocksDbHealth> health;
+  std::shared_ptr<rocksdb::Cache> block_cache;
+  /// Null when nothing bounds compactions.
+  std::shared_ptr<RocksDbPace> pace;
+  /// False while the mark must stay as it was found.
+  std::atomic<bool> is_open{false};
+  std::vector<rocksdb::ColumnFamilyHandle*> families;
+  /// RocksDB's threads still finish tables when the families are given back.
+  std::mutex closing;
+  /// What is above serves its threads until it is gone.
+  std::unique_ptr<rocksdb::DB> db;
+  std::unique_ptr<RocksDbReadAhead> ahead;
+  /// What the last is_slow() found in memory. The get() that follows needs no second lookup.
+  struct Probed {
+    Bytes key;
+    std::optional<Bytes> object;
+  };
+  std::optional<Probed> probed;
+  PendingChanges pending;
+  RocksDbBatch batch;
+  /// Written since the last early flush.
+  std::size_t large_object_bytes = 0;
+};
+
+RocksDbStore::Parts::~Parts() {
+  if (pace) pace->release();  // RocksDB closes when its threads have written their tables
+  {
+    const std::lock_guard lock(closing);
+    for (rocksdb::ColumnFamilyHandle* handle : std::exchange(families, {})) {
+      db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
+    }
+  }
+}
+
+void RocksDbStore::Parts::note_tables() {
+  const Result<ManifestExtent> extent = sync_manifest(env(), options.directory);
+  const Status noted = extent ? mark->note_manifest(*extent) : Status(fail(extent.error()));
+  if (!noted) health->note_failure(noted.error());
+  const std::lock_guard lock(closing);
+  if (families.empty()) return;
+  std::string young;
+  if (pace && db->GetProperty(&family(Space::objects), "rocksdb.num-files-at-level0", &young)) {
+    pace->note_young_tables(std::stoi(young));
+  }
+}
+
+Status RocksDbStore::Parts::open_database() {
+  if (Status checked = check_manifest(env(), options.directory, mark->manifest()); !checked) {
+    return checked;
+  }
+  rocksdb::DBOptions setup = database_options(options);
+  setup.env = &writing_env();
+  setup.wal_filter = &log_gaps;
+  block_cache = new_block_cache(options.block_cache_bytes);
+  const std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
+  if (options.compaction_rate_max > 0) {
+    pace = std::make_shared<RocksDbPace>(options.compaction_rate_max);
+    setup.rate_limiter = pace;
+  }
+  setup.create_if_missing = !mark->is_formatted();
+  setup.create_missing_column_families = !mark->is_formatted();
+  setup.listeners.push_back(health);
+  setup.listeners.push_back(std::make_shared<RocksDbTableListener>([this] {
+    if (is_open) note_tables();
+  }));
+  if (options.env == nullptr) threads.emplace();
+  const rocksdb::Status status =
+      rocksdb::DB::Open(setup, options.directory, spaces, &families, RocksDbOutPtr(db));
+  if (!status.ok()) return fail(open_error(status, options.directory));
+  const std::uint64_t sequence = db->GetLatestSequenceNumber();
+  if (sequence < mark->sequence_min()) {
+    return fail(ErrorCode::corruption, options.directory + ": the log ends at change " +
+                                           std::to_string(sequence) + ", but change " +
+                                           std::to_string(mark->sequence_min()) + " was written" +
+                                           kRejoinRemedy);
+  }
+  const Result<ManifestExtent> extent = sync_manifest(env(), options.directory);
+  if (!extent) return fail(extent.error());
+  if (Status begun = mark->begin(sequence, *extent); !begun) return begun;
+  ahead = std::make_unique<RocksDbReadAhead>(*db, family(Space::objects));
+  is_open = true;
+  return {};
+}
+
+RocksDbStore::RocksDbStore(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+
+RocksDbStore::~RocksDbStore() = default;
+
+Result<std::unique_ptr<RocksDbStore>> RocksDbStore::open(RocksDbOptions options) {
+  auto parts = std::make_unique<Parts>(std::move(options));
+  const std::string& directory = parts->options.directory;
+  const rocksdb::Status created = parts->env().CreateDirIfMissing(directory);
+  if (!created.ok()) return fail(error_of(created, "cannot create " + directory));
+  auto mark = RocksDbMark::open(parts->writing_env(), directory, parts->options.boot_id);
+  if (!mark) return fail(mark.error());
+  parts->mark = std::move(*mark);
+  parts->health =
+      std::make_shared<RocksDbHealth>(parts->env(), directory, reserve_bytes_of(parts->options));
+  if (Status opened = parts->open_database(); !opened) return fail(opened.error());
+  return std::unique_ptr<RocksDbStore>(new RocksDbStore(std::move(parts)));
+}
+
+Result<std::optional<Bytes>> RocksDbStore::get(Space space, BytesView key) {
+  if (const PendingChange* change = parts_->pending.find(space, key)) return change->record();
+  if (auto& probed = parts_->probed; space == Space::objects && probed && probed->key == key) {
+    return std::exchange(probed, std::nullopt)->object;
+  }
+  stop_counting_on_this_thread();
+  Bytes value;
+  const rocksdb::Status status =
+      parts_->db->Get(read_options(), &parts_->family(space), slice_of(key), &value);
+  if (status.ok()) return std::optional<Bytes>(std::move(value));
+  if (status.IsNotFound()) return std::optional<Bytes>();
+  return fail(error_of(status, "cannot read " + printable(key)));
+}
+
+void RocksDbStore::put(Space space, BytesView key, BytesView value) {
+  if (space == Space::objects) parts_->ahead->note_change(key);
+  parts_->pending.put(space, key, value);
+}
+
+void RocksDbStore::erase(Space space, BytesView key) {
+  if (space == Space::objects) parts_->ahead->note_change(key);
+  parts_->pending.erase(space, key);
+}
+
+Result<std::vector<std::pair<Bytes, Bytes>>> RocksDbStore::scan(Space space, BytesView first,
+                                                                BytesView last, ScanLimit limit) {
+  Records found;
+  std::optional<Bytes> next(first);
+  if (space == Space::objects && !last.empty()) {
+    next = parts_->ahead->take(first, last, limit, found);
+  }
+  if (!next) return found;
+  RocksDbCursor cursor(*parts_->db, parts_->family(space));
+  const Status scanned =
+      cursor.scan({*next, last, limit}, parts_->pending.range(space, *next, last), found);
+  if (!scanned) return fail(scanned.error());
+  return found;
+}
+
+bool RocksDbStore::read_ahead(ReadAhead wish) {
+  return parts_->ahead->add(std::move(wish), parts_->pending);
+}
+
+bool RocksDbStore::has_reads() const { return parts_->ahead->has_waiting(); }
+
+void RocksDbStore::finish_reads() { parts_->ahead->read_waiting(); }
+
+bool RocksDbStore::is_slow(BytesView object_key) {
+  if (parts_->pending.find(Space::objects, object_key) != nullptr) return false;
+  stop_counting_on_this_thread();
+  if (parts_->probed && parts_->probed->key == object_key) return false;
+  rocksdb::ReadOptions in_memory = read_options();
+  in_memory.read_tier = rocksdb::kBlockCacheTier;
+  Bytes value;
+  const rocksdb::Status status =
+      parts_->db->Get(in_memory, &parts_->family(Space::objects), slice_of(object_key), &value);
+  if (status.ok()) parts_->probed = {Bytes(object_key), std::move(value)};
+  if (status.IsNotFound()) parts_->probed = {Bytes(object_key), std::nullopt};
+  return status.IsIncomplete();
+}
+
+std::size_t RocksDbStore::fetch(std::span<const Bytes> object_keys) {
+  if (object_keys.empty()) return 0;
+  stop_counting_on_this_thread();
+  // The first one is waited for in any case, so it is looked up only once.
+  std::vector<BytesView> awaited{object_keys.front()};
+  std::size_t bytes = 0;
+  for (const Bytes& key : object_keys.subspan(1)) {
+    ReadsWithoutWaiting reads;
+    bytes += parts_->fetch(key);
+    if (reads.has_put_off_any()) awaited.push_back(key);
+  }
+  for (const BytesView key : awaited) bytes += parts_->fetch(key);
+  return bytes;
+}
+
+std::size_t RocksDbStore::Parts::fetch(BytesView object_key) {
+  rocksdb::PinnableSlice value;
+  // The block stays in RocksDB's cache. An error is met again by the get() that follows.
+  db->Get(read_options(), &family(Space::objects), slice_of(object_key), &value)
+      .PermitUncheckedError();
+  return value.size();
+}
+
+StoreCondition RocksDbStore::condition() const { return parts_->health->condition(*parts_->db); }
+
+bool RocksDbStore::has_pending() const { return !parts_->pending.is_empty(); }
+
+Status RocksDbStore::write_step() {
+  // Also when nothing is written: whoever wanted an answer has had it by now, and it may be large.
+  parts_->probed.reset();
+  RocksDbHealth& health = *parts_->health;
+  if (const auto failure = health.failure()) return fail(*failure);
+  if (!has_pending()) return {};
+  if (health.writes_stopped()) health.try_to_recover(*parts_->db);
+  if (const auto failure = health.failure()) return fail(*failure);
+  if (health.writes_stopped()) {
+    return fail(ErrorCode::disk_full, "the disk is full; the step stays pending");
+  }
+  stop_counting_on_this_thread();
+  rocksdb::WriteBatch& batch = parts_->batch.make(parts_->pending, parts_->families);
+  const std::span<const PendingChange> objects = parts_->pending.all(Space::objects);
+  std::vector<BytesView> keys(objects.size());
+  std::ranges::transform(objects, keys.begin(), &PendingChange::key);
+  const AnnouncedKeys announced(keys);
+  const rocksdb::Status status = parts_->db->Write(rocksdb::WriteOptions(), &batch);
+  if (const auto failure = health.failure()) return fail(*failure);  // the listener came first
+  if (is_no_space(status)) {
+    health.note_refusal();
+    return fail(error_of(status, "the step stays pending"));
+  }
+  if (!status.ok()) return fail(health.note_failure(error_of(status, "cannot write a step")));
+  if (Status noted = parts_->mark->note_written(parts_->db->GetLatestSequenceNumber()); !noted) {
+    return fail(health.note_failure(noted.error()));
+  }
+  health.note_step(batch.GetDataSize());
+  if (parts_->pace) parts_->pace->note_written(batch.GetDataSize());
+  parts_->flush_large_early(objects);
+  parts_->pending.clear();
+  parts_->batch.shrink();
+  return {};
+}
+
+void RocksDbStore::Parts::flush_large_early(std::span<const PendingChange> written) {
+  for (const PendingChange& change : written) {
+    if (change.value.size() > kSmallObjectBytes) large_object_bytes += change.value.size();
+  }
+  if (large_object_bytes < options.memtable_bytes / 2) return;
+  large_object_bytes = 0;
+  rocksdb::FlushOptions how;
+  how.wait = false;
+  how.allow_write_stall = true;
+  // The step is written. A failure that matters reaches `health`, as that of any other flush does.
+  db->Flush(how, &family(Space::objects)).PermitUncheckedError();
+}
+
+Status RocksDbStore::sync() {
+  RocksDbHealth& health = *parts_->health;
+  if (const auto failure = health.failure()) return fail(*failure);
+  // Everything up to here is in a log: RocksDB publishes a number after it wrote the record.
+  const std::uint64_t sequence = parts_->db->GetLatestSequenceNumber();
+  // Covers every log that is not yet durable, also those closed by a change of memtable, and the
+  // directory of a new one; does not hold up Write() (DBImpl::SyncWAL in 7.8.3).
+  rocksdb::Status status = parts_->db->SyncWAL();
+  if (status.IsNotSupported()) {  // files of an in-memory disk; the documented other way
+    rocksdb::WriteOptions synced;
+    synced.sync = true;
+    rocksdb::WriteBatch nothing;
+    status = parts_->db->Write(synced, &nothing);
+  }
+  if (!status.ok()) {
+    Error error = error_of(status, "cannot sync");
+    error.code = ErrorCode::storage;  // also for want of space: pages may be clean but lost
+    return fail(health.note_failure(std::move(error)));
+  }
+  if (Status noted = parts_->mark->note_synced(sequence); !noted) {
+    return fail(health.note_failure(noted.error()));
+  }
+  // A failure in the meantime covers this sync too: the caller must not acknowledge.
+  if (const auto failure = health.failure()) return fail(*failure);
+  return {};
+}
+
+std::uint64_t RocksDbStore::object_bytes() const {
+  std::uint64_t sum = 0;
+  for (const char* part : {"rocksdb.estimate-live-data-size", "rocksdb.cur-size-all-mem-tables"}) {
+    std::uint64_t bytes = 0;
+    if (parts_->db->GetIntProperty(&parts_->family(Space::objects), part, &bytes)) sum += bytes;
+  }
+  return sum;
+}
+
+void RocksDbStore::note_busy(Instant now, bool is_busy) {
+  if (parts_->pace) parts_->pace->note_busy(now, is_busy);
+}
+
+std::map<std::string, std::uint64_t> RocksDbStore::gauges() const {
+  parts_->health->try_to_recover(*parts_->db);  // so that condition() is current on an idle node
+  static constexpr std::array<std::pair<const char*, const char*>, 6> kProperties{{
+      {"store_live_bytes", "rocksdb.estimate-live-data-size"},
+      {"store_memtable_bytes", "rocksdb.cur-size-all-mem-tables"},
+      {"store_table_reader_bytes", "rocksdb.estimate-table-readers-mem"},
+      {"store_records_estimate", "rocksdb.estimate-num-keys"},
+      {"store_compaction_debt_bytes", "rocksdb.estimate-pending-compaction-bytes"},
+      {"store_background_errors", "rocksdb.background-errors"},
+  }};
+  std::map<std::string, std::uint64_t> found;
+  for (const auto& [name, property] : kProperties) {
+    std::uint64_t value = 0;
+    if (parts_->db->GetAggregatedIntProperty(property, &value)) found[name] = value;
+  }
+  found["store_block_cache_bytes"] = parts_->block_cache->GetUsage();
+  return found;
+}
+
+Status RocksDbStore::save_copy(const std::string& directory) {
+  rocksdb::Checkpoint* made = nullptr;
+  rocksdb::Status status = rocksdb::Checkpoint::Create(parts_->db.get(), &made);
+  const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
+  if (status.ok()) status = checkpoint->CreateCheckpoint(directory);
+  if (!status.ok()) return fail(error_of(status, "cannot copy the store to " + directory));
+  return {};
+}
+
+Status RocksDbStore::flush() { return parts_->flush(true); }
+
+Status RocksDbStore::begin_flush() { return parts_->flush(false); }
+
+Status RocksDbStore::Parts::flush(bool waits) {
+  rocksdb::FlushOptions how;
+  how.wait = waits;
+  how.allow_write_stall = !waits;
+  const rocksdb::Status status = db->Flush(how, {families.begin(), families.end()});
+  if (!status.ok()) return fail(error_of(status, "cannot flush"));
+  return {};
+}
+
+}  // namespace dynakv

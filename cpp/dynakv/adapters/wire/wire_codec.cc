@@ -1,0 +1,291 @@
+#include "dynakv/adapters/wire/wire_codec.h"
+
+#include <array>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "dynakv/adapters/wire/wire_archive.h"
+#include "dynakv/adapters/wire/wire_messages.h"
+#include "dynakv/base/hash.h"
+
+namespace dynakv {
+namespace {
+
+constexpr std::uint32_t kFrameMagic = 0x31564b44;  // "DKV1"
+constexpr std::size_t kCrcOffset = 20;
+constexpr std::size_t kLengthOffset = 16;
+constexpr std::size_t kFlagsOffset = 6;
+
+enum Flags : std::uint16_t { kWhole = 0, kPart = 1, kLastPart = 2 };
+/// Storage of a finished frame larger than this goes back to the system.
+constexpr std::size_t kKeptCapacityMax = 64u << 10;
+
+using Load = void (*)(WireInput&, Body&);
+
+template <typename T>
+void load_body(WireInput& in, Body& body) {
+  in(body.emplace<T>());
+}
+
+/// By number; null where no message has it.
+constexpr std::array<Load, 256> make_loaders() {
+  std::array<Load, 256> loaders{};
+#define DYNAKV_LOADER(type, number, who, too_large) loaders[number] = &load_body<type>;
+  DYNAKV_MESSAGES(DYNAKV_LOADER)
+#undef DYNAKV_LOADER
+  return loaders;
+}
+constexpr std::array<Load, 256> kLoaders = make_loaders();
+
+template <typename T>
+T read_number(const char* at) {
+  T value = 0;
+  std::memcpy(&value, at, sizeof(T));
+  return value;
+}
+
+/// Makes `frame` true to its length. REQUIRES: the rest of its header is written.
+void seal_frame(char* frame, std::size_t body_bytes) {
+  const auto length = static_cast<std::uint32_t>(body_bytes);
+  std::memcpy(frame + kLengthOffset, &length, sizeof(length));
+  const std::uint32_t crc =
+      crc32c({frame + kFrameHeaderBytes, body_bytes}, crc32c({frame, kCrcOffset}));
+  std::memcpy(frame + kCrcOffset, &crc, sizeof(crc));
+}
+
+/// Cuts the message that begins at `start` into frames. REQUIRES: it is larger than a part.
+void cut_into_parts(Bytes& out, std::size_t start) {
+  const Bytes whole = out.substr(start);
+  const BytesView head = BytesView(whole).substr(0, kFrameHeaderBytes);
+  BytesView body = BytesView(whole).substr(kFrameHeaderBytes);
+  out.resize(start);
+  out.reserve(start + whole.size() + (body.size() / kPartBytes + 1) * kFrameHeaderBytes);
+  while (!body.empty()) {
+    const BytesView part = body.substr(0, kPartBytes);
+    body.remove_prefix(part.size());
+    const std::size_t at = out.size();
+    out.append(head).append(part);
+    const std::uint16_t flags = body.empty() ? kLastPart : kPart;
+    std::memcpy(out.data() + at + kFlagsOffset, &flags, sizeof(flags));
+    seal_frame(out.data() + at, part.size());
+  }
+}
+
+struct BodyHead {
+  std::uint8_t version = 0;
+  std::uint8_t type = 0;
+  RequestId id{};
+};
+
+Result<std::optional<Message>> read_body(const BodyHead& head, BytesView body) {
+  // One object from here to the caller: moving a message costs as much as decoding a small one.
+  Result<std::optional<Message>> result{std::optional<Message>()};
+  // Building an archive costs more than decoding a small message.
+  thread_local WireInput in;
+  in.set_input(body, head.version);
+  Message& message = result->emplace();
+  message.id = head.id;
+  kLoaders[head.type](in, message.body);
+  if (!in.reader().finished()) {
+    result = fail(ErrorCode::protocol,
+                  "a message of type " + std::to_string(head.type) + " is malformed");
+  }
+  return result;
+}
+
+}  // namespace
+
+/// REQUIRES: bytes.size() >= kFrameHeaderBytes.
+Result<FrameReader::Header> FrameReader::read_header(BytesView bytes, Sender sender,
+                                                     std::size_t body_bytes_max) {
+  const char* at = bytes.data();
+  if (read_number<std::uint32_t>(at) != kFrameMagic) {
+    return fail(ErrorCode::protocol, "the other side does not speak DynaKV's protocol");
+  }
+  const auto version = read_number<std::uint8_t>(at + 4);
+  if (version < kWireVersionOldest || version > kWireVersion) {
+    return fail(ErrorCode::version_mismatch,
+                "the other side speaks protocol version " + std::to_string(version) +
+                    ", this side " + std::to_string(kWireVersionOldest) + " to " +
+                    std::to_string(kWireVersion) + "; upgrade one release after the other");
+  }
+  Header header;
+  header.version = version;
+  header.type = read_number<std::uint8_t>(at + 5);
+  const MessageRow* row = find_message(header.type);
+  if (row == nullptr) {
+    return fail(ErrorCode::protocol, "unknown message type " + std::to_string(header.type));
+  }
+  if (!row->may_come_from(sender)) {
+    const bool is_stranger = sender == Sender::stranger;
+    return fail(ErrorCode::protocol,
+                std::string(row->name) + (is_stranger ? " comes before Hello was accepted"
+                                                      : " is sent by nodes, not by clients"));
+  }
+  header.flags = read_number<std::uint16_t>(at + kFlagsOffset);
+  if (header.flags > kLastPart || (header.flags != kWhole && sender == Sender::stranger)) {
+    return fail(ErrorCode::protocol, "unknown flags in a frame");
+  }
+  header.id = static_cast<RequestId>(read_number<std::uint64_t>(at + 8));
+  header.length = read_number<std::uint32_t>(at + kLengthOffset);
+  if (header.length > body_bytes_max) {
+    return fail(ErrorCode::protocol, "a frame of " + std::to_string(header.length) +
+                                         " bytes; at most " + std::to_string(body_bytes_max) +
+                                         " are taken");
+  }
+  header.crc = read_number<std::uint32_t>(at + kCrcOffset);
+  return header;
+}
+
+Result<std::optional<Message>> FrameReader::read_frame(const Header& header, BytesView frame) {
+  const BytesView body = frame.substr(kFrameHeaderBytes);
+  if (crc32c(body, crc32c(frame.substr(0, kCrcOffset))) != header.crc) {
+    return fail(ErrorCode::protocol, "a frame's checksum is wrong");
+  }
+  if (header.flags == kWhole) return read_body({header.version, header.type, header.id}, body);
+  if (const Status added = add_part(header, body); !added) return fail(added.error());
+  if (header.flags == kPart) return std::optional<Message>();
+  const Bytes whole = std::exchange(parts_, {});
+  return read_body({header.version, header.type, header.id}, whole);
+}
+
+Status FrameReader::add_part(const Header& header, BytesView body) {
+  if (parts_.empty()) {
+    parts_type_ = header.type;
+    parts_id_ = header.id;
+  } else if (header.type != parts_type_ || header.id != parts_id_) {
+    return fail(ErrorCode::protocol, "parts of two messages are mixed");
+  }
+  const std::size_t size = parts_.size() + body.size();
+  const bool is_last = header.flags == kLastPart;
+  const bool is_cut_well =
+      is_last ? !body.empty() && size > kFrameBodyBytesMax : body.size() == kPartBytes;
+  if (!is_cut_well) return fail(ErrorCode::protocol, "a part of a message has a wrong length");
+  if (size > message_bytes_max_) {
+    return fail(ErrorCode::protocol,
+                "a message of more than " + std::to_string(message_bytes_max_) + " bytes");
+  }
+  parts_.append(body);
+  return {};
+}
+
+std::uint8_t first_version_of(const Body& body) {
+  return std::visit(
+      [](const auto& message) -> std::uint8_t {
+        using M = std::decay_t<decltype(message)>;
+        if constexpr (std::is_same_v<M, WriteRequest>) {
+          return message.kind == WriteKind::merge ? 3 : kWireVersionOldest;
+        }
+        if (std::is_same_v<M, ClockReading>) return 6;
+        const bool is_of_5 = std::is_same_v<M, MultiGet> || std::is_same_v<M, MultiGetReply> ||
+                             std::is_same_v<M, ReplicaMultiGet> ||
+                             std::is_same_v<M, ReplicaMultiGetReply>;
+        if (is_of_5) return 5;
+        const bool is_of_3 = std::is_same_v<M, ScanRequest> || std::is_same_v<M, ScanReply> ||
+                             std::is_same_v<M, ReplicaScan> || std::is_same_v<M, ReplicaScanPage> ||
+                             std::is_same_v<M, BackupRequest> || std::is_same_v<M, BackupReply>;
+        return is_of_3 ? 3 : kWireVersionOldest;
+      },
+      body);
+}
+
+bool encode_message(const Message& message, Bytes& out, std::size_t bytes_max,
+                    std::uint8_t version) {
+  const std::size_t start = out.size();
+  thread_local WireOutput archive;
+  archive.set_buffer(&out, version);
+  archive.fixed(kFrameMagic);
+  archive.fixed(version);
+  archive.fixed(row_of(message.body).number);
+  archive.fixed(std::uint16_t{0});
+  archive.fixed(to_number(message.id));
+  archive.fixed(std::uint64_t{0});  // length and crc, known at the end
+  std::visit([&](const auto& body) { archive(body); }, message.body);
+  archive.flush();
+  const std::size_t length = out.size() - start - kFrameHeaderBytes;
+  if (length > bytes_max) {
+    out.resize(start);
+    return false;
+  }
+  if (length > kFrameBodyBytesMax) {
+    cut_into_parts(out, start);
+  } else {
+    seal_frame(out.data() + start, length);
+  }
+  return true;
+}
+
+bool FrameReader::must_skip(const Header& header, bool is_here) const {
+  if (sender_ != Sender::client) return false;
+  const bool is_part = header.flags != kWhole;
+  if (is_part && refused_parts_ == header.id) return true;
+  return !has_room_ && (is_part || (!is_here && header.length > kKeptCapacityMax));
+}
+
+void FrameReader::begin_skipping(const Header& header) {
+  (void)fill_rest(kFrameHeaderBytes);
+  const BytesView body = BytesView(rest_).substr(kFrameHeaderBytes);
+  const std::uint32_t crc = crc32c(body, crc32c(BytesView(rest_).substr(0, kCrcOffset)));
+  skipped_ = {header, header.length - body.size(), crc};
+  release(rest_);
+  release(parts_);
+}
+
+Result<bool> FrameReader::skip() {
+  const BytesView next = input_.substr(0, skipped_->bytes_left);
+  skipped_->crc = crc32c(next, skipped_->crc);
+  skipped_->bytes_left -= next.size();
+  input_.remove_prefix(next.size());
+  if (skipped_->bytes_left > 0) return false;
+  const Skipped frame = *std::exchange(skipped_, std::nullopt);
+  const Header& header = frame.header;
+  if (frame.crc != header.crc) return fail(ErrorCode::protocol, "a frame's checksum is wrong");
+  if (header.flags == kWhole || refused_parts_ != header.id) refused_.push_back(header.id);
+  if (header.flags == kPart) refused_parts_ = header.id;
+  if (header.flags == kLastPart) refused_parts_.reset();
+  return true;
+}
+
+bool FrameReader::fill_rest(std::size_t size) {
+  if (rest_.size() >= size) return true;
+  const BytesView taken = input_.substr(0, size - rest_.size());
+  rest_.append(taken);
+  input_.remove_prefix(taken.size());
+  return rest_.size() == size;
+}
+
+Result<std::optional<Message>> FrameReader::next() {
+  for (;;) {
+    if (skipped_) {
+      const auto is_over = skip();
+      if (!is_over) return fail(is_over.error());
+      if (!*is_over) return std::optional<Message>();
+    }
+    const bool is_whole_here = rest_.empty() && input_.size() >= kFrameHeaderBytes;
+    if (!is_whole_here && !fill_rest(kFrameHeaderBytes)) return std::optional<Message>();
+    const auto header =
+        read_header(is_whole_here ? input_ : BytesView(rest_), sender_, body_bytes_max_);
+    if (!header) return fail(header.error());
+    const std::size_t size = kFrameHeaderBytes + header->length;
+    const bool is_here = is_whole_here && input_.size() >= size;
+    if (must_skip(*header, is_here)) {
+      begin_skipping(*header);
+      continue;
+    }
+    if (is_here) {
+      const BytesView frame = input_.substr(0, size);
+      input_.remove_prefix(size);
+      if (header->flags != kPart) return read_frame(*header, frame);
+      if (auto part = read_frame(*header, frame); !part) return part;
+      continue;
+    }
+    if (!fill_rest(size)) return std::optional<Message>();
+    auto message = read_frame(*header, rest_);
+    rest_.clear();
+    if (rest_.capacity() > kKeptCapacityMax) rest_.shrink_to_fit();
+    if (!message || message->has_value()) return message;
+  }
+}
+
+}  // namespace dynakv

@@ -1,0 +1,56 @@
+#include "dynakv/domain/layout/layout_difference.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace dynakv {
+namespace {
+
+using Lines = std::vector<std::string>;
+
+std::string names_of(const Layout& layout) {
+  Lines names;
+  for (const Member& member : layout.members) names.push_back(printable(member.name));
+  std::sort(names.begin(), names.end());
+  std::string text;
+  for (const std::string& name : names) text += (text.empty() ? "" : ", ") + name;
+  return text;
+}
+
+void compare(const std::string& where, const BucketProperties& kept, const BucketProperties& asked,
+             Lines& lines) {
+  const PropertyList has = to_property_list(kept);
+  const PropertyList wants = to_property_list(asked);
+  for (std::size_t i = 0; i < has.size(); ++i) {
+    const auto& [name, value] = has[i];
+    if (value != wants[i].second) {
+      lines.push_back(where + name + " is " + value + ", not " + wants[i].second);
+    }
+  }
+}
+
+}  // namespace
+
+std::string difference(const Layout& kept, const Layout& asked) {
+  Lines lines;
+  if (names_of(kept) != names_of(asked)) {
+    lines.push_back("its members are " + names_of(kept) + ", not " + names_of(asked));
+  }
+  for (const auto& [name, properties] : kept.buckets) {
+    const auto found = asked.buckets.find(name);
+    if (found == asked.buckets.end()) {
+      lines.push_back("it has a " + title_of_bucket(name) + " of its own");
+    } else {
+      const std::string where = name == kOtherBuckets ? "" : "of " + title_of_bucket(name) + ", ";
+      compare(where, properties, found->second, lines);
+    }
+  }
+  for (const auto& [name, properties] : asked.buckets) {
+    if (!kept.buckets.contains(name)) lines.push_back("it has no bucket '" + printable(name) + "'");
+  }
+  std::string text;
+  for (const std::string& line : lines) text += (text.empty() ? "" : "; ") + line;
+  return text;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,15 @@
+// What a cluster has other than somebody asked for, in words, for an error: who reads it must find
+// the one option that was changed.
+#pragma once
+
+#include <string>
+
+#include "dynakv/domain/layout/layout.h"
+
+namespace dynakv {
+
+/// Compares the members' names, the default properties and those of each bucket: "w is 2, not 3;
+/// bucket 'votes' is missing". Empty when they are the same.
+std::string difference(const Layout& kept, const Layout& asked);
+
+}  // namespace dynakv

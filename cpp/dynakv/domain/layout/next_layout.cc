@@ -1,0 +1,199 @@
+#include "dynakv/domain/layout/next_layout.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/datacenters.h"
+#include "dynakv/domain/layout/slot_moves.h"
+
+namespace dynakv {
+namespace {
+
+/// REQUIRES: the quorums fit N.
+int resolved(const QuorumSize& size, const BucketProperties& bucket) {
+  return size.resolve(bucket.n).value_or(bucket.n);
+}
+
+/// Reads that meet every write must go on to do so: also those of before, and those of nodes that
+/// have not heard of the change.
+Status check_overlap(const BucketProperties& before, const BucketProperties& after,
+                     const std::function<Status(const std::string&)>& refuse) {
+  const int n = before.n;
+  const int w_before = resolved(before.w, before);
+  const int r_before = resolved(before.r, before);
+  const int w = resolved(after.w, after);
+  const int r = resolved(after.r, after);
+  if (w_before + r_before <= n) return {};
+  if (w_before + r <= n) {
+    return refuse("reads with r=" + std::to_string(r) + " could miss what " +
+                  std::to_string(w_before) + " nodes have acknowledged; raise w to " +
+                  std::to_string(n - r + 1) +
+                  " first, let the owners compare what they hold (dynakv repair --wait), and lower "
+                  "r then");
+  }
+  if (w + r_before <= n) {
+    return refuse("nodes that still read with r=" + std::to_string(r_before) +
+                  " could miss writes with w=" + std::to_string(w) + "; raise r to " +
+                  std::to_string(n - w + 1) + " first, and lower w when every node knows of that");
+  }
+  return {};
+}
+
+Status check_bucket(const Layout& parent, const Bytes& bucket, const BucketProperties& after) {
+  const auto refuse = [&](const std::string& reason) {
+    return fail(ErrorCode::invalid_argument, title_of_bucket(bucket) + ": " + reason);
+  };
+  if (const Status valid = validate_listed_name(bucket); !valid) return valid;
+  const BucketProperties& before = parent.properties_of(bucket);
+  const bool is_alike = before.n == after.n && before.kind == after.kind;
+  if (parent.is_resizing(bucket)) {
+    return refuse("its n is about to change; wait until that has ended");
+  }
+  const bool has_same_quorums = before.r == after.r && before.w == after.w;
+  if (parent.move.stage != MoveStage::settled && parent.buckets.contains(bucket) &&
+      !has_same_quorums) {
+    // Who lets go the owners before counts how many of them could still answer a read.
+    return refuse("r and w cannot change while slots are on the move; wait until that has ended");
+  }
+  if (!is_alike && parent.buckets.contains(bucket)) {
+    return refuse("conflict cannot change any more; copy its data into a new bucket");
+  }
+  if (const Status valid = validate(after, parent.members.size()); !valid) {
+    return refuse(valid.error().message);
+  }
+  if (after.n > parent.copies_max()) {
+    return refuse("slots have " + std::to_string(parent.copies_max()) +
+                  " owners; more of them must copy first");
+  }
+  return is_alike ? check_overlap(before, after, refuse) : Status{};
+}
+
+}  // namespace
+
+Layout successor_of(const Layout& parent) {
+  Layout next = parent;
+  next.version = static_cast<LayoutVersion>(to_number(parent.version) + 1);
+  next.parent = digest_of(parent);
+  return next;
+}
+
+Assignment assignment_of(const Layout& layout, const Ring* ring) {
+  if (!layout.assignment.owners.empty()) return layout.assignment;
+  if (ring == nullptr) {
+    const Ring built = Ring::build(layout);
+    return assignment_of(layout, &built);
+  }
+  Assignment drafted;
+  for (const Member& member : layout.members) drafted.members.push_back(member.id);
+  drafted.copies = std::min(static_cast<std::size_t>(layout.copies_max()), ring->member_count());
+  for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
+    const auto owners = ring->walk(static_cast<Slot>(slot)).first(drafted.copies);
+    drafted.owners.insert(drafted.owners.end(), owners.begin(), owners.end());
+  }
+  return drafted;
+}
+
+bool has_same_places(const Layout& a, const Layout& b) {
+  const auto is_alike = [](const Member& one, const Member& other) {
+    return one.id == other.id && one.zone == other.zone &&
+           one.capacity_percent == other.capacity_percent;
+  };
+  return a.copies_max() == b.copies_max() && a.assignment == b.assignment && a.move == b.move &&
+         std::equal(a.members.begin(), a.members.end(), b.members.begin(), b.members.end(),
+                    is_alike);
+}
+
+Result<Layout> next_layout(const Layout& parent, std::vector<Member> members) {
+  auto buckets = parent.buckets;
+  buckets.erase(Bytes(kOtherBuckets));
+  auto next = unplanned_layout(std::move(members), parent.defaults(), std::move(buckets));
+  if (!next) return next;
+  next->cluster = parent.cluster;
+  next->users = parent.users;
+  next->version = static_cast<LayoutVersion>(to_number(parent.version) + 1);
+  next->parent = digest_of(parent);
+  next->assignment = plan_owners(assignment_of(parent), next->members,
+                                 static_cast<std::size_t>(next->copies_max()));
+  return next;
+}
+
+Result<Layout> with_bucket(const Layout& parent, const Bytes& bucket,
+                           const BucketProperties& properties) {
+  const bool has_other_n = properties.n != parent.properties_of(bucket).n;
+  if (has_other_n && (parent.buckets.contains(bucket) || properties.n > parent.copies_max())) {
+    return with_copies(parent, bucket, properties);
+  }
+  Layout next = successor_of(parent);
+  next.buckets[bucket] = properties;
+  if (const Status valid = check_next(parent, next); !valid) return fail(valid.error());
+  return next;
+}
+
+Result<Layout> with_user(const Layout& parent, const Bytes& user, std::vector<Grant> grants) {
+  Layout next = successor_of(parent);
+  std::sort(grants.begin(), grants.end());
+  grants.erase(std::unique(grants.begin(), grants.end()), grants.end());
+  if (grants.empty()) {
+    next.users.erase(user);
+  } else {
+    next.users[user].grants = std::move(grants);
+  }
+  if (const Status valid = check_next(parent, next); !valid) return fail(valid.error());
+  return next;
+}
+
+Result<Layout> with_password(const Layout& parent, const Bytes& user, Bytes digest) {
+  if (!parent.users.contains(user)) {
+    return fail(ErrorCode::invalid_argument,
+                "there is no user " + printable(user) + "; `dynakv user grant` makes one");
+  }
+  Layout next = successor_of(parent);
+  next.users[user].password_digest = std::move(digest);
+  if (const Status valid = check_next(parent, next); !valid) return fail(valid.error());
+  return next;
+}
+
+Layout with_life(const Layout& parent, const NodeId& member, std::uint64_t life) {
+  Layout next = successor_of(parent);
+  const auto at = std::find_if(next.members.begin(), next.members.end(),
+                               [&](const Member& each) { return each.id == member; });
+  at->life = life;
+  return next;
+}
+
+Status check_next(const Layout& parent, const Layout& next, const Ring* ring) {
+  const auto refuse = [](const char* reason) { return fail(ErrorCode::invalid_argument, reason); };
+  const bool follows = next.cluster == parent.cluster && next.parent == digest_of(parent) &&
+                       to_number(next.version) == to_number(parent.version) + 1;
+  if (!follows) return refuse("the layout does not follow the cluster's present one");
+  if (const Status valid = validate(next.users); !valid) return valid;
+  if (!has_same_places(parent, next)) {
+    if (next.users != parent.users) return refuse("users and owners change one after the other");
+    return check_move(parent, next, ring);
+  }
+  const auto is_same_node = [](const Member& before, const Member& after) {
+    return before.name == after.name && before.life <= after.life;
+  };
+  if (!std::equal(parent.members.begin(), parent.members.end(), next.members.begin(),
+                  next.members.end(), is_same_node)) {
+    return refuse("a member keeps its name, and does not go back to an earlier life");
+  }
+  if (next.buckets.size() > kBucketCountMax + 1) {
+    return refuse("a cluster has room for 1,024 buckets with properties of their own");
+  }
+  const auto is_kept = [&](const auto& bucket) { return next.buckets.contains(bucket.first); };
+  if (!std::all_of(parent.buckets.begin(), parent.buckets.end(), is_kept)) {
+    return refuse("a bucket cannot lose its properties");
+  }
+  for (const auto& [bucket, properties] : next.buckets) {
+    const bool is_new = !parent.buckets.contains(bucket);
+    if (!is_new && parent.properties_of(bucket) == properties) continue;
+    if (const Status valid = check_bucket(parent, bucket, properties); !valid) return valid;
+  }
+  return {};
+}
+
+}  // namespace dynakv

@@ -1,0 +1,42 @@
+#include "dynakv/domain/object/encoded_join.h"
+
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+
+namespace dynakv {
+
+Status EncodedJoin::add(Bytes encoded) {
+  if (encoded.empty()) return {};
+  const auto outline = decode_outline(encoded);
+  if (!outline) return fail(outline.error());
+  if (outline->is_absent()) return {};
+  has_other_kind_ = has_other_kind_ || outline->kind != kind_;
+  has_lifetime_ = has_lifetime_ || outline->has_lifetime;
+  if (is_absent()) {
+    only_ = std::move(encoded);
+    return {};
+  }
+  Object both = object();
+  join_as(kind_, both, decode_object(encoded).value());
+  joined_ = std::move(both);
+  release(only_);
+  return {};
+}
+
+Object EncodedJoin::object() const {
+  if (joined_) return *joined_;
+  return only_.empty() ? Object(kind_) : decode_object(only_).value();
+}
+
+Bytes EncodedJoin::encoded() const { return joined_ ? encode_object(*joined_) : only_; }
+
+std::size_t EncodedJoin::bytes() const {
+  std::size_t bytes = only_.size();
+  if (!joined_) return bytes;
+  for (const Sibling& sibling : joined_->siblings()) bytes += sibling.payload.value.size();
+  return bytes;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,237 @@
+#include "dynakv/domain/object/object.h"
+
+#include <algorithm>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+#include "dynakv/base/check.h"
+#include "dynakv/domain/canary.h"
+#include "dynakv/domain/object/object_kinds.h"
+
+namespace dynakv {
+namespace {
+
+bool dot_less(const Sibling& a, const Sibling& b) { return a.dot < b.dot; }
+
+bool is_expired_value(const Sibling& sibling, WallTime wall) {
+  return sibling.payload.is_expired(wall) && !sibling.deleted;
+}
+
+bool wins_over(const Sibling& a, const Sibling& b) {
+  // An expired copy of a write wins over one that has not expired yet (B20).
+  return std::tie(a.payload.written_at, a.dot, a.deleted) >
+         std::tie(b.payload.written_at, b.dot, b.deleted);
+}
+
+}  // namespace
+
+std::optional<Object> Object::from_parts(ObjectKind kind, Context context,
+                                         std::vector<Sibling> siblings) {
+  std::optional<Object> object(kind);
+  object->context_ = std::move(context);
+  object->siblings_ = std::move(siblings);
+  if (!ObjectOutline(*object).is_well_formed()) object.reset();
+  return object;
+}
+
+void Object::put(const Context& seen, const Dot& dot, Payload payload) {
+  DYNAKV_CHECK(dot.counter > 0);
+  DYNAKV_CHECK(context_.highest_counter_of(dot.actor) < dot.counter);
+  DYNAKV_CHECK(seen.highest_counter_of(dot.actor) < dot.counter);
+  Sibling fresh{dot, std::move(payload), false};
+  switch (traits_of(kind_).join_rule) {
+    case JoinRule::causal:
+      return put_sibling(seen, std::move(fresh));
+    case JoinRule::latest_timestamp:
+      return put_register(std::move(fresh));
+  }
+}
+
+void Object::put_register(Sibling&& fresh) {
+  Object other(kind_);
+  other.context_.add_isolated(fresh.dot);
+  other.siblings_.push_back(std::move(fresh));
+  join_register(other);
+}
+
+void Object::put_sibling(const Context& seen, Sibling&& fresh) {
+  const bool keeps_all = canary(DomainCanary::clock_without_dots) && !seen.descends(context_);
+  std::erase_if(siblings_, [&](const Sibling& sibling) {
+    return (seen.covers(sibling.dot) && !keeps_all) || canary(DomainCanary::put_drops_unseen);
+  });
+  context_.join(seen);
+  context_.advance(fresh.dot);
+  siblings_.insert(std::lower_bound(siblings_.begin(), siblings_.end(), fresh, dot_less),
+                   std::move(fresh));
+}
+
+void Object::remove(const Context& seen) {
+  DYNAKV_CHECK(is_causal(kind_));
+  std::erase_if(siblings_, [&](const Sibling& sibling) { return seen.covers(sibling.dot); });
+  if (!canary(DomainCanary::delete_forgets_context)) context_.join(seen);
+}
+
+void Object::put_deletion(const Dot& dot, HybridTime at, std::uint64_t write_id) {
+  DYNAKV_CHECK(traits_of(kind_).join_rule == JoinRule::latest_timestamp && dot.counter > 0);
+  Object other(kind_);
+  Payload payload;
+  payload.written_at = at;
+  payload.write_id = write_id;
+  other.context_.add_isolated(dot);
+  other.siblings_.push_back({dot, std::move(payload), true});
+  join_register(other);
+}
+
+void Object::join(const Object& other) {
+  DYNAKV_CHECK(kind_ == other.kind_);
+  switch (traits_of(kind_).join_rule) {
+    case JoinRule::causal:
+      return join_siblings(other);
+    case JoinRule::latest_timestamp:
+      return join_register(other);
+  }
+}
+
+void Object::join_siblings(const Object& other) {
+  std::vector<Sibling> kept;
+  kept.reserve(siblings_.size() + other.siblings_.size());
+  auto mine = siblings_.begin();
+  auto theirs = other.siblings_.begin();
+  while (mine != siblings_.end() || theirs != other.siblings_.end()) {
+    const bool take_mine =
+        theirs == other.siblings_.end() || (mine != siblings_.end() && mine->dot <= theirs->dot);
+    if (take_mine && theirs != other.siblings_.end() && mine->dot == theirs->dot) {
+      kept.push_back(std::move(*mine++));
+      ++theirs;
+    } else if (take_mine) {
+      if (!other.context_.covers(mine->dot) || canary(DomainCanary::join_keeps_covered))
+        kept.push_back(std::move(*mine));
+      ++mine;
+    } else {
+      if (!context_.covers(theirs->dot)) kept.push_back(*theirs);
+      ++theirs;
+    }
+  }
+  siblings_ = std::move(kept);
+  context_.join(other.context_);
+}
+
+void Object::join_register(const Object& other) {
+  if (other.siblings_.empty()) return;
+  if (!siblings_.empty() && !wins_over(other.siblings_.front(), siblings_.front())) return;
+  siblings_ = other.siblings_;
+  context_ = Context{};
+  context_.add_isolated(siblings_.front().dot);
+}
+
+void Object::shorten_context() {
+  DYNAKV_CHECK(is_causal(kind_));
+  context_ = Context{};
+  for (const Sibling& sibling : siblings_) context_.advance(sibling.dot);
+}
+
+std::size_t Object::expire(WallTime wall) {
+  switch (traits_of(kind_).join_rule) {
+    case JoinRule::causal:
+      return expire_siblings(wall);
+    case JoinRule::latest_timestamp:
+      return expire_register(wall);
+  }
+  return 0;
+}
+
+std::size_t Object::expire_siblings(WallTime wall) {
+  const std::size_t dropped = std::erase_if(
+      siblings_, [wall](const Sibling& sibling) { return is_expired_value(sibling, wall); });
+  if (siblings_.empty() && canary(DomainCanary::expiry_forgets_context)) context_ = Context{};
+  return dropped;
+}
+
+std::size_t Object::expire_register(WallTime wall) {
+  if (siblings_.empty() || !is_expired_value(siblings_.front(), wall)) return 0;
+  // Without its stamp a register would let an older value win again.
+  Sibling& expired = siblings_.front();
+  expired.deleted = true;
+  expired.payload.value.clear();
+  expired.payload.content_type.clear();
+  expired.payload.expires_at_ms = 0;
+  return 1;
+}
+
+std::size_t Object::live_count() const {
+  return static_cast<std::size_t>(std::count_if(siblings_.begin(), siblings_.end(),
+                                                [](const Sibling& s) { return !s.deleted; }));
+}
+
+ObjectOutline::ObjectOutline(const Object& object)
+    : ObjectOutline(object.kind(), object.context()) {
+  for (const auto& [dot, payload, deleted] : object.siblings()) {
+    add(dot, deleted, payload.expires_at_ms);
+  }
+}
+
+bool ObjectOutline::is_well_formed() const {
+  const Dot* before = nullptr;
+  for (const Dot& dot : dots) {
+    if (dot.counter == 0 || !context.covers(dot)) return false;
+    if (before != nullptr && !(*before < dot)) return false;
+    before = &dot;
+  }
+  switch (traits_of(kind).join_rule) {
+    case JoinRule::causal:
+      return !has_deletion;
+    case JoinRule::latest_timestamp: {
+      Context own;
+      for (const Dot& dot : dots) own.add_isolated(dot);
+      return dots.size() <= 1 && context == own;
+    }
+  }
+  return false;
+}
+
+bool ObjectOutline::replaces(const Context& older) const {
+  // What the older one has is covered here, and it has none of the siblings that are here.
+  return is_causal(kind) && context.descends(older) &&
+         std::ranges::none_of(dots, [&](const Dot& dot) { return older.covers(dot); });
+}
+
+bool ObjectOutline::includes(const ObjectOutline& other) const {
+  const auto is_gone_there = [&](const Dot& dot) {
+    return other.context.covers(dot) && !std::ranges::binary_search(other.dots, dot);
+  };
+  return context.descends(other.context) && std::ranges::none_of(dots, is_gone_there);
+}
+
+Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectOutline& before,
+                      const Object& after) {
+  const auto& found = before.dots;
+  if (std::all_of(found.begin(), found.end(), [&](const Dot& each) { return seen.covers(each); }) ||
+      canary(DomainCanary::reply_shows_object_context)) {
+    return after.context();
+  }
+  // What this write superseded stays in: the writer's next put may land where only that is known,
+  // and must replace it there too (I3, I8).
+  Context reply = seen;
+  if (canary(DomainCanary::superseded_dots_dropped)) {
+    Context kept;
+    for (const Dot& entry : reply.vector().entries()) kept.advance(entry);
+    for (const DotRun& run : reply.isolated()) {
+      const bool superseded = std::any_of(found.begin(), found.end(),
+                                          [&](const Dot& each) { return run.contains(each); });
+      if (!superseded) kept.add_isolated(run);
+    }
+    reply = std::move(kept);
+  }
+  if (dot && canary(DomainCanary::reply_dot_in_vector)) reply.advance(*dot);
+  if (!dot) return reply;
+  // Between the actor's last event of this key and the new one it made only events of other keys,
+  // which no context of this key can mean. So a writer that has seen the last one has seen all. A
+  // register does not remember the last one.
+  const Dot last{dot->actor, before.context.highest_counter_of(dot->actor)};
+  const bool follows = is_causal(before.kind) && last.counter < dot->counter && seen.covers(last);
+  reply.add_isolated({dot->actor, follows ? last.counter + 1 : dot->counter, dot->counter});
+  return reply;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,230 @@
+#include "dynakv/domain/object/object_format.h"
+
+#include <utility>
+
+#include "dynakv/domain/object/object_kinds.h"
+
+// Each put reads objects five times, field by field. The functions that it calls for that are
+// flattened, so that the reader stays in registers.
+
+namespace dynakv {
+namespace {
+
+constexpr std::uint8_t kObjectFormat = 2;
+constexpr std::uint8_t kFlagDeleted = 1;
+constexpr std::uint8_t kFlagExpires = 2;
+constexpr std::size_t kDotBytesMin = 9;       // actor, one byte of counter
+constexpr std::size_t kRunBytesMin = 10;      // dot, how many more
+constexpr std::size_t kSiblingBytesMin = 28;  // dot, flags, written_at, write_id, two empty strings
+
+template <typename Writer>
+void write_dot(const Dot& dot, Writer& out) {
+  out.fixed(to_number(dot.actor));
+  out.varint(dot.counter);
+}
+
+Dot decode_dot(ByteReader& in) {
+  const auto actor = static_cast<ActorId>(in.fixed<std::uint64_t>());
+  const std::uint64_t counter = in.varint();
+  if (counter == 0) in.refuse();
+  return {actor, counter};
+}
+
+SiblingView read_sibling(ByteReader& in) {
+  SiblingView sibling;
+  sibling.dot = decode_dot(in);
+  const auto flags = in.fixed<std::uint8_t>();
+  if (flags > (kFlagDeleted | kFlagExpires)) in.refuse();
+  sibling.deleted = (flags & kFlagDeleted) != 0;
+  sibling.written_at.packed = in.fixed<std::uint64_t>();
+  if ((flags & kFlagExpires) != 0) {
+    sibling.expires_at_ms = static_cast<std::int64_t>(in.fixed<std::uint64_t>());
+    if (sibling.expires_at_ms == 0) in.refuse();
+  }
+  sibling.write_id = in.fixed<std::uint64_t>();
+  sibling.content_type = in.string();
+  sibling.value = in.string();
+  return sibling;
+}
+
+[[gnu::noinline]] tl::unexpected<Error> malformed() {
+  return fail(ErrorCode::corruption, "the encoded object is malformed");
+}
+
+template <typename Writer>
+void write_context(const Context& context, Writer& out) {
+  out.varint(context.vector().entries().size());
+  for (const Dot& dot : context.vector().entries()) write_dot(dot, out);
+  out.varint(context.isolated().size());
+  for (const DotRun& run : context.isolated()) {
+    write_dot({run.actor, run.first}, out);
+    out.varint(run.last - run.first);
+  }
+}
+
+void write_sibling(const SiblingView& sibling, BufferedWriter& out) {
+  write_dot(sibling.dot, out);
+  const bool expires = sibling.expires_at_ms != 0;
+  out.fixed(static_cast<std::uint8_t>((sibling.deleted ? kFlagDeleted : 0) |
+                                      (expires ? kFlagExpires : 0)));
+  out.fixed(sibling.written_at.packed);
+  if (expires) out.fixed(static_cast<std::uint64_t>(sibling.expires_at_ms));
+  out.fixed(sibling.write_id);
+  out.string(sibling.content_type);
+  out.string(sibling.value);
+}
+
+void write_head(ObjectKind kind, const Context& context, BufferedWriter& out) {
+  out.fixed(kObjectFormat);
+  out.fixed(static_cast<std::uint8_t>(kind));
+  write_context(context, out);
+}
+
+/// About what they take, so that most objects are written into one block of memory.
+std::size_t room_for_head(const Context& context) {
+  return 64 + 18 * context.vector().entries().size();
+}
+std::size_t room_for_sibling(BytesView value) { return 64 + value.size(); }
+
+/// Returns the reader behind them. To hand it over by value lets the caller's stay in registers.
+[[gnu::noinline]] ByteReader read_runs(ByteReader in, std::size_t count, Context& context) {
+  Dot last;
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    const Dot first = decode_dot(in);
+    const std::uint64_t more = in.varint();
+    if ((i > 0 && first <= last) || first.counter + more < more) in.refuse();
+    last = {first.actor, first.counter + more};
+    context.add_isolated({first.actor, first.counter, last.counter});
+    // Refused at once: work on a malformed context must not grow faster than its length.
+    if (context.isolated().size() != i + 1) in.refuse();
+  }
+  return in;
+}
+
+ObjectKind read_head(ByteReader& in, Context& context) {
+  if (in.fixed<std::uint8_t>() != kObjectFormat) in.refuse();
+  const auto kind = in.fixed<std::uint8_t>();
+  if (!is_object_kind(kind)) in.refuse();
+  decode_context(in, context);
+  return static_cast<ObjectKind>(kind);
+}
+
+}  // namespace
+
+void encode_context(const Context& context, BufferedWriter& out) { write_context(context, out); }
+void encode_context(const Context& context, ByteWriter& out) { write_context(context, out); }
+
+[[gnu::flatten]] void decode_context(ByteReader& in, Context& context) {
+  const std::size_t count = in.count(kDotBytesMin);
+  context.reserve(count);
+  ActorId previous{};
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    const Dot dot = decode_dot(in);
+    if (i > 0 && dot.actor <= previous) in.refuse();
+    previous = dot.actor;
+    context.advance(dot);
+  }
+  if (const std::size_t runs = in.count(kRunBytesMin); runs > 0) in = read_runs(in, runs, context);
+}
+
+Context decode_context(ByteReader& in) {
+  Context context;
+  decode_context(in, context);
+  return context;
+}
+
+Bytes encode_object(const Object& object) {
+  std::size_t room = room_for_head(object.context());
+  for (const Sibling& sibling : object.siblings()) room += room_for_sibling(sibling.payload.value);
+  Bytes encoded;
+  encoded.reserve(room);
+  BufferedWriter out(&encoded);
+  write_head(object.kind(), object.context(), out);
+  out.varint(object.siblings().size());
+  for (const auto& [dot, payload, deleted] : object.siblings()) {
+    write_sibling({dot, deleted, payload.written_at, payload.expires_at_ms, payload.write_id,
+                   payload.content_type, payload.value},
+                  out);
+  }
+  out.flush();
+  return encoded;
+}
+
+[[gnu::flatten]] Bytes encode_object(const SimpleObject& object) {
+  const auto& [context, sibling] = object;
+  Bytes encoded;
+  encoded.reserve(room_for_head(context) + (sibling ? room_for_sibling(sibling->value) : 0));
+  BufferedWriter out(&encoded);
+  write_head(SimpleObject::kKind, context, out);
+  out.varint(sibling ? 1 : 0);
+  if (sibling) write_sibling(*sibling, out);
+  out.flush();
+  return encoded;
+}
+
+Result<Object> decode_object(BytesView bytes) {
+  ByteReader in(bytes);
+  Context context;
+  const ObjectKind kind = read_head(in, context);
+  const std::size_t count = in.count(kSiblingBytesMin);
+  std::vector<Sibling> siblings;
+  siblings.reserve(count);
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    const SiblingView each = read_sibling(in);
+    siblings.push_back({each.dot,
+                        {Bytes(each.value), Bytes(each.content_type), each.written_at,
+                         each.expires_at_ms, each.write_id},
+                        each.deleted});
+  }
+  if (!in.finished()) return malformed();
+  auto object = Object::from_parts(kind, std::move(context), std::move(siblings));
+  if (!object) return malformed();
+  return std::move(*object);
+}
+
+[[gnu::flatten]] Result<ObjectOutline> decode_outline(BytesView bytes) {
+  // One object from here to the caller: a move costs a good part of what it does to read it.
+  Result<ObjectOutline> result;
+  ObjectOutline& outline = *result;
+  ByteReader in(bytes);
+  outline.kind = read_head(in, outline.context);
+  const std::size_t count = in.count(kSiblingBytesMin);
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    const SiblingView each = read_sibling(in);
+    outline.add(each.dot, each.deleted, each.expires_at_ms);
+  }
+  if (!in.finished() || !outline.is_well_formed()) result = malformed();
+  return result;
+}
+
+[[gnu::flatten]] Bytes without_values(BytesView encoded) {
+  auto head = decode_object_head(encoded);
+  if (!head || head->kind != SimpleObject::kKind) return Bytes(encoded);
+  return encode_object(SimpleObject{std::move(head->context), std::nullopt});
+}
+
+Result<ObjectHead> decode_object_head(BytesView bytes) {
+  Result<ObjectHead> head;
+  ByteReader in(bytes);
+  head->kind = read_head(in, head->context);
+  if (!in.ok()) head = malformed();
+  return head;
+}
+
+[[gnu::flatten]] bool decode_simple_object(BytesView bytes, SimpleObject& object) {
+  if (bytes.empty()) return true;
+  ByteReader in(bytes);
+  if (read_head(in, object.context) != SimpleObject::kKind) return false;
+  const std::uint64_t count = in.varint();
+  if (count != 1) return count == 0 && in.finished();
+  const SiblingView& sibling = object.sibling.emplace(read_sibling(in));
+  return in.finished() && !sibling.deleted && object.context.covers(sibling.dot);
+}
+
+ObjectOutline SimpleObject::outline() const {
+  ObjectOutline outline(SimpleObject::kKind, context);
+  if (sibling) outline.add(sibling->dot, sibling->deleted, sibling->expires_at_ms);
+  return outline;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,88 @@
+// The byte form of contexts and objects. Disks, replica messages and digests share it, so that an
+// object is encoded once for all of them. Equal objects have equal bytes (I6).
+//
+//   object  := version:u8(2) kind:u8 context count:varint sibling*
+//   context := count:varint dot*          the version vector, in order of the actors
+//              count:varint run*          the isolated runs, in order
+//   dot     := actor:u64 counter:varint
+//   run     := dot more:varint            the first event, and how many follow it
+//   sibling := dot flags:u8 written_at:u64 [expires_at_ms:u64] write_id:u64
+//              content_type:string value:string
+//   flags   := 1 deleted | 2 expires_at_ms is there
+//   string  := length:varint byte*
+//
+// A count says how many dots, runs or siblings follow it. Numbers of fixed width are little-endian.
+//
+// Decoding is total and strict: a wrong order, a number longer than needed, an unknown flag or a
+// byte too many is refused, never repaired.
+#pragma once
+
+#include <optional>
+
+#include "dynakv/base/buffered_writer.h"
+#include "dynakv/base/byte_io.h"
+#include "dynakv/base/hash.h"
+#include "dynakv/base/result.h"
+#include "dynakv/domain/object/object.h"
+
+namespace dynakv {
+
+void encode_context(const Context& context, BufferedWriter& out);
+void encode_context(const Context& context, ByteWriter& out);
+/// Marks the reader bad when the context is not in canonical form.
+Context decode_context(ByteReader& in);
+/// The same without a move. REQUIRES: `context` is empty.
+void decode_context(ByteReader& in, Context& context);
+
+Bytes encode_object(const Object& object);
+/// Errors: corruption.
+Result<Object> decode_object(BytesView bytes);
+
+/// The digest of an encoded object; zero for a key that was never written (empty bytes).
+inline Hash128 digest_of_object(BytesView encoded) {
+  return encoded.empty() ? Hash128{} : hash128(encoded);
+}
+
+/// Decodes an object without its values. It refuses what decode_object() refuses.
+Result<ObjectOutline> decode_outline(BytesView bytes);
+
+/// What an encoded object begins with: enough to compare it with others.
+struct ObjectHead {
+  ObjectKind kind = ObjectKind::siblings;
+  Context context;
+};
+/// Does not look at the siblings. Errors: corruption.
+Result<ObjectHead> decode_object_head(BytesView bytes);
+
+/// An encoded object of the kind `siblings` with only its context. Other input is returned as it
+/// is.
+Bytes without_values(BytesView encoded);
+
+/// A sibling whose strings are somebody else's.
+struct SiblingView {
+  Dot dot;
+  bool deleted = false;
+  HybridTime written_at;
+  std::int64_t expires_at_ms = 0;
+  std::uint64_t write_id = 0;
+  BytesView content_type;
+  BytesView value;
+};
+
+/// An object of the kind `siblings` with one value at the most, as nearly all are. It is read and
+/// written without a copy of that value.
+struct SimpleObject {
+  /// Objects of all other kinds take the general paths.
+  static constexpr ObjectKind kKind = ObjectKind::siblings;
+
+  Context context;
+  std::optional<SiblingView> sibling;
+
+  ObjectOutline outline() const;
+};
+/// Empty bytes are an absent object. False for any other object than a simple one, and for what
+/// decode_object() refuses. REQUIRES: `object` is as new.
+[[nodiscard]] bool decode_simple_object(BytesView bytes, SimpleObject& object);
+Bytes encode_object(const SimpleObject& object);
+
+}  // namespace dynakv

@@ -1,0 +1,77 @@
+#include "dynakv/node/disk/backups.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "dynakv/adapters/system/system_directories.h"
+#include "dynakv/node/support/node_options.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+namespace {
+
+/// The name of one folder, and nothing that leads out of it.
+bool is_good_name(BytesView name) {
+  const auto is_plain = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
+           c == '_' || c == '.';
+  };
+  return !name.empty() && name.front() != '.' && name.size() <= kBackupNameBytesMax &&
+         std::all_of(name.begin(), name.end(), is_plain);
+}
+
+}  // namespace
+
+void Backups::begin(const Origin& client, const BackupRequest& request) {
+  const auto refuse = [&](ErrorCode code, std::string message) {
+    answers_.emplace_back(ShortList<NodeId>{client.node}, client.request,
+                          Body(refused(code, std::move(message))));
+  };
+  if (!is_good_name(request.name)) {
+    return refuse(
+        ErrorCode::invalid_argument,
+        "a backup's name has 1 to 100 letters, digits, and . - _, and begins with no dot");
+  }
+  if (!store_.is_on_disk()) {
+    return refuse(ErrorCode::invalid_argument,
+                  "the node keeps its data in memory, and has nothing to back up");
+  }
+  if (helper_ == nullptr) {
+    const auto work = [this] { return save(); };
+    helper_ = std::make_unique<Helper>("dynakv backup", work, notify_);
+  }
+  if (helper_->is_busy()) {
+    return refuse(ErrorCode::overloaded, "the node makes another backup now; wait for its end");
+  }
+  client_ = client;
+  target_ = directory_ + "/" + request.name;
+  helper_->request();
+}
+
+Status Backups::save() {
+  auto created = create_private_directory(directory_);
+  if (created) created = create_private_directory(target_);
+  if (!created) return fail(created.error());
+  if (!*created) return fail(ErrorCode::invalid_argument, target_ + " exists; choose another name");
+  const std::string copy = store_directory(target_);
+  Status saved = store_.save_copy(copy);
+  if (saved) {
+    (void)close_to_others(copy);  // the enclosing directory protects it in any case
+    saved = sync_ancestors(copy);
+  }
+  std::error_code ignored;
+  if (!saved) std::filesystem::remove_all(target_, ignored);
+  return saved;
+}
+
+std::vector<Send> Backups::take_answers() {
+  if (const auto result = helper_ == nullptr ? std::nullopt : helper_->take_result()) {
+    Body answer = *result ? Body(BackupReply{target_}) : Body(refused(result->error()));
+    answers_.emplace_back(ShortList<NodeId>{client_.node}, client_.request, std::move(answer));
+  }
+  return std::exchange(answers_, {});
+}
+
+}  // namespace dynakv

@@ -1,0 +1,105 @@
+#include "dynakv/node/disk/stored_copies.h"
+
+#include <utility>
+
+#include "dynakv/adapters/rocksdb/rocksdb_reader.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/v1_format.h"
+#include "dynakv/node/disk/store_format.h"
+#include "dynakv/node/support/node_options.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/identity/v1_migration.h"
+#include "dynakv/protocol/storage/hint_table.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+namespace {
+
+std::optional<Hash128> digest_of_shown(Object object, WallTime wall) {
+  object.expire(wall);
+  if (object.live_count() == 0) return std::nullopt;
+  if (is_causal(object.kind())) object.shorten_context();
+  return hash128(encode_object(object));
+}
+
+}  // namespace
+
+StoredCopies::StoredCopies(std::unique_ptr<RocksDbReader> reader, std::string name, Layout layout,
+                           WallTime wall)
+    : reader_(std::move(reader)), wall_(wall), name_(std::move(name)), layout_(std::move(layout)) {}
+
+StoredCopies::~StoredCopies() = default;
+
+Result<std::unique_ptr<StoredCopies>> StoredCopies::open(const std::string& data_dir,
+                                                         WallTime wall) {
+  auto reader = RocksDbReader::open(store_directory(data_dir));
+  if (!reader) return fail(reader.error());
+  const auto identity = (*reader)->get(Space::node_state, kIdentityKey);
+  if (!identity) return fail(identity.error());
+  const auto encoded = (*reader)->get(Space::node_state, kLayoutKey);
+  if (!encoded) return fail(encoded.error());
+  if (!identity->has_value() || !encoded->has_value()) {
+    return fail(ErrorCode::invalid_argument, "the node in " + data_dir + " was in no cluster yet");
+  }
+  Status known = check_record_version(kIdentityKey, **identity, data_dir);
+  if (known) known = check_record_version(kLayoutKey, **encoded, data_dir);
+  if (!known) return fail(known.error());
+  const auto current = is_v1_identity(**identity) ? upgrade_v1_identity(**identity) : **identity;
+  if (!current) return fail(current.error());
+  auto name = name_in_identity(*current);
+  if (!name) return fail(name.error());
+  auto layout = decode_layout(**encoded);
+  if (!layout) return fail(layout.error());
+  return std::unique_ptr<StoredCopies>(
+      new StoredCopies(std::move(*reader), std::move(*name), std::move(*layout), wall));
+}
+
+Result<StoredCopy> StoredCopies::copy_of(const Bytes& place, Bytes object) const {
+  const auto parsed = parse_object_key(place);
+  if (!parsed) return fail(ErrorCode::corruption, "malformed key " + printable(place));
+  if (is_v1_object(object)) {
+    auto upgraded = upgrade_v1_object(object);
+    if (!upgraded) return fail(upgraded.error());
+    object = std::move(*upgraded);
+  }
+  auto decoded = decode_object(object);
+  if (!decoded) return fail(decoded.error());
+  return StoredCopy{place, Bytes(parsed->bucket), Bytes(parsed->key),
+                    digest_of_shown(std::move(*decoded), wall_), std::move(object)};
+}
+
+Result<std::vector<StoredCopy>> StoredCopies::next(std::size_t count_max) {
+  auto records = reader_->scan(Space::objects, next_, count_max);
+  if (!records) return fail(records.error());
+  std::vector<StoredCopy> copies;
+  copies.reserve(records->size());
+  for (auto& [place, object] : *records) {
+    auto copy = copy_of(place, std::move(object));
+    if (!copy) return fail(copy.error());
+    copies.push_back(std::move(*copy));
+  }
+  if (!copies.empty()) next_ = copies.back().place + '\0';
+  return copies;
+}
+
+Result<std::vector<StoredCopy>> StoredCopies::next_hints(std::size_t count_max) {
+  const auto records = reader_->scan(Space::hints, next_hint_, count_max);
+  if (!records) return fail(records.error());
+  std::vector<StoredCopy> copies;
+  for (const auto& [store_key, hint] : *records) {
+    next_hint_ = store_key + '\0';
+    const auto parsed = parse_hint_key(store_key);
+    const auto object = object_of_hint(hint);
+    if (!parsed || !object) return fail(ErrorCode::corruption, "a stored hint is malformed");
+    // Left behind by a hint that came home: it remembers only the record's actor.
+    if (object->empty()) continue;
+    auto copy = copy_of(object_key({parsed->bucket, parsed->key}), Bytes(*object));
+    if (!copy) return fail(copy.error());
+    copies.push_back(std::move(*copy));
+  }
+  if (copies.empty() && !records->empty()) return next_hints(count_max);
+  return copies;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,99 @@
+// The HTTP port of a node: whoever may look at it asks for pages, and changes nothing.
+//
+// It stands on the node's reactor beside the port for messages, with connections of its own.
+// Invariant 1: a connection that asks for nothing whole within kHttpPatience ends (I26). Invariant
+// 2: it has at most kHttpConnectionsMax connections, so that no crowd there holds up the node.
+//
+// Threads: that of its reactor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "dynakv/adapters/asio/asio_transport.h"
+#include "dynakv/adapters/beast/beast_http.h"
+#include "dynakv/base/timer_queue.h"
+#include "dynakv/node/net/connection_problems.h"
+
+namespace dynakv {
+
+inline constexpr std::size_t kHttpConnectionsMax = 64;
+/// From the begin of a connection to its first request.
+inline constexpr Duration kHttpPatience = seconds(5);
+/// Sent without waiting for the answers: a few bytes ask for a page of many.
+inline constexpr int kHttpAtOnceMax = 4;
+/// For a page that is not there at once.
+inline constexpr Duration kHttpPageMax = seconds(30);
+/// Between two requests. Longer than monitoring systems usually wait between theirs.
+inline constexpr Duration kHttpIdleMax = seconds(90);
+
+/// A request with GET or HEAD.
+struct HttpCall {
+  ConnectionId connection{};
+  HttpRequest request;
+  /// Whom TLS has proven; nothing without TLS.
+  std::optional<ProvenPeer> peer;
+};
+
+class HttpDoor final : private TransportHandler {
+ public:
+  /// What the call shows. Nothing: finish() will say it.
+  using Pages = std::function<std::optional<HttpAnswer>(const HttpCall& call)>;
+
+  /// `problems`, if given, is told of failed handshakes and resource shortages, and outlives this.
+  HttpDoor(AsioReactor& reactor, Pages pages, ConnectionProblems* problems = nullptr)
+      : pages_(std::move(pages)),
+        problems_(problems),
+        transport_(reactor, {.connection_count_max = kHttpConnectionsMax}, *this) {}
+
+  /// Connections are encrypted from now on; see AsioTransport::set_filters().
+  void set_filters(StreamFilters& filters);
+  /// See AsioTransport::listen().
+  Result<std::string> listen(const std::string& address, bool any_interface) {
+    return transport_.listen(address, any_interface);
+  }
+
+  /// Shows the page that a connection waits for, if it still does.
+  void finish(ConnectionId connection, const HttpAnswer& answer);
+
+  /// Ends connections whose time is over.
+  void run_timers(Instant now);
+  Instant next_timer() const { return deadlines_.next(); }
+  void flush() { transport_.flush(); }
+  void close() { transport_.close_all(); }
+
+ private:
+  void handle_open(ConnectionId connection, bool dialled) override;
+  void handle_bytes(ConnectionId connection, BytesView bytes) override;
+  void handle_closed(ConnectionId connection, const std::string& reason) override;
+  void handle_filter_failed(ConnectionId, const std::string& address,
+                            const std::string& reason) override {
+    if (problems_ != nullptr) problems_->handle_handshake_failed({address, false, reason});
+  }
+  void handle_resource_shortage(const std::string& reason) override {
+    if (problems_ != nullptr) problems_->handle_resource_shortage("HTTP port: " + reason);
+  }
+
+  struct Visitor {
+    HttpReader reader;
+    /// Its page is on the way, and the next requests wait.
+    std::optional<HttpRequest> asked;
+  };
+
+  /// Answers the requests that have come.
+  void serve(ConnectionId connection);
+  /// False: nothing more is taken from this connection.
+  bool answer(ConnectionId connection, const HttpRequest& request, const HttpAnswer& answer);
+
+  const Pages pages_;
+  ConnectionProblems* const problems_;
+  std::map<ConnectionId, Visitor> visitors_;
+  TimerQueue<ConnectionId> deadlines_;
+  /// Last: its end may not call into what is gone already.
+  AsioTransport transport_;
+};
+
+}  // namespace dynakv

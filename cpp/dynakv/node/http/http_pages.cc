@@ -1,0 +1,158 @@
+#include "dynakv/node/http/http_pages.h"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <utility>
+
+#include "dynakv/adapters/openssl/openssl_digest.h"
+#include "dynakv/node/http/live_page.h"
+#include "dynakv/node/observe/metrics.h"
+#include "dynakv/node/support/json_text.h"
+#include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/messages/rights.h"
+
+namespace dynakv {
+namespace {
+
+constexpr char kIndex[] =
+    "/               a page that shows the cluster as it goes\n"
+    "/metrics        for Prometheus\n"
+    "/health/live    200 while the node runs\n"
+    "/health/ready   200 when it accepts writes\n"
+    "/status         JSON\n"
+    "/owners/BUCKET/KEY     JSON: the nodes that hold a key\n"
+    "/versions/BUCKET/KEY   JSON: what a read of it finds, and how it went\n";
+
+/// Undoes the percent signs in a part of a URL; nothing when one of them begins no byte.
+std::optional<Bytes> without_percents(BytesView text) {
+  Bytes bytes;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] != '%') {
+      bytes.push_back(text[at]);
+      continue;
+    }
+    const BytesView digits = text.substr(at + 1, 2);
+    std::uint8_t byte = 0;
+    const char* const end = digits.data() + digits.size();
+    const auto parsed = std::from_chars(digits.data(), end, byte, 16);
+    if (digits.size() != 2 || parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
+    bytes.push_back(static_cast<char>(byte));
+    at += 2;
+  }
+  return bytes;
+}
+
+ClientProof proof_in(const HttpRequest& request, const ProvenPeer& peer) {
+  constexpr std::string_view kScheme = "Basic ";
+  ClientProof proof{peer.names, {}, {}};
+  if (!request.authorization.starts_with(kScheme)) return proof;
+  const auto login = decode_base64(BytesView(request.authorization).substr(kScheme.size()));
+  // An empty name would be nobody's.
+  const std::size_t colon = login ? login->find(':') : Bytes::npos;
+  if (colon == Bytes::npos || colon == 0) return proof;
+  proof.user = login->substr(0, colon);
+  proof.password_digest = sha256(BytesView(*login).substr(colon + 1));
+  return proof;
+}
+
+const char* as_json(bool value) { return value ? "true" : "false"; }
+
+std::string slots_of(const NodeStatus& status, const NodeId& node) {
+  const auto at = status.slots.find(node);
+  return std::to_string(at == status.slots.end() ? 0 : at->second);
+}
+
+std::string status_json(const NodeStatus& status) {
+  std::string json = "{\"name\": " + json_text(status.name) + ", \"id\": \"" +
+                     to_string(status.id) + "\", \"address\": " + json_text(status.address) +
+                     ", \"ready\": " + as_json(accepts_writes(status)) +
+                     ", \"disk_full\": " + as_json(is_disk_full(status)) +
+                     ", \"recovering\": " + as_json(status.recovering) +
+                     ", \"layout_version\": " + std::to_string(to_number(status.layout)) +
+                     ", \"slots\": " + slots_of(status, status.id) + ",\n\"peers\": [";
+  const char* between = "\n";
+  for (const PeerStatus& peer : status.peers) {
+    json += std::exchange(between, ",\n");
+    json += "{\"name\": " + json_text(peer.name) + ", \"id\": \"" + to_string(peer.node) +
+            "\", \"address\": " + json_text(peer.address) + ", \"state\": \"" +
+            name_of(peer.state) + "\", \"connected\": " + as_json(peer.connected) +
+            ", \"in_layout\": " + as_json(peer.in_layout) +
+            ", \"slots\": " + slots_of(status, peer.node) + "}";
+  }
+  json += "],\n\"counters\": {";
+  between = "\n";
+  for (const auto& [name, value] : status.counters) {
+    json += std::exchange(between, ",\n") + json_text(name) + ": " + std::to_string(value);
+  }
+  return json + "}}\n";
+}
+
+HttpAnswer readiness(const NodeStatus& status) {
+  if (is_disk_full(status)) {
+    return {503, "not ready: the disk is full; puts are refused until space is freed\n"};
+  }
+  if (status.ready && status.recovering) return {200, "ready; some copies are being recovered\n"};
+  if (status.ready) return {200, "ready\n"};
+  const bool has_layout = to_number(status.layout) != 0;
+  return {503, has_layout ? "not ready: it is verifying its state with the other members\n"
+                          : "not ready: it belongs to no cluster yet\n"};
+}
+
+}  // namespace
+
+Result<KeyPlace> place_in(const std::string& path) {
+  const std::size_t first = path.find('/', 1);
+  const BytesView place = BytesView(path).substr(first + 1);
+  const std::size_t slash = std::min(place.find('/'), place.size());
+  auto bucket = without_percents(place.substr(0, slash));
+  auto key = without_percents(place.substr(std::min(slash + 1, place.size())));
+  if (!bucket || !key || bucket->empty() || key->empty()) {
+    return fail(ErrorCode::invalid_argument,
+                "ask for " + path.substr(0, first + 1) + "BUCKET/KEY, with %25 for a percent sign");
+  }
+  return KeyPlace{std::move(*bucket), std::move(*key)};
+}
+
+std::optional<HttpAnswer> refuse_look(const HttpRequest& request,
+                                      const std::optional<ProvenPeer>& peer, const Layout* layout) {
+  if (!peer || request.path.starts_with("/health/")) return std::nullopt;
+  const ClientProof proof = proof_in(request, *peer);
+  if (const Status known = check_proof(layout, proof); !known) {
+    return HttpAnswer{401, known.error().message + "\n"};
+  }
+  if (!request.path.starts_with(kOwnersPath) && !request.path.starts_with(kVersionsPath)) {
+    return std::nullopt;
+  }
+  const auto place = place_in(request.path);
+  if (!place) return std::nullopt;  // its page says what is wrong
+  const Status allowed = check_right(layout, proof, NeededRight{Right::read, place->bucket});
+  if (allowed) return std::nullopt;
+  return HttpAnswer{403, allowed.error().message + "\n"};
+}
+
+HttpAnswer owners_page(const std::string& path, const NodeCore& core) {
+  const auto place = place_in(path);
+  if (!place) return {400, place.error().message + "\n"};
+  const KeyRef wanted(place->bucket, place->key);
+  std::string json = "{\"slot\": " + std::to_string(to_number(wanted.slot())) + ", \"owners\": [";
+  const char* between = "";
+  for (const NodeId& owner : core.owners_of(wanted)) {
+    json += std::exchange(between, ", ") + json_text(name_in(core.layout(), owner));
+  }
+  return {200, json + "]}\n", "application/json"};
+}
+
+HttpAnswer http_page(const std::string& path, const NodeStatus& status,
+                     const RequestMeter& requests) {
+  if (path == "/metrics") {
+    return {200, metrics_text(status, requests), "text/plain; version=0.0.4; charset=utf-8"};
+  }
+  if (path == "/health/live") return {200, "alive\n"};
+  if (path == "/health/ready") return readiness(status);
+  if (path == "/status") return {200, status_json(status), "application/json"};
+  if (path == "/") return {200, kLivePage, "text/html; charset=utf-8"};
+  return {404, std::string("there is no such page; there are:\n") + kIndex};
+}
+
+}  // namespace dynakv

@@ -1,0 +1,85 @@
+#include "dynakv/node/http/versions_page.h"
+
+#include <utility>
+
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/node/http/http_pages.h"
+#include "dynakv/node/support/json_text.h"
+
+namespace dynakv {
+namespace {
+
+constexpr Duration kReadTimeout = seconds(5);
+/// Of a value; what is longer is cut.
+constexpr std::size_t kTextBytesMax = 40;
+
+std::string as_json(const Context& context) {
+  std::string json = "[";
+  const char* between = "\"";
+  for (const Dot& last : context.vector().entries()) {
+    json += std::exchange(between, ", \"") + to_string(DotRun{last.actor, 1, last.counter}) + "\"";
+  }
+  for (const DotRun& run : context.isolated()) {
+    json += std::exchange(between, ", \"") + to_string(run) + "\"";
+  }
+  return json + "]";
+}
+
+std::string as_json(const Sibling& sibling) {
+  const Bytes& value = sibling.payload.value;
+  return "{\"event\": \"" + to_string(sibling.dot) +
+         "\", \"bytes\": " + std::to_string(value.size()) +
+         ", \"text\": " + json_text(BytesView(value).substr(0, kTextBytesMax)) +
+         ", \"deleted\": " + (sibling.deleted ? "true" : "false") + "}";
+}
+
+std::string as_json(const Explain& record, const Layout* layout) {
+  std::string json =
+      "{\"coordinator\": " + json_text(name_in(layout, record.coordinator)) + ", \"events\": [";
+  const char* between = "\n";
+  for (const ExplainEvent& event : record.events) {
+    json += std::exchange(between, ",\n");
+    json += "{\"after_us\": " + std::to_string(event.at_us) + ", \"what\": \"" +
+            std::string(name_of(event.kind)) +
+            "\", \"node\": " + json_text(name_in(layout, event.node));
+    if (!event.owner.is_nil()) json += ", \"owner\": " + json_text(name_in(layout, event.owner));
+    json += "}";
+  }
+  return json + "]}";
+}
+
+}  // namespace
+
+Result<LocalRequest> read_for(const std::string& path) {
+  auto place = place_in(path);
+  if (!place) return fail(place.error());
+  GetRequest get;
+  get.head.bucket = std::move(place->bucket);
+  get.head.key = std::move(place->key);
+  get.head.time_left = kReadTimeout;
+  get.head.explain = true;
+  return LocalRequest(std::move(get));
+}
+
+HttpAnswer versions_page(const Body& reply, const Layout* layout) {
+  if (const auto* error = std::get_if<ErrorReply>(&reply)) {
+    return {503, error->error.message + "\n"};
+  }
+  const auto& got = std::get<GetReply>(reply);
+  Object object;
+  if (!got.object.empty()) {
+    auto decoded = decode_object(got.object);
+    if (!decoded) return {500, decoded.error().message + "\n"};
+    object = std::move(*decoded);
+  }
+  std::string json = "{\"context\": " + as_json(object.context()) + ",\n\"siblings\": [";
+  const char* between = "\n";
+  for (const Sibling& sibling : object.siblings()) {
+    json += std::exchange(between, ",\n") + as_json(sibling);
+  }
+  json += "],\n\"request\": " + (got.explain ? as_json(*got.explain, layout) : "null") + "}\n";
+  return {200, std::move(json), "application/json"};
+}
+
+}  // namespace dynakv

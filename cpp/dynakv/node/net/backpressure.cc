@@ -1,0 +1,80 @@
+#include "dynakv/node/net/backpressure.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/protocol/requests/admission.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+namespace {
+
+/// Large enough for every reply that carries no value.
+constexpr std::size_t kSmallMessageBytes = 4u << 10;
+/// How long the node may be at its limit before it disconnects clients. A node that is merely busy
+/// falls below the limit much more often.
+constexpr Duration kFullTimeout = seconds(1);
+
+/// Small messages, mostly replies, may use twice the output limit. So may a batch of small replies.
+bool is_small_message(const Body& body) {
+  return message_bytes(body) <= kSmallMessageBytes || std::holds_alternative<MultiGetReply>(body);
+}
+
+}  // namespace
+
+bool Backpressure::drops(const NodeId& to, const Body& body) {
+  const std::size_t waiting = links_.output_bytes(to);
+  if (waiting <= options_.output_bytes_max) return false;
+  if (is_small_message(body) && waiting <= 2 * options_.output_bytes_max) return false;
+  ++counters_.sends_dropped;
+  return true;
+}
+
+std::optional<Body> Backpressure::substitute_for(const Body& dropped) {
+  if (is_small_message(dropped)) return std::nullopt;
+  auto answer = answer_to_unsent(
+      dropped, {ErrorCode::overloaded,
+                "too many answers wait for the other side to read them; ask for less at once"});
+  // A dropped request is left to its sender's timeout.
+  if (!answer || answer->is_for_sender) return std::nullopt;
+  return std::move(answer->body);
+}
+
+void Backpressure::limit_input(const StepRunner& runner) {
+  is_input_held_ = runner.waiting().effect_count() > options_.unsynced_effect_count_max ||
+                   runner.waiting().bytes() > options_.unsynced_bytes_max;
+  if (is_input_held_) ++counters_.reading_pauses;
+  links_.transport().set_reading_paused(is_input_held_);
+}
+
+bool Backpressure::has_capacity(StepRunner& runner) {
+  runner.note_driver_bytes(links_.held_bytes() + local_bytes_.load());
+  return runner.in_flight_bytes() < options_.protocol.admission.in_flight_bytes_max;
+}
+
+void Backpressure::reclaim_memory(StepRunner& runner, Instant now) {
+  full_since_ = has_capacity(runner) ? Instant::far_future() : std::min(full_since_, now);
+  if (now - full_since_ < kFullTimeout) return;
+  counters_.connections_closed_full += links_.hang_up_largest_clients(
+      options_.protocol.admission.in_flight_bytes_max / 2, "it held memory that others wait for");
+  full_since_ = Instant::far_future();
+}
+
+bool Backpressure::admit_local(std::size_t bytes) {
+  // Add first and compare afterwards, or two threads could pass the limit together.
+  const std::size_t others = local_count_.fetch_add(1);
+  const std::size_t bytes_of_others = local_bytes_.fetch_add(bytes);
+  if (others >= options_.local_request_count_max ||
+      (others > 0 && bytes_of_others + bytes > options_.local_request_bytes_max)) {
+    release_local(bytes);
+    return false;
+  }
+  return true;
+}
+
+void Backpressure::release_local(std::size_t bytes) {
+  --local_count_;
+  local_bytes_ -= bytes;
+}
+
+}  // namespace dynakv

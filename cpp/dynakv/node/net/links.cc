@@ -1,0 +1,484 @@
+#include "dynakv/node/net/links.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "dynakv/adapters/openssl/openssl_digest.h"
+#include "dynakv/node/net/node_certificate.h"
+#include "dynakv/protocol/machine/effect_queue.h"
+
+namespace dynakv {
+
+Links::Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& handler,
+             Random random)
+    : handshake_timeout_(options.handshake_timeout),
+      message_bytes_max_(options.message_bytes_max),
+      wire_version_(options.wire_version),
+      login_(options.login),
+      handler_(handler),
+      random_(random.stream("dials")),
+      faults_(random.stream("faults")),
+      transport_(reactor, options.transport, *this) {}
+
+void Links::set_filters(StreamFilters& filters) {
+  Bytes refusal;
+  const Error why{
+      ErrorCode::auth,
+      "this node speaks TLS only: connect with tls=DIRECTORY or --tls; `dynakv certs client` "
+      "makes one"};
+  (void)encode_message({RequestId{}, Refusal{why, {}}}, refusal, kMessageBytesMax,
+                       kWireVersionOldest);
+  transport_.set_filters(filters, std::move(refusal));
+}
+
+void Links::set_targets(const std::vector<Target>& targets) {
+  std::set<NodeId> wanted;
+  for (const Target& target : targets) {
+    wanted.insert(target.id);
+    Peer& peer = peers_[target.id];
+    if (peer.address == target.address) continue;
+    peer.address = target.address;
+    if (peer.dialled == ConnectionId{}) redials_.set(target.id, handler_.link_now().steady);
+    if (peer.up) peer.settled = true;
+  }
+  std::vector<NodeId> unwanted;
+  for (const auto& [id, peer] : peers_) {
+    if (!peer.address.empty() && !wanted.contains(id)) unwanted.push_back(id);
+  }
+  for (const NodeId& id : unwanted) {
+    Peer& peer = peers_[id];
+    peer.address.clear();
+    redials_.cancel(id);
+    if (peer.dialled != ConnectionId{}) hang_up(peer.dialled, "not a member any more");
+    erase_if_idle(id);
+  }
+}
+
+void Links::set_contacts(std::vector<std::string> addresses) {
+  if (contacts_ != addresses) contact_pause_ = kContactPause;
+  contacts_ = std::move(addresses);
+  contact_at_ = contacts_.empty() ? Instant::far_future() : handler_.link_now().steady;
+}
+
+void Links::dial_contacts(Instant now) {
+  if (now < contact_at_) return;
+  for (const std::string& address : contacts_) {
+    const bool is_dialled = std::any_of(links_.begin(), links_.end(), [&](const auto& entry) {
+      return entry.second->handshake.is_dialled() && entry.second->address == address;
+    });
+    if (!is_dialled) dial({}, address);
+  }
+  contact_at_ = now + contact_pause_;
+  contact_pause_ = std::min(contact_pause_ * 2, kRedialPauseMax);
+}
+
+void Links::dial(const NodeId& id, const std::string& address) {
+  ++counters_.dials;
+  const ConnectionId connection = transport_.dial(address);
+  auto link = std::make_unique<Link>(connection, Handshake::dialled(id));
+  link->address = address;
+  links_.emplace(to_number(connection), std::move(link));
+  handshakes_.set(connection, handler_.link_now().steady + handshake_timeout_);
+  if (!id.is_nil()) peers_[id].dialled = connection;
+}
+
+void Links::set_faults(const std::vector<LinkFault>& faults) {
+  faults_.set(faults);
+  std::vector<ConnectionId> ended;
+  for (const auto& [number, link] : links_) {
+    if (link->ended_unheard && !faults_.hides(link->peer())) ended.push_back(link->connection);
+  }
+  std::sort(ended.begin(), ended.end());
+  for (const ConnectionId connection : ended) forget(connection, "it had ended");
+}
+
+bool Links::is_up(const NodeId& peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.up;
+}
+
+bool Links::targets_are_settled() const {
+  return std::all_of(peers_.begin(), peers_.end(), [](const auto& entry) {
+    return entry.second.address.empty() || entry.second.settled;
+  });
+}
+
+void Links::run_timers(Instant now) {
+  while (const auto connection = handshakes_.take_due(now)) {
+    ++counters_.handshakes_timed_out;
+    hang_up(*connection, "no Hello in time");
+  }
+  while (const auto id = redials_.take_due(now)) {
+    const auto found = peers_.find(*id);
+    if (found == peers_.end() || found->second.address.empty()) continue;
+    if (found->second.dialled == ConnectionId{}) dial(*id, found->second.address);
+  }
+  while (auto late = faults_.take_due(now)) {
+    const auto found = peers_.find(late->peer);
+    if (found == peers_.end()) continue;
+    Bytes* out = transport_.output(found->second.outgoing());
+    if (out != nullptr) out->append(late->frame);
+  }
+  dial_contacts(now);
+}
+
+Instant Links::next_timer() const {
+  return std::min({handshakes_.next(), redials_.next(), contact_at_, faults_.next()});
+}
+
+void Links::handle_open(ConnectionId connection, bool dialled) {
+  if (dialled) return send_hello(*links_.at(to_number(connection)));
+  links_.emplace(to_number(connection), std::make_unique<Link>(connection, Handshake::accepted()));
+  handshakes_.set(connection, handler_.link_now().steady + handshake_timeout_);
+}
+
+void Links::send_hello(Link& link) {
+  if (faults_.loses_sent(link.peer())) return;
+  Bytes* out = transport_.output(link.connection);
+  if (out == nullptr) return;
+  Hello hello = handler_.greeter().hello_for(link.peer());
+  hello.padding = encode_padding({wire_version_, login_});
+  (void)encode_message({RequestId{}, std::move(hello)}, *out, kMessageBytesMax, kWireVersionOldest);
+}
+
+void Links::handle_bytes(ConnectionId connection, BytesView bytes) {
+  const auto found = links_.find(to_number(connection));
+  if (found == links_.end()) return;
+  Link& link = *found->second;
+  link.bytes_received += bytes.size();
+  handler_.note_input();
+  link.reader.feed(bytes, handler_.has_room());
+  for (;;) {
+    const Result<bool> has_more = read_ahead(link);
+    if (ahead_.size() > 1) handler_.expect(ahead_);
+    const bool is_there = std::ranges::all_of(ahead_, [&](Message& message) {
+      ++counters_.messages_received;
+      return handle_message(link, std::move(message));
+    });
+    ahead_.clear();
+    if (!is_there) return;
+    if (!has_more) {
+      ++counters_.protocol_errors;
+      return refuse(link, {has_more.error(), {}});
+    }
+    if (!*has_more) return end_input(link);
+  }
+}
+
+Result<bool> Links::read_ahead(Link& link) {
+  // Until the handshake has ended, each message decides what the next one may be.
+  const std::size_t count_max = link.handshake.is_ready() ? kMessagesAheadMax : 1;
+  while (ahead_.size() < count_max) {
+    auto next = link.reader.next();
+    if (!next) return fail(next.error());
+    if (!next->has_value()) return false;
+    ahead_.push_back(std::move(**next));
+  }
+  return true;
+}
+
+void Links::end_input(Link& link) {
+  count_input(link, link.reader.kept_bytes());
+  for (const RequestId id : link.reader.take_refused()) {
+    handler_.handle_message_skipped(link.peer(), id);
+  }
+}
+
+Status Links::check_peer(Link& link, const Hello& hello) {
+  auto proven = transport_.proven_peer(link.connection);
+  if (!proven) return {};
+  if (hello.role == Role::node) return check_node_certificate(*proven, hello.name);
+  const Login login = decode_padding(hello.padding).login;
+  link.proof.names = std::move(proven->names);
+  link.proof.user = login.user;
+  link.proof.password_digest = login.user.empty() ? Bytes() : sha256(login.password);
+  return handler_.check_client(link.proof);
+}
+
+void Links::report_failure(const Link& link, const std::string& remote, const std::string& reason) {
+  if (link.handshake.is_ready()) return;
+  const bool dialled = link.handshake.is_dialled();
+  handler_.handle_handshake_failed({dialled ? link.address : remote, dialled, reason});
+}
+
+void Links::handle_filter_failed(ConnectionId connection, const std::string& address,
+                                 const std::string& reason) {
+  const auto found = links_.find(to_number(connection));
+  if (found != links_.end()) report_failure(*found->second, address, reason);
+}
+
+bool Links::is_allowed(const Link& link, const Message& message) {
+  if (!link.is_client) return true;
+  const Status allowed = handler_.check_client(link.proof, message.body);
+  if (allowed) return true;
+  const auto deny = [&](RequestId id) {
+    Bytes* out = transport_.output(link.connection);
+    if (out == nullptr) return;
+    (void)encode_message({id, ErrorReply{allowed.error()}}, *out, message_bytes_max_,
+                         version_with(link.peer()));
+  };
+  // The client waits for each get of a batch under that get's own id.
+  if (const auto* batch = std::get_if<MultiGet>(&message.body)) {
+    for (const SingleGet& get : batch->gets) deny(get.id);
+  } else {
+    deny(message.id);
+  }
+  return false;
+}
+
+bool Links::handle_message(Link& link, Message&& message) {
+  const auto* hello = std::get_if<Hello>(&message.body);
+  if (faults_.loses_received(hello != nullptr ? hello->sender : link.peer())) return true;
+  if (hello != nullptr) {
+    if (const Status proven = check_peer(link, *hello); !proven) {
+      ++counters_.handshakes_refused;
+      refuse(link, {proven.error(), {}});
+      return false;
+    }
+  }
+  Handshake::Outcome outcome = link.handshake.handle_message(handler_.greeter(), message.body);
+  switch (outcome.verdict) {
+    case Handshake::Verdict::pass:
+      if (is_allowed(link, message)) {
+        handler_.handle_peer_message(link.peer(), std::move(message));
+      }
+      return true;
+    case Handshake::Verdict::ready:
+      handle_ready(link, *hello);
+      return true;
+    case Handshake::Verdict::refuse: {
+      const bool is_of_hello = hello != nullptr && !link.handshake.is_ready();
+      ++(is_of_hello ? counters_.handshakes_refused : counters_.protocol_errors);
+      refuse(link, std::move(outcome.refusal));
+      return false;
+    }
+    case Handshake::Verdict::refused: {
+      const std::string reason = "refused: " + printable(outcome.refusal.error.message, 1024);
+      report_failure(link, transport_.remote_address(link.connection), reason);
+      hang_up(link.connection, reason);
+      handler_.handle_refusal(outcome.refusal);
+      return false;
+    }
+  }
+  return false;
+}
+
+void Links::handle_ready(Link& link, const Hello& hello) {
+  link.reader.accept(sender_of(hello.role));
+  link.is_client = hello.role == Role::client;
+  peers_[link.peer()].wire_version =
+      std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
+  handshakes_.cancel(link.connection);
+  if (link.handshake.is_dialled()) {
+    establish_dialled(link, hello);
+  } else {
+    accept_link(link);
+  }
+}
+
+void Links::accept_link(Link& link) {
+  send_hello(link);
+  if (!contacts_.empty()) contact_at_ = handler_.link_now().steady;  // it may be one of them
+  Peer& peer = peers_[link.peer()];
+  peer.accepted.push_back(link.connection);
+  // It is there: no reason to wait for the backoff's end.
+  if (!peer.address.empty() && peer.dialled == ConnectionId{}) {
+    peer.dial_failures = 0;
+    redials_.set(link.peer(), handler_.link_now().steady);
+  }
+}
+
+void Links::establish_dialled(Link& link, const Hello& hello) {
+  const ConnectionId older = peers_[link.peer()].dialled;
+  if (older != ConnectionId{} && older != link.connection) {
+    peers_[link.peer()].dialled = link.connection;
+    hang_up(older, "replaced by a newer connection");
+  }
+  Peer& peer = peers_[link.peer()];
+  peer.dialled = link.connection;
+  peer.dial_failures = 0;
+  peer.settled = true;
+  redials_.cancel(link.peer());
+  const bool was_up = std::exchange(peer.up, true);
+  if (was_up) {
+    handler_.handle_peer_down(link.peer());
+  } else {
+    ++up_count_;
+  }
+  handler_.handle_peer_up(hello);
+}
+
+void Links::refuse(Link& link, Refusal refusal) {
+  const ConnectionId connection = link.connection;
+  const std::string reason = "refused here: " + refusal.error.message;
+  report_failure(link, transport_.remote_address(connection), printable(reason, 1024));
+  Bytes frame;
+  bool fits = encode_message({RequestId{}, refusal}, frame, kMessageBytesMax, kWireVersionOldest);
+  // A stranger gets no more bytes than it sent, or it could aim our answers at others. Rather a
+  // part of the reason than none.
+  if (fits && !link.handshake.is_ready() && frame.size() > link.bytes_received) {
+    const std::size_t excess = frame.size() - link.bytes_received;
+    std::string& text = refusal.error.message;
+    fits = excess < text.size();
+    if (fits) text.resize(std::min(text.size(), kErrorTextBytesMax) - excess);
+    frame.clear();
+    fits = fits &&
+           encode_message({RequestId{}, refusal}, frame, kMessageBytesMax, kWireVersionOldest) &&
+           frame.size() <= link.bytes_received;
+  }
+  Bytes* out = transport_.output(connection);
+  if (fits && out != nullptr) out->append(frame);
+  transport_.finish(connection);
+  forget(connection, reason);
+}
+
+void Links::hang_up_all(const std::string& reason) {
+  std::vector<ConnectionId> connections;
+  for (const auto& [id, link] : links_) connections.push_back(link->connection);
+  for (const ConnectionId connection : connections) hang_up(connection, reason);
+}
+
+std::size_t Links::hang_up_largest_clients(std::size_t bytes_max, const std::string& reason) {
+  std::vector<std::pair<std::size_t, ConnectionId>> clients;
+  std::size_t sum = 0;
+  for (const auto& [number, link] : links_) {
+    if (!link->is_client) continue;
+    const std::size_t bytes = link->input_bytes + transport_.output_bytes(link->connection);
+    clients.emplace_back(bytes, link->connection);
+    sum += bytes;
+  }
+  std::sort(clients.rbegin(), clients.rend());
+  std::size_t count = 0;
+  for (; sum > bytes_max; ++count) {
+    sum -= clients[count].first;
+    hang_up(clients[count].second, reason);
+  }
+  return count;
+}
+
+void Links::hang_up(ConnectionId connection, const std::string& reason) {
+  transport_.close(connection);
+  forget(connection, reason);
+}
+
+void Links::handle_closed(ConnectionId connection, const std::string& reason) {
+  const auto found = links_.find(to_number(connection));
+  if (found != links_.end() && faults_.hides(found->second->peer())) {
+    found->second->ended_unheard = true;
+    return;
+  }
+  forget(connection, reason);
+}
+
+void Links::forget(ConnectionId connection, const std::string& reason) {
+  const auto found = links_.find(to_number(connection));
+  if (found == links_.end()) return;
+  const std::unique_ptr<Link> link = std::move(found->second);
+  links_.erase(found);
+  count_input(*link, 0);
+  handshakes_.cancel(connection);
+  if (const auto at = peers_.find(link->peer()); at != peers_.end()) {
+    Peer& peer = at->second;
+    std::erase(peer.accepted, connection);
+    if (peer.dialled == connection) {
+      peer.dialled = {};
+      peer.settled = true;
+      faults_.forget_late(link->peer());
+      const bool was_up = std::exchange(peer.up, false);
+      if (was_up) --up_count_;
+      if (!peer.address.empty()) plan_redial(link->peer(), peer);
+      if (was_up) handler_.handle_peer_down(link->peer());
+    }
+    erase_if_idle(link->peer());
+  }
+  if (link->handshake.is_dialled()) handler_.handle_dial_failed(link->address, reason);
+}
+
+void Links::plan_redial(const NodeId& id, Peer& peer) {
+  Duration pause = kRedialPauseFirst * (std::int64_t{1} << std::min(peer.dial_failures, 5));
+  pause = std::min(pause, kRedialPauseMax);
+  ++peer.dial_failures;
+  const Duration jitter{random_.between(0, pause.nanoseconds / 2)};
+  redials_.set(id, handler_.link_now().steady + pause + jitter);
+}
+
+void Links::erase_if_idle(const NodeId& id) {
+  const auto found = peers_.find(id);
+  if (found == peers_.end()) return;
+  const Peer& peer = found->second;
+  if (peer.address.empty() && peer.dialled == ConnectionId{} && peer.accepted.empty()) {
+    peers_.erase(found);
+  }
+}
+
+std::uint8_t Links::version_with(const NodeId& peer) const {
+  const auto found = peers_.find(peer);
+  return found == peers_.end() ? wire_version_
+                               : std::min(found->second.wire_version, wire_version_);
+}
+
+std::uint8_t Links::lowest_version() const {
+  std::uint8_t lowest = wire_version_;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.up) lowest = std::min(lowest, peer.wire_version);
+  }
+  return lowest;
+}
+
+bool Links::send(std::span<const NodeId> to, const Message& message) {
+  // The usual case: straight into the connection's buffer.
+  if (to.size() == 1 && message_bytes(message.body) < kPartBytes) {
+    Bytes* out = output(to.front());
+    if (out == nullptr) ++counters_.sends_missed;
+    return out == nullptr ||
+           encode_message(message, *out, message_bytes_max_, version_with(to.front()));
+  }
+  // All understand the lowest.
+  std::uint8_t version = wire_version_;
+  for (const NodeId& peer : to) version = std::min(version, version_with(peer));
+  frame_.clear();
+  if (!encode_message(message, frame_, message_bytes_max_, version)) return false;
+  std::shared_ptr<const Bytes> in_parts;
+  if (frame_.size() > kFrameBytesMax) {
+    in_parts = std::make_shared<const Bytes>(std::exchange(frame_, {}));
+  }
+  for (const NodeId& peer : to) {
+    if (in_parts != nullptr) {
+      send_in_parts(peer, in_parts);
+    } else if (Bytes* out = output(peer)) {
+      out->append(frame_);
+    } else {
+      ++counters_.sends_missed;
+    }
+  }
+  return true;
+}
+
+void Links::send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames) {
+  const auto found = peers_.find(peer);
+  const ConnectionId connection = found == peers_.end() ? ConnectionId{} : found->second.outgoing();
+  if (connection == ConnectionId{}) {
+    ++counters_.sends_missed;
+  } else if (Bytes* elsewhere = faults_.divert(peer, handler_.link_now().steady)) {
+    elsewhere->append(*frames);
+  } else {
+    transport_.append_in_parts(connection, frames, kPartFrameBytes);
+  }
+}
+
+Bytes* Links::output(const NodeId& peer) {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end()) return nullptr;
+  const ConnectionId connection = found->second.outgoing();
+  if (connection == ConnectionId{}) return nullptr;
+  if (Bytes* elsewhere = faults_.divert(peer, handler_.link_now().steady)) return elsewhere;
+  return transport_.output(connection);
+}
+
+std::size_t Links::output_bytes(const NodeId& peer) const {
+  const auto found = peers_.find(peer);
+  return found == peers_.end() ? 0 : transport_.output_bytes(found->second.outgoing());
+}
+
+}  // namespace dynakv

@@ -1,0 +1,266 @@
+// Links: the connections of one node or client as links to named peers: who is at the other end,
+// how far its handshake is, and when to dial again.
+//
+// Between two nodes each dials the other: a node sends everything on the connection that it dialled
+// and reads the accepted one. A client's single connection goes both ways. An accepted link is used
+// for sending too while there is no dialled one, so that a reply is not lost to a dial's backoff.
+//
+// Invariant 1: no message passes before both Hellos were accepted; until then a frame has at most
+// 16 KiB, a link lives at most the handshake timeout, and no answer is longer than what was
+// received (I26). Invariant 2: for each peer at most one dialled link exists; the newer replaces
+// the older. Invariant 3: who dials this side and says an id ends no link of that id, and takes no
+// message from one that this side dialled: anybody can say an id. What is dead ends by itself.
+// Invariant 4: handle_peer_up and handle_peer_down alternate for each peer. Invariant 5: with TLS,
+// who says Hello as a node has a certificate for servers with that node's name in it.
+//
+// Threads: one.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "dynakv/adapters/asio/asio_transport.h"
+#include "dynakv/adapters/wire/wire_codec.h"
+#include "dynakv/base/random.h"
+#include "dynakv/base/timer_queue.h"
+#include "dynakv/node/net/connection_problems.h"
+#include "dynakv/node/support/link_faults.h"
+#include "dynakv/protocol/messages/handshake.h"
+#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/rights.h"
+
+namespace dynakv {
+
+struct LinksOptions {
+  TransportOptions transport;
+  /// From the connection's start to the accepted Hello; a stranger holds a place no longer (I26).
+  Duration handshake_timeout = seconds(5);
+  /// Largest message that the other sides take.
+  std::size_t message_bytes_max = kMessageBytesMax;
+  /// Less than kWireVersion: this side behaves like an older release.
+  std::uint8_t wire_version = kWireVersion;
+  /// Of a client: what it says to the nodes. REQUIRES: filters that encrypt.
+  Login login;
+};
+
+/// Pause before the next dial; doubled with each failure, up to the maximum, plus up to a half.
+inline constexpr Duration kRedialPauseFirst = milliseconds(50);
+inline constexpr Duration kRedialPauseMax = seconds(1);
+/// Pause before contacts that did not answer are dialled again; doubled each time, up to
+/// kRedialPauseMax.
+inline constexpr Duration kContactPause = milliseconds(100);
+
+/// Messages that are decoded before the first of them is handled. RocksDB looks up so many
+/// together.
+inline constexpr std::size_t kMessagesAheadMax = 32;
+
+class LinksHandler : public ConnectionProblems {
+ public:
+  virtual Now link_now() = 0;
+  /// Who this side is, for the handshakes of its connections.
+  virtual const Greeter& greeter() const = 0;
+  /// The other side will not talk to this one. The handler may hang up everything.
+  virtual void handle_refusal(const Refusal& refusal) = 0;
+  /// The dialled link to a node works in both directions, or has ended.
+  virtual void handle_peer_up(const Hello& hello) = 0;
+  virtual void handle_peer_down(const NodeId& peer) = 0;
+  /// These have come together, and are about to be handled.
+  virtual void expect(std::span<const Message>) {}
+  /// Bytes were read from a socket. From here on link_now() must not be earlier than that read,
+  /// even if the process was paused in mid-turn: deadlines are judged by it.
+  virtual void note_input() {}
+  virtual void handle_peer_message(const NodeId& from, Message&& message) = 0;
+  /// Whether the client who has shown this may come in, behind TLS, and then whether it may send
+  /// this. It is told the error.
+  virtual Status check_client(const ClientProof&) { return {}; }
+  virtual Status check_client(const ClientProof&, const Body&) { return {}; }
+  /// Whether more may be kept of what clients send.
+  virtual bool has_room() { return true; }
+  /// A client's message was not kept, because there was no room.
+  virtual void handle_message_skipped(const NodeId&, RequestId) {}
+  /// A dial failed, was refused, or its link ended.
+  virtual void handle_dial_failed(const std::string& address, const std::string& reason) = 0;
+};
+
+struct LinkCounters {
+  std::uint64_t dials = 0;
+  std::uint64_t handshakes_refused = 0;
+  std::uint64_t handshakes_timed_out = 0;
+  std::uint64_t protocol_errors = 0;
+  std::uint64_t messages_received = 0;
+  /// Messages for peers that were not connected.
+  std::uint64_t sends_missed = 0;
+};
+
+class Links final : private TransportHandler {
+ public:
+  struct Target {
+    NodeId id;
+    std::string address;
+  };
+
+  Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& handler, Random random);
+
+  AsioTransport& transport() { return transport_; }
+  const AsioTransport& transport() const { return transport_; }
+  const LinkCounters& counters() const { return counters_; }
+  std::uint64_t lost_to_faults() const { return faults_.lost_count(); }
+
+  /// All connections are encrypted from now on, and each node proves its name. REQUIRES: none is
+  /// open yet, and the filters outlive the links.
+  void set_filters(StreamFilters& filters);
+
+  /// The peers to keep a dialled link to; others are hung up.
+  void set_targets(const std::vector<Target>& targets);
+  /// Addresses to keep dialling, whoever answers there. Once the caller knows who does, that node
+  /// becomes a target, and its link stays.
+  void set_contacts(std::vector<std::string> addresses);
+
+  /// Ends every connection; targets and contacts are dialled again.
+  void hang_up_all(const std::string& reason);
+
+  /// What befalls messages between this node and others from now on.
+  void set_faults(const std::vector<LinkFault>& faults);
+
+  /// Encodes the message once, for all of these peers. Other messages pass a large one on its way.
+  /// False: it is larger than they take.
+  bool send(std::span<const NodeId> to, const Message& message);
+  /// False: the peer runs an older release, which has no such message.
+  bool knows(const NodeId& peer, const Body& body) const {
+    const std::uint8_t first = first_version_of(body);
+    return first == kWireVersionOldest || first <= version_with(peer);
+  }
+  /// The version of the protocol that is spoken with the peer.
+  std::uint8_t version_with(const NodeId& peer) const;
+  /// The lowest that any node speaks to which this side is connected.
+  std::uint8_t lowest_version() const;
+  /// Where to append frames for this peer; nullptr when it is not connected. One frame at a time,
+  /// because each may meet a fault of its own.
+  Bytes* output(const NodeId& peer);
+  /// Bytes that wait to be sent to this peer.
+  std::size_t output_bytes(const NodeId& peer) const;
+  /// Bytes that all connections hold: unfinished messages, and what waits to be sent.
+  std::size_t held_bytes() const { return input_bytes_ + transport_.output_bytes(); }
+  /// Ends the connections of those clients that hold the most of them, until the others hold no
+  /// more than this together. Returns how many there were.
+  std::size_t hang_up_largest_clients(std::size_t bytes_max, const std::string& reason);
+  bool is_up(const NodeId& peer) const;
+  std::size_t up_count() const { return up_count_; }
+  /// True when no target is being dialled for the first time.
+  bool targets_are_settled() const;
+
+  /// Ends handshakes that are too old and dials again what is due.
+  void run_timers(Instant now);
+  Instant next_timer() const;
+
+ private:
+  struct Link {
+    Link(ConnectionId at, Handshake shake) : connection(at), handshake(std::move(shake)) {}
+
+    const NodeId& peer() const { return handshake.peer(); }
+
+    ConnectionId connection;
+    Handshake handshake;
+    /// Its end was not noticed, because nothing is heard of the peer.
+    bool ended_unheard = false;
+    /// Of a dialled one.
+    std::string address;
+    std::size_t bytes_received = 0;
+    FrameReader reader;
+    bool is_client = false;
+    /// Of a client behind TLS.
+    ClientProof proof;
+    /// Its part of all unfinished messages.
+    std::size_t input_bytes = 0;
+  };
+  struct Peer {
+    /// Empty when it is not a target.
+    std::string address;
+    /// 0: none. A dialled one may not be ready yet.
+    ConnectionId dialled{};
+    /// The newest last.
+    std::vector<ConnectionId> accepted;
+    bool up = false;
+    int dial_failures = 0;
+    bool settled = false;
+    /// What it speaks, by its last Hello.
+    std::uint8_t wire_version = kWireVersionOldest;
+
+    /// Where to send; 0: nowhere.
+    ConnectionId outgoing() const {
+      if (up) return dialled;
+      return accepted.empty() ? ConnectionId{} : accepted.back();
+    }
+  };
+
+  void handle_open(ConnectionId connection, bool dialled) override;
+  void handle_bytes(ConnectionId connection, BytesView bytes) override;
+  void handle_closed(ConnectionId connection, const std::string& reason) override;
+  void handle_filter_failed(ConnectionId connection, const std::string& address,
+                            const std::string& reason) override;
+  void handle_resource_shortage(const std::string& reason) override {
+    handler_.handle_resource_shortage(reason);
+  }
+
+  /// Decodes the next few messages into `ahead_`. False when more bytes are needed. Errors: as for
+  /// FrameReader::next(); the messages before it are good.
+  Result<bool> read_ahead(Link& link);
+  /// Its input was read to the end.
+  void end_input(Link& link);
+  void count_input(Link& link, std::size_t bytes) {
+    input_bytes_ += bytes - std::exchange(link.input_bytes, bytes);
+  }
+  void send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames);
+  void dial(const NodeId& id, const std::string& address);
+  void dial_contacts(Instant now);
+  void send_hello(Link& link);
+  /// Whether the other side is who it says, as far as TLS can tell. Errors: auth.
+  Status check_peer(Link& link, const Hello& hello);
+  /// Tells the handler, unless the link's handshake had succeeded.
+  void report_failure(const Link& link, const std::string& remote, const std::string& reason);
+  /// False: the client may not send this, and was told so.
+  bool is_allowed(const Link& link, const Message& message);
+  /// False when the link is gone.
+  bool handle_message(Link& link, Message&& message);
+  void handle_ready(Link& link, const Hello& hello);
+  void accept_link(Link& link);
+  void establish_dialled(Link& link, const Hello& hello);
+  void refuse(Link& link, Refusal refusal);
+  /// Forgets the link and tells who needs to know.
+  void forget(ConnectionId connection, const std::string& reason);
+  void hang_up(ConnectionId connection, const std::string& reason);
+  void plan_redial(const NodeId& id, Peer& peer);
+  void erase_if_idle(const NodeId& id);
+
+  const Duration handshake_timeout_;
+  const std::size_t message_bytes_max_;
+  const std::uint8_t wire_version_;
+  const Login login_;
+  LinksHandler& handler_;
+  Random random_;
+  std::unordered_map<std::uint64_t, std::unique_ptr<Link>> links_;
+  std::map<NodeId, Peer> peers_;
+  std::size_t up_count_ = 0;
+  TimerQueue<ConnectionId> handshakes_;
+  TimerQueue<NodeId> redials_;
+  std::vector<std::string> contacts_;
+  Instant contact_at_ = Instant::far_future();
+  Duration contact_pause_ = kContactPause;
+  LinkCounters counters_;
+  std::size_t input_bytes_ = 0;
+  LinkFaults faults_;
+  /// Decoded, and not yet handled.
+  std::vector<Message> ahead_;
+  /// Reused for messages that go to several peers.
+  Bytes frame_;
+  /// Last: its end may not call into what is gone already.
+  AsioTransport transport_;
+};
+
+}  // namespace dynakv

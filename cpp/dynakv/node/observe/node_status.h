@@ -1,0 +1,34 @@
+// A snapshot of one node's state, for Node::status(), the HTTP pages and the metrics.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "dynakv/base/types.h"
+#include "dynakv/protocol/messages/messages.h"
+
+namespace dynakv {
+
+struct NodeStatus {
+  NodeId id;
+  std::string name;
+  std::string address;
+  LayoutVersion layout{};
+  std::uint64_t incarnation = 0;
+  /// Has a layout and may coordinate writes.
+  bool ready = false;
+  /// Its copies do not count in R until it has recovered what it lost.
+  bool recovering = false;
+  /// False once the node was stopped or has failed.
+  bool running = false;
+  /// The other members, and other nodes that were heard of, in the order of their ids.
+  std::vector<PeerStatus> peers;
+  /// How many slots each member owns, in buckets without properties of their own.
+  std::map<NodeId, std::uint32_t> slots;
+  /// The core's counters and the driver's ("node." in front), in the order of their names.
+  std::map<std::string, std::uint64_t> counters;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,65 @@
+#include "dynakv/node/server/frontends.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/node/http/http_frontend.h"
+
+namespace dynakv {
+namespace {
+
+struct FrontendKind {
+  std::string_view name;
+  /// The option with the address to listen on; empty turns the front end off.
+  std::string NodeOptions::*address;
+  std::unique_ptr<Frontend> (*make)(const FrontendContext& context);
+};
+
+template <typename T>
+std::unique_ptr<Frontend> make_frontend(const FrontendContext& context) {
+  return std::make_unique<T>(context);
+}
+
+constexpr FrontendKind kFrontendKinds[] = {
+    {"http", &NodeOptions::http, make_frontend<HttpFrontend>},
+};
+
+}  // namespace
+
+Status Frontends::open(const FrontendContext& context, bool any_interface) {
+  for (const FrontendKind& kind : kFrontendKinds) {
+    const std::string& address = context.options.*kind.address;
+    if (address.empty()) continue;
+    Entry& entry = entries_.emplace_back(Entry{kind.name, {}, kind.make(context)});
+    auto bound = entry.frontend->listen(address, any_interface);
+    if (!bound) return fail(bound.error());
+    entry.address = std::move(*bound);
+  }
+  return {};
+}
+
+const std::string& Frontends::address_of(std::string_view name) const {
+  static const std::string kOff;
+  const auto entry = std::ranges::find(entries_, name, &Entry::name);
+  return entry != entries_.end() ? entry->address : kOff;
+}
+
+void Frontends::flush() {
+  for (const Entry& entry : entries_) entry.frontend->flush();
+}
+
+void Frontends::run_timers(Instant now) {
+  for (const Entry& entry : entries_) entry.frontend->run_timers(now);
+}
+
+Instant Frontends::next_timer() const {
+  Instant next = Instant::far_future();
+  for (const Entry& entry : entries_) next = std::min(next, entry.frontend->next_timer());
+  return next;
+}
+
+void Frontends::close() {
+  for (const Entry& entry : entries_) entry.frontend->close();
+}
+
+}  // namespace dynakv

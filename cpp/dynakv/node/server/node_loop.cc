@@ -1,0 +1,540 @@
+#include "dynakv/node/server/node_loop.h"
+
+#include <algorithm>
+#include <chrono>
+#include <exception>
+#include <thread>
+#include <utility>
+
+#include "dynakv/adapters/system/system_clock.h"
+#include "dynakv/adapters/system/system_directories.h"
+#include "dynakv/base/spare_blocks.h"
+#include "dynakv/node/observe/slow_requests.h"
+#include "dynakv/protocol/requests/admission.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+namespace {
+
+/// Between two looks for tasks of a paused node.
+constexpr std::chrono::milliseconds kPausedLook{2};
+
+NodeId local_id(Random random) { return {random.next(), random.next()}; }
+
+/// Carries what ends the run up to run(), through Asio's frames, which let exceptions pass.
+struct StoppedForGood {
+  Error error;
+};
+
+}  // namespace
+
+NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> store, Random random)
+    : options_(options),
+      log_(options.log_level, options.log_format, options.name),
+      store_(std::move(store)),
+      local_(local_id(random.stream("local requests"))),
+      links_(reactor_,
+             {.transport = {.connection_count_max = options.connection_count_max,
+                            .stall_timeout = options.output_stall_timeout},
+              .handshake_timeout = options.handshake_timeout,
+              .wire_version = options.wire_version},
+             *this, random.stream("links")),
+      backups_(*store_, backup_directory(options_), [this] { reactor_.wake(); }) {}
+
+Status NodeLoop::open(const StartEvidence& evidence, Random random) {
+  protect_data();
+  if (Status listening = listen(); !listening) return listening;
+  if (const Status valid = validate_advertised(address_); !valid) return valid;
+  NodeCoreOptions core_options;
+  core_options.name = options_.name;
+  core_options.address = address_;
+  core_options.zone = options_.zone;
+  core_options.capacity_percent = options_.capacity_percent;
+  core_options.contact_points = options_.contact_points;
+  core_options.rejoin = options_.rejoin;
+  core_options.accept_backup = options_.accept_backup;
+  core_options.protocol = options_.protocol;
+  core_options.effects_wait_for_sync = options_.durability == Durability::group;
+  runner_ = std::make_unique<StepRunner>(std::move(core_options), *store_, random);
+  if (Status started = runner_->start(link_now(), evidence); !started) return started;
+  if (Status written = runner_->end_step(link_now()); !written) return written;
+  if (runner_->has_held_batch()) {
+    return fail(ErrorCode::disk_full, "the disk is full; make room and start the node again");
+  }
+  if (runner_->begin_sync()) {
+    if (Status synced = runner_->end_sync(link_now(), store_->sync()); !synced) return synced;
+  }
+  // Memory has nothing to sync, and nothing to read.
+  const auto wake = [this] { reactor_.wake(); };
+  const bool is_on_disk = options_.storage == StorageKind::rocksdb;
+  if (is_on_disk && options_.durability == Durability::group) {
+    syncer_ = std::make_unique<Syncer>([this] { return store_->sync(); },
+                                       [] { return system_now().steady; }, wake);
+  }
+  if (is_on_disk) {
+    reader_ = std::make_unique<Helper>(
+        "dynakv read",
+        [this] {
+          store_->finish_reads();
+          return Status();
+        },
+        wake);
+    fetchers_ = std::make_unique<Fetchers>(
+        kFetcherCount, [this](std::span<const Bytes> keys) { return store_->fetch(keys); }, wake);
+  }
+  links_.set_faults(options_.link_faults);
+  follow_peers();
+  access_.follow_users(core().layout());
+  end_turn();
+  return {};
+}
+
+void NodeLoop::protect_data() {
+  if (!store_->is_on_disk()) return;
+  // The data directory itself and a configured backup directory may be shared with other programs.
+  std::vector<std::string> own{store_directory(options_.data_dir)};
+  if (options_.backup_dir.empty()) own.push_back(backup_directory(options_));
+  for (const std::string& directory : own) {
+    if (const Status closed = close_to_others(directory); !closed) {
+      log_.write(LogLevel::warning, "other users can read the data: " + closed.error().message);
+    }
+  }
+}
+
+Status NodeLoop::listen() {
+  if (Status loaded = access_.load_certificates(); !loaded) return loaded;
+  if (access_.tls() != nullptr) links_.set_filters(*access_.tls());
+  {
+    const std::lock_guard lock(board_mutex_);
+    board_.certificate_problem = access_.certificate_problem();
+  }
+  const bool any_interface = access_.allows_any_interface();
+  const auto listening = links_.transport().listen(options_.listen, any_interface);
+  if (!listening) return fail(listening.error());
+  address_ = options_.advertise.empty() ? *listening : options_.advertise;
+  const bool logs_slow = options_.slow_request > Duration{};
+  if (logs_slow || !options_.http.empty()) meter_ = std::make_unique<RequestMeter>(logs_slow);
+  return frontends_.open({.options = options_,
+                          .node_address = address_,
+                          .host = *this,
+                          .reactor = reactor_,
+                          .problems = monitor_,
+                          .tls = access_.tls(),
+                          .meter = meter_.get()},
+                         any_interface);
+}
+
+void NodeLoop::run() {
+  SpareBlocks spare;
+  const SpareBlocks::Use use(spare);
+  Status end_status;
+  try {
+    log_.write(LogLevel::info, "listens on " + address_);
+    while (end_.load() == End::none) {
+      turn();
+      wait_while_paused();
+    }
+    if (end_.load() == End::graceful) end_status = end_gracefully();
+  } catch (const StoppedForGood& stopped) {
+    end_status = fail(stopped.error);
+  } catch (const std::exception& error) {
+    end_status = fail(ErrorCode::internal, std::string("a check failed: ") + error.what());
+  }
+  close(end_status);
+}
+
+void NodeLoop::drain() {
+  now_.reset();
+  runner_->begin_stop();
+  drained_by_ = system_now().steady + options_.drain_timeout;
+  end_turn();
+  while (!paused_ && !runner_->is_settled() && system_now().steady < drained_by_) turn();
+}
+
+Status NodeLoop::end_gracefully() {
+  log_.write(LogLevel::info, "stops");
+  drain();
+  now_.reset();
+  if (syncer_ != nullptr && syncer_->is_busy()) {
+    if (Status synced = syncer_->wait(); !synced) return synced;
+  }
+  if (Status stopped = runner_->stop(link_now()); !stopped) return stopped;
+  release();
+  links_.transport().flush();
+  return {};
+}
+
+void NodeLoop::wait_while_paused() {
+  while (paused_ && end_.load() == End::none) {
+    std::this_thread::sleep_for(kPausedLook);
+    mailbox_.run_all();
+  }
+}
+
+void NodeLoop::turn() {
+  now_.reset();
+  reactor_.run_turn();
+  end_turn();
+}
+
+void NodeLoop::end_turn() {
+  do {
+    run_timers();
+    if (runner_->has_open_step()) finish_step();
+    advance_reads();
+    advance_durability();
+    release();
+    backpressure_.limit_input(*runner_);
+    // A connection that fails here is news for the core: another step.
+    links_.transport().flush();
+    frontends_.flush();
+    backpressure_.reclaim_memory(*runner_, link_now().steady);
+  } while (runner_->has_open_step() || !own_answers_.empty() ||
+           (local_.has_waiting() && takes_local_requests()));
+  publish();
+  arm_alarm();
+}
+
+Now NodeLoop::link_now() {
+  if (!now_) now_ = system_now();
+  return *now_;
+}
+
+void NodeLoop::run_timers() {
+  const Now now = link_now();
+  runner_->wake(now);
+  links_.run_timers(now.steady);
+  frontends_.run_timers(now.steady);
+  for (Send& answer : backups_.take_answers()) send(answer);
+  for (auto& [from, message] : std::exchange(own_answers_, {})) {
+    handle_peer_message(from, std::move(message));
+  }
+  take_local_requests();
+}
+
+void NodeLoop::finish_step() {
+  if (const Status ended = runner_->end_step(link_now()); !ended) stop_for_good(ended.error());
+  store_->note_busy(link_now().steady, core().is_busy(link_now()));
+  follow_peers();
+  access_.follow_users(core().layout());
+  monitor_.follow_disk(*store_, *runner_);
+}
+
+void NodeLoop::advance_reads() {
+  if (reader_ == nullptr) return;
+  if (const auto result = reader_->take_result()) {
+    if (!*result) stop_for_good(result->error());
+    runner_->end_reads(link_now());
+  }
+  if (!reader_->is_busy() && runner_->begin_reads()) reader_->request();
+  advance_fetches();
+}
+
+void NodeLoop::advance_fetches() {
+  for (const std::uint64_t id : fetchers_->take_ended()) runner_->end_fetch(link_now(), id);
+  while (auto wish = runner_->take_fetch()) fetchers_->add(std::move(*wish));
+  if (const Status good = fetchers_->advance(); !good) stop_for_good(good.error());
+}
+
+void NodeLoop::advance_durability() {
+  if (syncer_ == nullptr) {
+    // There is nothing to sync, or nothing waits for it.
+    if (runner_->begin_sync()) (void)runner_->end_sync(link_now(), {});
+    return;
+  }
+  if (const auto result = syncer_->take_result()) end_sync(*result);
+  if (syncer_->is_busy() || !runner_->begin_sync()) return;
+  ++counters_.syncs;
+  const auto result = syncer_->begin();
+  if (!result) return;
+  now_.reset();  // it took its time
+  end_sync(*result);
+}
+
+void NodeLoop::end_sync(const Status& result) {
+  if (const Status ended = runner_->end_sync(link_now(), result); !ended) {
+    stop_for_good(ended.error());
+  }
+}
+
+void NodeLoop::release() {
+  while (auto step = runner_->take_released()) {
+    for (Effect& effect : step->effects) {
+      if (auto* to_send = std::get_if<Send>(&effect)) send(*to_send);
+    }
+    step->tell_waiters({});
+  }
+}
+
+void NodeLoop::send(Send& effect) {
+  if (auto* status = std::get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
+  const ExplainRecord record =
+      meter_ == nullptr ? nullptr : meter_->take_record(effect.to.front(), effect.message);
+  if (effect.to.size() == 1 && effect.to.front() == local_.id()) {
+    note_reply(effect, record);
+    return local_.deliver(std::move(effect.message));
+  }
+  const auto unsent = std::remove_if(effect.to.begin(), effect.to.end(), [&](const NodeId& to) {
+    return is_unknown_to(to, effect.message) || finds_no_room(to, effect.message);
+  });
+  effect.to.erase(unsent, effect.to.end());
+  if (effect.to.empty()) return;
+  if (!links_.send(effect.to, effect.message)) return answer_too_large(effect);
+  note_reply(effect, record);
+}
+
+void NodeLoop::note_reply(const Send& effect, const ExplainRecord& record) {
+  if (meter_ == nullptr) return;
+  const auto ended = meter_->note_reply(link_now().steady, effect.to.front(), effect.message);
+  const bool is_slow = ended && options_.slow_request > Duration{} &&
+                       ended->took >= options_.slow_request && log_.is_on(LogLevel::warning);
+  if (is_slow) log_.write(LogLevel::warning, describe_slow(*ended, record, core().layout()));
+}
+
+bool NodeLoop::is_unknown_to(const NodeId& to, const Message& message) {
+  if (links_.knows(to, message.body)) return false;
+  auto answer = answer_to_unsent(message.body, too_old_error());
+  if (answer) own_answers_.push_back({to, {message.id, std::move(answer->body)}});
+  return true;
+}
+
+bool NodeLoop::finds_no_room(const NodeId& to, const Message& message) {
+  if (!backpressure_.drops(to, message.body)) return false;
+  if (auto error = Backpressure::substitute_for(message.body)) {
+    Send instead({to}, message.id, std::move(*error));
+    send(instead);
+  }
+  return true;
+}
+
+void NodeLoop::answer_too_large(Send& effect) {
+  ++counters_.frames_too_large;
+  auto answer = answer_to_too_large(effect.message.body);
+  if (!answer) return;
+  if (answer->is_for_sender) {
+    for (const NodeId& to : effect.to) {
+      own_answers_.push_back({to, {effect.message.id, answer->body}});
+    }
+    return;
+  }
+  effect.message.body = std::move(answer->body);
+  send(effect);
+}
+
+void NodeLoop::arm_alarm() {
+  const Instant next =
+      std::min({runner_->next_wake(), links_.next_timer(), frontends_.next_timer(), drained_by_});
+  if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);
+}
+
+void NodeLoop::follow_peers() {
+  const std::uint64_t revision = core().peers_revision();
+  if (!std::exchange(peers_changed_, false) && revision == followed_peers_) return;
+  followed_peers_ = revision;
+  std::vector<Links::Target> targets;
+  std::vector<std::string> contacts;
+  for (Member& peer : core().peers()) {
+    if (peer.id.is_nil()) {
+      contacts.push_back(std::move(peer.address));
+    } else {
+      targets.push_back({peer.id, std::move(peer.address)});
+    }
+  }
+  links_.set_targets(targets);
+  links_.set_contacts(std::move(contacts));
+}
+
+void NodeLoop::adopt_layout(const Layout& layout, std::function<void(const Status&)> done) {
+  peers_changed_ = true;
+  runner_->adopt_layout(link_now(), layout, std::move(done));
+}
+
+void NodeLoop::form_cluster(const FirstCluster& first, std::function<void(const Status&)> done) {
+  peers_changed_ = true;
+  runner_->form_cluster(link_now(), first, std::move(done));
+}
+
+void NodeLoop::handle_peer_up(const Hello& hello) {
+  // While a cluster forms, this is how its members' ids become known.
+  peers_changed_ = true;
+  runner_->handle_peer_up(link_now(), hello);
+  log_.write(LogLevel::info, "connected to " + printable(hello.name));
+}
+
+void NodeLoop::handle_peer_down(const NodeId& peer) {
+  log_.write(LogLevel::warning, "lost the connection to " + name_of_peer(peer));
+  runner_->handle_peer_down(link_now(), peer);
+}
+
+void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
+  if (const auto* backup = std::get_if<BackupRequest>(&message.body)) {
+    return backups_.begin({from, message.id}, *backup);
+  }
+  if (meter_ != nullptr) meter_->note_message(link_now().steady, from, message);
+  runner_->handle_message(link_now(), from, std::move(message));
+}
+
+void NodeLoop::handle_message_skipped(const NodeId& from, RequestId id) {
+  ++counters_.requests_skipped;
+  Send answer({from}, id, refused(no_room_error()));
+  send(answer);
+}
+
+void NodeLoop::handle_refusal(const Refusal& refusal) {
+  peers_changed_ = true;
+  {
+    const std::lock_guard lock(board_mutex_);
+    board_.refusal = refusal.error.message;
+  }
+  const NodeId before = core().id();
+  runner_->handle_refusal(link_now(), refusal);
+  if (core().id() == before) return;
+  log_.write(LogLevel::warning,
+             "takes over the identity of the lost node of its name, and recovers its data");
+  links_.hang_up_all("the node has a new identity");
+}
+
+void NodeLoop::handle_dial_failed(const std::string& address, const std::string& reason) {
+  if (log_.is_on(LogLevel::debug)) log_.write(LogLevel::debug, address + ": " + reason);
+}
+
+void NodeLoop::handle_handshake_failed(const HandshakeFailure& failure) {
+  monitor_.handle_handshake_failed(failure);
+  if (!failure.dialled || access_.tls() == nullptr) return;
+  const std::lock_guard lock(board_mutex_);
+  board_.handshake_failure = NodeMonitor::describe(failure);
+}
+
+void NodeLoop::handle_wake() { mailbox_.run_all(); }
+
+void NodeLoop::post(Mailbox::Task task) {
+  if (mailbox_.post(std::move(task)) == 1) reactor_.wake();
+}
+
+void NodeLoop::submit(LocalRequest request, LocalDone done) {
+  const std::size_t bytes = bytes_of(request);
+  if (!backpressure_.admit_local(bytes)) {
+    return done(refused(ErrorCode::overloaded,
+                        "this node has too many requests of its own process; slow down"));
+  }
+  // A std::function is copied where it goes, and a request may be large.
+  auto shared = std::make_shared<LocalRequest>(std::move(request));
+  auto settled = [this, bytes, done = std::move(done)](Body reply) {
+    backpressure_.release_local(bytes);
+    done(std::move(reply));
+  };
+  post([this, shared, settled](bool running) {
+    if (running) return local_.add(std::move(*shared), settled);
+    settled(refused(ErrorCode::closed, "the node has ended; nothing was changed"));
+  });
+}
+
+void NodeLoop::take_local_requests() {
+  if (!takes_local_requests()) return;
+  const Layout* layout = core().layout();
+  const LayoutVersion version = layout == nullptr ? LayoutVersion{} : layout->version;
+  // The others wait for the next step: answers are kept until theirs ends.
+  while (runner_->step_bytes() <= options_.unsynced_bytes_max) {
+    auto message = local_.begin_next(version);
+    if (!message) return;
+    handle_peer_message(local_.id(), std::move(*message));
+  }
+}
+
+void NodeLoop::request_end(End end) {
+  End none = End::none;
+  end_.compare_exchange_strong(none, end);
+  reactor_.wake();
+}
+
+NodeStatus NodeLoop::status() const {
+  NodeStatus status{.id = core().id(),
+                    .name = core().name(),
+                    .address = address_,
+                    .incarnation = core().incarnation(),
+                    .ready = core().is_ready(),
+                    .recovering = core().lacks_what_is_read(),
+                    .running = true,
+                    .slots = core().slots_owned(),
+                    .counters = core().counters()};
+  if (const Layout* layout = core().layout()) status.layout = layout->version;
+  status.peers = core().peer_statuses(system_now());
+  status.counters.merge(own_counters());
+  return status;
+}
+
+std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
+  return monitor_.counters(
+      {counters_, reactor_, links_, access_, backpressure_, *runner_, *store_});
+}
+
+void NodeLoop::add_own_counters(StatusReply& reply) const {
+  for (const auto& [name, value] : own_counters()) reply.counters.emplace_back(name, value);
+  std::ranges::sort(reply.counters);
+}
+
+std::string NodeLoop::name_of_peer(const NodeId& peer) const {
+  const MemberState* known = core().membership().find(peer);
+  return known != nullptr && !known->name.empty() ? printable(known->name)
+                                                  : name_in(core().layout(), peer);
+}
+
+Bytes NodeLoop::encoded_layout() const {
+  const Layout* layout = core().layout();
+  return layout == nullptr ? Bytes() : encode_layout(*layout);
+}
+
+void NodeLoop::publish() {
+  const bool ready = core().is_ready();
+  const std::size_t connected = links_.up_count();
+  const std::lock_guard lock(board_mutex_);
+  if (board_.ready == ready && board_.connected_peer_count == connected &&
+      board_.id == core().id()) {
+    return;
+  }
+  board_.id = core().id();
+  board_.ready = ready;
+  board_.connected_peer_count = connected;
+  board_changed_.notify_all();
+}
+
+NodeBoard NodeLoop::board() const {
+  const std::lock_guard lock(board_mutex_);
+  return board_;
+}
+
+void NodeLoop::close(const Status& end_status) {
+  NodeStatus last = status();
+  last.running = false;
+  last.ready = false;
+  Bytes layout = encoded_layout();
+  const bool failed = !end_status && end_.load() == End::none;
+  if (failed) log_.write(LogLevel::error, "stopped for good: " + end_status.error().message);
+  const Status closed = failed ? end_status : fail(ErrorCode::closed, "the node was stopped");
+  links_.transport().close_all();
+  frontends_.close();
+  {
+    const std::lock_guard lock(board_mutex_);
+    board_.ready = false;
+    board_.ended = true;
+    board_.connected_peer_count = 0;
+    // A node that has left the cluster has done what it was asked for.
+    const bool has_left = failed && end_status.error().code == ErrorCode::closed;
+    board_.end_status = has_left ? Status{} : end_status;
+    if (failed) board_.failure = end_status.error();
+    board_.last_status = std::move(last);
+    board_.last_layout = std::move(layout);
+  }
+  runner_->abandon(closed);
+  local_.close();
+  mailbox_.close();
+  syncer_.reset();
+  reader_.reset();
+  runner_.reset();
+  store_.reset();
+  board_changed_.notify_all();
+}
+
+void NodeLoop::stop_for_good(const Error& error) { throw StoppedForGood{error}; }
+
+}  // namespace dynakv

@@ -1,0 +1,112 @@
+#include "dynakv/node/server/node_monitor.h"
+
+#include <utility>
+
+#include "dynakv/adapters/system/system_clock.h"
+#include "dynakv/adapters/system/system_directories.h"
+
+namespace dynakv {
+namespace {
+
+/// Disk space is low below this share of the file system. Puts are refused below 5 % or 1 GiB,
+/// whichever is less.
+constexpr std::uint64_t kLowSpacePercent = 10;
+
+bool is_out_of_space(DurableStore& store, const StepRunner& runner) {
+  return store.condition() == StoreCondition::disk_full || runner.has_held_batch();
+}
+
+}  // namespace
+
+NodeMonitor::NodeMonitor(const NodeOptions& options, Log& log)
+    : options_(options), log_(log), started_at_(system_now().wall) {}
+
+std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& sources) const {
+  std::map<std::string, std::uint64_t> values;
+  const auto count = [&](const char* name, std::uint64_t value) {
+    values[std::string("node.") + name] = value;
+  };
+  const TransportCounters& transport = sources.links.transport().counters();
+  const LinkCounters& links = sources.links.counters();
+  const StepCounters& steps = sources.runner.counters();
+  const BackpressureCounters& pressure = sources.backpressure.counters();
+  StreamFilters* tls = sources.access.tls();
+  DurableStore& store = sources.store;
+  count("steps", steps.steps);
+  count("batches", steps.batches);
+  count("syncs", sources.loop.syncs);
+  count("sends_dropped", pressure.sends_dropped + links.sends_missed);
+  count("frames_too_large", sources.loop.frames_too_large);
+  count("reading_pauses", pressure.reading_pauses);
+  count("disk_full_retries", steps.disk_full_retries);
+  count("messages_received", links.messages_received);
+  count("dials", links.dials);
+  count("handshakes_refused", links.handshakes_refused);
+  count("handshakes_timed_out", links.handshakes_timed_out);
+  count("protocol_errors", links.protocol_errors);
+  count("faults_lost", sources.links.lost_to_faults());
+  count("certificate_expiry", tls == nullptr ? 0 : static_cast<std::uint64_t>(tls->expires_at()));
+  count("turns", sources.reactor.counters().turns);
+  count("reads", transport.reads);
+  count("writes", transport.writes);
+  count("bytes_read", transport.bytes_read);
+  count("bytes_written", transport.bytes_written);
+  count("connections", sources.links.transport().connection_count());
+  count("connections_accepted", transport.accepted);
+  count("connections_refused_full", transport.refused_full);
+  count("connections_closed_stalled", transport.closed_stalled);
+  count("reads_held", transport.reads_held);
+  count("requests_skipped", sources.loop.requests_skipped);
+  count("connections_closed_full", pressure.connections_closed_full);
+  count("requests_denied", sources.access.requests_denied());
+  for (const auto& [name, value] : store.gauges()) count(name.c_str(), value);
+  count("handshakes_failed", handshakes_failed_);
+  count("resource_shortages", resource_shortages_);
+  count("start_time", static_cast<std::uint64_t>(started_at_.milliseconds / 1000));
+  // After gauges(), which checks the free space.
+  count("disk_full", is_out_of_space(store, sources.runner) ? 1 : 0);
+  const auto space =
+      store.is_on_disk() ? disk_space(store_directory(options_.data_dir)) : std::nullopt;
+  count("disk_low", space && space->free_bytes < space->total_bytes / 100 * kLowSpacePercent);
+  if (space) {
+    count("disk_free_bytes", space->free_bytes);
+    count("disk_total_bytes", space->total_bytes);
+  }
+  return values;
+}
+
+void NodeMonitor::follow_disk(DurableStore& store, const StepRunner& runner) {
+  const bool is_full = is_out_of_space(store, runner);
+  if (std::exchange(was_disk_full_, is_full) == is_full) return;
+  log_.write(is_full ? LogLevel::error : LogLevel::warning,
+             is_full ? "the disk is full; puts are refused until space is freed"
+                     : "the disk has free space again; puts are accepted");
+}
+
+std::string NodeMonitor::describe(const HandshakeFailure& failure) {
+  return std::string(failure.dialled ? "handshake with " : "handshake from ") +
+         printable(failure.address, kAddressBytesMax) + " failed: " + failure.reason;
+}
+
+void NodeMonitor::handle_handshake_failed(const HandshakeFailure& failure) {
+  ++handshakes_failed_;
+  // Each accepted connection comes from another port.
+  const std::string peer =
+      failure.dialled ? failure.address : failure.address.substr(0, failure.address.rfind(':'));
+  warn_throttled(handshake_throttle_, peer + " " + failure.reason, describe(failure));
+}
+
+void NodeMonitor::handle_resource_shortage(const std::string& reason) {
+  ++resource_shortages_;
+  warn_throttled(shortage_throttle_, reason, reason);
+}
+
+void NodeMonitor::warn_throttled(LogThrottle& throttle, const std::string& topic,
+                                 const std::string& line) {
+  if (!log_.is_on(LogLevel::warning)) return;
+  if (const auto admitted = throttle.admit(system_now().steady, topic, line)) {
+    log_.write(LogLevel::warning, *admitted);
+  }
+}
+
+}  // namespace dynakv

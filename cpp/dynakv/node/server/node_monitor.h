@@ -1,0 +1,66 @@
+// Reports a node's health to its operator: the "node." counters, and log lines about a full disk,
+// failed handshakes and resource shortages.
+//
+// Threads: the node's.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "dynakv/node/net/access_control.h"
+#include "dynakv/node/net/backpressure.h"
+#include "dynakv/node/net/connection_problems.h"
+#include "dynakv/node/support/log.h"
+#include "dynakv/node/support/log_throttle.h"
+
+namespace dynakv {
+
+/// What the node's loop counts itself.
+struct LoopCounters {
+  std::uint64_t syncs = 0;
+  std::uint64_t frames_too_large = 0;
+  std::uint64_t requests_skipped = 0;
+};
+
+class NodeMonitor final : public ConnectionProblems {
+ public:
+  /// The components whose counters are reported.
+  struct Sources {
+    const LoopCounters& loop;
+    const AsioReactor& reactor;
+    const Links& links;
+    const AccessControl& access;
+    const Backpressure& backpressure;
+    const StepRunner& runner;
+    DurableStore& store;
+  };
+
+  /// Both arguments must outlive this object. The node's start time is the time of this call.
+  NodeMonitor(const NodeOptions& options, Log& log);
+
+  void handle_handshake_failed(const HandshakeFailure& failure) override;
+  void handle_resource_shortage(const std::string& reason) override;
+  /// Logs when the disk becomes full, and when it has space again.
+  void follow_disk(DurableStore& store, const StepRunner& runner);
+
+  /// The driver's counters and gauges; their names begin with "node.".
+  std::map<std::string, std::uint64_t> counters(const Sources& sources) const;
+  /// The failure as it is logged.
+  static std::string describe(const HandshakeFailure& failure);
+
+ private:
+  /// Logs a warning, unless one on this topic was logged recently.
+  void warn_throttled(LogThrottle& throttle, const std::string& topic, const std::string& line);
+
+  const NodeOptions& options_;
+  Log& log_;
+  const WallTime started_at_;
+  LogThrottle handshake_throttle_;
+  LogThrottle shortage_throttle_;
+  bool was_disk_full_ = false;
+  std::uint64_t handshakes_failed_ = 0;
+  std::uint64_t resource_shortages_ = 0;
+};
+
+}  // namespace dynakv

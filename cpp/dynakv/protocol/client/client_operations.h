@@ -1,0 +1,85 @@
+// The operations that an application starts on a ClientSession.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <variant>
+
+#include "dynakv/protocol/client/seen_version.h"
+#include "dynakv/protocol/messages/messages.h"
+
+namespace dynakv {
+
+/// Names a flow; 0 = no flow: nothing is remembered.
+enum class FlowId : std::uint64_t {};
+
+struct OperationOptions {
+  /// R of a get, W of a put or delete.
+  QuorumSize quorum = QuorumSize::bucket_default();
+  /// Zero = the client's default.
+  Duration timeout;
+  FlowId flow{};
+  QuorumMode mode = QuorumMode::bucket_default;
+  /// Of a get.
+  ReadRepair read_repair = ReadRepair::bucket_default;
+  /// The reply carries the coordinator's decision record.
+  bool explain = false;
+  /// Of a get whose result may never reach the application: it is checked against what the flow has
+  /// seen, but counts as seen only after ClientSession::remember().
+  bool is_provisional = false;
+};
+
+/// The result of a provisional get, when the application has received it.
+struct SeenKey {
+  /// context_scope() of the key.
+  std::uint64_t scope = 0;
+  SeenVersion version;
+};
+
+struct GetOperation {
+  Bytes bucket;
+  Bytes key;
+  OperationOptions options;
+};
+
+struct WriteOperation {
+  Bytes bucket;
+  Bytes key;
+  WriteKind kind = WriteKind::put;
+  Precondition precondition = Precondition::none;
+  /// An explicit context replaces what the flow remembers.
+  bool has_context = false;
+  Context context;
+  std::uint64_t context_scope = 0;
+  Bytes value;
+  Bytes content_type;
+  Duration ttl;
+  OperationOptions options;
+  /// See WriteRequest::expires_at_ms.
+  std::int64_t expires_at_ms = 0;
+};
+
+/// Asks one member, or any member (nil), for its status, and what it has of a key (empty: of none).
+struct StatusOperation {
+  NodeId node;
+  Bytes bucket;
+  Bytes key;
+  OperationOptions options;
+  /// Asks only this instead.
+  std::optional<RangeRequest> range;
+  /// Wishes that the cluster goes on under this layout (encode_layout()) instead. The reply has the
+  /// one that it went on under.
+  std::optional<Bytes> next_layout;
+  /// Wishes a backup of the node's store instead.
+  std::optional<BackupRequest> backup;
+};
+
+/// Asks for one page of keys or buckets.
+struct ScanOperation {
+  ScanQuestion question;
+  OperationOptions options;
+};
+
+using AnyOperation = std::variant<GetOperation, WriteOperation, StatusOperation, ScanOperation>;
+
+}  // namespace dynakv

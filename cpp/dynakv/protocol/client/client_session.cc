@@ -1,0 +1,545 @@
+#include "dynakv/protocol/client/client_session.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "dynakv/domain/object/merkle_tree.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/request_error.h"
+#include "dynakv/protocol/routing/request_parameters.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+namespace {
+
+constexpr std::uint64_t kClientDeadlineTimer = 0;
+constexpr std::uint64_t kClientRetryTimer = 1;
+constexpr std::uint64_t kClientSilenceTimer = 2;
+constexpr std::uint64_t kClientLayoutTimer = 3;
+
+/// No answer comes sooner. Who allows less time gets the same error each time, and not now and then
+/// an answer.
+constexpr Duration kTimeoutMin = microseconds(1);
+
+ErrorReply behind_its_flow() {
+  sometimes(Sometimes::read_went_stale);
+  return refused(ErrorCode::stale,
+                 "the owners that answered are behind what this session has seen; try again when "
+                 "more of them are up");
+}
+
+ErrorReply wrong_kind_of_reply() {
+  return refused(ErrorCode::protocol, "the node answered with another kind of reply");
+}
+
+RequestId as_request(OperationId id) { return static_cast<RequestId>(to_number(id)); }
+OperationId as_operation(RequestId id) { return static_cast<OperationId>(to_number(id)); }
+
+}  // namespace
+
+ClientSession::ClientSession(ClientOptions options, Random random, RingSource ring_source)
+    : options_(std::move(options)),
+      random_(random),
+      layouts_(options_.prefer, std::move(ring_source),
+               {TimerKind::client_deadline, kClientLayoutTimer}),
+      deadlines_(TimerKind::client_deadline, kClientDeadlineTimer),
+      retries_(TimerKind::client_deadline, kClientRetryTimer) {
+  Random ids = random_.stream("client id");
+  id_ = {ids.next(), ids.next()};
+}
+
+ClientSession::~ClientSession() = default;
+
+const NodeId& ClientSession::id() const { return id_; }
+
+Hello ClientSession::hello_for(const NodeId&) const {
+  Hello hello;
+  hello.role = Role::client;
+  hello.sender = id_;
+  if (view_.has_layout()) hello.cluster = view_.layout().cluster;
+  return hello;
+}
+
+Status ClientSession::check_hello(const Hello& hello) const {
+  if (!view_.has_layout() || hello.cluster.is_nil() || hello.cluster == view_.layout().cluster) {
+    return {};
+  }
+  return fail(ErrorCode::auth, "the node belongs to another cluster; check the address");
+}
+
+const Layout* ClientSession::layout() const {
+  return view_.has_layout() ? &view_.layout() : nullptr;
+}
+
+std::uint64_t ClientSession::layout_revision() const { return layouts_.revision(); }
+
+void ClientSession::open(Now now, Outbox& out) { layouts_.poll(now, out); }
+
+bool ClientSession::is_cut_off() const { return layout() == nullptr || view_.up().empty(); }
+
+void ClientSession::set_layout(Now now, Layout layout, Outbox& out) {
+  layouts_.adopt(now, std::move(layout), out);
+  retry_under_layout(now, out);
+}
+
+void ClientSession::expect(std::span<const AnyOperation* const> operations) const {
+  sessions_.prefetch(operations);
+}
+
+template <typename Answer>
+void ClientSession::expect_answers(std::span<const Answer> answers) const {
+  sessions_.prefetch(answers, [this](const Answer& answer) -> const PendingOperation* {
+    const OperationId* operation = requests_.get(answer.id);
+    return operation == nullptr ? nullptr : operations_.get(*operation);
+  });
+}
+
+void ClientSession::expect(std::span<const Message> messages) const { expect_answers(messages); }
+
+void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Outbox& out) {
+  PendingOperation& pending = operations_.add(id, id, std::move(operation))->second;
+  if (const auto* get = std::get_if<GetOperation>(&pending.what)) {
+    sessions_.begin_get(*get, pending);
+  } else if (auto* write = std::get_if<WriteOperation>(&pending.what)) {
+    sessions_.begin_write(*write, pending);
+    pending.write_id = random_.next();
+  } else if (const auto* scan = std::get_if<ScanOperation>(&pending.what)) {
+    const Bytes& from = scan->question.from;
+    if (!from.empty())
+      pending.hashes.token = range_of(static_cast<Slot>(slot_of_place(from))).first();
+  }
+  begin(now, pending, out);
+}
+
+bool ClientSession::cancel(OperationId id) {
+  const auto at = operations_.find(id);
+  if (at == operations_.end()) return false;
+  const bool in_doubt = at->second.is_in_doubt();
+  Outbox ignored;
+  finish(at->second, StatusReply{}, ignored);
+  return in_doubt;
+}
+
+void ClientSession::forget_flow(FlowId flow) { sessions_.forget_flow(flow); }
+
+void ClientSession::discard(const GetOperation& get) { sessions_.discard(get); }
+
+void ClientSession::remember(FlowId flow, std::span<const SeenKey> keys) {
+  sessions_.remember(flow, keys);
+}
+
+void ClientSession::close(Now, Outbox& out) {
+  while (!operations_.empty()) {
+    PendingOperation& pending = operations_.begin()->second;
+    ErrorReply error = refused(ErrorCode::closed, "the client was closed");
+    error.in_doubt = pending.is_in_doubt();
+    finish(pending, std::move(error), out);
+  }
+}
+
+void ClientSession::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
+  layouts_.handle_peer_up(hello, out);
+  // Operations that found nobody to talk to go on at once.
+  for (auto& [id, pending] : operations_) {
+    if (pending.attempts > 0 || !pending.retry_at) continue;
+    retries_.remove(*std::exchange(pending.retry_at, std::nullopt), as_request(id));
+    attempt(now, pending, out);
+  }
+}
+
+void ClientSession::handle_peer_down(Now now, const NodeId& node, Outbox& out) {
+  layouts_.handle_peer_down(now, node, out);
+  silence_.forget(node);
+  clocks_.forget(node);
+  const std::vector<OperationId> line = pacer_.forget(node);
+  for (const RequestId request : direct_reads_.requests()) {
+    if (!direct_reads_.contains(request)) continue;
+    ErrorReply lost = refused(ErrorCode::no_nodes_available, "the connection was lost");
+    handle_direct_answer(now, node, {request, std::move(lost)}, out);
+  }
+  for (auto at = operations_.begin(); at != operations_.end();) {
+    PendingOperation& pending = (at++)->second;
+    if (pending.target == node) handle_lost_target(now, pending, out);
+  }
+  place_again(now, line, out);
+}
+
+void ClientSession::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  silence_.note_heard(from);
+  if (auto* replies = std::get_if<MultiGetReply>(&message.body)) {
+    expect_answers<SingleGetReply>(replies->replies);
+    for (auto& single : replies->replies) handle_single_reply(now, from, std::move(single), out);
+    return send_waiting(now, from, out);
+  }
+  if (const auto* reply = std::get_if<LayoutReply>(&message.body)) {
+    if (layouts_.handle_reply(now, from, *reply, out)) retry_under_layout(now, out);
+    if (message.id == RequestId{}) return;
+  }
+  const auto* got = std::get_if<GetReply>(&message.body);
+  const auto* error = std::get_if<ErrorReply>(&message.body);
+  if (error != nullptr && error->error.code == ErrorCode::overloaded) {
+    pacer_.note_refused(now.steady, from, message.id);
+  } else if (error != nullptr) {
+    pacer_.note_failed(now.steady, from, message.id);
+  } else {
+    pacer_.note_answered(now.steady, from, message.id,
+                         got != nullptr ? std::optional(got->object.size()) : std::nullopt);
+  }
+  if (direct_reads_.contains(message.id)) {
+    handle_direct_answer(now, from, std::move(message), out);
+  } else {
+    handle_answer(now, from, std::move(message), out);
+  }
+  send_waiting(now, from, out);
+}
+
+void ClientSession::handle_timer(Now now, TimerId timer, Outbox& out) {
+  if (timer.id == kClientLayoutTimer) return layouts_.poll(now, out);
+  if (timer.id == kClientSilenceTimer) return look_for_silence(now, out);
+  if (timer.id == kClientRetryTimer) {
+    for (const RequestId id : retries_.take_expired(now.steady, out)) {
+      const auto at = operations_.find(as_operation(id));
+      if (at == operations_.end()) continue;
+      at->second.retry_at.reset();
+      attempt(now, at->second, out);
+    }
+    return;
+  }
+  for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
+    const auto at = operations_.find(as_operation(id));
+    if (at != operations_.end()) finish_at_deadline(at->second, out);
+  }
+}
+
+Status ClientSession::check_new(const PendingOperation& pending, Duration timeout) const {
+  if (timeout < kTimeoutMin) {
+    return fail(ErrorCode::timeout,
+                "no node answers within a microsecond, so nothing was sent; give it more time");
+  }
+  if (pending.has_key()) {
+    const KeyRef key = pending.key();
+    if (Status valid = validate_key(key.bucket, key.key); !valid) return valid;
+  }
+  if (operations_.size() <= options_.in_flight_max) return {};
+  return fail(
+      ErrorCode::overloaded,
+      "the client has too many operations in flight; wait for some, or raise max_in_flight");
+}
+
+void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {
+  const Duration own =
+      std::visit([](const auto& what) { return what.options.timeout; }, pending.what);
+  const Duration timeout = own > Duration{} ? own : options_.timeout;
+  if (const Status good = check_new(pending, timeout); !good) {
+    return finish(pending, refused(good.error()), out);
+  }
+  pending.deadline = now.steady + timeout;
+  deadlines_.add(pending.deadline, as_request(pending.operation), out);
+  budget_.note_request();
+  selector_.note_started(operations_.size());
+  arm_silence_timer(now, out);
+  attempt(now, pending, out);
+}
+
+void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
+  pending.defer_overwrite(view_);
+  if (options_.prefer.empty() && direct_reads_.try_start(now, pending, out)) return;
+  pending.target = selector_.choose(now, pending);
+  sometimes(Sometimes::client_found_nobody, pending.target.is_nil());
+  if (pending.target.is_nil()) {
+    // No node is connected, but one may come back before the deadline.
+    return wait_and_retry(now, pending, options_.retry_pause, out);
+  }
+  // A question after a node's status is small, and may be about its load. Nor has the pacer a place
+  // for scans, which come one after the other.
+  if (!pending.has_key() || pacer_.has_room(pending.target)) return send_request(now, pending, out);
+  pacer_.line_up(std::exchange(pending.target, NodeId{}),
+                 {pending.operation, now.steady, pending.deadline});
+  pending.waits_in_line = true;
+}
+
+void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out) {
+  if (pending.attempts > 0) budget_.note_retry();
+  ++pending.attempts;
+  pending.sent_at = now.steady;
+  pending.layout = view_.version();
+  silence_.note_asked(now.steady, pending.target);
+  sometimes(Sometimes::client_tried_second_owner, !pending.failed_targets.empty());
+  pending.request = request_ids_.next();
+  requests_.add(pending.request, pending.operation);
+  if (const auto* write = std::get_if<WriteOperation>(&pending.what)) {
+    pacer_.note_write_sent(pending.target, pending.request, {now.steady, pending.deadline},
+                           write->value.size());
+  } else if (std::holds_alternative<GetOperation>(pending.what)) {
+    pacer_.note_read_sent(pending.target, pending.request, {now.steady, pending.deadline});
+  }
+  out.send(pending.target, pending.request, pending.make_request(now.steady, view_, clocks_));
+}
+
+void ClientSession::send_waiting(Now now, const NodeId& node, Outbox& out) {
+  while (const auto next = pacer_.take_next(now.steady, node)) place_again(now, {*next}, out);
+}
+
+void ClientSession::place_again(Now now, const std::vector<OperationId>& line, Outbox& out) {
+  for (const OperationId operation : line) {
+    const auto at = operations_.find(operation);
+    if (at == operations_.end()) continue;
+    at->second.waits_in_line = false;
+    attempt(now, at->second, out);
+  }
+}
+
+void ClientSession::wait_and_retry(Now now, PendingOperation& pending, Duration pause,
+                                   Outbox& out) {
+  pending.target = {};
+  pending.retry_at = now.steady + pause;
+  retries_.add(*pending.retry_at, as_request(pending.operation), out);
+}
+
+void ClientSession::retry_under_layout(Now now, Outbox& out) {
+  for (auto& [operation, pending] : operations_) {
+    if (!std::exchange(pending.waits_for_layout, false) || !pending.retry_at) continue;
+    retries_.remove(*pending.retry_at, as_request(operation));
+    const bool is_news = pending.layout < view_.version();
+    wait_and_retry(now, pending, is_news ? Duration{} : options_.retry_pause, out);
+  }
+}
+
+void ClientSession::fall_back_to_coordinator(Now now, PendingOperation& pending, Outbox& out) {
+  sometimes(Sometimes::owners_left_to_coordinator);
+  direct_reads_.abandon(pending.request);
+  attempt(now, pending, out);
+}
+
+void ClientSession::arm_silence_timer(Now now, Outbox& out) {
+  if (silence_timer_is_armed_ || operations_.empty()) return;
+  silence_timer_is_armed_ = true;
+  const Duration quarter{options_.silent_after.nanoseconds / 4};
+  out.set_timer({TimerKind::client_deadline, kClientSilenceTimer}, now.steady + quarter);
+}
+
+std::vector<OperationId> ClientSession::operations_out() const {
+  std::vector<OperationId> operations;
+  for (const auto& [request, operation] : requests_) operations.push_back(operation);
+  direct_reads_.add_open_operations(operations);
+  std::ranges::sort(operations);
+  return operations;
+}
+
+void ClientSession::look_for_silence(Now now, Outbox& out) {
+  silence_timer_is_armed_ = false;
+  pacer_.expire(now.steady);
+  for (const NodeId& node : silence_.to_be_probed(now.steady)) {
+    if (view_.is_up(node)) out.send(node, RequestId{}, StatusRequest{});
+  }
+  const auto is_overdue = [&](Instant since) {
+    return now.steady - since >= options_.silent_after;
+  };
+  direct_reads_.expire_answered(now.steady, options_.silent_after);
+  for (const OperationId operation : operations_out()) {
+    PendingOperation& pending = operations_.at(operation);
+    const DirectReads::Read* read = direct_reads_.find_open(pending.request);
+    if (read != nullptr && is_overdue(read->asked_at)) fall_back_to_coordinator(now, pending, out);
+    if (!pending.is_read() || pending.target.is_nil() || !is_overdue(pending.sent_at)) continue;
+    if (!may_try_again(pending) || view_.up().size() < 2) continue;
+    // A node that speaks, and owes much, is busy with this client's own burst (B48).
+    if (pacer_.is_busy(pending.target) && !silence_.is_silent(now.steady, pending.target)) continue;
+    sometimes(Sometimes::slow_read_tried_elsewhere);
+    requests_.erase(pending.request);
+    pending.node_errors.push_back({pending.target, ErrorCode::timeout});
+    pending.failed_targets.push_back(std::exchange(pending.target, NodeId{}));
+    attempt(now, pending, out);
+  }
+  for (const NodeId& node : view_.up()) {
+    if (silence_.is_silent(now.steady, node)) place_again(now, pacer_.take_line(node), out);
+    send_waiting(now, node, out);
+  }
+  arm_silence_timer(now, out);
+}
+
+PendingOperation* ClientSession::take_asker(Now now, const Origin& answer) {
+  const auto at = requests_.find(answer.request);
+  sometimes(Sometimes::reply_after_deadline, at == requests_.end());
+  if (at == requests_.end()) return nullptr;
+  PendingOperation& pending = operations_.at(at->second);
+  if (pending.target != answer.node) return nullptr;
+  requests_.erase(at);
+  sometimes(Sometimes::reply_at_deadlines_edge,
+            pending.deadline < now.steady + options_.timeout / 10);
+  return &pending;
+}
+
+void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  PendingOperation* pending = take_asker(now, {from, message.id});
+  if (pending == nullptr) return;
+  Body& body = message.body;
+  if (auto* got = std::get_if<GetReply>(&body);
+      got != nullptr && std::holds_alternative<GetOperation>(pending->what)) {
+    handle_get_reply(now, *pending, std::move(*got), out);
+  } else if (auto* written = std::get_if<WriteReply>(&body);
+             written != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
+    sessions_.note_write(*pending, *written);
+    finish(*pending, std::move(*written), out);
+  } else if (const auto* clock = std::get_if<ClockReading>(&body);
+             clock != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
+    handle_expired(now, *pending, *clock, out);
+  } else if (auto* status = std::get_if<StatusReply>(&body);
+             status != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
+    if (status->layout > view_.version()) layouts_.request_from(from, out);
+    finish(*pending, std::move(*status), out);
+  } else if (auto* range = std::get_if<RangeReply>(&body);
+             range != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
+    finish(*pending, std::move(*range), out);
+  } else if (auto* backup = std::get_if<BackupReply>(&body);
+             backup != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
+    finish(*pending, std::move(*backup), out);
+  } else if (auto* scanned = std::get_if<ScanReply>(&body);
+             scanned != nullptr && std::holds_alternative<ScanOperation>(pending->what)) {
+    finish(*pending, std::move(*scanned), out);
+  } else if (auto* layout = std::get_if<LayoutReply>(&body);
+             layout != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
+    finish(*pending, std::move(*layout), out);
+  } else if (auto* error = std::get_if<ErrorReply>(&body)) {
+    handle_failure(now, *pending, std::move(*error), out);
+  } else {
+    finish(*pending, wrong_kind_of_reply(), out);
+  }
+}
+
+void ClientSession::handle_single_reply(Now now, const NodeId& from, SingleGetReply&& single,
+                                        Outbox& out) {
+  pacer_.note_answered(now.steady, from, single.id, single.reply.object.size());
+  if (direct_reads_.contains(single.id)) {
+    return handle_direct_answer(now, from, {single.id, std::move(single.reply)}, out);
+  }
+  PendingOperation* pending = take_asker(now, {from, single.id});
+  if (pending == nullptr) return;
+  if (!std::holds_alternative<GetOperation>(pending->what))
+    return finish(*pending, wrong_kind_of_reply(), out);
+  handle_get_reply(now, *pending, std::move(single.reply), out);
+}
+
+void ClientSession::handle_direct_answer(Now now, const NodeId& from, Message&& message,
+                                         Outbox& out) {
+  auto outcome = direct_reads_.handle_answer(from, std::move(message), out);
+  if (!outcome) return;
+  PendingOperation& pending = operations_.at(outcome->operation);
+  std::optional<GetReply>& reply = outcome->reply;
+  if (!reply) return fall_back_to_coordinator(now, pending, out);
+  handle_get_reply(now, pending, std::move(*reply), out);
+}
+
+void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetReply&& reply,
+                                     Outbox& out) {
+  if (pending.deferred_write) {
+    pending.target = {};
+    const auto read = SeenVersion::of_object(reply.object);
+    if (!read) return finish(pending, refused(read.error()), out);
+    pending.resume_overwrite(read->context);
+    return attempt(now, pending, out);
+  }
+  const auto verdict = sessions_.check_read(pending, reply);
+  if (!verdict) return finish(pending, refused(verdict.error()), out);
+  switch (*verdict) {
+    case SessionGuarantees::ReadVerdict::accepted:
+      return finish(pending, std::move(reply), out);
+    case SessionGuarantees::ReadVerdict::overtaken:
+      // No owner is at fault, so the attempt does not count.
+      pending.attempts = std::max(pending.attempts - 1, 0);
+      pending.target = {};
+      return attempt(now, pending, out);
+    case SessionGuarantees::ReadVerdict::stale:
+      if (pending.ask_all || !may_try_again(pending))
+        return finish(pending, behind_its_flow(), out);
+      pending.ask_all = true;
+      sometimes(Sometimes::read_asked_all);
+      return wait_and_retry(now, pending, Duration{}, out);
+  }
+}
+
+void ClientSession::handle_expired(Now now, PendingOperation& pending, const ClockReading& clock,
+                                   Outbox& out) {
+  clocks_.note(std::exchange(pending.target, NodeId{}), clock, now.steady);
+  // It costs no try: the reading may have been missing or old.
+  --pending.attempts;
+  if (now.steady < pending.deadline) return attempt(now, pending, out);
+  pending.last_error = std::make_unique<ErrorReply>(
+      refused(ErrorCode::timeout, "the write reached the node after its deadline"));
+  finish_at_deadline(pending, out);
+}
+
+void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorReply error,
+                                   Outbox& out) {
+  const NodeId target = std::exchange(pending.target, NodeId{});
+  const ErrorCode code = error.error.code;
+  pending.waits_for_layout = code == ErrorCode::stale_layout;
+  if (pending.waits_for_layout) {
+    // One of the two is behind: the answer shows which, also to operations that come later.
+    layouts_.request_from(target, out);
+    // It costs no try, however often: nothing is wrong at the node, and it has done no work.
+    --pending.attempts;
+  }
+  if (pending.ask_all &&
+      (code == ErrorCode::quorum_unavailable || code == ErrorCode::quorum_timeout)) {
+    return finish(pending, behind_its_flow(), out);
+  }
+  // In the midst of an upgrade, another node may know the request.
+  const bool is_temporary = error_is_retryable(code) || code == ErrorCode::version_mismatch;
+  const bool may_repeat = !error.in_doubt && is_temporary && code != ErrorCode::timeout;
+  if (may_repeat && (pending.waits_for_layout || may_try_again(pending))) {
+    sometimes(Sometimes::client_retried_refusal);
+    pending.node_errors.push_back({target, code});
+    pending.last_error = std::make_unique<ErrorReply>(std::move(error));
+    pending.failed_targets.push_back(target);
+    // It goes on when the node has shown its layout, or has been silent.
+    if (pending.waits_for_layout) return wait_and_retry(now, pending, options_.silent_after, out);
+    const std::int64_t factor = std::int64_t{1} << std::min(pending.attempts - 1, 6);
+    return wait_and_retry(now, pending, options_.retry_pause * factor, out);
+  }
+  pending.admit_doubt(error);
+  error.node_errors.insert(error.node_errors.begin(), pending.node_errors.begin(),
+                           pending.node_errors.end());
+  finish(pending, std::move(error), out);
+}
+
+void ClientSession::handle_lost_target(Now now, PendingOperation& pending, Outbox& out) {
+  requests_.erase(pending.request);
+  const NodeId target = std::exchange(pending.target, NodeId{});
+  pending.failed_targets.push_back(target);
+  pending.node_errors.push_back({target, ErrorCode::no_nodes_available});
+  const auto* write = std::get_if<WriteOperation>(&pending.what);
+  sometimes(Sometimes::connection_lost_under_read, write == nullptr);
+  sometimes(Sometimes::connection_lost_under_write, write != nullptr);
+  if (write != nullptr) pending.maybe_applied = true;
+  // A condition that the first try may itself have changed must not be asked again.
+  const bool is_conditional = write != nullptr && (write->precondition == Precondition::if_absent ||
+                                                   write->precondition == Precondition::if_context);
+  sometimes(Sometimes::conditional_not_retried, is_conditional);
+  if (!is_conditional && may_try_again(pending)) {
+    return wait_and_retry(now, pending, Duration{}, out);
+  }
+  ErrorReply error =
+      refused(write != nullptr ? ErrorCode::quorum_timeout : ErrorCode::no_nodes_available,
+              "the connection was lost before the reply");
+  error.in_doubt = write != nullptr;
+  error.node_errors = pending.node_errors;
+  finish(pending, std::move(error), out);
+}
+
+void ClientSession::finish(PendingOperation& pending, Reply::Outcome&& outcome, Outbox& out) {
+  if (!pending.target.is_nil()) requests_.erase(pending.request);
+  if (direct_reads_.find_open(pending.request) != nullptr) direct_reads_.abandon(pending.request);
+  deadlines_.remove(pending.deadline, as_request(pending.operation));
+  if (pending.retry_at) retries_.remove(*pending.retry_at, as_request(pending.operation));
+  out.reply(pending.operation, std::move(outcome));
+  operations_.erase(pending.operation);
+}
+
+void ClientSession::finish_at_deadline(PendingOperation& pending, Outbox& out) {
+  const DirectReads::Read* read = direct_reads_.find_open(pending.request);
+  finish(pending, pending.deadline_error(read != nullptr ? &read->awaited : nullptr), out);
+}
+
+}  // namespace dynakv

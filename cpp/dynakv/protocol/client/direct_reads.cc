@@ -1,0 +1,113 @@
+#include "dynakv/protocol/client/direct_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/request_parameters.h"
+
+namespace dynakv {
+namespace {
+
+/// Measured: with 3 to 24 operations in flight, direct reads gave 30 to 100 % more gets per second
+/// than coordinators; with 192 they gave fewer.
+constexpr std::size_t kDirectConcurrencyMax = 32;
+
+}  // namespace
+
+bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
+  const auto* get = std::get_if<GetOperation>(&pending.what);
+  const bool is_quiet =
+      selector_.concurrency() <= kDirectConcurrencyMax && pacer_.expects_small_answers();
+  if (get == nullptr || !is_quiet || pending.has_asked_owners || pending.attempts > 0 ||
+      get->options.explain || !view_.has_layout()) {
+    return false;
+  }
+  GetRequest request = pending.make_get_request(now.steady, view_.version());
+  Route route = view_.route_to(pending.key(), request.head.mode);
+  const QuorumSize r = r_of(request, route.bucket);
+  const ReadRepair repair = repair_of(request, route.bucket);
+  const auto required = r.resolve(route.bucket.n);
+  if (!required || *required <= 1) return false;
+  const bool is_usual = !r.is_by_datacenter() && repair != ReadRepair::blocking &&
+                        route.others.empty() && route.datacenters.empty();
+  const auto may_ask = [&](const NodeId& owner) {
+    return selector_.is_answering(now.steady, owner);
+  };
+  if (!is_usual || !std::all_of(route.owners.begin(), route.owners.end(), may_ask)) return false;
+
+  pending.has_asked_owners = true;
+  pending.request = ids_.next();
+  for (const NodeId& owner : route.owners) {
+    silence_.note_asked(now.steady, owner);
+    pacer_.note_read_sent(owner, pending.request, {now.steady, pending.deadline});
+  }
+  Read& read = reads_[pending.request];
+  read.operation = pending.operation;
+  read.asked_at = now.steady;
+  read.required = static_cast<std::size_t>(*required);
+  read.awaited = std::move(route.owners);
+  read.repairs = repair != ReadRepair::off;
+  read.question = request;
+  request.r = QuorumSize::count(1);
+  request.read_repair = ReadRepair::off;
+  // Sent separately, so that each can be batched with other gets for its node (gather_gets.h).
+  for (const NodeId& owner : read.awaited) out.send(owner, pending.request, GetRequest(request));
+  return true;
+}
+
+std::optional<DirectReads::Outcome> DirectReads::handle_answer(const NodeId& from,
+                                                               Message&& message, Outbox& out) {
+  const auto at = reads_.find(message.id);
+  Read& read = at->second;
+  if (std::erase(read.awaited, from) == 0) return std::nullopt;
+  auto* got = std::get_if<GetReply>(&message.body);
+  // An owner whose own replica does not count answers with other nodes' data.
+  const bool counts = got != nullptr && got->is_strict && got->answered == ShortList<NodeId>{from};
+  const bool differs = counts && !read.agreed.empty() && got->object != read.reply.object;
+  if (counts && read.agreed.empty()) read.reply = std::move(*got);
+  if (counts && !differs) read.agreed.push_back(from);
+
+  if (read.is_answered) {
+    sometimes(Sometimes::owner_differed_later, differs);
+    if (differs && read.repairs) {
+      out.send(from, ids_.next(), std::move(read.question));
+    }
+    if (differs || read.awaited.empty()) reads_.erase(at);
+    return std::nullopt;
+  }
+  const OperationId operation = read.operation;
+  const bool is_in_reach = read.agreed.size() + read.awaited.size() >= read.required;
+  if (differs || !is_in_reach) {
+    reads_.erase(at);
+    return Outcome{operation, std::nullopt};
+  }
+  if (read.agreed.size() < read.required) return std::nullopt;
+  sometimes(Sometimes::client_asked_owners);
+  GetReply reply = read.reply;
+  reply.answered = read.agreed;
+  read.is_answered = true;
+  if (read.awaited.empty()) reads_.erase(at);
+  return Outcome{operation, std::move(reply)};
+}
+
+void DirectReads::expire_answered(Instant now, Duration age) {
+  std::erase_if(reads_, [&](const auto& each) {
+    return each.second.is_answered && now - each.second.asked_at >= age;
+  });
+}
+
+std::vector<RequestId> DirectReads::requests() const {
+  std::vector<RequestId> requests;
+  requests.reserve(reads_.size());
+  for (const auto& [request, read] : reads_) requests.push_back(request);
+  return requests;
+}
+
+void DirectReads::add_open_operations(std::vector<OperationId>& operations) const {
+  for (const auto& [request, read] : reads_) {
+    if (!read.is_answered) operations.push_back(read.operation);
+  }
+}
+
+}  // namespace dynakv

@@ -1,0 +1,152 @@
+#include "dynakv/protocol/client/pending_operation.h"
+
+#include <string>
+
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+namespace {
+
+template <typename Operation>
+RequestHead request_head_for(const Operation& operation, LayoutVersion version,
+                             Duration time_left) {
+  RequestHead head;
+  head.layout = version;
+  head.time_left = time_left;
+  head.bucket.assign(operation.bucket);
+  head.key.assign(operation.key);
+  head.mode = operation.options.mode;
+  head.explain = operation.options.explain;
+  return head;
+}
+
+}  // namespace
+
+KeyRef PendingOperation::key() const {
+  if (const auto* get = std::get_if<GetOperation>(&what)) {
+    return {get->bucket, get->key, hashes};
+  }
+  const auto& write = std::get<WriteOperation>(what);
+  return {write.bucket, write.key, hashes};
+}
+
+GetRequest PendingOperation::make_get_request(Instant now, LayoutVersion version) const {
+  const auto& get = std::get<GetOperation>(what);
+  return {request_head_for(get, version, deadline - now),
+          ask_all ? QuorumSize::all() : get.options.quorum, get.options.read_repair,
+          deferred_write != nullptr};
+}
+
+Body PendingOperation::make_request(Instant now, const ClusterView& view,
+                                    const PeerClocks& clocks) const {
+  if (std::holds_alternative<GetOperation>(what)) return make_get_request(now, view.version());
+  const Duration time_left = deadline - now;
+  if (const auto* write = std::get_if<WriteOperation>(&what)) {
+    // The effect of these writes depends on the coordinator's state or clock.
+    const bool needs_deadline =
+        write->precondition != Precondition::none ||
+        (write->kind != WriteKind::merge &&
+         !traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context);
+    const ClockReading node_deadline =
+        needs_deadline ? clocks.deadline_at(target, deadline) : ClockReading{};
+    return WriteRequest{request_head_for(*write, view.version(), time_left),
+                        write->kind,
+                        write->precondition,
+                        write->options.quorum,
+                        write->context,
+                        write->context_scope,
+                        write->value,
+                        write->content_type,
+                        write->ttl,
+                        write_id,
+                        needs_deadline,
+                        node_deadline,
+                        write->expires_at_ms};
+  }
+  if (const auto* scan = std::get_if<ScanOperation>(&what)) {
+    return ScanRequest{scan->question, time_left};
+  }
+  const auto& status = std::get<StatusOperation>(what);
+  if (status.range) return *status.range;
+  if (status.backup) return *status.backup;
+  if (status.next_layout) return LayoutChange{*status.next_layout, time_left};
+  return StatusRequest{status.bucket, status.key};
+}
+
+// A request can end before its deadline: it is cancelled, or its connection breaks and a second
+// attempt succeeds. No deadline stops the first attempt then, but its context cannot cover a later
+// write.
+void PendingOperation::defer_overwrite(const ClusterView& view) {
+  auto* write = std::get_if<WriteOperation>(&what);
+  if (write == nullptr || write->precondition != Precondition::overwrite || !view.has_layout()) {
+    return;
+  }
+  const bool has_contexts =
+      traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context;
+  if (!has_contexts || maybe_applied || canary(Canary::late_write_is_applied)) return;
+  // Only owners can prove that a value is absent (B34). The write repairs them.
+  GetOperation get{write->bucket,
+                   write->key,
+                   {.mode = QuorumMode::strict,
+                    .read_repair = ReadRepair::off,
+                    .explain = write->options.explain}};
+  deferred_write = std::make_unique<WriteOperation>(std::move(*write));
+  what = std::move(get);
+}
+
+void PendingOperation::resume_overwrite(const Context& read) {
+  const std::unique_ptr<WriteOperation> write = std::move(deferred_write);
+  write->precondition = Precondition::none;
+  write->context.join(read);
+  write->context_scope = scope;
+  what = std::move(*write);
+  request = {};
+  attempts = 0;
+  last_error.reset();
+}
+
+void PendingOperation::admit_doubt(ErrorReply& error) const {
+  if (!maybe_applied || error.in_doubt) return;
+  const std::string reason(error_name(error.error.code));
+  error.error = {ErrorCode::quorum_timeout,
+                 "an earlier try lost its connection, so the write may have been applied; the last "
+                 "try was refused (" +
+                     reason + ")"};
+  error.in_doubt = true;
+}
+
+ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_owners) const {
+  const bool is_write = std::holds_alternative<WriteOperation>(what);
+  const bool is_out = !target.is_nil() || awaited_owners != nullptr;
+  sometimes(Sometimes::client_timed_out, is_out);
+  ErrorReply error;
+  if (!is_out && last_error) {
+    error = *last_error;
+    admit_doubt(error);
+  } else if (!is_out && attempts == 0 && waits_in_line) {
+    error = refused(ErrorCode::timeout,
+                    "the client's earlier operations took all the time, and this one was never "
+                    "sent; give it a longer timeout, or ask for less at once");
+  } else if (!is_out && attempts == 0) {
+    error = refused(ErrorCode::no_nodes_available,
+                    "no node could be reached before the deadline; nothing was applied");
+  } else {
+    error = refused(ErrorCode::timeout, "no reply before the deadline");
+  }
+  error.in_doubt = is_write && (error.in_doubt || is_out || maybe_applied);
+  if (error.in_doubt && error.error.code == ErrorCode::timeout) {
+    error.error.message += "; the write may have been applied";
+  }
+  error.node_errors.insert(error.node_errors.end(), node_errors.begin(), node_errors.end());
+  if (!target.is_nil()) error.node_errors.push_back({target, ErrorCode::timeout});
+  if (awaited_owners != nullptr) {
+    for (const NodeId& node : *awaited_owners)
+      error.node_errors.push_back({node, ErrorCode::timeout});
+  }
+  return error;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,93 @@
+// A client operation from its start to its reply, across all attempts: its state, the request for
+// its next attempt, and the error that it reports when it fails.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "dynakv/domain/object/key_ref.h"
+#include "dynakv/protocol/client/client_operations.h"
+#include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/routing/peer_clocks.h"
+
+namespace dynakv {
+
+struct PendingOperation {
+  PendingOperation(OperationId id, AnyOperation&& started)
+      : operation(id), what(std::move(started)) {}
+
+  OperationId operation{};
+  AnyOperation what;
+  Instant deadline;
+  /// The hashes of a get's or write's key. A scan has only the token at which it starts.
+  KeyHashes hashes;
+  /// context_scope() of the key.
+  std::uint64_t scope = 0;
+  /// Attempts that count towards the limit; refusals because of the layout do not.
+  int attempts = 0;
+  /// The attempt in flight. The target is nil if there is none.
+  RequestId request{};
+  NodeId target;
+  Instant sent_at;
+  /// The layout under which the last attempt was sent.
+  LayoutVersion layout{};
+  std::vector<NodeId> failed_targets;
+  std::vector<NodeError> node_errors;
+  /// The error of the last attempt, if any.
+  std::unique_ptr<ErrorReply> last_error;
+  std::optional<Instant> retry_at;
+  std::uint64_t write_id = 0;
+  /// What a get's session had seen of the key when the get started or was last overtaken.
+  SeenVersion seen_before;
+  /// An overwrite that waits for its context. Meanwhile `what` is the get that fetches it.
+  std::unique_ptr<WriteOperation> deferred_write;
+  /// A direct read was tried; further attempts go to a coordinator.
+  bool has_asked_owners = false;
+  /// An earlier attempt may have applied the write.
+  bool maybe_applied = false;
+  /// The read returned less than its session has seen, and now asks all owners.
+  bool ask_all = false;
+  /// It is retried once it is known whether the client or the node has the older layout.
+  bool waits_for_layout = false;
+  /// It is queued in the ClientPacer; no attempt is in flight.
+  bool waits_in_line = false;
+
+  /// The operation is a write that may be applied although it has no reply.
+  bool is_in_doubt() const {
+    return std::holds_alternative<WriteOperation>(what) && (maybe_applied || !target.is_nil());
+  }
+  /// It changes nothing, and any node may be asked.
+  bool is_read() const {
+    return std::holds_alternative<GetOperation>(what) ||
+           std::holds_alternative<ScanOperation>(what);
+  }
+  /// The operation is a get or a write.
+  bool has_key() const {
+    return std::holds_alternative<GetOperation>(what) ||
+           std::holds_alternative<WriteOperation>(what);
+  }
+  /// REQUIRES: has_key().
+  KeyRef key() const;
+
+  /// The request for an attempt at `target`.
+  Body make_request(Instant now, const ClusterView& view, const PeerClocks& clocks) const;
+  /// The same for a get. REQUIRES: the operation is one.
+  GetRequest make_get_request(Instant now, LayoutVersion version) const;
+
+  /// Turns an overwrite into a get of the context to replace, if its bucket writes by context.
+  void defer_overwrite(const ClusterView& view);
+  /// Turns that get back into the write, which then replaces `read`.
+  void resume_overwrite(const Context& read);
+
+  /// Marks `error` as in doubt if an earlier attempt may have been applied (I13).
+  void admit_doubt(ErrorReply& error) const;
+  /// The error to report at the deadline. `awaited_owners` is null unless a direct read is open.
+  ErrorReply deadline_error(const std::vector<NodeId>* awaited_owners) const;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,62 @@
+#include "dynakv/protocol/client/replica_selector.h"
+
+#include <iterator>
+#include <vector>
+
+namespace dynakv {
+namespace {
+
+/// Below this concurrency, sending requests to the same node does not produce larger batches.
+constexpr std::size_t kBurstConcurrencyMin = 16;
+
+}  // namespace
+
+NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
+  const NodeId& preferred = layouts_.preferred();
+  if (const auto* status = std::get_if<StatusOperation>(&pending.what)) {
+    if (!status->node.is_nil()) return view_.is_up(status->node) ? status->node : NodeId{};
+    if (view_.is_up(preferred)) return preferred;
+    // Only members change the layout.
+    const auto is_member = [this](const NodeId& node) { return view_.has_member(node); };
+    const auto member = std::find_if(view_.up().begin(), view_.up().end(), is_member);
+    if (member != view_.up().end()) return *member;
+    return view_.up().empty() ? NodeId{} : *view_.up().begin();
+  }
+  if (!view_.has_layout()) return {};
+  const auto has_failed = [&](const NodeId& node) {
+    const auto& failed = pending.failed_targets;
+    return std::find(failed.begin(), failed.end(), node) != failed.end();
+  };
+  const auto first_of = [](const auto& nodes, const auto& is_good) {
+    const auto at = std::find_if(nodes.begin(), nodes.end(), is_good);
+    return at == nodes.end() ? NodeId{} : *at;
+  };
+  const auto is_good = [&](const NodeId& node) {
+    return !has_failed(node) && is_answering(now.steady, node);
+  };
+  if (is_good(preferred)) return preferred;
+  if (!std::holds_alternative<ScanOperation>(pending.what)) {
+    const ShortList<NodeId> near = view_.near_owners(pending.key());
+    const bool is_read = std::holds_alternative<GetOperation>(pending.what);
+    const auto kind = is_read ? ClientPacer::Kind::read : ClientPacer::Kind::write;
+    // A lightly loaded client stays with the first owner of each key.
+    const NodeId last = concurrency() >= kBurstConcurrencyMin
+                            ? pacer_.in_burst_of(now.steady, near, kind)
+                            : NodeId{};
+    if (!last.is_nil() && is_good(last)) return last;
+    ShortList<NodeId> owners;
+    std::copy_if(near.begin(), near.end(), std::back_inserter(owners), is_good);
+    if (!owners.empty()) return pacer_.idlest_of(owners, kind);
+  }
+  const std::vector<NodeId> walk = view_.walk(pending.hashes.slot());
+  // Owners, then fallbacks, then any node; after that, nodes that are unresponsive or have failed.
+  if (const NodeId node = first_of(walk, is_good); !node.is_nil()) return node;
+  if (const NodeId node = first_of(view_.up(), is_good); !node.is_nil()) return node;
+  const auto is_untried = [&](const NodeId& node) {
+    return view_.is_up(node) && !has_failed(node);
+  };
+  if (const NodeId node = first_of(walk, is_untried); !node.is_nil()) return node;
+  return first_of(walk, [&](const NodeId& node) { return view_.is_up(node); });
+}
+
+}  // namespace dynakv

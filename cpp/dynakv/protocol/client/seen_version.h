@@ -1,0 +1,49 @@
+// What a session knows about one key, and whether a read is consistent with that (I12).
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "dynakv/base/bytes.h"
+#include "dynakv/base/result.h"
+#include "dynakv/base/short_list.h"
+#include "dynakv/domain/object/context.h"
+
+namespace dynakv {
+
+/// The context alone is not enough: a delete makes no event, so it leaves the context unchanged.
+struct SeenVersion {
+  Context context;
+  /// The covered events that still had values, sorted. All other covered events were removed.
+  ShortList<Dot> live;
+
+  /// Of an encoded object; empty bytes are an absent object. Errors: corruption.
+  static Result<SeenVersion> of_object(BytesView encoded);
+
+  bool knows_removed(const Dot& dot) const {
+    return context.covers(dot) && !std::ranges::binary_search(live, dot);
+  }
+  /// As Object::join(): a value stays live unless one side knows that it was removed.
+  void join(const SeenVersion& other);
+
+  bool operator==(const SeenVersion&) const = default;
+};
+
+enum class ReadOrder : std::uint8_t {
+  /// The read includes everything that the session knows.
+  current,
+  /// It lacks a write.
+  misses_write,
+  /// It has every write, but shows a value that was removed.
+  misses_removal,
+};
+
+/// `forgotten`: what reaped tombstones of the key had seen. A read need not cover those events.
+ReadOrder order_of(const SeenVersion& read, const SeenVersion& seen, const Context& forgotten);
+
+/// The encoded object without the values that `seen` knows to be removed. A value whose tombstone
+/// was reaped stays: no replica had it then, so it was restored from a backup.
+/// REQUIRES: the object is well formed and of the kind `siblings`.
+Bytes without_removed(BytesView encoded, const SeenVersion& seen, const Context& forgotten);
+
+}  // namespace dynakv

@@ -1,0 +1,329 @@
+// Every bound and timeout of the protocol, with its unit, default and reason.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "dynakv/base/result.h"
+#include "dynakv/base/time.h"
+#include "dynakv/domain/membership/failure_detector.h"
+
+namespace dynakv {
+
+/// Longest key, bytes. Dynamo's keys are 128-bit digests; ours are the user's own (DESIGN §4).
+inline constexpr std::size_t kKeyBytesMax = 4096;
+/// Largest value that any configuration allows, bytes.
+inline constexpr std::size_t kValueBytesHardMax = 16u << 20;
+inline constexpr std::size_t kContentTypeBytesMax = 255;
+
+inline constexpr std::size_t kFrameHeaderBytes = 24;
+/// Largest body of one frame: a value of the default limit, with its key, context and a sibling
+/// beside it. Larger messages travel in parts.
+inline constexpr std::size_t kFrameBodyBytesMax = 2u << 20;
+/// Body of a part but the last. What passes a large message waits for no more than this.
+inline constexpr std::size_t kPartBytes = 256u << 10;
+/// Largest message of a client, bytes: the largest value with its key and context.
+inline constexpr std::size_t kClientMessageBytesMax = kValueBytesHardMax + (1u << 20);
+/// Largest message of a node, bytes. Joins may make an object larger than any limit for puts (B42):
+/// this is what eight sides of a partition may write.
+inline constexpr std::size_t kMessageBytesMax = 8 * kClientMessageBytesMax;
+/// Largest body before the other side's Hello was accepted (I26); with its header 16 KiB.
+inline constexpr std::size_t kFirstFrameBodyBytesMax = (16u << 10) - kFrameHeaderBytes;
+/// Longest text of an error; longer ones are cut.
+inline constexpr std::size_t kErrorTextBytesMax = 1024;
+/// "host:port".
+inline constexpr std::size_t kAddressBytesMax = 300;
+/// Of a file on a node's machine; what Linux allows.
+inline constexpr std::size_t kPathBytesMax = 4096;
+
+/// What a node accepts from clients (Admission).
+struct AdmissionOptions {
+  /// Largest value a client may put, bytes. 1 MiB: larger ones belong in a blob store.
+  std::size_t value_bytes_max = 1u << 20;
+  /// Requests that one node coordinates or forwards at a time; beyond it, `overloaded`.
+  std::size_t in_flight_max = 16384;
+  /// How long they may take on average. When they take longer, because there are too many, the node
+  /// takes on fewer (LoadLimit). Longer than a round trip across the earth; shorter than
+  /// hint_timeout, beyond which an overloaded cluster would make hints as well.
+  Duration request_time_max = milliseconds(300);
+  /// It always takes on so many: what they wait for may be an owner that is silent.
+  std::size_t in_flight_min = 256;
+  /// Bytes that one node holds for all that is in flight: what has come of unfinished messages,
+  /// the values of requests under way, and what waits to be sent to anybody. Beyond it, clients'
+  /// requests are `overloaded`; what nodes send each other passes, because it ends requests. The
+  /// default fits several nodes on a laptop.
+  std::size_t in_flight_bytes_max = std::size_t{512} << 20;
+  /// Longest time a request may ask for; a longer one is cut to this. It bounds how much state can
+  /// pile up.
+  Duration timeout_max = seconds(60);
+};
+
+/// How requests are coordinated (GetCoordinator, WriteCoordinator).
+struct CoordinatorOptions {
+  /// A put is refused when it would leave several siblings with more bytes than this together: one
+  /// message must be able to carry an object, even the join of two such objects (I23).
+  std::size_t object_bytes_max = 8u << 20;
+  /// A put that would leave more siblings than this is refused (I8): blind writers are unbounded.
+  std::size_t sibling_count_max = 100;
+  /// Requests that have had their reply and still wait for late owners. Beyond this, the oldest is
+  /// settled at once: a read repairs the owners it knows to be behind, a write leaves hints.
+  std::size_t settling_max = 4096;
+  /// How long an owner may take to acknowledge before a fallback stands in for it (Dynamo §4.6).
+  /// Well above a slow sync, well below what a user waits for.
+  Duration hint_timeout = milliseconds(500);
+  /// A read that repairs nothing asks only as many owners as it needs, and the others after this.
+  /// Well above a read of a disk.
+  Duration hedge_after = milliseconds(20);
+};
+
+/// The memory of recent objects (ObjectTable).
+struct ObjectTableOptions {
+  /// Bytes, so that read-join-write does not read the disk (PERFORMANCE §2.2).
+  std::size_t cache_bytes = 64u << 20;
+  /// Objects larger than this are not kept in that memory.
+  std::size_t cache_item_bytes_max = 4096;
+  /// An object larger than this that has no room there leaves its version (VersionMap). Those take
+  /// up to half of `cache_bytes` more. That of a smaller one would save little.
+  std::size_t small_bytes_max = 512;
+};
+
+/// How a restarted node's past is checked (PastCheck).
+struct PastCheckOptions {
+  /// How long it waits to hear from every member about its past before it writes under new actors
+  /// (DESIGN §4, Identity). A member answers within a round trip when it is there.
+  Duration timeout = seconds(2);
+};
+
+/// Hints that a node keeps for others (HintTable), and how they come home (HintedHandoff).
+struct HintOptions {
+  /// Bytes. Beyond this it accepts no more (B25, I23), and leaves the rest to anti-entropy.
+  std::size_t bytes_max = std::size_t{1} << 30;
+  /// Age of an owner's oldest hint beyond which no more are accepted for it. Counted from the first
+  /// hint, so that a flapping owner does not restart it (B25).
+  Duration age_max = seconds(3 * 3600);
+  /// Hints on their way to one owner at a time; each acknowledgement lets the next one go, so the
+  /// owner sets the pace.
+  std::size_t window = 32;
+  /// The same in bytes of objects; a larger one goes alone. As for a client's window, a link of
+  /// 1 Gbit/s and 60 ms stays busy.
+  std::size_t window_bytes = 8u << 20;
+  /// Pause before a hint is tried again that its owner refused, or did not answer.
+  Duration retry_pause = seconds(1);
+  /// An owner that answers for no hint for retry_pause is given twice the time, again and again up
+  /// to this: longer than any disk takes for a window of them. The pause of a refused hint grows
+  /// likewise.
+  Duration patience_max = seconds(30);
+  /// Refused hints of one owner that each have a pause of their own. A pass over the hints reads
+  /// them too, which may be 1 MiB each; more than this are tried again with each pass.
+  std::size_t refused_count_max = 256;
+};
+
+/// How an amnesic node gets its data back (Recovery).
+struct RecoveryOptions {
+  /// Bytes of objects in one page; one larger object travels alone.
+  std::size_t page_bytes = 512u << 10;
+  /// The same while clients use the node that sends it: they wait until the page is made.
+  std::size_t busy_page_bytes = 64u << 10;
+  /// Records that are looked at for one page, so that a page never holds up a step for long.
+  std::size_t scan_count = 256;
+  /// Records that one step merges: others' requests go between.
+  std::size_t merge_count = 64;
+  /// Peers that it pulls from at a time, one page each; one while clients use the node.
+  std::size_t source_count = 4;
+  /// Bytes of objects that it pulls in a second, at most, while clients use the node; 0: as fast as
+  /// it can. The default leaves them most of a disk.
+  std::int64_t rate_max = 24'000'000;
+  /// Pause before a page is asked for again that was refused or whose peer was away.
+  Duration retry_pause = seconds(1);
+  /// How long a page may take before it is asked for again. A peer that takes longer is given twice
+  /// the time, up to patience_max: on a slow link, copies of a page must not delay the next one.
+  Duration page_timeout = seconds(2);
+  Duration patience_max = seconds(30);
+};
+
+/// How owners find and mend what differs between them, without any reads (AntiEntropy).
+struct AntiEntropyOptions {
+  /// Off: the node neither compares nor answers. For tests and lessons about reads that repair.
+  bool is_on = true;
+  /// Time between two comparisons that a node begins, each with another owner. One that finds
+  /// nothing costs 1 KB.
+  Duration interval = seconds(1);
+  /// How long a difference must stand before it is acted upon: a write or a hint on its way looks
+  /// like one. Above the time in which a coordinator settles a write.
+  Duration confirm_after = seconds(2);
+  /// Leaves that one comparison repairs at most; the next one goes on.
+  std::size_t leaf_count_max = 4096;
+  /// Objects of leaves that are compared by one message, about.
+  std::size_t object_count = 512;
+  /// Bytes of objects that are sent at a time in either direction; one larger object goes alone.
+  std::size_t page_bytes = 512u << 10;
+  /// How long the other owner may take for an answer before the comparison is given up. One that
+  /// takes longer is given twice the time at the next one, up to patience_max.
+  Duration patience = seconds(2);
+  Duration patience_max = seconds(30);
+  /// After a start, the trees are read from the objects: so many at a time, with a pause between,
+  /// so that requests are hardly slower meanwhile. 1,000,000 objects take half a minute.
+  std::size_t scan_count = 128;
+  Duration scan_pause = milliseconds(3);
+  /// A slot of which something cannot be read here, and in which another owner differs, is fetched
+  /// whole so often: the damage may be in an object that nobody else has.
+  Duration fetch_pause = seconds(600);
+};
+
+inline constexpr std::size_t kReapKeyCountMax = 4096;
+
+/// How tombstones are found and forgotten (Reaper).
+struct ReapOptions {
+  /// Off: the node keeps its tombstones, and so does every other one.
+  bool is_on = true;
+  /// Pause before tombstones are looked for; after a look at all that reaped none it doubles, up to
+  /// pause_max.
+  Duration pause = seconds(1);
+  Duration pause_max = seconds(30);
+  /// Entries of an object's context, beyond one for each sibling, that are left alone. Restarts and
+  /// sessions add more, which a round can take away.
+  std::size_t spare_entries_max = 8;
+  /// Tombstones in one round. Each member looks each of them up in one step.
+  std::size_t key_count = 1024;
+  /// Objects that are looked at in one step, and the pause between such steps.
+  std::size_t scan_count = 1024;
+  Duration scan_pause = milliseconds(2);
+  /// Members that wished to reap at the same time try again after one, two, three... of these;
+  /// twice as many when they meet again.
+  Duration turn = milliseconds(50);
+  /// Pause before members that have not answered are asked again, and how long a round may take.
+  Duration retry_pause = milliseconds(200);
+  Duration patience = seconds(5);
+};
+
+/// How keys are listed (ScanCoordinator).
+struct ScanOptions {
+  /// Pages that one node makes at a time; beyond it, `overloaded`.
+  std::size_t in_flight_max = 256;
+  /// Longest time that a request may ask for.
+  Duration timeout_max = seconds(60);
+  /// How long owners that have not answered are waited for when there is a page without them.
+  Duration patience = milliseconds(500);
+  /// Keys of one page, and bytes of the objects that are looked at for them.
+  std::size_t record_count = 256;
+  std::size_t page_bytes = 512u << 10;
+  /// Places of the disk that are looked at for one page: a small bucket has none in most slots. So
+  /// a page never holds up a step for long.
+  std::size_t step_count = 256;
+};
+
+/// How a node gives away what it does not own any more (Handover).
+struct HandoverOptions {
+  /// Copies on their way to the owners at a time.
+  std::size_t window = 64;
+  /// Places where copies lie that are looked at in one step, and the pause between such steps.
+  std::size_t scan_count = 64;
+  Duration pause = milliseconds(3);
+  /// Copies that the owners hold, and that are erased in one step while clients use the node, and
+  /// the pause then: some 5,000 a second. Requests wait for such a step and its sync, so few larger
+  /// ones disturb them less than many small ones.
+  std::size_t erase_count = 128;
+  Duration busy_pause = milliseconds(25);
+  std::size_t idle_erase_count = 256;
+  /// How long the owners may take for one copy.
+  Duration patience = seconds(5);
+  /// Pause before it looks again for what too few owners took; it doubles up to its bound.
+  Duration retry_pause = seconds(1);
+  Duration retry_pause_max = seconds(30);
+};
+
+/// How nodes hear of each other, and suspect each other (Gossip).
+struct GossipOptions {
+  /// Time between two rounds, less up to an eighth so that nodes do not stay in step. With 1,000
+  /// members a node sends three digests of 22 KB a second.
+  Duration interval = seconds(1);
+  /// Peers that each round goes to. Three reach everyone in about log4(members) rounds.
+  std::size_t fanout = 3;
+  FailureDetectorOptions detector;
+  /// After this long, a suspect that is not connected is reported as dead. Only status shows it.
+  Duration dead_after = seconds(15);
+};
+
+/// How the members choose a new layout (LayoutElection).
+struct ElectionOptions {
+  /// Pause before members that have not voted are asked again, and how long a proposal may take.
+  Duration retry_pause = milliseconds(200);
+  Duration patience = seconds(10);
+  /// Members that propose at the same time try again after one, two, three... of these; twice as
+  /// many when they meet again.
+  Duration turn = milliseconds(20);
+  /// Pause before a node that forgot its votes proposes to be sure of them again; it doubles up to
+  /// its bound.
+  Duration renewal_pause = seconds(1);
+  Duration renewal_pause_max = seconds(30);
+  /// How long a member that agreed to a layout waits, and then tries, to find out what became of
+  /// it. It doubles each time up to its bound.
+  Duration agreement_patience = seconds(30);
+  Duration agreement_patience_max = seconds(480);
+  /// While slots move: pause between two looks at whether the next step may be taken.
+  Duration step_pause = milliseconds(500);
+};
+
+/// Each machine's options under its name.
+struct ProtocolOptions {
+  AdmissionOptions admission;
+  CoordinatorOptions coordinators;
+  ObjectTableOptions objects;
+  PastCheckOptions past_check;
+  HintOptions hints;
+  RecoveryOptions recovery;
+  AntiEntropyOptions anti_entropy;
+  ReapOptions reaping;
+  HandoverOptions handover;
+  ScanOptions scans;
+  GossipOptions gossip;
+  ElectionOptions elections;
+};
+
+/// Errors: invalid_argument.
+Status validate(const AdmissionOptions& options);
+Status validate(const CoordinatorOptions& options);
+Status validate(const PastCheckOptions& options);
+Status validate(const HintOptions& options);
+Status validate(const RecoveryOptions& options);
+Status validate(const AntiEntropyOptions& options);
+Status validate(const ReapOptions& options);
+Status validate(const HandoverOptions& options);
+Status validate(const ScanOptions& options);
+Status validate(const GossipOptions& options);
+Status validate(const ElectionOptions& options);
+Status validate(const ProtocolOptions& options);
+
+struct ClientOptions {
+  /// Time allowed for an operation that does not set a timeout.
+  Duration timeout = seconds(5);
+  /// Tries on other owners after a failure that is known to have changed nothing.
+  int attempts_max = 4;
+  /// Pause before a try on a node that just failed, doubled each time.
+  Duration retry_pause = milliseconds(20);
+  /// When a node that was asked is silent for this long, it is asked only if no other is left. A
+  /// read that waits this long for any node is tried at another.
+  Duration silent_after = milliseconds(500);
+  /// Further tries as a share of all operations, and how many more may come at once.
+  int retry_percent = 10;
+  int retry_burst = 16384;
+  /// Contexts remembered over all flows, some 65 bytes each; long ones count for more. The least
+  /// recently used goes first (DESIGN §10). What was forgotten becomes a sibling when it is put
+  /// again: a load of a million keys should not come to that.
+  std::size_t session_context_count_max = std::size_t{1} << 20;
+  /// Operations started and not yet answered; beyond it, `overloaded`.
+  std::size_t in_flight_max = 16384;
+  /// Bytes of requests, and of the answers that are expected, that are out at one node at a time;
+  /// the rest waits in the client (ClientPacer). Keeps a link of 1 Gbit/s and 60 ms busy.
+  std::size_t window_bytes = 8u << 20;
+  /// Name of the member that every operation is sent to first. If it is not an owner it forwards
+  /// the operation, which costs a hop. Or the name of a datacenter, whose owners are asked first.
+  /// Empty = the owners, nearest to the slot first.
+  std::string prefer;
+};
+
+/// Errors: invalid_argument.
+Status validate(const ClientOptions& options);
+
+}  // namespace dynakv

@@ -1,0 +1,438 @@
+#include "dynakv/protocol/core/node_core.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/base/check.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/core/node_core_parts.h"
+#include "dynakv/protocol/routing/peer_clocks.h"
+#include "dynakv/protocol/storage/store_scan.h"
+
+namespace dynakv {
+namespace {
+
+/// An owner's part in a client's request. Repair and handover ask in the same way: they count too.
+bool is_part_of_request(const Body& body) {
+  return std::holds_alternative<ReplicaPut>(body) || std::holds_alternative<RelayedPut>(body) ||
+         std::holds_alternative<ReplicaGet>(body) || std::holds_alternative<MultiGet>(body) ||
+         std::holds_alternative<ReplicaMultiGet>(body);
+}
+
+}  // namespace
+
+void NodeCore::Parts::route_to(Machine& machine) {
+  const MachineInputs inputs = machine.inputs();
+  for (const TimerKind timer : inputs.timers) {
+    DYNAKV_CHECK(by_timer.emplace(timer, &machine).second);
+  }
+  if (inputs.keeps_requests) with_requests.push_back(&machine);
+  if (inputs.waiter) {
+    Machine*& waiting = by_waiter[static_cast<std::uint8_t>(*inputs.waiter)];
+    DYNAKV_CHECK(waiting == nullptr);
+    waiting = &machine;
+  }
+  for (const BodyKind kind : inputs.requests) {
+    DYNAKV_CHECK(by_request[kind] == nullptr);
+    by_request[kind] = &machine;
+  }
+}
+
+Machine* NodeCore::Parts::machine_for(const Message& message) const {
+  if (Machine* machine = by_request[message.body.index()]) return machine;
+  return by_waiter[static_cast<std::uint8_t>(RequestIds::waiter_of(message.id))];
+}
+
+bool NodeCore::Parts::may_send(const NodeId& from, const Body& body) const {
+  return row_of(body).may_come_from(view.has_member(from) ? Sender::member : Sender::node);
+}
+
+void NodeCore::Parts::follow(Now now, Outbox& out) {
+  const bool is_forming = !formation.members().empty();
+  if (const auto formed = is_forming ? formation.take_layout() : std::nullopt) {
+    // begin() has tried the layout with other ids; only two nodes of one id could still fail.
+    if (!*formed || !layouts.adopt(**formed)) formation.note_failed();
+  }
+  if (const auto heard = gossip.take_layout_heard()) {
+    // Else its directory would look like a backup from before rounds that it was no member for.
+    if (!view.has_member(identity.id())) fence.follow(heard->reap_epoch);
+    const bool is_agreed = heard->layout.empty() && election.agreed() != Hash128{};
+    if (layouts.learn(is_agreed ? election.agreed_layout() : heard->layout)) {
+      formation.give_up();
+      past.review();
+    }
+  }
+  if (const auto chosen = election.take_chosen(); chosen && layouts.learn(*chosen)) past.review();
+  if (const auto news = layouts.take_adopted()) follow_layout(now, *news, out);
+  election.follow(now, out);
+  gossip.note_agreed(election.agreed());
+  for (const Origin& client : election.take_waiting()) layouts.tell(client, {}, out);
+  if (const auto life = rejoin.take_life_elsewhere()) rollbacks.note_lost_incarnation(*life);
+  if (rollbacks.take_amnesia()) recovery.begin(now, out);
+  if (rejoin.take_takeover()) {
+    // The layout comes from the cluster: what the first members were is long past.
+    add_contacts(formation.give_up());
+  }
+  while (const auto question = reaper.take_question()) {
+    reaper.answer(now, *question, keys_in_flight(), out);
+  }
+  follow_request(now, out);
+}
+
+void NodeCore::Parts::follow_request(Now now, Outbox& out) {
+  recovery.follow(now, out);  // it may have met damage
+  if (multi_gets.has_left_alone()) begin_left_alone(now, out);
+  // Whoever kept a hint, it goes home some time; and a tombstone goes some time.
+  handoff.arm(now, out);
+  reaper.arm(now, out);
+}
+
+void NodeCore::Parts::begin_left_alone(Now now, Outbox& out) {
+  for (auto& [from, request] : multi_gets.take_left_alone()) {
+    handle_request(now, from, std::move(request), out);
+  }
+}
+
+void NodeCore::Parts::follow_layout(Now now, const LayoutNews& news, Outbox& out) {
+  sometimes(Sometimes::layout_changed, to_number(view.version()) > 1);
+  sometimes(Sometimes::reads_switched_owners, view.layout().move.stage == MoveStage::switched);
+  // Gossip tells the others at once, before Handover has looked.
+  leftovers.may_exist = leftovers.may_exist || news.has_new_places;
+  // Before anybody compares trees under this layout.
+  if (news.has_new_copies) trees.read_all_anew();
+  for (const auto& machine : machines) machine->handle_new_layout(now, news, out);
+  for (auto& [from, message] : early.take()) {
+    sometimes(Sometimes::early_request_waited);
+    receive(now, from, std::move(message), out);
+  }
+}
+
+void NodeCore::Parts::add_contacts(const std::vector<Member>& members) {
+  std::vector<std::string>& contacts = options.contact_points;
+  for (const Member& member : members) {
+    const bool is_known =
+        std::find(contacts.begin(), contacts.end(), member.address) != contacts.end();
+    if (member.name != options.name && !is_known) contacts.push_back(member.address);
+  }
+}
+
+void NodeCore::Parts::follow_own_state(const NodeId& from) {
+  if (gossip.was_taken_over()) return identity.note_superseded();
+  // It may have chosen that layout itself, and must not end before it has told somebody.
+  if (gossip.knows_it_left(from)) return identity.note_left();
+  if (const auto lost = gossip.take_lost_incarnation()) rollbacks.note_lost_incarnation(*lost);
+}
+
+NodeCore::NodeCore(NodeCoreOptions options, DurableStore& store, Random random)
+    : parts_(std::make_unique<Parts>(std::move(options), store, random)) {}
+
+NodeCore::~NodeCore() = default;
+
+Status NodeCore::Parts::take_up_past(const StartEvidence& evidence, Now now) {
+  Random ids = random.stream("node id");
+  const auto loss = identity.start(options, evidence, ids);
+  if (!loss) return fail(loss.error());
+#ifdef DYNAKV_CANARIES
+  if (canary(Canary::incarnation_from_clock)) identity.take_incarnation_from(now.wall);
+#endif
+  if (const Status loaded = actors.load(); !loaded) return loaded;
+  if (const Status loaded = tombstones.load(); !loaded) return loaded;
+  if (const Status loaded = fence.load(); !loaded) return loaded;
+  if (*loss != PastLoss::none && !canary(Canary::actor_outlives_power_loss)) actors.retire_all();
+  return hints.load(now, identity.progress().run, *loss == PastLoss::none);
+}
+
+Status NodeCore::start(Now now, const StartEvidence& evidence, Outbox& out) {
+  Parts& p = *parts_;
+  if (const Status taken = p.take_up_past(evidence, now); !taken) return taken;
+  p.handoff.arm(now, out);
+  for (const auto& machine : p.machines) {
+    if (const Status started = machine->start(now, out); !started) return started;
+  }
+  return {};
+}
+
+void NodeCore::begin_stop() { parts_->admission.close(); }
+
+bool NodeCore::is_settled() const {
+  return std::all_of(parts_->machines.begin(), parts_->machines.end(),
+                     [](const auto& machine) { return machine->is_settled(); });
+}
+
+void NodeCore::stop(Now now, Outbox& out) {
+  for (const auto& machine : parts_->machines) machine->stop(now, out);
+  parts_->identity.stop();
+}
+
+Status NodeCore::adopt_layout(Now now, const Layout& layout, Outbox& out) {
+  const bool had_layout = parts_->view.has_layout();
+  if (const Status adopted = parts_->layouts.adopt(layout); !adopted) return adopted;
+  if (had_layout) parts_->add_contacts(layout.members);
+  parts_->follow(now, out);
+  return {};
+}
+
+Status NodeCore::form_cluster(Now now, FirstCluster first, Outbox& out) {
+  ClusterFormation& formation = parts_->formation;
+  const std::vector<Member> members = first.members;
+  const Status begun = formation.begin(std::move(first));
+  if (!begun) return begun;
+  if (parts_->view.has_layout()) parts_->add_contacts(members);
+  const auto formed = formation.take_layout();
+  if (!formed) return {};
+  return *formed ? adopt_layout(now, **formed, out) : fail(formed->error());
+}
+
+void NodeCore::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
+  for (const auto& machine : parts_->machines) {
+    machine->handle_peer_up(now, hello, out);
+    parts_->follow(now, out);
+  }
+}
+
+void NodeCore::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
+  for (const auto& machine : parts_->machines) machine->handle_peer_down(now, peer, out);
+  parts_->follow(now, out);
+}
+
+void NodeCore::handle_refusal(Now now, const Refusal& refusal, Outbox& out) {
+  for (const auto& machine : parts_->machines) machine->handle_refusal(now, refusal, out);
+  parts_->follow(now, out);
+}
+
+ReadPrefetcher& NodeCore::prefetcher() { return parts_->prefetcher; }
+
+void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  Parts& p = *parts_;
+  if (p.identity.failure()) return;
+  p.gossip.note_heard(now, from);
+  const bool is_request = std::holds_alternative<GetRequest>(message.body) ||
+                          std::holds_alternative<WriteRequest>(message.body);
+  if (is_request || is_part_of_request(message.body)) p.foreground.note_request(now.steady);
+  if (auto* multi_get = std::get_if<MultiGet>(&message.body)) {
+    p.handle_multi_get(now, from, std::move(*multi_get), out);
+    return p.follow_request(now, out);
+  }
+  if (const auto* request = std::get_if<StatusRequest>(&message.body)) {
+    return p.answer_status(now, {from, message.id}, *request, out);
+  }
+  if (is_request) {
+    if (p.admission.is_repeated(from, message.id)) return;
+    p.handle_request(now, from, std::move(message), out);
+    return p.follow_request(now, out);
+  }
+  p.receive(now, from, std::move(message), out);
+}
+
+void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusRequest& request,
+                                    Outbox& out) {
+  StatusReply reply = status(now);
+  if (!request.key.empty() && view.has_layout()) {
+    reply.holding = reaper.holding_of(now, {request.bucket, request.key}, keys_in_flight());
+  } else if (!request.bucket.empty()) {
+    const auto has_any = has_objects_of(store, request.bucket);
+    reply.holding.copy = !has_any   ? CopyState::damaged
+                         : *has_any ? CopyState::value
+                                    : CopyState::none;
+  }
+  out.answer(from, std::move(reply));
+}
+
+void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, Outbox& out) {
+  const bool is_request = by_request[message.body.index()] != nullptr;
+  if (!is_request) return;
+  if (!may_send(from, message.body)) {
+    return out.send(from, message.id,
+                    ReplicaError{{ErrorCode::auth, "only members may send replica requests"}});
+  }
+  const LayoutStamp& stamp = *stamp_of(message.body);
+  const bool is_early = view.has_layout() && stamp.version > view.version();
+  if (is_early && early.keep(from, message)) return gossip.ask_for_layout(now, from, out);
+  // A relay asks for another node, which has given this id out.
+  const auto* relayed = std::get_if<RelayedPut>(&message.body);
+  const NodeId& asker = relayed != nullptr ? relayed->coordinator : from;
+  out.send(asker, message.id, ReplicaError{view.check(stamp).error()});
+}
+
+void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  const LayoutStamp* stamp = stamp_of(message.body);
+  if (!may_send(from, message.body) || (stamp != nullptr && !view.check(*stamp))) {
+    return turn_away(now, from, message, out);
+  }
+  Machine* machine = machine_for(message);
+  if (machine == nullptr) return;
+  const bool may_tell_of_this_node = std::holds_alternative<GossipDelta>(message.body);
+  machine->handle_message(now, from, std::move(message), out);
+  if (may_tell_of_this_node) follow_own_state(from);
+  const bool serves_requests =
+      machine == &replica || machine == &writes || machine == &gets || machine == &multi_gets;
+  serves_requests ? follow_request(now, out) : follow(now, out);
+}
+
+void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet request, Outbox& out) {
+  std::erase_if(request.gets,
+                [&](const SingleGet& get) { return admission.is_repeated(from, get.id); });
+  InFlight so_far = in_flight();
+  so_far.at = now.steady;
+  if (admission.admit(request, so_far)) {
+    return admission.note_admitted(multi_gets.take_on(now, from, std::move(request), out));
+  }
+  for (SingleGet& get : request.gets) {
+    handle_request(now, from, alone(request, std::move(get)), out);
+  }
+}
+
+void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  const auto* write = std::get_if<WriteRequest>(&message.body);
+  if (write != nullptr && is_expired(*write, now)) {
+    return out.answer({from, message.id}, ClockReading::of(now));
+  }
+  InFlight so_far = in_flight();
+  so_far.at = now.steady;
+  auto admitted = admission.admit(from, message, so_far, out);
+  if (!admitted) return;
+  const bool is_ours = admitted->verdict == Verdict::coordinate;
+  Machine& machine = is_ours ? *by_request[message.body.index()] : forwarder;
+  machine.handle_request(now, {from, message, admitted->route}, out);
+}
+
+void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
+  const auto machine = parts_->by_timer.find(timer.kind);
+  DYNAKV_CHECK(machine != parts_->by_timer.end());
+  machine->second->handle_timer(now, timer, out);
+  parts_->follow(now, out);
+}
+
+void NodeCore::end_step() {
+  parts_->actors.end_step();
+  parts_->identity.end_step(parts_->store.has_pending());
+}
+
+std::vector<Member> NodeCore::peers() const { return contacts_of(parts_->known()); }
+
+std::uint64_t NodeCore::peers_revision() const { return parts_->gossip.peers_revision(); }
+
+std::vector<PeerStatus> NodeCore::peer_statuses(Now now) const {
+  return parts_->peer_statuses(now);
+}
+
+std::vector<PeerStatus> NodeCore::Parts::peer_statuses(Now now) const {
+  std::vector<PeerStatus> statuses = gossip.statuses(now.steady);
+  for (PeerStatus& status : statuses) {
+    const auto ago = anti_entropy.equal_ago(now, status.node);
+    status.was_equal = ago.has_value();
+    status.equal_ago = ago.value_or(Duration{});
+  }
+  return statuses;
+}
+
+std::map<NodeId, PeerState> NodeCore::states_of_doubted(Now now,
+                                                        const std::set<NodeId>& also) const {
+  return parts_->gossip.states_of_doubted(now.steady, also);
+}
+
+const Membership& NodeCore::membership() const { return parts_->membership; }
+
+bool NodeCore::is_suspect(const NodeId& node) const { return parts_->view.is_suspect(node); }
+
+Status NodeCore::check_hello(const Hello& hello) const { return parts_->greeter().check(hello); }
+
+Hello NodeCore::hello_for(const NodeId& peer) const { return parts_->greeter().hello_for(peer); }
+
+bool NodeCore::may_stay(const Hello& hello) const { return parts_->greeter().may_stay(hello); }
+
+bool NodeCore::believes(const NodeId& peer) const { return parts_->greeter().believes(peer); }
+
+Refusal NodeCore::refusal_for(const Hello& hello, Error error) const {
+  return parts_->greeter().refusal_for(hello, std::move(error));
+}
+
+const NodeId& NodeCore::id() const { return parts_->identity.id(); }
+
+const std::string& NodeCore::name() const { return parts_->options.name; }
+
+std::uint64_t NodeCore::incarnation() const { return parts_->identity.incarnation(); }
+
+Progress NodeCore::progress() const { return parts_->identity.progress(); }
+
+const Layout* NodeCore::layout() const {
+  return parts_->view.has_layout() ? &parts_->view.layout() : nullptr;
+}
+
+std::map<NodeId, std::uint32_t> NodeCore::slots_owned() const {
+  std::map<NodeId, std::uint32_t> owned;
+  if (!parts_->view.has_layout()) return owned;
+  const Ring& ring = parts_->view.ring();
+  const auto counts = ring.slots_owned(parts_->view.layout().defaults().n);
+  for (std::size_t i = 0; i < counts.size(); ++i) {
+    owned[ring.node(static_cast<std::uint16_t>(i))] = counts[i];
+  }
+  return owned;
+}
+
+std::vector<NodeId> NodeCore::owners_of(const KeyRef& key) const {
+  const ClusterView& view = parts_->view;
+  if (!view.has_layout()) return {};
+  return view.owners(key.slot(), view.layout().properties_of(key.bucket).n);
+}
+
+bool NodeCore::is_ready() const {
+  return parts_->view.has_layout() && parts_->identity.may_make_events();
+}
+
+bool NodeCore::is_recovering() const { return parts_->identity.is_amnesic(); }
+
+bool NodeCore::is_busy(Now now) const { return parts_->foreground.is_busy(now.steady); }
+
+bool NodeCore::lacks_what_is_read() const { return parts_->recovery.unreadable_slots().any(); }
+
+const std::optional<Error>& NodeCore::failure() const { return parts_->identity.failure(); }
+
+bool NodeCore::is_outdated() const { return parts_->identity.is_outdated(); }
+
+void NodeCore::note_waiting_bytes(std::size_t bytes) { parts_->waiting_bytes = bytes; }
+
+std::size_t NodeCore::in_flight_bytes() const { return parts_->in_flight().bytes; }
+
+InFlight NodeCore::Parts::in_flight() const {
+  InFlight sum{0, waiting_bytes};
+  for (const Machine* machine : with_requests) {
+    const MachineLoad load = machine->in_flight();
+    sum.requests += load.requests;
+    sum.bytes += load.bytes;
+  }
+  return sum;
+}
+
+KeySet NodeCore::Parts::keys_in_flight() const {
+  KeySet keys;
+  for (const auto& machine : machines) machine->add_keys_in_flight(keys);
+  return keys;
+}
+
+Counters NodeCore::Parts::counters() const {
+  const InFlight all = in_flight();
+  Counters counters{{"in_flight", all.requests},
+                    {"in_flight_bytes", all.bytes},
+                    {"object_bytes", store.object_bytes()}};
+  for (const auto& machine : machines) machine->add_to(counters);
+  return counters;
+}
+
+std::map<std::string, std::uint64_t> NodeCore::counters() const { return parts_->counters(); }
+
+StatusReply NodeCore::Parts::status(Now now) const {
+  StatusReply reply;
+  reply.node = identity.id();
+  reply.name = options.name;
+  reply.layout = view.version();
+  reply.incarnation = identity.incarnation();
+  reply.ready = view.has_layout() && identity.may_make_events();
+  reply.peers = peer_statuses(now);
+  reply.incomplete_slots = bits_of(recovery.unreadable_slots());
+  for (const auto& [name, value] : counters()) reply.counters.emplace_back(name, value);
+  return reply;
+}
+
+}  // namespace dynakv

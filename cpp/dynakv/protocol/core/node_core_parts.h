@@ -1,0 +1,279 @@
+// What a NodeCore is made of: the state that machines share, the machines, and the one list in
+// which they are registered. Only its own source includes this.
+#pragma once
+
+#include <array>
+#include <map>
+#include <memory>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "dynakv/domain/membership/membership.h"
+#include "dynakv/protocol/core/node_core.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/identity/past_check.h"
+#include "dynakv/protocol/identity/rollback_detector.h"
+#include "dynakv/protocol/machine/early_messages.h"
+#include "dynakv/protocol/machine/foreground.h"
+#include "dynakv/protocol/machine/leftovers.h"
+#include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/membership/cluster_formation.h"
+#include "dynakv/protocol/membership/contacts.h"
+#include "dynakv/protocol/membership/gossip.h"
+#include "dynakv/protocol/membership/layout_election.h"
+#include "dynakv/protocol/membership/layout_keeper.h"
+#include "dynakv/protocol/membership/node_greeter.h"
+#include "dynakv/protocol/membership/rejoin.h"
+#include "dynakv/protocol/repair/anti_entropy.h"
+#include "dynakv/protocol/repair/handover.h"
+#include "dynakv/protocol/repair/hinted_handoff.h"
+#include "dynakv/protocol/repair/reaper.h"
+#include "dynakv/protocol/repair/recovery.h"
+#include "dynakv/protocol/repair/recovery_source.h"
+#include "dynakv/protocol/requests/admission.h"
+#include "dynakv/protocol/requests/forwarder.h"
+#include "dynakv/protocol/requests/get_coordinator.h"
+#include "dynakv/protocol/requests/multi_get_coordinator.h"
+#include "dynakv/protocol/requests/replica.h"
+#include "dynakv/protocol/requests/scan_coordinator.h"
+#include "dynakv/protocol/requests/write_coordinator.h"
+#include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/storage/actor_table.h"
+#include "dynakv/protocol/storage/hint_table.h"
+#include "dynakv/protocol/storage/object_table.h"
+#include "dynakv/protocol/storage/reap_fence.h"
+#include "dynakv/protocol/storage/tombstone_slots.h"
+
+namespace dynakv {
+
+struct NodeCore::Parts {
+  Parts(NodeCoreOptions node_options, DurableStore& durable_store, Random node_random)
+      : options(std::move(node_options)), store(durable_store), random(node_random) {
+    for (const auto& machine : machines) route_to(*machine);
+  }
+
+  template <typename M, typename... Arguments>
+  M& add(Arguments&&... arguments) {
+    auto machine = std::make_unique<M>(std::forward<Arguments>(arguments)...);
+    M& added = *machine;
+    machines.push_back(std::move(machine));
+    return added;
+  }
+  /// Notes which inputs go to the machine. REQUIRES: they go to no other.
+  void route_to(Machine& machine);
+  /// The machine that a message is for; null when nobody waits for it.
+  Machine* machine_for(const Message& message) const;
+  /// Gives another node's message to the machine that it concerns.
+  void receive(Now now, const NodeId& from, Message&& message, Outbox& out);
+  /// Goes on under a layout that was adopted.
+  void follow_layout(Now now, const LayoutNews& news, Outbox& out);
+  /// A client's request: admits it, and gives it to the machine that coordinates or forwards it.
+  void handle_request(Now now, const NodeId& from, Message&& message, Outbox& out);
+  /// Gets that came together: those that are not so usual are read one by one.
+  void handle_multi_get(Now now, const NodeId& from, MultiGet request, Outbox& out);
+  /// The table of messages says who may send what; only the layout knows members (B49).
+  bool may_send(const NodeId& from, const Body& body) const;
+  /// No machine sees a message that its sender may not send, or sent under other layouts. A request
+  /// is refused (auth, stale_layout), or waits for the newer layout.
+  [[gnu::cold]] void turn_away(Now now, const NodeId& from, Message& message, Outbox& out);
+  [[gnu::cold]] void answer_status(Now now, const Origin& from, const StatusRequest& request,
+                                   Outbox& out);
+  /// Brings what one machine has decided to those whom it concerns. Called after each of them.
+  void follow(Now now, Outbox& out);
+  /// The part of it that a get or a write can lead to: they decide nothing about the cluster.
+  void follow_request(Now now, Outbox& out);
+  /// Gets that came together, and cannot be answered so, begin one by one.
+  [[gnu::noinline]] void begin_left_alone(Now now, Outbox& out);
+  /// What gossip heard of this very node, from a peer.
+  void follow_own_state(const NodeId& from);
+  /// Where the members are said to be now, tried while nobody is connected: all may have moved
+  /// since the layout was made.
+  void add_contacts(const std::vector<Member>& members);
+  Status take_up_past(const StartEvidence& evidence, Now now);
+  KnownPeers known() const { return {options, identity, view, membership, formation, fence}; }
+  NodeGreeter greeter() const { return NodeGreeter(known()); }
+  InFlight in_flight() const;
+  KeySet keys_in_flight() const;
+  Counters counters() const;
+  std::vector<PeerStatus> peer_statuses(Now now) const;
+  StatusReply status(Now now) const;
+
+  /// See NodeCore::note_waiting_bytes().
+  std::size_t waiting_bytes = 0;
+
+  // What machines share.
+  NodeCoreOptions options;
+  DurableStore& store;
+  Random random;
+  Identity identity{store};
+  ActorTable actors{store, random.stream("actors")};
+  ClusterView view{options.zone};
+  MerkleTrees trees{store, view};
+  TombstoneSlots tombstones{store, options.protocol.reaping};
+  ReapFence fence{store, view};
+  ObjectTable objects{{
+      .store = store,
+      .actors = actors,
+      .incomplete = identity.incomplete(),
+      .trees = trees,
+      .tombstones = tombstones,
+      .options = options.protocol.objects,
+  }};
+  HintTable hints{store, random.stream("hint actors"), options.protocol.hints};
+  ScanReplica scan_replica{identity, store, objects, options.protocol.scans};
+  Membership membership;
+  Leftovers leftovers;
+  Foreground foreground;
+  EarlyMessages early;
+
+  // Every machine, one line each, in the order in which they hear what concerns all: first what
+  // this node is, then who is there, then what is done with that.
+  std::vector<std::unique_ptr<Machine>> machines;
+  ClusterFormation& formation = add<ClusterFormation>(options.name, identity, view);
+  RollbackDetector& rollbacks = add<RollbackDetector>(identity, EventSources{actors, hints}, view);
+  LayoutKeeper& layouts = add<LayoutKeeper>(LayoutKeeper::Needs{
+      .options = options,
+      .identity = identity,
+      .store = store,
+      .view = view,
+      .membership = membership,
+  });
+  LayoutElection& election = add<LayoutElection>(LayoutElection::Needs{
+      .identity = identity,
+      .view = view,
+      .membership = membership,
+      .store = store,
+      .options = options.protocol.elections,
+  });
+  Gossip& gossip = add<Gossip>(
+      Gossip::Needs{
+          .options = options,
+          .identity = identity,
+          .store = store,
+          .view = view,
+          .membership = membership,
+          .leftovers = leftovers,
+      },
+      random.stream("gossip"));
+  PastCheck& past =
+      add<PastCheck>(identity, EventSources{actors, hints}, view, options.protocol.past_check);
+  Rejoin& rejoin = add<Rejoin>(options, identity, view, formation);
+  Admission& admission = add<Admission>(identity, view, store, options.protocol.admission);
+  GetCoordinator& gets = add<GetCoordinator>(GetCoordinator::Needs{
+      .identity = identity,
+      .peers = view,
+      .objects = objects,
+      .hints = hints,
+      .fence = fence,
+      .options = options.protocol.coordinators,
+  });
+  MultiGetCoordinator& multi_gets = add<MultiGetCoordinator>(MultiGetCoordinator::Needs{
+      .identity = identity,
+      .view = view,
+      .objects = objects,
+      .fence = fence,
+      .options = options.protocol.coordinators,
+  });
+  WriteCoordinator& writes = add<WriteCoordinator>(WriteCoordinator::Needs{
+      .identity = identity,
+      .peers = view,
+      .objects = objects,
+      .actors = actors,
+      .hints = hints,
+      .fence = fence,
+      .options = options.protocol.coordinators,
+  });
+  Forwarder& forwarder = add<Forwarder>(identity, view);
+  ScanCoordinator& scans = add<ScanCoordinator>(ScanCoordinator::Needs{
+      .identity = identity,
+      .view = view,
+      .admission = admission,
+      .replica = scan_replica,
+      .options = options.protocol.scans,
+  });
+  Replica& replica = add<Replica>(Replica::Needs{
+      .identity = identity,
+      .view = view,
+      .objects = objects,
+      .hints = hints,
+      .fence = fence,
+  });
+  HintedHandoff& handoff = add<HintedHandoff>(HintedHandoff::Needs{
+      .identity = identity,
+      .view = view,
+      .hints = hints,
+      .objects = objects,
+      .fence = fence,
+      .options = options.protocol.hints,
+  });
+  RecoverySource& recovery_source = add<RecoverySource>(RecoverySource::Needs{
+      .identity = identity,
+      .view = view,
+      .store = store,
+      .objects = objects,
+      .trees = trees,
+      .fence = fence,
+      .foreground = foreground,
+      .options = options.protocol.recovery,
+  });
+  Recovery& recovery = add<Recovery>(Recovery::Needs{
+      .identity = identity,
+      .view = view,
+      .objects = objects,
+      .trees = trees,
+      .fence = fence,
+      .foreground = foreground,
+      .options = options.protocol.recovery,
+  });
+  AntiEntropy& anti_entropy = add<AntiEntropy>(AntiEntropy::Needs{
+      .identity = identity,
+      .view = view,
+      .trees = trees,
+      .objects = objects,
+      .fence = fence,
+      .foreground = foreground,
+      .options = options.protocol.anti_entropy,
+  });
+  Handover& handover = add<Handover>(Handover::Needs{
+      .identity = identity,
+      .view = view,
+      .store = store,
+      .trees = trees,
+      .objects = objects,
+      .hints = hints,
+      .actors = actors,
+      .fence = fence,
+      .leftovers = leftovers,
+      .foreground = foreground,
+      .options = options.protocol.handover,
+  });
+  Reaper& reaper = add<Reaper>(Reaper::Needs{
+      .identity = identity,
+      .view = view,
+      .store = store,
+      .objects = objects,
+      .hints = hints,
+      .slots = tombstones,
+      .fence = fence,
+      .leftovers = leftovers,
+      .accepts_backup = options.accept_backup,
+      .options = options.protocol.reaping,
+  });
+
+  ReadPrefetcher prefetcher{{
+      .view = view,
+      .actors = actors,
+      .trees = trees,
+      .objects = objects,
+      .recovery = recovery_source,
+      .scans = scan_replica,
+  }};
+
+  std::vector<const Machine*> with_requests;
+  std::map<TimerKind, Machine*> by_timer;
+  std::array<Machine*, 256> by_waiter{};
+  std::array<Machine*, std::variant_size_v<AnyMessage>> by_request{};
+};
+
+}  // namespace dynakv

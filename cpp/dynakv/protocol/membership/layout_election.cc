@@ -1,0 +1,440 @@
+#include "dynakv/protocol/membership/layout_election.h"
+
+#include <algorithm>
+
+#include "dynakv/base/byte_io.h"
+#include "dynakv/domain/layout/dead_members.h"
+#include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/request_error.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+namespace {
+
+constexpr TimerId kElectionTimer{TimerKind::layout_election, 0};
+/// Members beyond these share their turns, and later refusals wait no longer.
+constexpr std::ptrdiff_t kTurnsMax = 16;
+constexpr int kDoublingsMax = 4;
+/// A link of 250 kbit/s.
+constexpr Duration kSlowestByte = microseconds(32);
+
+void write_ballot(const Ballot& ballot, ByteWriter& out) {
+  out.fixed(static_cast<std::uint8_t>(ballot.is_unanimous ? 1 : 0));
+  out.fixed(ballot.round);
+  out.fixed(ballot.proposer.high);
+  out.fixed(ballot.proposer.low);
+}
+
+Ballot read_ballot(ByteReader& in) {
+  Ballot ballot;
+  ballot.is_unanimous = in.fixed<std::uint8_t>() != 0;
+  ballot.round = in.fixed<std::uint64_t>();
+  ballot.proposer.high = in.fixed<std::uint64_t>();
+  ballot.proposer.low = in.fixed<std::uint64_t>();
+  return ballot;
+}
+
+/// The step removes an idle member that is up while fewer than N owners are. It is the only node
+/// that could replace one that is declared dead, so it stays until the owners are back.
+bool removes_needed_spare(const ClusterView& view, const NodeId& self, const Layout& next) {
+  const Layout& layout = view.layout();
+  const auto is_up = [&](const NodeId& id) { return id == self || view.is_usable(id); };
+  const auto staying_up =
+      std::ranges::count_if(next.members, [&](const Member& member) { return is_up(member.id); });
+  return staying_up < layout.copies_max() &&
+         std::ranges::any_of(missing_members(layout, next), is_up);
+}
+
+}  // namespace
+
+MachineInputs LayoutElection::inputs() const {
+  return {.timers = {TimerKind::layout_election},
+          .waiter = Waiter::layout_election,
+          .requests = {kKindOf<LayoutChange>, kKindOf<LayoutProposal>}};
+}
+
+void LayoutElection::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  dispatch(*this, now, {from, message}, out);
+}
+
+void LayoutElection::add_to(Counters& counters) const {
+  counters["layouts_chosen"] += chosen_count_;
+  counters["layouts_proposed"] += proposed_count_;
+}
+
+Status LayoutElection::load() {
+  const auto record = store_.get(Space::node_state, kElectionKey);
+  if (!record) return fail(record.error());
+  if (!record->has_value()) return {};
+  ByteReader in(**record);
+  said_.base.high = in.fixed<std::uint64_t>();
+  said_.base.low = in.fixed<std::uint64_t>();
+  said_.promised = read_ballot(in);
+  said_.agreed = read_ballot(in);
+  said_.layout = Bytes(in.string());
+  if (in.finished()) return {};
+  return fail(ErrorCode::corruption, "the record of the node's votes is malformed");
+}
+
+void LayoutElection::save() {
+  Bytes record;
+  ByteWriter out(record);
+  out.fixed(said_.base.high);
+  out.fixed(said_.base.low);
+  write_ballot(said_.promised, out);
+  write_ballot(said_.agreed, out);
+  out.string(said_.layout);
+  store_.put(Space::node_state, kElectionKey, record);
+}
+
+Status LayoutElection::start(Now now, Outbox& out) {
+  renewal_pause_ = options_.renewal_pause;
+  agreed_at_ = now.steady;
+  agreement_patience_ = options_.agreement_patience;
+  if (const Status loaded = load(); !loaded) return loaded;
+  arm(now, out);
+  return {};
+}
+
+Bytes LayoutElection::agreed_layout() const {
+  return encode_layout(decode_next(view_.layout(), said_.layout).value());
+}
+
+void LayoutElection::handle_new_layout(Now now, const LayoutNews&, Outbox& out) {
+  heard_ = {};
+  if (proposal_) {
+    if (proposal_->wish.client) waiting_.push_back(*proposal_->wish.client);
+    proposal_.reset();
+  }
+  out.cancel_timer(kElectionTimer);
+  renewal_pause_ = options_.renewal_pause;
+  agreement_patience_ = options_.agreement_patience;
+  arm(now, out);
+}
+
+bool LayoutElection::is_sure() const {
+  const Member* self = view_.layout().find(identity_.id());
+  return self != nullptr && self->life >= identity_.votes_since();
+}
+
+Status LayoutElection::check_wish(const Layout& next) const {
+  for (const Member& member : next.members) {
+    if (!has_left(member.id)) continue;
+    return fail(ErrorCode::invalid_argument,
+                "'" + printable(member.name) +
+                    "' has left the cluster; start it with an empty directory, and it can join");
+  }
+  for (const NodeId& dead : missing_members(view_.layout(), next)) {
+    if (dead != identity_.id() && !view_.is_usable(dead)) continue;
+    return fail(ErrorCode::invalid_argument,
+                "'" + printable(view_.layout().find(dead)->name) +
+                    "' is not dead, it answers; let it leave, and it hands over what it has");
+  }
+  return check_next(view_.layout(), next, &view_.ring());
+}
+
+bool LayoutElection::has_left(const NodeId& id) const {
+  const MemberState* state = membership_.find(id);
+  return state != nullptr && state->has_left();
+}
+
+bool LayoutElection::is_on_the_way() const {
+  const Layout& layout = view_.layout();
+  return layout.move.stage != MoveStage::settled || !idle_members(layout).empty() ||
+         std::any_of(layout.members.begin(), layout.members.end(),
+                     [this](const Member& member) { return has_left(member.id); });
+}
+
+void LayoutElection::arm(Now now, Outbox& out) {
+  votes_since_ = identity_.votes_since();
+  left_count_ = membership_.left_count();
+  if (proposal_ || !view_.has_member(identity_.id())) return;
+  if (!is_sure()) {
+    out.set_timer(kElectionTimer, now.steady + renewal_pause_);
+  } else if (is_on_the_way()) {
+    out.set_timer(kElectionTimer, now.steady + options_.step_pause);
+  } else if (has_open_agreement()) {
+    out.set_timer(kElectionTimer, std::max(next_turn(), now.steady));
+  }
+}
+
+std::optional<Layout> LayoutElection::own_wish() const {
+  const Layout& layout = view_.layout();
+  if (!is_sure()) {
+    if (!identity_.is_past_checked()) return std::nullopt;
+    sometimes(Sometimes::votes_forgotten);
+    return with_life(layout, identity_.id(), identity_.incarnation());
+  }
+  const auto first =
+      std::find_if(layout.members.begin(), layout.members.end(), [this](const Member& member) {
+        return member.id == identity_.id() || view_.is_usable(member.id);
+      });
+  if (first->id != identity_.id()) return std::nullopt;
+  auto step = due_step(layout, [this](const NodeId& id) {
+    const MemberState* state = membership_.find(id);
+    if (state == nullptr) return MemberProgress{};
+    return MemberProgress{state->layout, state->ready && !state->recovering, !state->has_leftovers,
+                          state->has_left()};
+  });
+  if (step && removes_needed_spare(view_, identity_.id(), *step)) return std::nullopt;
+  return step;
+}
+
+Instant LayoutElection::next_turn() const {
+  std::int64_t turn = 1;
+  for (const Member& member : view_.layout().members) {
+    if (member.id == identity_.id() || turn == kTurnsMax) break;
+    turn += view_.is_usable(member.id) ? 1 : 0;
+  }
+  return agreed_at_ + agreement_patience_ * turn;
+}
+
+void LayoutElection::propose_agreed(Now now, Outbox& out) {
+  const Layout& present = view_.layout();
+  // An operator has called these dead, but for those that leave alive.
+  std::vector<NodeId> dead = missing_members(present, decode_next(present, said_.layout).value());
+  const std::vector<NodeId> idle = idle_members(present);
+  std::erase_if(dead, [&](const NodeId& id) {
+    return std::find(idle.begin(), idle.end(), id) != idle.end();
+  });
+  const Instant deadline = now.steady + agreement_patience_;
+  agreement_patience_ = std::min(agreement_patience_ * 2, options_.agreement_patience_max);
+  propose(now, {said_.layout, deadline, std::nullopt, std::move(dead)}, out);
+}
+
+void LayoutElection::handle_timer(Now now, TimerId, Outbox& out) {
+  if (!proposal_) {
+    if (!view_.has_member(identity_.id())) return;
+    if (has_open_agreement() && now.steady >= next_turn()) return propose_agreed(now, out);
+    if (!is_sure()) renewal_pause_ = std::min(renewal_pause_ * 2, options_.renewal_pause_max);
+    const auto wish = own_wish();
+    if (!wish) return arm(now, out);
+    const Instant deadline = now.steady + options_.patience;
+    return propose(now, {encode_next(view_.layout(), *wish), deadline, std::nullopt, {}}, out);
+  }
+  if (now.steady >= proposal_->wish.deadline) return give_up(now, out);
+  if (proposal_->is_refused) return begin_ballot(now, proposal_->ballot.is_unanimous, out);
+  std::vector<NodeId> silent;
+  for (const Member& member : view_.layout().members) {
+    const bool is_asked = member.id != identity_.id() && !proposal_->answered.contains(member.id);
+    if (is_asked) silent.push_back(member.id);
+  }
+  out.send(silent, proposal_->asked, question());
+  wake_in(now, pause_for_answers(), out);
+}
+
+void LayoutElection::handle_message(Now now, const Origin& from, const LayoutChange& change,
+                                    Outbox& out) {
+  const auto refuse = [&](ErrorCode code, const char* reason) {
+    out.answer(from, refused(code, reason));
+  };
+  if (!view_.has_member(identity_.id())) {
+    return refuse(ErrorCode::not_ready, "only members change the layout; ask one of them");
+  }
+  const auto next = decode_layout(change.layout);
+  if (!next || next->cluster != view_.layout().cluster) {
+    return refuse(ErrorCode::invalid_argument, "this is no layout of the node's cluster");
+  }
+  if (next->parent != view_.digest()) {
+    if (to_number(next->version) <= to_number(view_.version()) + 1) return waiting_.push_back(from);
+    return refuse(ErrorCode::stale_layout, "this node has not heard of the present layout yet");
+  }
+  if (const Status valid = check_wish(*next); !valid) {
+    return out.answer(from, refused(valid.error()));
+  }
+  if (proposal_) {
+    return refuse(ErrorCode::overloaded, "this node proposes another layout; try again");
+  }
+  // The client is told before its own deadline.
+  const Duration patience = std::min(change.time_left * 9 / 10, options_.patience);
+  propose(now,
+          {encode_next(view_.layout(), *next), now.steady + patience, from,
+           missing_members(view_.layout(), *next)},
+          out);
+}
+
+void LayoutElection::propose(Now now, Wish wish, Outbox& out) {
+  ++proposed_count_;
+  proposal_ = Proposal{.wish = std::move(wish)};
+  begin_ballot(now, false, out);
+}
+
+void LayoutElection::begin_ballot(Now now, bool is_unanimous, Outbox& out) {
+  if (said_.base == view_.digest()) heard_ = std::max(heard_, said_.promised);
+  Proposal& proposal = *proposal_;
+  // The run is drawn by each start: a directory that went back to a backup repeats no ballot.
+  const NodeId proposer{identity_.directory().high, identity_.progress().run};
+  proposal.ballot = {is_unanimous || heard_.is_unanimous, heard_.round + 1, proposer};
+  proposal.known = has_open_agreement() ? said_.layout : Bytes();
+  proposal.known_digest = agreed();
+  proposal.layout.clear();
+  proposal.agreed = {};
+  proposal.has_promises = proposal.is_refused = false;
+  ask(now, out);
+}
+
+void LayoutElection::ask(Now now, Outbox& out) {
+  Proposal& proposal = *proposal_;
+  proposal.asked = ids_.next(identity_.progress());
+  proposal.answered.clear();
+  proposal.sure = 0;
+  std::vector<NodeId> others;
+  for (const Member& member : view_.layout().members) {
+    if (member.id != identity_.id()) others.push_back(member.id);
+  }
+  proposal.repeats = 0;
+  out.send(others, proposal.asked, question());
+  wake_in(now, pause_for_answers(), out);
+  // This node answers as the others do.
+  note_vote(now, identity_.id(), vote(question(), out), out);
+}
+
+void LayoutElection::wake_in(Now now, Duration pause, Outbox& out) const {
+  out.set_timer(kElectionTimer, std::min(now.steady + pause, proposal_->wish.deadline));
+}
+
+// A layout may be large, and a link slow: copies of it must not delay the first one.
+Duration LayoutElection::pause_for_answers() {
+  const int doublings = std::min(proposal_->repeats++, kDoublingsMax);
+  const auto bytes = static_cast<std::int64_t>(question().next.size());
+  return options_.retry_pause * (std::int64_t{1} << doublings) + kSlowestByte * bytes;
+}
+
+LayoutProposal LayoutElection::question() const {
+  return {view_.stamp(), view_.digest(), proposal_->ballot,
+          proposal_->has_promises ? proposal_->layout : Bytes{}, proposal_->known_digest};
+}
+
+void LayoutElection::handle_message(Now now, const Origin& from, const LayoutProposal& proposal,
+                                    Outbox& out) {
+  const Hash128 agreed_before = agreed_;
+  out.answer(from, vote(proposal, out));
+  // A proposer that ends each time, and comes back, must not keep the others from their turns.
+  if (agreed_ == agreed_before || !has_open_agreement()) return;
+  agreed_at_ = now.steady;
+  arm(now, out);
+}
+
+LayoutVote LayoutElection::vote(const LayoutProposal& proposal, Outbox& out) {
+  if (said_.base != view_.digest()) {
+    said_ = {.base = view_.digest()};
+    agreed_ = {};
+  }
+  LayoutVote vote;
+  vote.promised = said_.promised;
+  // Whose past is not checked yet may have forgotten what it said, and not know it.
+  const bool may_vote = proposal.base == view_.digest() && view_.has_member(identity_.id()) &&
+                        identity_.is_past_checked();
+  const bool is_late = proposal.ballot < said_.promised && !canary(Canary::promises_broken);
+  if (!may_vote || is_late) return vote;
+  if (!proposal.next.empty()) {
+    const auto next = decode_next(view_.layout(), proposal.next);
+    // Every member must come to the same verdict, or what one agreed to could block all others.
+    if (!next || !check_next(view_.layout(), *next, &view_.ring())) return vote;
+    agreed_ = digest_of(*next);
+    said_.agreed = proposal.ballot;
+    said_.layout = proposal.next;
+  }
+  said_.promised = proposal.ballot;
+  save();
+  out.sync();
+  vote.is_given = true;
+  vote.is_sure = is_sure() || canary(Canary::forgotten_votes_count);
+  vote.promised = said_.promised;
+  vote.agreed = said_.agreed;
+  vote.is_known = agreed_ != Hash128{} && agreed_ == proposal.known;
+  if (proposal.next.empty() && !vote.is_known) vote.layout = said_.layout;
+  vote.progress = identity_.promise_step();
+  return vote;
+}
+
+void LayoutElection::handle_message(Now now, const Origin& from, const LayoutVote& vote,
+                                    Outbox& out) {
+  if (proposal_ && proposal_->asked == from.request) note_vote(now, from.node, vote, out);
+}
+
+void LayoutElection::note_vote(Now now, const NodeId& from, const LayoutVote& vote, Outbox& out) {
+  Proposal& proposal = *proposal_;
+  heard_ = std::max(heard_, vote.promised);
+  if (!vote.is_given) {
+    // One that may not vote yet is asked again.
+    if (vote.promised <= proposal.ballot || proposal.is_refused) return;
+    sometimes(Sometimes::layout_proposals_collided);
+    proposal.is_refused = true;
+    ++proposal.refusals;
+    return wake_in(now, pause_after_refusal(), out);
+  }
+  if (!proposal.answered.insert(from).second) return;
+  if (from != identity_.id()) identity_.peers().note(from, vote.progress);
+  proposal.sure += vote.is_sure ? 1 : 0;
+  const Bytes& agreed = vote.is_known ? proposal.known : vote.layout;
+  const bool is_newest = proposal.layout.empty() || vote.agreed > proposal.agreed;
+  if (!proposal.has_promises && !agreed.empty() && is_newest &&
+      !canary(Canary::agreements_ignored)) {
+    sometimes(Sometimes::layout_taken_over);
+    proposal.layout = agreed;
+    proposal.agreed = vote.agreed;
+  }
+  if (!is_enough()) {
+    if (has_heard_all() && !proposal.ballot.is_unanimous) {
+      sometimes(Sometimes::layout_needs_all_members);
+      begin_ballot(now, true, out);
+    }
+    return;
+  }
+  if (proposal.has_promises) {
+    ++chosen_count_;
+    chosen_ = encode_layout(decode_next(view_.layout(), proposal.layout).value());
+    return;
+  }
+  proposal.has_promises = true;
+  if (proposal.layout.empty()) proposal.layout = proposal.wish.layout;
+  ask(now, out);
+}
+
+bool LayoutElection::is_enough() const {
+  if (proposal_->ballot.is_unanimous) return has_heard_all();
+  const auto members = static_cast<int>(view_.layout().members.size());
+  const int majority = canary(Canary::half_is_majority) ? members / 2 : members / 2 + 1;
+  return proposal_->sure >= majority;
+}
+
+bool LayoutElection::has_heard_all() const {
+  const std::vector<NodeId>& dead = proposal_->wish.dead;
+  const std::vector<Member>& members = view_.layout().members;
+  return std::all_of(members.begin(), members.end(), [&](const Member& member) {
+    return proposal_->answered.contains(member.id) || has_left(member.id) ||
+           std::find(dead.begin(), dead.end(), member.id) != dead.end();
+  });
+}
+
+void LayoutElection::give_up(Now now, Outbox& out) {
+  const int majority = static_cast<int>(view_.layout().members.size()) / 2 + 1;
+  if (proposal_->wish.client) {
+    ErrorReply error = refused(ErrorCode::quorum_timeout,
+                               "a majority of the members must agree to a new layout, and too few "
+                               "answered; it may still come");
+    error.in_doubt = true;
+    error.required = static_cast<std::uint16_t>(majority);
+    error.received = static_cast<std::uint16_t>(proposal_->answered.size());
+    out.answer(*proposal_->wish.client, std::move(error));
+  }
+  proposal_.reset();
+  agreed_at_ = now.steady;
+  arm(now, out);
+}
+
+// Each member waits for another time, so that they do not meet again.
+Duration LayoutElection::pause_after_refusal() const {
+  const auto& members = view_.layout().members;
+  const auto self = std::find_if(members.begin(), members.end(),
+                                 [&](const Member& member) { return member.id == identity_.id(); });
+  const std::int64_t turn = (self - members.begin()) % kTurnsMax;
+  const std::int64_t patience = std::int64_t{1} << std::min(proposal_->refusals, kDoublingsMax);
+  return options_.turn * (turn + 1) * patience;
+}
+
+}  // namespace dynakv

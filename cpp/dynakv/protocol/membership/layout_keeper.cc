@@ -1,0 +1,176 @@
+#include "dynakv/protocol/membership/layout_keeper.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "dynakv/domain/layout/layout_difference.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/membership/contacts.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+namespace {
+
+/// For a layout that both ends a move and removes dead members (dead_members.h): a place in the
+/// group of owners that was not read does not make a replica complete (rule 11).
+void note_newly_read_slots(const Ring& before, const ClusterView& view, Identity& identity) {
+  const auto self = before.index_of(identity.id());
+  if (!self) return;
+  for (const int n : view.layout().copy_counts()) {
+    for (std::size_t i = 0; i < kSlotCount; ++i) {
+      const auto slot = static_cast<Slot>(i);
+      const bool was_read = std::ranges::count(before.owners(slot, n), *self) != 0;
+      if (!was_read && view.ring().owns(identity.id(), slot, n)) identity.incomplete().add(slot);
+    }
+  }
+}
+
+}  // namespace
+
+Status LayoutKeeper::start(Now, Outbox&) {
+  auto stored = store_.get(Space::node_state, kLayoutKey);
+  if (!stored) return fail(stored.error());
+  if (!stored->has_value()) return {};
+  auto layout = decode_layout(**stored);
+  if (!layout) return fail(layout.error());
+  view_.adopt(std::move(*layout), options_.ring_source);
+  return {};
+}
+
+std::set<LayoutKeeper::Copies> LayoutKeeper::copies_in(const Layout& layout) const {
+  std::set<Copies> copies;
+  for (const auto& [name, bucket] : layout.buckets) {
+    const int now = layout.copies_of(name);
+    // Where no move has begun since, a bucket with another N is new, and has no keys yet.
+    const bool may_have_keys = view_.has_layout() && (layout.move.begun_from >= view_.version() ||
+                                                      view_.layout().is_resizing(name));
+    copies.insert({may_have_keys ? view_.layout().copies_of(name) : now, now});
+  }
+  return copies;
+}
+
+void LayoutKeeper::keep(Layout layout) {
+  store_.put(Space::node_state, kLayoutKey, encode_layout(layout));
+  const LayoutVersion begun_from = layout.move.begun_from;
+  const bool is_current = view_.has_layout() && view_.version() >= begun_from;
+  const std::shared_ptr<const Ring> before = is_current ? view_.shared_ring() : nullptr;
+  const std::set<Copies> copies = copies_in(layout);
+  const bool cuts_move_short = is_current && begun_from == view_.version() &&
+                               view_.layout().move.stage != MoveStage::settled &&
+                               layout.move.stage == MoveStage::settled;
+  if (view_.has_layout()) {
+    for (const Member& member : view_.layout().members) {
+      if (layout.find(member.id) == nullptr) left_.push_back(member.id);
+    }
+  }
+  const bool is_moved = view_.adopt(std::move(layout), options_.ring_source);
+  if (is_moved && to_number(begun_from) != 0) note_gained_slots(before.get(), copies);
+  if (cuts_move_short) note_newly_read_slots(*before, view_, identity_);
+  has_new_places_ = is_moved || has_new_places_;
+  has_new_copies_ =
+      has_new_copies_ || std::any_of(copies.begin(), copies.end(),
+                                     [](const Copies& each) { return each.before != each.now; });
+  is_adopted_ = true;
+}
+
+void LayoutKeeper::note_gained_slots(const Ring* before, const std::set<Copies>& copies) {
+  const Ring& ring = view_.ring();
+  const auto self = ring.index_of(identity_.id());
+  if (!self) return;
+  const auto self_before = before == nullptr ? std::nullopt : before->index_of(identity_.id());
+  for (std::size_t i = 0; i < kSlotCount; ++i) {
+    const auto slot = static_cast<Slot>(i);
+    const int place = ring.place_of(*self, slot);
+    const int place_before = self_before ? before->place_of(*self_before, slot) : kReplicasMax + 1;
+    const bool is_gained = std::any_of(copies.begin(), copies.end(), [&](const Copies& each) {
+      return place <= each.now && each.before < place_before;
+    });
+    if (is_gained && !canary(Canary::gained_slot_is_complete)) identity_.incomplete().add(slot);
+  }
+}
+
+std::optional<LayoutNews> LayoutKeeper::take_adopted() {
+  if (!std::exchange(is_adopted_, false)) return std::nullopt;
+  return LayoutNews{view_, std::exchange(has_new_places_, false),
+                    std::exchange(has_new_copies_, false), std::exchange(left_, {})};
+}
+
+Status LayoutKeeper::adopt(const Layout& layout) {
+  if (view_.has_layout()) {
+    // Its buckets may have changed since.
+    if (view_.layout().cluster == layout.cluster) return {};
+    const std::string differing = difference(view_.layout(), layout);
+    return fail(ErrorCode::invalid_argument,
+                "the node '" + options_.name + "' belongs to another cluster already" +
+                    (differing.empty() ? "" : ": " + differing) +
+                    "; start it as it was, or with an empty data directory");
+  }
+  const Member* self = layout.find(identity_.id());
+  if (self == nullptr || self->name != options_.name) {
+    return fail(ErrorCode::invalid_argument,
+                "the layout has no member '" + options_.name + "' with this node's id");
+  }
+  keep(layout);
+  return {};
+}
+
+bool LayoutKeeper::learn(BytesView encoded) {
+  auto layout = decode_layout(encoded);
+  if (!layout) return false;
+  const bool is_newer = view_.has_layout() ? layout->cluster == view_.layout().cluster &&
+                                                 layout->version > view_.version()
+                                           : true;
+  const Member* self = layout->find(identity_.id());
+  const Member* namesake = layout->find_by_name(options_.name);
+  // A name that has another id belongs to that; and nobody joins a cluster without being told to.
+  const bool is_clash = namesake != self;
+  const bool may_join = self != nullptr || view_.has_layout() || !options_.contact_points.empty();
+  if (!is_newer || is_clash || !may_join) return false;
+  ++learned_count_;
+  keep(std::move(*layout));
+  return true;
+}
+
+void LayoutKeeper::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  dispatch(*this, now, {from, message}, out);
+}
+
+void LayoutKeeper::handle_message(Now, const Origin& from, const LayoutRequest& request,
+                                  Outbox& out) {
+  tell(from, request, out);
+}
+
+void LayoutKeeper::tell(const Origin& who, const LayoutRequest& request, Outbox& out) const {
+  LayoutReply reply;
+  if (view_.has_layout()) {
+    reply.is_agreed = request.agreed == view_.digest();
+    reply.reap_epoch = view_.reap_epoch();
+  }
+  if (view_.has_layout() && !reply.is_agreed) {
+    Layout told = reachable_layout();
+    if (request.known >= view_.version()) {
+      told.assignment = {};
+      told.move = {};
+    }
+    reply.layout = encode_layout(told);
+  }
+  out.answer(who, std::move(reply));
+}
+
+Layout LayoutKeeper::reachable_layout() const {
+  Layout layout = view_.layout();
+  for (Member& member : layout.members) {
+    member.address = member.id == identity_.id() && !options_.address.empty()
+                         ? options_.address
+                         : address_of(membership_, member);
+  }
+  return layout;
+}
+
+void LayoutKeeper::add_to(Counters& counters) const {
+  counters["layouts_learned"] += learned_count_;
+}
+
+}  // namespace dynakv

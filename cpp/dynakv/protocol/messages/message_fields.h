@@ -1,0 +1,407 @@
+// The fields of each message in the order of the wire, with their bounds. One function serves every
+// archive that walks over a message: the codec in both directions (adapters/wire/wire_codec.h), and
+// the count of the memory that a message keeps.
+//
+// The last release must go on to understand this one. So a new field stands at the end of its
+// struct, behind has_version() with the next version of the protocol, and nothing else changes.
+//
+// Numbers are as wide as their types, byte strings and lists begin with a length
+// (adapters/wire/wire_archive.h).
+#pragma once
+
+#include <utility>
+
+#include "dynakv/domain/bucket/bucket.h"
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/messages/messages.h"
+
+namespace dynakv {
+
+/// A byte string with a bound on its length.
+template <typename String>
+struct Bounded {
+  String& bytes;
+  std::size_t size_max;
+};
+template <typename String>
+Bounded<String> bounded(String& bytes, std::size_t size_max) {
+  return {bytes, size_max};
+}
+
+/// Whether both sides have the fields that this version of the protocol added. Who walks over a
+/// message for another reason sees all of them.
+template <class Archive>
+bool has_version(const Archive& ar, std::uint8_t version) {
+  if constexpr (requires { ar.wire_version(); }) {
+    return ar.wire_version() >= version;
+  } else {
+    return true;
+  }
+}
+
+using WireCounter = std::pair<Bytes, std::uint64_t>;
+
+template <class Archive>
+void serialize(Archive& ar, NodeId& v) {
+  ar(v.high, v.low);
+}
+template <class Archive>
+void serialize(Archive& ar, Hash128& v) {
+  ar(v.high, v.low);
+}
+template <class Archive>
+void serialize(Archive& ar, Dot& v) {
+  ar(v.actor, v.counter);
+}
+template <class Archive>
+void serialize(Archive& ar, NodeError& v) {
+  ar(v.node, v.code);
+}
+template <class Archive>
+void serialize(Archive& ar, PeerStatus& v) {
+  ar(v.node, v.connected, bounded(v.name, kNameBytesMax), bounded(v.address, kAddressBytesMax),
+     v.state, v.incarnation, v.in_layout, bounded(v.zone, kNameBytesMax), v.capacity_percent,
+     v.recovering, v.was_equal, v.equal_ago, v.silent_for);
+}
+template <class Archive>
+void serialize(Archive& ar, WireCounter& v) {
+  ar(bounded(v.first, kNameBytesMax), v.second);
+}
+
+template <class Archive>
+void serialize(Archive& ar, StandIn& v) {
+  ar(v.node, v.owner);
+}
+template <class Archive>
+void serialize(Archive& ar, ExplainEvent& v) {
+  ar(v.at_us, v.kind, v.node, v.owner, v.copy);
+}
+template <class Archive>
+void serialize(Archive& ar, Explain& v) {
+  ar(v.layout, v.coordinator, v.owners, v.fallbacks, v.required, v.strict, v.begun_at.nanoseconds,
+     v.request, v.events);
+}
+template <class Archive>
+void serialize(Archive& ar, Progress& v) {
+  ar(v.incarnation, v.run, v.step);
+}
+template <class Archive>
+void serialize(Archive& ar, Hello& v) {
+  ar(v.role, v.sender, bounded(v.name, kNameBytesMax), bounded(v.address, kAddressBytesMax),
+     bounded(v.zone, kNameBytesMax), v.capacity_percent, v.cluster, v.layout, v.layout_digest,
+     v.progress, v.progress_seen, v.directory, v.reap_epoch, v.reap_sealed,
+     bounded(v.padding, kHelloPaddingBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, IdentityClaim& v) {
+  ar(v.by, v.cluster, v.node, v.directory, v.incarnation, v.member_count, v.is_free, v.has_left);
+}
+template <class Archive>
+void serialize(Archive& ar, Refusal& v) {
+  ar(v.error, v.claim);
+}
+template <class Archive>
+void serialize(Archive& ar, RequestHead& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.layout, v.time_left,
+     v.forwarded, v.mode, v.explain);
+}
+template <class Archive>
+void serialize(Archive& ar, GetRequest& v) {
+  ar(v.head, v.r, v.read_repair);
+  if (has_version(ar, 6)) ar(v.context_only);
+}
+template <class Archive>
+void serialize(Archive& ar, GetReply& v) {
+  ar(bounded(v.object, kMessageBytesMax), v.answered, v.fallbacks, v.all_answered, v.is_strict,
+     v.forgotten, v.explain);
+}
+template <class Archive>
+void serialize(Archive& ar, SingleGet& v) {
+  ar(v.id, bounded(v.key, kKeyBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, MultiGet& v) {
+  ar(v.terms, v.gets);
+}
+template <class Archive>
+void serialize(Archive& ar, SingleGetReply& v) {
+  ar(v.id, v.reply);
+}
+template <class Archive>
+void serialize(Archive& ar, MultiGetReply& v) {
+  ar(v.replies);
+}
+template <class Archive>
+void serialize(Archive& ar, ClockReading& v) {
+  ar(v.steady, v.wall.milliseconds);
+}
+template <class Archive>
+void serialize(Archive& ar, WriteRequest& v) {
+  ar(v.head, v.kind, v.precondition, v.w, v.context, v.context_scope,
+     bounded(v.value, kValueBytesHardMax), bounded(v.content_type, kContentTypeBytesMax), v.ttl,
+     v.write_id);
+  if (has_version(ar, 6)) ar(v.expires_at_ms, v.has_deadline);
+  if (has_version(ar, 6) && v.has_deadline) ar(v.deadline);
+}
+template <class Archive>
+void serialize(Archive& ar, WriteReply& v) {
+  ar(v.context, v.dot, v.acked, v.hinted, v.is_strict, v.has_siblings, v.explain);
+  if (has_version(ar, 6) && v.has_siblings) ar(v.sibling_count, v.sibling_count_max);
+}
+template <class Archive>
+void serialize(Archive& ar, ErrorReply& v) {
+  ar(v.error, v.in_doubt, v.required, v.received, v.acked, v.node_errors,
+     bounded(v.object, kMessageBytesMax), v.alive, v.explain);
+}
+template <class Archive>
+void serialize(Archive& ar, LayoutStamp& v) {
+  ar(v.version, v.reap_epoch);
+}
+template <class Archive>
+void serialize(Archive& ar, Envelope& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.layout);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaGet& v) {
+  ar(v.envelope, v.digest_only);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaGetReply& v) {
+  ar(v.digest, bounded(v.object, kMessageBytesMax), v.is_incomplete);
+  if (has_version(ar, 6)) ar(v.forgotten);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaPut& v) {
+  ar(v.envelope, bounded(v.object, kMessageBytesMax), v.actor, v.progress);
+}
+template <class Archive>
+void serialize(Archive& ar, RelayedPut& v) {
+  serialize(ar, static_cast<ReplicaPut&>(v));
+  ar(v.coordinator, v.others);
+}
+template <class Archive>
+void serialize(Archive& ar, HintPut& v) {
+  ar(v.envelope, v.owner, bounded(v.object, kMessageBytesMax), v.progress);
+}
+template <class Archive>
+void serialize(Archive& ar, HintGet& v) {
+  ar(v.envelope, v.owners);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaPutReply& v) {
+  ar(v.highest_counter, v.progress);
+}
+template <class Archive>
+void serialize(Archive& ar, ObjectCursor& v) {
+  ar(v.slot, bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax));
+}
+template <typename Archive>
+void serialize(Archive& ar, SlotRange& v) {
+  ar(v.first, v.end);
+}
+template <typename Archive>
+void serialize(Archive& ar, SlotDigest& v) {
+  ar(v.slot, v.digest);
+}
+
+template <class Archive>
+void serialize(Archive& ar, RecoveryRequest& v) {
+  ar(v.layout, v.from, v.slots, v.only_whole, v.known);
+}
+template <class Archive>
+void serialize(Archive& ar, RecoveryRecord& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax),
+     bounded(v.object, kMessageBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, ForgottenCell& v) {
+  ar(v.cell, v.context);
+}
+template <class Archive>
+void serialize(Archive& ar, RecoveryPage& v) {
+  ar(v.records, v.next, v.incomplete);
+  if (has_version(ar, 6)) ar(v.forgotten);
+}
+template <class Archive>
+void serialize(Archive& ar, TokenRange& v) {
+  ar(v.number);
+}
+template <class Archive>
+void serialize(Archive& ar, RangeParts& v) {
+  ar(v.range, v.bits, v.digests);
+}
+template <class Archive>
+void serialize(Archive& ar, TreeRequest& v) {
+  ar(v.layout, v.ranges);
+}
+template <class Archive>
+void serialize(Archive& ar, RangeDigest& v) {
+  ar(v.range, v.digest);
+}
+template <class Archive>
+void serialize(Archive& ar, TreeReply& v) {
+  ar(v.differing);
+}
+template <class Archive>
+void serialize(Archive& ar, ObjectMark& v) {
+  ar(v.key, v.state);
+}
+template <class Archive>
+void serialize(Archive& ar, LeafRequest& v) {
+  ar(v.layout, v.ranges, v.objects);
+}
+template <class Archive>
+void serialize(Archive& ar, LeafPage& v) {
+  ar(v.reap_epoch, v.records, v.wanted, v.unreadable, v.is_cut);
+}
+template <class Archive>
+void serialize(Archive& ar, RangeRequest& v) {
+  ar(v.range, v.other, v.bits, v.wants_objects);
+}
+template <class Archive>
+void serialize(Archive& ar, HeldObject& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.digest);
+}
+template <class Archive>
+void serialize(Archive& ar, RangeReply& v) {
+  ar(v.digests, v.objects, v.is_cut);
+}
+template <class Archive>
+void serialize(Archive& ar, ScanQuestion& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.prefix, kKeyBytesMax),
+     bounded(v.from, kPlaceBytesMax), v.count_max);
+}
+template <class Archive>
+void serialize(Archive& ar, ListedName& v) {
+  ar(bounded(v.name, kKeyBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, ScanRequest& v) {
+  ar(v.question, v.time_left);
+}
+template <class Archive>
+void serialize(Archive& ar, ScanReply& v) {
+  ar(v.names, bounded(v.next, kPlaceBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaScan& v) {
+  ar(v.layout, v.question, v.slot_end);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaScanPage& v) {
+  ar(v.names, bounded(v.next, kPlaceBytesMax), v.incomplete);
+}
+template <class Archive>
+void serialize(Archive& ar, AskedKey& v) {
+  ar(bounded(v.name, kKeyBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaMultiGet& v) {
+  ar(v.layout, bounded(v.bucket, kBucketNameBytesMax), v.keys);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaMultiGetReply& v) {
+  ar(v.digests);
+}
+template <class Archive>
+void serialize(Archive& ar, ReapItem& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.object, v.context,
+     v.lives_on);
+}
+template <class Archive>
+void serialize(Archive& ar, ReapRequest& v) {
+  ar(v.layout, v.round, v.stage, v.items);
+}
+template <class Archive>
+void serialize(Archive& ar, ReapReply& v) {
+  ar(v.epoch, v.is_agreed, v.blocked);
+}
+template <class Archive>
+void serialize(Archive& ar, SlotCopies& v) {
+  ar(v.slot, v.n, v.digest);
+}
+template <class Archive>
+void serialize(Archive& ar, HandoverRequest& v) {
+  ar(v.layout, v.copies);
+}
+template <class Archive>
+void serialize(Archive& ar, HandoverReply& v) {
+  ar(v.held);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaError& v) {
+  ar(v.error, v.reap_epoch);
+}
+template <class Archive>
+void serialize(Archive& ar, LayoutRequest& v) {
+  ar(v.known, v.agreed);
+}
+template <class Archive>
+void serialize(Archive& ar, LayoutReply& v) {
+  ar(bounded(v.layout, kMessageBytesMax), v.is_agreed, v.reap_epoch);
+}
+template <class Archive>
+void serialize(Archive& ar, Ballot& v) {
+  ar(v.is_unanimous, v.round, v.proposer);
+}
+template <class Archive>
+void serialize(Archive& ar, LayoutChange& v) {
+  ar(bounded(v.layout, kLayoutBytesMax), v.time_left);
+}
+template <class Archive>
+void serialize(Archive& ar, LayoutProposal& v) {
+  ar(v.layout, v.base, v.ballot, bounded(v.next, kLayoutBytesMax), v.known);
+}
+template <class Archive>
+void serialize(Archive& ar, LayoutVote& v) {
+  ar(v.is_given, v.is_sure, v.promised, v.agreed, bounded(v.layout, kLayoutBytesMax), v.is_known,
+     v.progress);
+}
+template <class Archive>
+void serialize(Archive& ar, StatusRequest& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, BackupRequest& v) {
+  ar(bounded(v.name, kBackupNameBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, BackupReply& v) {
+  ar(bounded(v.directory, kPathBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, KeyHolding& v) {
+  ar(v.copy, v.digest, v.hinted, v.is_in_flight);
+}
+template <class Archive>
+void serialize(Archive& ar, StatusReply& v) {
+  ar(v.node, bounded(v.name, kNameBytesMax), v.layout, v.incarnation, v.ready, v.peers, v.counters,
+     bounded(v.incomplete_slots, kSlotCount / 8), v.holding);
+}
+template <class Archive>
+void serialize(Archive& ar, MemberState& v) {
+  ar(v.at, bounded(v.name, kNameBytesMax), bounded(v.address, kAddressBytesMax),
+     bounded(v.zone, kNameBytesMax), v.capacity_percent, v.ready, v.disk_full, v.layout,
+     v.recovering, v.has_leftovers, v.directory);
+}
+template <class Archive>
+void serialize(Archive& ar, MembershipDelta& v) {
+  ar(v.states, v.heartbeats);
+}
+template <class Archive>
+void serialize(Archive& ar, GossipHead& v) {
+  ar(v.cluster, v.layout, v.layout_digest);
+  if (has_version(ar, 3)) ar(v.wall.milliseconds);
+}
+template <class Archive>
+void serialize(Archive& ar, GossipDigest& v) {
+  ar(v.head, v.members);
+}
+template <class Archive>
+void serialize(Archive& ar, GossipDelta& v) {
+  ar(v.head, v.delta, v.wanted);
+}
+
+}  // namespace dynakv

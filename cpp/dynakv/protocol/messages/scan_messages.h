@@ -1,0 +1,68 @@
+// The messages by which a client lists keys and buckets (ScanCoordinator).
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <vector>
+
+#include "dynakv/base/bytes.h"
+#include "dynakv/base/time.h"
+#include "dynakv/domain/bucket/bucket.h"
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/messages/envelope.h"
+#include "dynakv/protocol/messages/repair_messages.h"
+
+namespace dynakv {
+
+/// Of a record's key in the store, or of a place behind one.
+inline constexpr std::size_t kPlaceBytesMax = 2 + 1 + kBucketNameBytesMax + 8 + kKeyBytesMax + 1;
+
+/// What is to be listed. The order is that of the store's records (protocol/storage/store_keys.h):
+/// keys come by their tokens, and stay where they are when other nodes own them.
+struct ScanQuestion {
+  /// Whose keys. Empty: the names of the buckets that have any.
+  Bytes bucket;
+  /// Only names that begin with this.
+  Bytes prefix;
+  /// The place where the page begins; empty: at the first record.
+  Bytes from;
+  /// The most keys that one page may bring.
+  std::uint32_t count_max = 0;
+};
+
+/// A key, or the name of a bucket.
+struct ListedName {
+  Bytes name;
+
+  auto operator<=>(const ListedName&) const = default;
+};
+
+struct ScanRequest {
+  ScanQuestion question;
+  Duration time_left;
+};
+
+struct ScanReply {
+  /// Keys in order, each once. A bucket may come again with a later page.
+  std::vector<ListedName> names;
+  /// Where the next page begins; empty: nothing is left. A page without names need not be the last.
+  Bytes next;
+};
+
+/// Coordinator to an owner: what do you have of this, before the slot `slot_end`?
+struct ReplicaScan {
+  LayoutStamp layout;
+  ScanQuestion question;
+  std::uint16_t slot_end = 0;
+};
+
+struct ReplicaScanPage {
+  /// What shows a value. Keys are in order.
+  std::vector<ListedName> names;
+  /// Everything before this place was looked at.
+  Bytes next;
+  /// Of these slots, those in which the sender lacks something, so that its word does not count.
+  std::vector<SlotRange> incomplete;
+};
+
+}  // namespace dynakv

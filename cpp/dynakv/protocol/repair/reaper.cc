@@ -1,0 +1,416 @@
+#include "dynakv/protocol/repair/reaper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/protocol/storage/store_scan.h"
+
+namespace dynakv {
+namespace {
+
+constexpr TimerId kReapTimer{TimerKind::reaping, 0};
+constexpr TimerId kOwnAnswerTimer{TimerKind::reaping, 1};
+/// Records that one scan of the store returns.
+constexpr ScanLimit kReapScan{128, 1u << 20};
+constexpr std::size_t kReapAheadBytes = 1u << 20;
+/// By how far a new directory goes beyond the epochs that it hears of: its former life may have
+/// taken part in later rounds. More are never under way.
+constexpr std::uint64_t kNewLifeLeap = 1u << 20;
+/// The rest after a look at everything, for each object that was looked at. It follows the work and
+/// not its duration: rounds may wait for slow disks, or for a process that hung.
+constexpr Duration kRestPerObject = microseconds(40);
+/// There is no such rest when one of so many objects went.
+constexpr std::int64_t kWorthIt = 16;
+/// How often it waits for others' rounds before it begins one all the same: some lead one after the
+/// other, in vain.
+constexpr int kWaitsMax = 10;
+/// Members beyond these share their turns.
+constexpr std::ptrdiff_t kPlacesInTurn = 16;
+
+bool shows_nothing(Object object, Now now) {
+  object.expire(now.wall);
+  return object.live_count() == 0;
+}
+
+bool is_unreadable(const Result<Bytes>& encoded) {
+  if (!encoded) return encoded.error().code == ErrorCode::corruption;
+  return !encoded->empty() && !decode_object(*encoded);
+}
+
+}  // namespace
+
+MachineInputs Reaper::inputs() const {
+  return {
+      .timers = {TimerKind::reaping}, .waiter = Waiter::reaper, .requests = {kKindOf<ReapRequest>}};
+}
+
+void Reaper::add_to(Counters& counters) const {
+  counters["contexts_shortened"] += shortened_count_;
+  counters["tombstones"] += tombstone_count_;
+  counters["tombstones_reaped"] += reaped_count_;
+  counters["tombstones_blocked"] += blocked_count_;
+}
+
+void Reaper::arm(Now now, Outbox& out) {
+  if (is_armed_ || slots_.is_empty() || !options_.is_on || !view_.has_layout()) return;
+  pause_ = options_.pause;
+  arm_in(now, pause_, out);
+}
+
+void Reaper::arm_in(Now now, Duration pause, Outbox& out) {
+  is_armed_ = true;
+  out.set_timer(kReapTimer, now.steady + pause);
+}
+
+void Reaper::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
+  if (view_.has_layout() && !view_.has_member(hello.sender)) return;
+  if (identity_.is_new()) {
+    if (hello.reap_epoch > fence_.epoch()) fence_.follow(hello.reap_epoch + kNewLifeLeap);
+  } else if (hello.reap_sealed > fence_.epoch() && !accepts_backup_ &&
+             // Rounds go on without who is no member, and it holds nothing.
+             (!view_.has_layout() || view_.has_member(identity_.id())) &&
+             !canary(Canary::old_backup_is_used)) {
+    sometimes(Sometimes::backup_older_than_reaping);
+    return identity_.note_outdated();
+  }
+  fence_.follow(hello.reap_epoch);
+  // Tombstones may have waited for this member alone.
+  pause_ = options_.pause;
+  if (is_armed_ && !round_) arm_in(now, pause_, out);
+}
+
+void Reaper::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  dispatch(*this, now, {from, message}, out);
+}
+
+bool Reaper::can_lead() const {
+  const auto& members = view_.layout().members;
+  return is_in_order() && std::all_of(members.begin(), members.end(), [&](const Member& m) {
+           return m.id == identity_.id() || view_.is_usable(m.id);
+         });
+}
+
+void Reaper::handle_timer(Now now, TimerId timer, Outbox& out) {
+  if (timer == kOwnAnswerTimer) return answer_own(now, out);
+  is_armed_ = false;
+  if (round_) {
+    if (now.steady - round_->begun >= options_.patience) return end_round(now, false, out);
+    send_stage(out);
+    return arm_in(now, options_.retry_pause, out);
+  }
+  if (slots_.is_empty()) return;
+  const bool is_polite = now.steady < busy_until_ && ++waits_in_a_row_ <= kWaitsMax;
+  if (is_polite) return arm_in(now, options_.retry_pause, out);
+  look(now);
+  const bool is_full = found_.size() >= options_.key_count;
+  if (!is_full && !pass_is_over_) {
+    look_ahead();
+    return arm_in(now, options_.scan_pause, out);
+  }
+  auto found = std::exchange(found_, {});
+  if (!found.empty() && can_lead()) return begin(now, std::move(found), out);
+  go_on(now, out);
+}
+
+void Reaper::go_on(Now now, Outbox& out) {
+  const bool is_under_way = !found_.empty() || !std::exchange(pass_is_over_, false);
+  if (is_under_way) return arm_in(now, options_.scan_pause, out);
+  looks_at_its_own_ = std::exchange(pass_was_fruitful_, false);
+  pause_ = looks_at_its_own_ ? options_.pause : std::min(pause_ * 2, options_.pause_max);
+  // Many values that end some day, and tombstones that are needed, are not looked at all the time.
+  // Where much went, as after a mass delete, the next look is worth its work at once.
+  const std::int64_t gone = gone_count() - gone_before_;
+  const bool is_worth_it = gone * kWorthIt >= pass_work_;
+  const Duration rest = is_worth_it ? Duration{} : kRestPerObject * pass_work_;
+  arm_in(now, std::max(pause_, rest), out);
+}
+
+void Reaper::look(Now now) {
+  if (pass_is_over_) return;
+  if (cursor_.empty()) {
+    pass_work_ = 0;
+    gone_before_ = gone_count();
+  }
+  std::size_t looked_at = 0;
+  while (looked_at < options_.scan_count && found_.size() < options_.key_count) {
+    const auto slot = slots_.next(cursor_.empty() ? 0 : slot_of_place(cursor_));
+    if (!slot) {
+      cursor_.clear();
+      const std::uint64_t tombstones = std::exchange(pass_tombstones_, 0);
+      if (!looks_at_its_own_ || slots_.is_empty()) tombstone_count_ = tombstones;
+      pass_is_over_ = true;
+      break;
+    }
+    if (looks_at_its_own_ && !leads(*slot)) {
+      cursor_ = begin_of_slot(to_number(*slot) + 1u);
+      ++looked_at;
+      continue;
+    }
+    if (cursor_ < begin_of_slot(to_number(*slot))) {
+      cursor_ = begin_of_slot(to_number(*slot));
+      slot_tombstones_ = 0;
+      slot_is_needed_ = false;
+    }
+    if (!look_at(now, *slot, looked_at)) break;
+    cursor_ = begin_of_slot(to_number(*slot) + 1u);
+    pass_tombstones_ += slot_tombstones_;
+    if (!std::exchange(slot_is_needed_, false)) slots_.forget(*slot);
+    slot_tombstones_ = 0;
+  }
+}
+
+void Reaper::look_ahead() const {
+  std::vector<std::uint32_t> next;
+  auto slot = slots_.next(cursor_.empty() ? 0 : slot_of_place(cursor_));
+  while (slot && next.size() < kSlotsAheadMax) {
+    if (!looks_at_its_own_ || leads(*slot)) next.push_back(to_number(*slot));
+    slot = slots_.next(to_number(*slot) + 1u);
+  }
+  read_ahead(store_, next, cursor_, {options_.scan_count, kReapAheadBytes});
+}
+
+bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
+  const Bytes end = begin_of_slot(to_number(slot) + 1u);
+  const bool is_led = leads(slot);
+  while (looked_at < options_.scan_count && found_.size() < options_.key_count) {
+    const auto records = store_.scan(Space::objects, cursor_, end, kReapScan);
+    // What cannot be read may be a tombstone too.
+    if (!records) {
+      if (records.error().code == ErrorCode::corruption) objects_.note_damage(slot);
+      slot_is_needed_ = true;
+      return true;
+    }
+    for (const auto& [store_key, encoded] : *records) {
+      cursor_ = store_key + '\0';
+      ++looked_at;
+      ++pass_work_;
+      const auto parts = parse_object_key(store_key);
+      const auto object = decode_object(encoded);
+      if (!parts || !object || !slots_.needs_reaping(*object)) continue;
+      slot_is_needed_ = true;
+      const bool is_gone = shows_nothing(*object, now);
+      slot_tombstones_ += is_gone ? 1 : 0;
+      const bool is_wanted = is_gone || slots_.has_long_context(*object);
+      if (!is_led || !is_wanted || !traits_of(object->kind()).is_reaped) continue;
+      found_.push_back({Bytes(parts->bucket), Bytes(parts->key), digest_of_object(encoded),
+                        object->context(), !is_gone});
+    }
+    if (!kReapScan.is_reached_by(*records)) return true;
+  }
+  return false;
+}
+
+void Reaper::begin(Now now, std::vector<ReapItem> items, Outbox& out) {
+  round_ = Round{.number = fence_.epoch() + 1, .items = std::move(items), .begun = now.steady};
+  waits_in_a_row_ = 0;
+  enter(now, ReapStage::ask, out);
+  arm_in(now, options_.retry_pause, out);
+}
+
+void Reaper::send_stage(Outbox& out) const {
+  std::vector<NodeId> others(round_->awaited.begin(), round_->awaited.end());
+  std::erase(others, identity_.id());
+  if (others.empty()) return;
+  ReapRequest request{view_.stamp(), round_->number, round_->stage, {}};
+  if (round_->stage != ReapStage::seal) request.items = round_->items;
+  out.send(others, round_->asked, std::move(request));
+}
+
+void Reaper::enter(Now now, ReapStage stage, Outbox& out) {
+  round_->stage = stage;
+  round_->asked = ids_.next(identity_.progress());
+  for (const Member& member : view_.layout().members) round_->awaited.insert(member.id);
+  send_stage(out);
+  // This node answers as the others do, and at the same time: what a step sends leaves at its end.
+  out.set_timer(kOwnAnswerTimer, now.steady);
+}
+
+void Reaper::answer_own(Now now, Outbox& out) {
+  if (!round_ || !round_->awaited.contains(identity_.id())) return;
+  ReapRequest own{view_.stamp(), round_->number, round_->stage, round_->items};
+  const Origin self{identity_.id(), round_->asked};
+  // While all drop these, the next round's are looked for.
+  if (round_->stage == ReapStage::drop) look(now);
+  handle_message(now, self, std::move(own), out);
+}
+
+void Reaper::handle_message(Now now, const Origin& from, ReapRequest request, Outbox& out) {
+  if (request.stage == ReapStage::ask) {
+    questions_.push_back({from, std::move(request)});
+    return;
+  }
+  ReapReply reply{fence_.epoch(), fence_.confirmed(from.node, request.round) != nullptr, {}};
+  reply.is_agreed = reply.is_agreed || canary(Canary::reaped_without_seal);
+  if (request.stage == ReapStage::seal) {
+    if (reply.is_agreed) fence_.seal(request.round);
+    out.sync();
+  } else {
+    // Not synced: a tombstone that a loss of power brings back is reaped once more.
+    if (reply.is_agreed) drop(request.items);
+    // Who leads one round after another is let go on.
+    busy_until_ = from.node == identity_.id() ? now.steady : now.steady + options_.turn;
+  }
+  if (from.node == identity_.id()) return note_answer(now, from.node, reply, out);
+  out.answer(from, std::move(reply));
+}
+
+std::optional<Reaper::Question> Reaper::take_question() {
+  if (questions_.empty()) return std::nullopt;
+  Question question = std::move(questions_.front());
+  questions_.pop_front();
+  return question;
+}
+
+void Reaper::answer(Now now, const Question& question, const KeySet& in_flight, Outbox& out) {
+  const auto& [from, request] = question;
+  ReapReply reply;
+  // An answer may have been lost on its way.
+  const KeySet* before = fence_.confirmed(from.node, request.round);
+  const bool may_join = before != nullptr || request.round > fence_.epoch();
+  if (options_.is_on && may_join && is_in_order()) {
+    KeySet keys;
+    pass_work_ += std::ssize(request.items);
+    for (std::size_t i = 0; i < request.items.size(); ++i) {
+      const ReapItem& item = request.items[i];
+      const std::uint64_t scope = context_scope(item.bucket, item.key);
+      const bool may_go = before == nullptr || before->contains(scope);
+      if (may_go && has_only(now, item, in_flight)) {
+        keys.insert(scope);
+      } else {
+        reply.blocked.push_back(static_cast<std::uint16_t>(i));
+      }
+    }
+    if (before == nullptr) fence_.confirm(from.node, request.round, std::move(keys));
+    out.sync();
+    reply.is_agreed = true;
+    if (from.node != identity_.id()) busy_until_ = now.steady + options_.patience;
+  }
+  reply.epoch = fence_.epoch();
+  if (from.node == identity_.id()) return note_answer(now, from.node, reply, out);
+  out.answer(from, std::move(reply));
+}
+
+bool Reaper::has_only(Now now, const ReapItem& item, const KeySet& in_flight) {
+  const KeyRef key(item.bucket, item.key);
+  const bool is_used = in_flight.contains(context_scope(key));
+  if (is_used && !canary(Canary::reaped_under_requests)) return false;
+  const auto own = objects_.load_encoded(key);
+  if (!own) return false;
+  if (!own->empty()) {
+    const auto object = decode_object(*own);
+    const bool is_same = digest_of_object(*own) == item.object;
+    if (!is_same || !object || (!item.lives_on && !shows_nothing(*object, now))) return false;
+  }
+  if (canary(Canary::reaped_under_hints)) return true;
+  const std::vector<NodeId> owners = owners_of(key);
+  return std::none_of(owners.begin(), owners.end(),
+                      [&](const NodeId& owner) { return hints_.has_hint(owner, key); });
+}
+
+std::vector<NodeId> Reaper::owners_of(const KeyRef& key) const {
+  return view_.owners(key.slot(), view_.layout().properties_of(key.bucket).n);
+}
+
+KeyHolding Reaper::holding_of(Now now, const KeyRef& key, const KeySet& in_flight) {
+  KeyHolding holding;
+  holding.is_in_flight = in_flight.contains(context_scope(key));
+  for (const NodeId& owner : owners_of(key)) {
+    if (hints_.has_hint(owner, key)) holding.hinted.push_back(owner);
+  }
+  const auto own = objects_.load_encoded(key);
+  const auto object = own && !own->empty() ? decode_object(*own) : Result<Object>();
+  if (!own || !object) {
+    holding.copy = CopyState::damaged;
+  } else if (!own->empty()) {
+    holding.copy = shows_nothing(*object, now) ? CopyState::tombstone : CopyState::value;
+    holding.digest = digest_of_object(*own).low;
+  }
+  return holding;
+}
+
+void Reaper::handle_message(Now now, const Origin& from, const ReapReply& reply, Outbox& out) {
+  if (round_ && round_->asked == from.request) note_answer(now, from.node, reply, out);
+}
+
+void Reaper::note_answer(Now now, const NodeId& from, const ReapReply& reply, Outbox& out) {
+  // Who agrees has the round's epoch. This node takes it with its own answer, and no earlier: who
+  // has it already cannot take part.
+  if (!reply.is_agreed || reply.epoch != round_->number) fence_.follow(reply.epoch);
+  if (!reply.is_agreed) return give_way(now, out);
+  round_->blocked.insert(reply.blocked.begin(), reply.blocked.end());
+  round_->awaited.erase(from);
+  if (!round_->awaited.empty()) return;
+  if (round_->stage == ReapStage::drop) return end_round(now, true, out);
+  if (round_->stage == ReapStage::seal) return enter(now, ReapStage::drop, out);
+  std::vector<ReapItem> agreed;
+  for (std::size_t i = 0; i < round_->items.size(); ++i) {
+    if (round_->blocked.contains(static_cast<std::uint16_t>(i))) continue;
+    agreed.push_back(std::move(round_->items[i]));
+  }
+  blocked_count_ = round_->blocked.size();
+  sometimes(Sometimes::tombstone_was_needed, !round_->blocked.empty());
+  round_->items = std::move(agreed);
+  if (round_->items.empty()) return end_round(now, false, out);
+  enter(now, ReapStage::seal, out);
+}
+
+void Reaper::give_way(Now now, Outbox& out) {
+  sometimes(Sometimes::reap_rounds_collided);
+  round_.reset();
+  found_.clear();
+  cursor_.clear();
+  pass_is_over_ = false;
+  // Each member waits for another time, so that they do not meet again.
+  const auto& members = view_.layout().members;
+  const auto self = std::find_if(members.begin(), members.end(),
+                                 [&](const Member& member) { return member.id == identity_.id(); });
+  const auto place = (self - members.begin()) % kPlacesInTurn;
+  const std::int64_t patience = std::int64_t{1} << std::min(collisions_in_a_row_++, 4);
+  arm_in(now, options_.turn * (place + 1) * patience, out);
+}
+
+void Reaper::end_round(Now now, bool was_fruitful, Outbox& out) {
+  collisions_in_a_row_ = 0;
+  round_.reset();
+  pass_was_fruitful_ = pass_was_fruitful_ || was_fruitful;
+  go_on(now, out);
+}
+
+void Reaper::reap(const KeyRef& key, const ReapItem& item, const Bytes& own) {
+  if (!item.lives_on) {
+    objects_.erase(key);
+    ++reaped_count_;
+    if (tombstone_count_ > 0) --tombstone_count_;
+    return sometimes(Sometimes::tombstone_reaped);
+  }
+  auto object = decode_object(own);
+  if (!object) return;
+  object->shorten_context();
+  objects_.save(key, *object, encode_object(*object));
+  ++shortened_count_;
+  sometimes(Sometimes::context_shortened);
+}
+
+void Reaper::drop(const std::vector<ReapItem>& items) {
+  for (const ReapItem& item : items) {
+    const KeyRef key(item.bucket, item.key);
+    const int copies = view_.layout().copies_of(key.bucket);
+    if (!view_.ring().owns(identity_.id(), key.slot(), copies)) continue;
+    const auto own = objects_.load_encoded(key);
+    const bool is_unchanged = own && digest_of_object(*own) == item.object;
+    if (own && !own->empty() && (is_unchanged || canary(Canary::reaped_though_changed))) {
+      reap(key, item, *own);
+    } else if (!item.lives_on && is_unreadable(own)) {
+      // Nobody else has anything of the key any more, so nothing would ever take its place.
+      objects_.erase_damaged(key);
+    }
+    fence_.note_forgotten(key, item.context);
+  }
+}
+
+}  // namespace dynakv

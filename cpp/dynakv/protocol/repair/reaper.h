@@ -1,0 +1,194 @@
+// Reaps tombstones: a deleted key leaves nothing behind once nothing can bring it back (I2, DESIGN
+// §7). That is proven, never assumed after a time: each member of the cluster must say so.
+//
+// The first owner of a key looks for its tombstone, and leads a round for many keys at a time:
+//
+//   ask    have you nothing of these keys but this tombstone, no hint, and no request in flight?
+//          Who answers takes part: it raises its reap epoch to the round's number, durably.
+//   seal   everybody took part: are you the same process still, that has confirmed?
+//   drop   the owners erase the tombstones that have not changed meanwhile
+//
+// After `ask`, no member holds the value, and older messages that carry it are refused (ReapFence).
+// `seal` is there for who was wiped between: it took part, has forgotten it, and might have taken
+// such a message in. A member that is away holds up every round, for as long as it is away.
+//
+// A value whose lifetime has ended goes the same way, once it has ended by the clock of every owner
+// (B20): no tombstone is written for it.
+//
+// A context that has grown long goes the same way: restarts leave actors in it that are gone, and
+// sessions events. When every member has exactly that object or nothing, what the context covers
+// beyond the siblings is nowhere any more, and the owners forget it (DESIGN §7).
+//
+// While slots move, and until every member has given away what it does not own any more, nothing is
+// reaped: nobody asks such copies and hints.
+//
+// Tombstones of registers stay: their order is that of clocks, and a write whose clock is behind
+// could lose to a tombstone that one owner still has.
+//
+// Invariant 1: a tombstone is erased only after every member sealed the round, and only unchanged.
+// Invariant 2: while the node has slots with tombstones, a timer is armed; without any, none is,
+// and no message is sent (I19). Invariant 3: a backup from before a sealed round is not used unless
+// an operator says so: it may hold what was reaped since.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/machine/leftovers.h"
+#include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/storage/hint_table.h"
+#include "dynakv/protocol/storage/object_table.h"
+#include "dynakv/protocol/storage/reap_fence.h"
+#include "dynakv/protocol/storage/tombstone_slots.h"
+
+namespace dynakv {
+
+class Reaper final : public Machine {
+ public:
+  struct Needs {
+    Identity& identity;
+    const ClusterView& view;
+    Store& store;
+    ObjectTable& objects;
+    HintTable& hints;
+    TombstoneSlots& slots;
+    ReapFence& fence;
+    const Leftovers& leftovers;
+    /// See NodeCoreOptions::accept_backup.
+    bool accepts_backup = false;
+    const ReapOptions& options;
+  };
+  explicit Reaper(const Needs& needs)
+      : identity_(needs.identity),
+        view_(needs.view),
+        store_(needs.store),
+        objects_(needs.objects),
+        hints_(needs.hints),
+        slots_(needs.slots),
+        fence_(needs.fence),
+        leftovers_(needs.leftovers),
+        accepts_backup_(needs.accepts_backup),
+        options_(needs.options) {}
+
+  /// Makes sure that tombstones are looked for while there may be any.
+  void arm(Now now, Outbox& out);
+
+  /// Somebody's wish to reap, this node's own too.
+  struct Question {
+    Origin from;
+    ReapRequest request;
+  };
+  /// The next one to be answered. What other machines have in flight must be known for it.
+  std::optional<Question> take_question();
+  void answer(Now now, const Question& question, const KeySet& in_flight, Outbox& out);
+
+  /// What this node has of the key, and so what would hold its tombstone.
+  KeyHolding holding_of(Now now, const KeyRef& key, const KeySet& in_flight);
+
+  MachineInputs inputs() const override;
+  void handle_peer_up(Now now, const Hello& hello, Outbox& out) override;
+  void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
+  void handle_timer(Now now, TimerId timer, Outbox& out) override;
+  void add_to(Counters& counters) const override;
+
+  void handle_message(Now now, const Origin& from, ReapRequest request, Outbox& out);
+  void handle_message(Now now, const Origin& from, const ReapReply& reply, Outbox& out);
+
+ private:
+  /// A round that this node leads.
+  struct Round {
+    std::uint64_t number = 0;
+    ReapStage stage = ReapStage::ask;
+    std::vector<ReapItem> items;
+    /// Places in `items` of those that somebody cannot confirm.
+    std::set<std::uint16_t> blocked;
+    RequestId asked{};
+    std::set<NodeId> awaited;
+    Instant begun;
+  };
+
+  /// This node knows all that it holds, and holds nothing that it does not own.
+  bool is_in_order() const {
+    return identity_.all_copies_count() && !leftovers_.may_exist &&
+           view_.layout().move.stage == MoveStage::settled;
+  }
+  /// The first owner of a slot leads its rounds.
+  bool leads(Slot slot) const { return view_.ring().owns(identity_.id(), slot, 1); }
+  void arm_in(Now now, Duration pause, Outbox& out);
+  /// Walks on over the slots with tombstones, and gathers those that this node leads rounds for.
+  /// Does nothing when the pass is over.
+  void look(Now now);
+  /// Lets the store read what is looked at next.
+  void look_ahead() const;
+  /// Looks at some objects of the slot, from the cursor on. False when the rest must wait.
+  bool look_at(Now now, Slot slot, std::size_t& looked_at);
+  /// Tombstones and contexts that are gone.
+  std::int64_t gone_count() const {
+    return static_cast<std::int64_t>(reaped_count_ + shortened_count_);
+  }
+  /// Looks on soon; after a look at everything it rests first.
+  void go_on(Now now, Outbox& out);
+  void begin(Now now, std::vector<ReapItem> items, Outbox& out);
+  bool can_lead() const;
+  /// To the others whose answers are awaited.
+  void send_stage(Outbox& out) const;
+  void enter(Now now, ReapStage stage, Outbox& out);
+  void answer_own(Now now, Outbox& out);
+  void note_answer(Now now, const NodeId& from, const ReapReply& reply, Outbox& out);
+  /// Another member leads a round at the same time: tries again soon.
+  void give_way(Now now, Outbox& out);
+  void end_round(Now now, bool was_fruitful, Outbox& out);
+  std::vector<NodeId> owners_of(const KeyRef& key) const;
+  /// This node has nothing of the key but that very object.
+  bool has_only(Now now, const ReapItem& item, const KeySet& in_flight);
+  void drop(const std::vector<ReapItem>& items);
+  /// Erases the object, or shortens its context.
+  void reap(const KeyRef& key, const ReapItem& item, const Bytes& own);
+
+  Identity& identity_;
+  const ClusterView& view_;
+  Store& store_;
+  ObjectTable& objects_;
+  HintTable& hints_;
+  TombstoneSlots& slots_;
+  ReapFence& fence_;
+  const Leftovers& leftovers_;
+  const bool accepts_backup_;
+  const ReapOptions& options_;
+  RequestIds ids_{Waiter::reaper};
+  std::deque<Question> questions_;
+  std::optional<Round> round_;
+  int collisions_in_a_row_ = 0;
+  /// Another node leads a round until then, or has ended it.
+  Instant busy_until_;
+  int waits_in_a_row_ = 0;
+  bool is_armed_ = false;
+  /// Where the look at the slots goes on: a store key, and what was found in its slot so far.
+  Bytes cursor_;
+  std::vector<ReapItem> found_;
+  std::uint64_t slot_tombstones_ = 0;
+  bool slot_is_needed_ = false;
+  std::uint64_t pass_tombstones_ = 0;
+  bool pass_is_over_ = false;
+  /// The pass leaves out slots that others lead. After one that found nothing, the next one looks
+  /// everywhere, so that slots without tombstones are forgotten.
+  bool looks_at_its_own_ = true;
+  /// How often objects were looked at here since the pass began, and gone_count() then.
+  std::int64_t pass_work_ = 0;
+  std::int64_t gone_before_ = 0;
+  bool pass_was_fruitful_ = false;
+  Duration pause_;
+  /// Found by the last pass that looked everywhere, less those that went since.
+  std::uint64_t tombstone_count_ = 0;
+  std::uint64_t reaped_count_ = 0;
+  std::uint64_t shortened_count_ = 0;
+  std::uint64_t blocked_count_ = 0;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,403 @@
+#include "dynakv/protocol/repair/recovery.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+
+namespace dynakv {
+namespace {
+
+constexpr TimerId kRecoveryTimer{TimerKind::recovery, 0};
+/// Pages of a source that wait here: while one is merged the next one comes.
+constexpr std::size_t kPagesWaitingMax = 2;
+/// Between two steps that merge records of one page.
+constexpr Duration kMergePause = milliseconds(1);
+/// Timers of a source: more than a page has records.
+constexpr int kTimerBits = 32;
+
+}  // namespace
+
+MachineInputs Recovery::inputs() const {
+  return {.timers = {TimerKind::recovery}, .waiter = Waiter::recovery};
+}
+
+Status Recovery::start(Now now, Outbox& out) {
+  begin(now, out);
+  return {};
+}
+
+void Recovery::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  dispatch(*this, now, {from, message}, out);
+}
+
+void Recovery::add_to(Counters& counters) const {
+  counters["recovered_records"] += recovered_count_;
+  counters["recoveries"] += completed_count_;
+  counters["slots_to_copy"] += identity_.incomplete().slots().count();
+}
+
+void Recovery::begin(Now now, Outbox& out) {
+  if (!identity_.is_amnesic() || !view_.has_layout()) return;
+  sources_.clear();
+  identity_.incomplete().note_progress(now.steady);
+  const auto others = view_.ring().sharing_with(identity_.id(), view_.layout().copies_max());
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    Source& source = sources_[others[i]];
+    source.timers = std::uint64_t{i + 1} << kTimerBits;
+    source.not_before = rest_until_;
+  }
+  arm(now, out);
+  // Slots that the node does not own, or owns alone.
+  finish(now, identity_.incomplete().slots(), out);
+  fill(now, out);
+}
+
+SlotSet Recovery::unreadable_slots() const {
+  const SlotSet& slots = identity_.incomplete().slots();
+  if (!view_.has_layout()) return slots;
+  SlotSet unreadable;
+  const auto self = view_.ring().index_of(identity_.id());
+  if (!self) return unreadable;
+  const auto n = static_cast<std::size_t>(view_.layout().copies_max());
+  for (std::uint32_t slot = next_slot(slots, 0); slot < kSlotCount;
+       slot = next_slot(slots, slot + 1)) {
+    const auto walk = view_.ring().walk(static_cast<Slot>(slot));
+    const auto owners = walk.first(std::min(n, walk.size()));
+    unreadable.set(slot, std::find(owners.begin(), owners.end(), *self) != owners.end());
+  }
+  return unreadable;
+}
+
+void Recovery::forget_lost() {
+  const SlotSet lost = identity_.incomplete().take_lost();
+  for (auto& [id, source] : sources_) {
+    source.question.lost |= lost;
+    for (Arrived& arrived : source.arrived) arrived.question.lost |= lost;
+    source.merged &= ~lost;
+    source.whole &= ~lost;
+    source.is_part_merged = false;
+  }
+}
+
+void Recovery::arm(Now now, Outbox& out) {
+  out.set_timer(kRecoveryTimer, now.steady + options_.retry_pause);
+}
+
+SlotSet Recovery::wanted_of(const Source& source) const {
+  const SlotSet& incomplete = identity_.incomplete().slots();
+  const SlotSet unmerged = incomplete & ~source.merged;
+  return unmerged.any() || source.is_spoilt ? unmerged : incomplete & ~source.whole;
+}
+
+SlotSet Recovery::turn_of(Now now, const NodeId& id, const SlotSet& wanted) const {
+  SlotSet sent;
+  SlotSet under_way;
+  for (const auto& [other, its] : sources_) {
+    if (other == id) continue;
+    sent |= its.merged;
+    for (const Arrived& arrived : its.arrived) under_way |= arrived.question.slots;
+    // One that does not answer holds up nobody for ever.
+    const bool is_slow = now.steady - its.question.first_at >= options_.patience_max;
+    if (its.is_asked() && !is_slow) under_way |= its.question.slots;
+  }
+  const SlotSet free = wanted & ~under_way;
+  const SlotSet unsent = free & ~sent;
+  if (unsent.none()) return first_slots(free, 0, kSlotsAskedMax);
+  return first_slots(free & sent & trees_.sure_slots(), 0, kSlotsAskedMax) |
+         first_slots(unsent, 0, sources_.at(id).slots_per_page);
+}
+
+std::vector<std::map<NodeId, Recovery::Source>::iterator> Recovery::waiting_sources(Now now) {
+  std::vector<std::map<NodeId, Source>::iterator> waiting;
+  for (auto at = sources_.begin(); at != sources_.end(); ++at) {
+    const Source& source = at->second;
+    const bool may_be_asked = !source.is_asked() && source.arrived.size() < kPagesWaitingMax &&
+                              now.steady >= source.not_before;
+    if (may_be_asked && view_.is_usable(at->first)) waiting.push_back(at);
+  }
+  std::stable_sort(waiting.begin(), waiting.end(), [](const auto& a, const auto& b) {
+    return a->second.asked_at < b->second.asked_at;
+  });
+  return waiting;
+}
+
+void Recovery::note_bytes(Now now, const RecoveryPage& page) {
+  if (options_.rate_max == 0 || !foreground_.is_busy(now.steady)) return;
+  std::size_t bytes = 0;
+  for (const auto& [bucket, key, object] : page.records) bytes += key.size() + object.size();
+  next_page_at_ = std::max(next_page_at_, now.steady) +
+                  seconds(static_cast<std::int64_t>(bytes)) / options_.rate_max;
+}
+
+void Recovery::fill(Now now, Outbox& out) {
+  if (now.steady < next_page_at_) {
+    return out.set_timer(kRecoveryTimer,
+                         std::min(next_page_at_, now.steady + options_.retry_pause));
+  }
+  // Owners that all make a page at the same time hold up every quorum.
+  const std::size_t source_count = foreground_.is_busy(now.steady) ? 1 : options_.source_count;
+  std::size_t under_way = 0;
+  for (const auto& [id, source] : sources_) {
+    // One that is late holds up no other.
+    const bool is_late = now.steady - source.question.first_at >= options_.page_timeout;
+    under_way += source.is_asked() && !is_late ? 1 : 0;
+  }
+  if (under_way >= source_count) return;
+  for (const auto at : waiting_sources(now)) {
+    if (under_way >= source_count) return;
+    auto& [id, source] = *at;
+    const SlotSet wanted = wanted_of(source) & ~source.tried;
+    if (wanted.none()) {
+      // What is left will be asked for again, after a while.
+      source.tried.reset();
+      source.not_before = now.steady + options_.retry_pause;
+      continue;
+    }
+    SlotSet slots = turn_of(now, id, wanted);
+    ObjectCursor from = source.from;
+    if (!from.key.empty() && wanted[from.slot]) {
+      slots.set(from.slot);
+    } else {
+      from = {.slot = static_cast<std::uint16_t>(next_slot(slots, 0))};
+    }
+    if (slots.none()) continue;
+    source.question = {.id = ids_.next(identity_.progress()),
+                       .from = from,
+                       .slots = first_slots(slots, from.slot, kSlotCount),
+                       .first_at = now.steady};
+    source.asked_at = now.steady;
+    ++under_way;
+    ask(now, id, source, out);
+  }
+}
+
+std::vector<SlotDigest> Recovery::known_of(const NodeId& id, const SlotSet& slots) const {
+  const SharedObjects shared(view_, identity_.id(), id);
+  std::vector<SlotDigest> known;
+  for (std::uint32_t slot = next_slot(slots, 0); slot < kSlotCount;
+       slot = next_slot(slots, slot + 1)) {
+    const auto digest = trees_.sure_digest_of(static_cast<Slot>(slot), shared);
+    if (digest.value_or(0) == 0) continue;
+    known.push_back({static_cast<std::uint16_t>(slot), *digest});
+  }
+  return known;
+}
+
+void Recovery::ask(Now now, const NodeId& id, Source& source, Outbox& out) {
+  Question& question = source.question;
+  question.at = now.steady;
+  RecoveryRequest request{.layout = view_.stamp(), .from = question.from};
+  request.only_whole = source.merged[question.from.slot];
+  request.known = known_of(id, question.slots);
+  // The answer may be to this request, or to an earlier copy of it.
+  for (const auto& [slot, digest] : request.known) question.known.set(slot);
+  request.slots = ranges_of(question.slots, question.from.slot);
+  out.send(id, question.id, std::move(request));
+}
+
+void Recovery::handle_peer_up(Now now, const Hello&, Outbox& out) {
+  if (!sources_.empty()) fill(now, out);
+}
+
+void Recovery::handle_peer_down(Now, const NodeId& peer, Outbox&) {
+  const auto at = sources_.find(peer);
+  if (at != sources_.end()) at->second.question = {};
+}
+
+Recovery::Merged Recovery::merge(const RecoveryRecord& record) {
+  const ObjectKind kind = view_.layout().properties_of(record.bucket).kind;
+  const auto merged = objects_.merge_cold({record.bucket, record.key}, kind, record.object);
+  if (merged) {
+    ++recovered_count_;
+    return Merged::yes;
+  }
+  return merged.error().code == ErrorCode::storage ? Merged::not_now : Merged::never;
+}
+
+void Recovery::handle_message(Now now, const Origin& from, RecoveryPage page, Outbox& out) {
+  const auto at = sources_.find(from.node);
+  if (at == sources_.end() || !at->second.is_asked() || at->second.question.id != from.request) {
+    return;
+  }
+  Source& source = at->second;
+  source.patience = (now.steady - source.question.first_at) * 2;
+  source.note_end(page.next);
+  note_bytes(now, page);
+  for (const ForgottenCell& record : page.forgotten) fence_.note_forgotten(record);
+  source.arrived.push_back({std::exchange(source.question, {}), std::move(page)});
+  // The next page comes while this one is merged.
+  fill(now, out);
+  if (source.arrived.size() == 1) begin_merging(now, source, out);
+}
+
+void Recovery::Source::note_end(const ObjectCursor& next) {
+  const bool is_in_slot = next.slot < kSlotCount && !next.key.empty();
+  from = is_in_slot ? next : ObjectCursor{};
+  SlotSet sent = question.slots;
+  for (std::uint32_t slot = next.slot; slot < kSlotCount; ++slot) sent.reset(slot);
+  tried |= sent;
+  const std::size_t sent_count = (sent & ~question.known).count();
+  const bool is_cut = sent != question.slots;
+  const std::size_t fitting =
+      is_cut ? std::max(sent_count, slots_per_page / 2) : slots_per_page * 2;
+  slots_per_page = std::clamp<std::size_t>(fitting, 1, kSlotsAskedMax);
+  if (is_in_slot) sent.set(next.slot);
+  question.slots &= sent;
+}
+
+void Recovery::begin_merging(Now now, Source& source, Outbox& out) {
+  const std::size_t count = source.arrived.front().page.records.size();
+  // All steps are planned now: a timer that one of them set would wait until it is synced.
+  for (std::size_t i = 1; i * options_.merge_count < count; ++i) {
+    const auto pause = kMergePause * static_cast<std::int64_t>(i);
+    out.set_timer({TimerKind::recovery, source.timers + i}, now.steady + pause);
+  }
+  merge_some(now, source, out);
+}
+
+void Recovery::merge_some(Now now, Source& source, Outbox& out) {
+  Arrived& arrived = source.arrived.front();
+  const std::vector<RecoveryRecord>& records = arrived.page.records;
+  const std::size_t end = std::min(records.size(), arrived.merged_count + options_.merge_count);
+  while (arrived.merged_count < end) {
+    const Merged merged = merge(records[arrived.merged_count++]);
+    source.is_spoilt = source.is_spoilt || merged == Merged::never;
+    arrived.is_merged = arrived.is_merged && merged != Merged::not_now;
+  }
+  if (identity_.incomplete().has_lost()) forget_lost();
+  if (end < records.size()) return;
+  const SlotSet merged_before = source.merged;
+  const SlotSet sent = take(arrived, source);
+  if (source.merged != merged_before) identity_.incomplete().note_progress(now.steady);
+  source.arrived.pop_front();
+  finish(now, sent, out);
+  if (sources_.empty()) return;
+  fill(now, out);
+  if (!source.arrived.empty()) begin_merging(now, source, out);
+}
+
+SlotSet Recovery::take(const Arrived& arrived, Source& source) const {
+  const auto& question = arrived.question;
+  const auto& page = arrived.page;
+  if (question.from.key.empty()) source.is_part_merged = source.is_part_whole = true;
+  const auto incomplete = set_of(page.incomplete);
+  // What the slot has in this page, and had in the pages before.
+  const auto is_merged_in = [&](std::uint32_t slot) {
+    // What cannot be read here any more was left out as known.
+    const bool is_left_out = question.known[slot] && !trees_.is_sure(static_cast<Slot>(slot));
+    return arrived.is_merged && !is_left_out && !question.lost[slot] &&
+           (slot != question.from.slot || source.is_part_merged);
+  };
+  const auto is_whole_in = [&](std::uint32_t slot) {
+    return incomplete && !(*incomplete)[slot] && !source.is_spoilt &&
+           (slot != question.from.slot || source.is_part_whole);
+  };
+  SlotSet sent;
+  const std::uint32_t behind = std::min<std::uint32_t>(page.next.slot, kSlotCount);
+  for (std::uint32_t slot = next_slot(question.slots, question.from.slot); slot < behind;
+       slot = next_slot(question.slots, slot + 1)) {
+    sent.set(slot);
+    source.merged.set(slot, is_merged_in(slot));
+    source.whole.set(slot, is_merged_in(slot) && is_whole_in(slot));
+  }
+  const bool is_in_slot = !page.next.key.empty() && behind < kSlotCount;
+  source.is_part_merged = !is_in_slot || is_merged_in(behind);
+  source.is_part_whole = !is_in_slot || is_whole_in(behind);
+  return sent;
+}
+
+void Recovery::handle_message(Now, const Origin& from, const ReplicaError&, Outbox&) {
+  const auto at = sources_.find(from.node);
+  if (at != sources_.end() && at->second.question.id == from.request) at->second.question = {};
+}
+
+void Recovery::handle_timer(Now now, TimerId timer, Outbox& out) {
+  if (!identity_.is_amnesic() || !view_.has_layout()) return;
+  if (timer != kRecoveryTimer) {
+    const auto at = std::find_if(sources_.begin(), sources_.end(), [&](const auto& each) {
+      return each.second.timers >> kTimerBits == timer.id >> kTimerBits;
+    });
+    if (at != sources_.end() && !at->second.arrived.empty()) merge_some(now, at->second, out);
+    return;
+  }
+  arm(now, out);
+  bool is_pulling = false;
+  for (auto& [id, source] : sources_) {
+    const Duration patience = patience_of(source.patience);
+    if (source.is_asked() && now.steady - source.question.at >= patience) {
+      source.patience = patience * 2;
+      // Under the same id, because an answer that is merely slow is just as good.
+      ask(now, id, source, out);
+    }
+    is_pulling = is_pulling || source.is_asked();
+  }
+  sometimes(Sometimes::recovery_waited_for_peer, !is_pulling);
+  fill(now, out);
+}
+
+void Recovery::finish(Now now, const SlotSet& slots, Outbox& out) {
+  IncompleteSlots& incomplete = identity_.incomplete();
+  for (std::uint32_t slot = next_slot(slots, 0); slot < kSlotCount;
+       slot = next_slot(slots, slot + 1)) {
+    if (!is_complete(static_cast<Slot>(slot))) continue;
+    incomplete.remove(static_cast<Slot>(slot));
+    objects_.note_recovered(static_cast<Slot>(slot));
+    for (auto& [id, source] : sources_) {
+      source.merged.reset(slot);
+      source.whole.reset(slot);
+      source.question.slots.reset(slot);
+      for (Arrived& arrived : source.arrived) arrived.question.slots.reset(slot);
+    }
+  }
+  if (!incomplete.is_empty()) return;
+  sources_.clear();
+  rest_until_ = now.steady + options_.retry_pause;
+  ++completed_count_;
+  out.cancel_timer(kRecoveryTimer);
+  sometimes(Sometimes::recovery_completed);
+}
+
+bool Recovery::is_complete(Slot slot) const {
+  const Layout& layout = view_.layout();
+  const auto owns = [&](int copies) { return view_.ring().owns(identity_.id(), slot, copies); };
+  return std::all_of(layout.buckets.begin(), layout.buckets.end(), [&](const auto& bucket) {
+    return !owns(layout.copies_of(bucket.first)) || is_complete(slot, bucket.second);
+  });
+}
+
+bool Recovery::is_complete(Slot slot, const BucketProperties& properties) const {
+  const int n = properties.n;
+  const Ring& ring = view_.ring();
+  Asked all;
+  std::map<std::uint16_t, Asked> by_datacenter;
+  for (const std::uint16_t owner : ring.owners(slot, n)) {
+    add_owner(slot, ring.node(owner), all);
+    if (!ring.has_datacenters()) continue;
+    add_owner(slot, ring.node(owner), by_datacenter[ring.datacenter_of(owner)]);
+  }
+  if (canary(Canary::recovery_from_one_copy)) return all.merged >= std::min(all.others, 1);
+  const int w = properties.w.resolve(n).value_or(n);
+  const int r = properties.r.resolve(n).value_or(n);
+  if (all.merged == all.others) return true;
+  // Any request may also ask for a majority in one datacenter.
+  return all.whole >= std::max({n - w + 1, r, n / 2 + 1}) &&
+         std::all_of(by_datacenter.begin(), by_datacenter.end(), [](const auto& each) {
+           const Asked& part = each.second;
+           return part.merged == part.others || part.whole >= part.owners / 2 + 1;
+         });
+}
+
+void Recovery::add_owner(Slot slot, const NodeId& owner, Asked& asked) const {
+  ++asked.owners;
+  if (owner == identity_.id()) return;
+  ++asked.others;
+  const auto at = sources_.find(owner);
+  if (at == sources_.end() || !at->second.merged[to_number(slot)]) return;
+  ++asked.merged;
+  asked.whole += at->second.whole[to_number(slot)] ? 1 : 0;
+}
+
+}  // namespace dynakv

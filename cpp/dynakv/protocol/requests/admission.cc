@@ -1,0 +1,140 @@
+#include "dynakv/protocol/requests/admission.h"
+
+#include <algorithm>
+
+#include "dynakv/domain/bucket/bucket.h"
+#include "dynakv/domain/object/context_token.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/request_error.h"
+#include "dynakv/protocol/routing/request_parameters.h"
+
+namespace dynakv {
+
+Status validate_write(const WriteRequest& request, const KeyRef& key,
+                      const AdmissionOptions& options) {
+  // An object may be larger than any value (B42).
+  const std::size_t bytes_max =
+      request.kind == WriteKind::merge ? kValueBytesHardMax : options.value_bytes_max;
+  if (request.value.size() > bytes_max) {
+    return fail(ErrorCode::value_too_large,
+                "the value has " + std::to_string(request.value.size()) + " bytes; at most " +
+                    std::to_string(bytes_max) +
+                    " are allowed; split it, or raise value_bytes_max (hard limit 16 MiB)");
+  }
+  if (request.content_type.size() > kContentTypeBytesMax) {
+    return fail(ErrorCode::invalid_argument, "a content type has at most 255 bytes");
+  }
+  if (request.ttl < Duration{}) {
+    return fail(ErrorCode::invalid_argument, "ttl is negative; give seconds above 0, or none");
+  }
+  if (request.context.empty() || canary(Canary::foreign_context_accepted)) return {};
+  return check_scope(request.context_scope, context_scope(key));
+}
+
+Error no_room_error() {
+  return {ErrorCode::overloaded,
+          "this node holds as many bytes of requests and answers as it may; ask for less at once, "
+          "or try another node"};
+}
+
+bool Admission::is_repeated(const NodeId& from, RequestId id) {
+  const bool is_repeated = repeats_.is_repeated(from, id) && !canary(Canary::repeats_executed);
+  sometimes(Sometimes::repeated_request_dropped, is_repeated);
+  return is_repeated;
+}
+
+std::optional<Admitted> Admission::admit(const NodeId& from, Message& message,
+                                         const InFlight& in_flight, Outbox& out) {
+  // One object from here to the caller: a route has four lists, and each move of it
+  // moves and ends all of them.
+  std::optional<Admitted> admitted;
+  if (const Status good = decide(message, in_flight, admitted); !good) {
+    admitted.reset();
+    ++refused_count_;
+    out.answer({from, message.id}, refused(good.error()));
+  }
+  return admitted;
+}
+
+Status Admission::decide(Message& message, const InFlight& in_flight,
+                         std::optional<Admitted>& admitted) {
+  const auto* write = std::get_if<WriteRequest>(&message.body);
+  RequestHead& head = *data_head_of(message.body);
+  if (Status valid = validate_key(head.bucket, head.key); !valid) return valid;
+  const KeyRef key(head.bucket, head.key);
+  if (write) {
+    if (Status valid = validate_write(*write, key, options_); !valid) return valid;
+  }
+  if (Status good = check_head(head, in_flight); !good) return good;
+  admitted.emplace(view_, key, head.mode);
+  const Result<Verdict> verdict = judge(head, admitted->route, write != nullptr);
+  if (!verdict) return fail(verdict.error());
+  admitted->verdict = *verdict;
+  load_.note_admitted();
+  if (*verdict == Verdict::forward) ++forwarded_count_;
+  return {};
+}
+
+Result<Verdict> Admission::judge(const RequestHead& head, const Route& route, bool is_write) {
+  const bool is_ours = view_.coordinates(identity_.id(), route);
+  if (head.forwarded && !is_ours) {
+    return fail(ErrorCode::stale_layout, "forwarded to a node that does not own the key");
+  }
+  if (!is_write) {
+    get_count_ += is_ours ? 1 : 0;
+    return is_ours ? Verdict::coordinate : Verdict::forward;
+  }
+  const bool is_proven = identity_.is_past_proven();
+  const bool passes_on =
+      !is_proven && !head.forwarded && !view_.first_usable(route.owners).is_nil();
+  sometimes(Sometimes::write_passed_on_early, passes_on && is_ours);
+  if (passes_on || !is_ours) return Verdict::forward;
+  if (!is_proven) {
+    sometimes(Sometimes::not_ready_refused);
+    return fail(ErrorCode::not_ready,
+                "this node was just restarted and still checks its past; try another owner");
+  }
+  ++write_count_;
+  return Verdict::coordinate;
+}
+
+Status Admission::check_open() const {
+  if (is_closed_) {
+    return fail(ErrorCode::not_ready, "this node is stopping; try another node");
+  }
+  if (!view_.has_layout()) {
+    return fail(ErrorCode::not_ready, "this node has no layout yet; try another node");
+  }
+  if (store_.condition() == StoreCondition::failed) {
+    return fail(ErrorCode::storage, "this node's storage failed; it serves no more");
+  }
+  return {};
+}
+
+Status Admission::check_head(RequestHead& head, const InFlight& in_flight) {
+  if (const Status open = check_open(); !open) return open;
+  if (head.layout != view_.version()) {
+    return fail(ErrorCode::stale_layout,
+                "client and node know different layouts of the cluster; nothing was applied");
+  }
+  if (head.time_left <= Duration{}) {
+    return fail(ErrorCode::timeout, "the deadline had passed on arrival");
+  }
+  if (!load_.has_room(in_flight.at, in_flight.requests)) {
+    sometimes(Sometimes::overload_refused);
+    return fail(ErrorCode::overloaded, "this node has more requests than it can do; slow down");
+  }
+  if (in_flight.bytes >= options_.in_flight_bytes_max) return fail(no_room_error());
+  head.time_left = std::min(head.time_left, options_.timeout_max);
+  return {};
+}
+
+void Admission::add_to(Counters& counters) const {
+  counters["forwarded"] += forwarded_count_;
+  counters["gets"] += get_count_;
+  counters["refused"] += refused_count_;
+  counters["writes"] += write_count_;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,103 @@
+// Decides about clients' requests before any machine sees them: which are refused, and who
+// coordinates the others. Every refusal names the remedy, and is definite: nothing was stored or
+// sent (I13).
+//
+// Owners coordinate; so does whoever stands in because no owner can be reached and the quorum is
+// sloppy. A node that does not passes the request on, once (B10). A node that still checks its past
+// makes no event, but knows who may.
+//
+// Invariant 1: a request that arrives a second time is dropped without a word (RepeatFilter).
+#pragma once
+
+#include <optional>
+
+#include "dynakv/base/result.h"
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/requests/load_limit.h"
+#include "dynakv/protocol/requests/repeat_filter.h"
+#include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/storage/store.h"
+
+namespace dynakv {
+
+/// Errors: as validate_key; value_too_large; context_mismatch when the context belongs to another
+/// key; invalid_argument.
+/// REQUIRES: `key` is the request's.
+Status validate_write(const WriteRequest& request, const KeyRef& key,
+                      const AdmissionOptions& options);
+
+/// Why a request is refused beyond AdmissionOptions::in_flight_bytes_max.
+Error no_room_error();
+
+/// What becomes of a request.
+enum class Verdict : std::uint8_t { coordinate, forward };
+
+struct Admitted {
+  Admitted(const ClusterView& view, const KeyRef& key, QuorumMode mode)
+      : route(view.route_to(key, mode)) {}
+
+  Verdict verdict = Verdict::coordinate;
+  Route route;
+};
+
+/// What a node has taken on and not finished.
+struct InFlight {
+  /// Those that wait for their reply in any machine.
+  std::size_t requests = 0;
+  /// See AdmissionOptions::in_flight_bytes_max.
+  std::size_t bytes = 0;
+  /// When they were counted, for admit().
+  Instant at;
+};
+
+class Admission final : public Machine {
+ public:
+  Admission(const Identity& identity, const ClusterView& view, const Store& store,
+            const AdmissionOptions& options)
+      : identity_(identity), view_(view), store_(store), options_(options), load_(options) {}
+
+  /// The request came before. Then there is nothing to be done, and nothing to be said.
+  bool is_repeated(const NodeId& from, RequestId id);
+
+  /// Bounds the request's deadline. Nothing: it was refused and answered. REQUIRES: it is a data
+  /// request (data_head_of()), and not repeated.
+  std::optional<Admitted> admit(const NodeId& from, Message& message, const InFlight& in_flight,
+                                Outbox& out);
+
+  /// The same for gets that came together. False: none may be served, and each is to be told why.
+  /// Whoever takes some on calls note_admitted().
+  bool admit(MultiGet& request, const InFlight& in_flight) {
+    return check_head(request.terms.head, in_flight).has_value();
+  }
+  void note_admitted(std::size_t count) { load_.note_admitted(count); }
+
+  /// Whether this node serves clients at all now. Errors: not_ready, storage.
+  Status check_open() const;
+
+  /// Refuses every request from now on: the process is about to end.
+  void close() { is_closed_ = true; }
+
+  void add_to(Counters& counters) const override;
+
+ private:
+  /// Errors: why the request is refused; `admitted` means nothing then.
+  Status decide(Message& message, const InFlight& in_flight, std::optional<Admitted>& admitted);
+  Result<Verdict> judge(const RequestHead& head, const Route& route, bool is_write);
+  Status check_head(RequestHead& head, const InFlight& in_flight);
+
+  const Identity& identity_;
+  const ClusterView& view_;
+  const Store& store_;
+  const AdmissionOptions& options_;
+  RepeatFilter repeats_;
+  LoadLimit load_;
+  bool is_closed_ = false;
+  std::uint64_t get_count_ = 0;
+  std::uint64_t write_count_ = 0;
+  std::uint64_t forwarded_count_ = 0;
+  std::uint64_t refused_count_ = 0;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,195 @@
+#include "dynakv/protocol/requests/local_write.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+
+namespace dynakv {
+namespace {
+
+/// A register's timestamp; the lowest one if it was never written.
+HybridTime newest_stamp(const Object& object) {
+  return object.siblings().empty() ? HybridTime{} : object.siblings().front().payload.written_at;
+}
+
+}  // namespace
+
+Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
+  written_kind_ = input.route.bucket.kind;
+  return is_owner_ ? apply_as_owner(now, input) : apply_as_fallback(now, input);
+}
+
+Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
+  const Slot slot = input.route.slot();
+  const bool is_put = input.request.kind != WriteKind::remove;
+  if (is_put && needs_->objects.condition() == StoreCondition::disk_full) {
+    sometimes(Sometimes::disk_full_refused);
+    return fail(ErrorCode::disk_full,
+                "the coordinator's disk is nearly full; nothing was stored; free space on it");
+  }
+  const KeyRef key = input.key();
+  ObjectTable::Place place = needs_->objects.find(key);
+  const bool is_usual = written_kind_ == SimpleObject::kKind && !base_;
+  if (place.recent == nullptr && is_usual && needs_->objects.has_version_of(key)) {
+    auto version = needs_->objects.version_of(key);
+    if (version && replaces_all(input.request, input.seen, *version)) {
+      sometimes(Sometimes::put_needed_no_read);
+      return replace_as_owner(now, input, place, *version);
+    }
+  }
+  const Result<BytesView> stored = needs_->objects.view(place);
+  SimpleObject simple;
+  if (stored && is_usual && decode_simple_object(*stored, simple) &&
+      replaces_all(input.request, input.seen, simple)) {
+    return replace_as_owner(now, input, place, simple);
+  }
+  auto loaded = needs_->objects.decode(key, written_kind_, stored);
+  if (!loaded) return fail(loaded.error());
+  Object object = as_kind(written_kind_, std::move(*loaded));
+  sometimes(Sometimes::delete_of_unwritten_key, !is_put && object.is_absent());
+  // A context that is ahead of this node's own actor proves that the node lost data (B3).
+  needs_->actors.check_against(slot, input.seen);
+  needs_->actors.check_against(slot, object.context());
+  // Other owners may hold an earlier attempt, or a newer timestamp of a register.
+  if (base_) object.join(*std::exchange(base_, nullptr));
+
+  const ObjectOutline before(object);
+  object.expire(now.wall);
+  const auto next_dot = [&] { return next_dot_of(slot, object.context()); };
+  const WriteEvent event{input.request, input.seen, next_dot};
+  const auto added = EventMaker(needs_->options).add(now, event, object);
+  if (!added) return fail(added.error());
+  // A merged object may also be ahead of this node's actor.
+  if (!added->dot) needs_->actors.check_against(slot, object.context());
+  Bytes encoded = encode_object(object);
+  // A delete of an absent key by a writer that had seen nothing leaves no state.
+  if (!object.is_absent()) needs_->objects.save(place, object, encoded);
+  actor_ = needs_->actors.actor_of(slot);
+  note_event(input.reply, *added, before, object);
+  sometimes(Sometimes::context_with_gap, !input.reply.context.isolated().empty());
+  return encoded;
+}
+
+Bytes LocalWrite::replace_as_owner(Now now, const Input& input, ObjectTable::Place& place,
+                                   SimpleObject& object) {
+  const Slot slot = input.route.slot();
+  Context& known = object.context;
+  known.join(input.seen);
+  needs_->actors.check_against(slot, known);
+  const Dot dot = next_dot_of(slot, known);
+  replace_all(now, input.request, dot, object);
+  Bytes encoded = encode_object(object);
+  needs_->objects.save(place, object.outline(), encoded);
+  actor_ = needs_->actors.actor_of(slot);
+  // The writer has seen all of it: see reply_context().
+  input.reply.context = std::move(known);
+  sometimes(Sometimes::context_with_gap, !input.reply.context.isolated().empty());
+  input.reply.dot = dot_ = dot;
+  return encoded;
+}
+
+void LocalWrite::note_event(WriteReply& reply, const AddedEvent& added, const ObjectOutline& before,
+                            const Object& after) {
+  stamp_ = newest_stamp(after);
+  reply.context = reply_context(added.seen, added.dot, before, after);
+  reply.has_siblings = after.siblings().size() > 1;
+  if (reply.has_siblings) {
+    reply.sibling_count = static_cast<std::uint32_t>(after.siblings().size());
+    reply.sibling_count_max = static_cast<std::uint32_t>(
+        std::min<std::size_t>(needs_->options.sibling_count_max, UINT32_MAX));
+  }
+  if (added.dot) {
+    reply.dot = dot_ = *added.dot;
+  } else {
+    outline_ = std::make_unique<ObjectOutline>(after);
+  }
+}
+
+Dot LocalWrite::next_dot_of(Slot slot, const Context& stored) const {
+  Dot dot = needs_->actors.next_dot(slot);
+  if (canary(Canary::counter_of_key)) dot.counter = stored.highest_counter_of(dot.actor) + 1;
+  if (canary(Canary::actor_named_by_node)) {
+    dot.actor = static_cast<ActorId>(needs_->identity.id().low + to_number(slot));
+  }
+  return dot;
+}
+
+Result<Bytes> LocalWrite::apply_as_fallback(Now now, const Input& input) {
+  const KeyRef key = input.key();
+  sometimes(Sometimes::fallback_coordinated);
+  hinted_for_ = input.route.owners.front();
+  auto draft = needs_->hints.open(now, hinted_for_, key, written_kind_);
+  if (!draft) return fail(draft.error());
+  // Include the hints that this node holds for the key's other owners.
+  const auto known = needs_->hints.find(input.route.owners, key, written_kind_);
+  if (!known) return fail(known.error());
+  join_as(written_kind_, draft->object, *known);
+  draft->object = as_kind(written_kind_, std::move(draft->object));
+  const ObjectOutline before(draft->object);
+  draft->object.expire(now.wall);
+  const auto next_dot = [&] { return needs_->hints.next_dot(*draft, input.seen); };
+  const WriteEvent event{input.request, input.seen, next_dot};
+  const auto added = EventMaker(needs_->options).add(now, event, draft->object);
+  if (!added) return fail(added.error());
+  note_event(input.reply, *added, before, draft->object);
+  Bytes encoded = encode_object(draft->object);
+  written_ = std::make_unique<Object>(draft->object);
+  needs_->hints.save(std::move(*draft));
+  return encoded;
+}
+
+Result<Bytes> LocalWrite::current_object(const KeyRef& key, const Route& route) const {
+  if (is_owner_) {
+    auto own = needs_->objects.load_encoded(key);
+    if (own && own->empty()) own = encode_object(Object(written_kind_));
+    if (own && !is_contained_in(*own)) {
+      return fail(ErrorCode::corruption, "this node's copy was damaged, and the write is gone");
+    }
+    return own;
+  }
+  const auto object = known_as_fallback(key, route);
+  if (!object) return fail(object.error());
+  return encode_object(*object);
+}
+
+bool LocalWrite::is_contained_in(BytesView encoded) const {
+  const auto outline = decode_outline(encoded);
+  if (!outline) return false;
+  // It was converted for a later write.
+  if (outline->kind != written_kind_) return true;
+  switch (traits_of(outline->kind).join_rule) {
+    case JoinRule::causal:
+      return outline_ ? outline->includes(*outline_) : outline->context.covers(dot_);
+    case JoinRule::latest_timestamp:
+      // A newer write may have replaced this one without recording its dot.
+      return newest_stamp(decode_object(encoded).value()) >= stamp_;
+  }
+  return false;
+}
+
+Result<Object> LocalWrite::known_as_fallback(const KeyRef& key, const Route& route) const {
+  auto object = needs_->hints.find(route.owners, key, route.bucket.kind);
+  if (object) join_as(route.bucket.kind, *object, *written_);
+  return object;
+}
+
+bool LocalWrite::keep_hint(Now now, const NodeId& owner, const KeyRef& key,
+                           const Route& route) const {
+  if (is_owner_) return needs_->hints.keep_marker(now, owner, key, route.bucket.kind);
+  const auto object = known_as_fallback(key, route);
+  return object && needs_->hints.keep(now, owner, key, *object).has_value();
+}
+
+Status LocalWrite::become_owner(const KeyRef& key, ObjectKind kind, BytesView object) {
+  if (const auto merged = needs_->objects.merge(key, kind, object); !merged)
+    return fail(merged.error());
+  is_owner_ = true;
+  hinted_for_ = {};
+  return {};
+}
+
+}  // namespace dynakv

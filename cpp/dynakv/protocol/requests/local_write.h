@@ -1,0 +1,101 @@
+// One write as it is stored on its coordinator: in the node's own replica if the node owns the key,
+// and otherwise in a hint. WriteCoordinator replicates the resulting object.
+//
+// The object is not kept in memory while the write waits for acknowledgements. It is read back when
+// it must be sent again, and this class remembers enough to verify that it still contains the
+// write.
+//
+// Invariant: a write creates at most one dot (B10, B11).
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "dynakv/base/result.h"
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/requests/write_event.h"
+#include "dynakv/protocol/routing/route.h"
+#include "dynakv/protocol/storage/actor_table.h"
+#include "dynakv/protocol/storage/hint_table.h"
+#include "dynakv/protocol/storage/object_table.h"
+
+namespace dynakv {
+
+class LocalWrite {
+ public:
+  struct Needs {
+    const Identity& identity;
+    ObjectTable& objects;
+    ActorTable& actors;
+    HintTable& hints;
+    const CoordinatorOptions& options;
+  };
+  struct Input {
+    /// apply() may move its value.
+    WriteRequest& request;
+    const Route& route;
+    /// The context that the write supersedes.
+    const Context& seen;
+    /// Receives the new context, the dot and the sibling count.
+    WriteReply& reply;
+
+    KeyRef key() const { return route.key_in(request.head.bucket, request.head.key); }
+  };
+
+  /// REQUIRES: `needs` outlives this object.
+  LocalWrite(const Needs& needs, bool is_owner) : needs_(&needs), is_owner_(is_owner) {}
+
+  /// Sets the result of a precondition's quorum read; the write is applied on top of it.
+  void set_base(Object&& base) { base_ = std::make_unique<Object>(std::move(base)); }
+  /// Stores the write and returns the encoded object. On an error nothing was stored.
+  Result<Bytes> apply(Now now, const Input& input);
+
+  /// The encoded object as this node has it now. Errors: corruption, if it no longer contains the
+  /// write; storage. REQUIRES: apply() succeeded, as for the next two methods.
+  Result<Bytes> current_object(const KeyRef& key, const Route& route) const;
+  /// Stores a hint for `owner` on this node. False if the hint was refused.
+  bool keep_hint(Now now, const NodeId& owner, const KeyRef& key, const Route& route) const;
+  /// Merges `object` into this node's replica after a new layout made the node an owner.
+  /// Errors: corruption, storage.
+  Status become_owner(const KeyRef& key, ObjectKind kind, BytesView object);
+
+  /// The write is in this node's replica, not in a hint.
+  bool is_owner() const { return is_owner_; }
+  /// The owner whose hint holds the write; nil if is_owner().
+  const NodeId& hinted_for() const { return hinted_for_; }
+  /// The slot's actor at the time of an owner's write.
+  ActorId actor() const { return actor_; }
+
+ private:
+  Result<Bytes> apply_as_owner(Now now, const Input& input);
+  Result<Bytes> apply_as_fallback(Now now, const Input& input);
+  /// The fast path of apply_as_owner(). REQUIRES: replaces_all().
+  Bytes replace_as_owner(Now now, const Input& input, ObjectTable::Place& place,
+                         SimpleObject& object);
+  /// Fills in the reply and records what is_contained_in() needs.
+  void note_event(WriteReply& reply, const AddedEvent& added, const ObjectOutline& before,
+                  const Object& after);
+  Dot next_dot_of(Slot slot, const Context& stored) const;
+  bool is_contained_in(BytesView encoded) const;
+  /// The join of this write and the node's hints for the key.
+  Result<Object> known_as_fallback(const KeyRef& key, const Route& route) const;
+
+  const Needs* needs_;
+  bool is_owner_;
+  /// The bucket's kind when the write was applied; a later layout may change it.
+  ObjectKind written_kind_{};
+  NodeId hinted_for_;
+  ActorId actor_{};
+  std::unique_ptr<Object> base_;
+  Dot dot_;
+  /// A register's timestamp after this write. A replica with an older one lacks the write.
+  HybridTime stamp_;
+  /// The result of a delete or merge of siblings, which has no dot.
+  std::unique_ptr<ObjectOutline> outline_;
+  /// The object that a fallback wrote. Its hint may be delivered and deleted before another
+  /// fallback is asked to store one.
+  std::unique_ptr<Object> written_;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,144 @@
+#include "dynakv/protocol/requests/replica.h"
+
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/config/sometimes.h"
+
+namespace dynakv {
+namespace {
+
+KeyRef key_of(const Envelope& envelope) { return {envelope.bucket, envelope.key}; }
+
+}  // namespace
+
+ObjectKind Replica::kind_of(const KeyRef& key) const {
+  return view_.layout().properties_of(key.bucket).kind;
+}
+
+MachineInputs Replica::inputs() const {
+  return {.requests = {kKindOf<ReplicaGet>, kKindOf<ReplicaPut>, kKindOf<RelayedPut>,
+                       kKindOf<HintPut>, kKindOf<HintGet>, kKindOf<ReplicaMultiGet>}};
+}
+
+void Replica::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  dispatch(*this, now, {from, message}, out);
+}
+
+void Replica::add_to(Counters& counters) const {
+  counters["hints_stored"] += hint_count_;
+  counters["replica_gets"] += get_count_;
+  counters["replica_puts"] += put_count_;
+}
+
+Status Replica::read(const ReplicaGet& get, ReplicaGetReply& reply) {
+  const KeyRef key = key_of(get.envelope);
+  if (get.digest_only) {
+    const auto digest = objects_.digest(key);
+    if (!digest) return fail(digest.error());
+    reply.digest = *digest;
+  } else {
+    auto encoded = objects_.load_encoded(key);
+    if (!encoded) return fail(encoded.error());
+    reply.digest = digest_of_object(*encoded);
+    reply.object = std::move(*encoded);
+  }
+  // After the read, which may have found damage.
+  reply.is_incomplete = !identity_.copy_counts(key.slot());
+  reply.forgotten = fence_.forgotten(key);
+  return {};
+}
+
+void Replica::handle_message(Now, const Origin& from, const ReplicaGet& get, Outbox& out) {
+  ++get_count_;
+  ReplicaGetReply reply;
+  const Status good = read(get, reply);
+  sometimes(Sometimes::damaged_copy_answered_error, !good);
+  if (!good) return out.answer(from, ReplicaError{good.error()});
+  out.answer(from, std::move(reply));
+}
+
+void Replica::handle_message(Now, const Origin& from, const ReplicaMultiGet& get, Outbox& out) {
+  get_count_ += get.keys.size();
+  ReplicaMultiGetReply reply;
+  reply.digests.reserve(get.keys.size());
+  std::vector<KeyRef> keys;
+  keys.reserve(get.keys.size());
+  for (const AskedKey& each : get.keys) keys.emplace_back(get.bucket, each.name);
+  objects_.expect(keys);
+  for (const KeyRef& key : keys) {
+    RecentObject* object = identity_.copy_counts(key.slot()) ? objects_.at_hand(key) : nullptr;
+    if (object != nullptr) object->note_use();
+    reply.digests.push_back(object != nullptr ? object->digest() : Hash128{});
+  }
+  out.answer(from, std::move(reply));
+}
+
+bool Replica::refuse_not_owned(const Origin& from, const KeyRef& key, Outbox& out) const {
+  const int copies = view_.layout().copies_of(key.bucket);
+  if (view_.ring().owns(identity_.id(), key.slot(), copies)) return false;
+  // A hint that was kept for this node when it still owned the key.
+  out.answer(from, ReplicaError{{ErrorCode::stale_layout, "this node does not own the key"}});
+  return true;
+}
+
+bool Replica::refuse_reaped(const Origin& from, const KeyRef& key, const LayoutStamp& sender,
+                            Outbox& out) const {
+  if (fence_.admits(key, sender.reap_epoch)) return false;
+  const Error error{ErrorCode::stale, "the object was read before its key's tombstone was reaped"};
+  out.answer(from, ReplicaError{error, fence_.epoch()});
+  return true;
+}
+
+void Replica::handle_message(Now, const Origin& from, const ReplicaPut& put, Outbox& out) {
+  ++put_count_;
+  const KeyRef key = key_of(put.envelope);
+  if (refuse_not_owned(from, key, out)) return;
+  if (refuse_reaped(from, key, put.envelope.layout, out)) return;
+  const auto context = objects_.merge(key, kind_of(key), put.object);
+  if (!context) return out.answer(from, ReplicaError{context.error()});
+  identity_.peers().note(from.node, put.progress);
+  out.answer(from,
+             ReplicaPutReply{context->highest_counter_of(put.actor), identity_.promise_step()});
+}
+
+void Replica::handle_message(Now now, const Origin& from, RelayedPut put, Outbox& out) {
+  const std::vector<NodeId> others = std::exchange(put.others, {});
+  handle_message(now, Origin{put.coordinator, from.request}, static_cast<const ReplicaPut&>(put),
+                 out);
+  if (!others.empty()) out.send(others, from.request, std::move(put));
+}
+
+void Replica::handle_message(Now now, const Origin& from, const HintPut& put, Outbox& out) {
+  ++hint_count_;
+  const KeyRef key = key_of(put.envelope);
+  if (refuse_reaped(from, key, put.envelope.layout, out)) return;
+  auto object = decode_object(put.object);
+  if (!object) return out.answer(from, ReplicaError{object.error()});
+  if (const ObjectKind kind = kind_of(key); object->kind() != kind) {
+    // keep() converts to the kind of its argument, which must not undo a conversion.
+    const auto kept = hints_.find({put.owner}, key, kind);
+    if (!kept) return out.answer(from, ReplicaError{kept.error()});
+    join_as(kind, *object, *kept);
+  }
+  if (const Status kept = hints_.keep(now, put.owner, key, *object); !kept) {
+    return out.answer(from, ReplicaError{kept.error()});
+  }
+  identity_.peers().note(from.node, put.progress);
+  out.answer(from, ReplicaPutReply{0, identity_.promise_step()});
+}
+
+void Replica::handle_message(Now, const Origin& from, const HintGet& get, Outbox& out) {
+  const KeyRef key = key_of(get.envelope);
+  const auto kept = hints_.find(get.owners, key, kind_of(key));
+  if (!kept) return out.answer(from, ReplicaError{kept.error()});
+  ReplicaGetReply reply;
+  if (!kept->is_absent()) {
+    reply.object = encode_object(*kept);
+    reply.digest = digest_of_object(reply.object);
+  }
+  out.answer(from, std::move(reply));
+}
+
+}  // namespace dynakv

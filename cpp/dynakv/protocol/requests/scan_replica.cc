@@ -1,0 +1,241 @@
+#include "dynakv/protocol/requests/scan_replica.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "dynakv/domain/bucket/bucket.h"
+#include "dynakv/domain/object/merkle_tree.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/reader_view.h"
+#include "dynakv/protocol/storage/incomplete_slots.h"
+#include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/protocol/storage/store_scan.h"
+
+namespace dynakv {
+namespace {
+
+/// A bucket that is alone in the store fills a page with five scans.
+constexpr std::size_t kStrideGrowth = 8;
+constexpr std::size_t kStrideMax = 512;
+
+/// Where the bucket's objects begin in the slot.
+Bytes begin_of_bucket(BytesView bucket, std::uint32_t slot) {
+  return object_place(bucket, range_of(static_cast<Slot>(slot)).first());
+}
+
+/// Errors: corruption.
+Result<bool> shows_value(BytesView encoded, WallTime wall) {
+  const auto outline = decode_outline(encoded);
+  if (!outline) return fail(outline.error());
+  if (outline->has_lasting || !outline->has_lifetime) return outline->has_lasting;
+  const auto object = decode_object(encoded);
+  if (!object) return fail(object.error());
+  return std::any_of(object->siblings().begin(), object->siblings().end(),
+                     [wall](const Sibling& sibling) { return is_visible(sibling, wall); });
+}
+
+/// Collects names while a cursor advances through the store. The cursor never moves back, because
+/// records that were read ahead are returned only once.
+class Lister {
+ public:
+  Lister(Scanner& store, const ReplicaScan& request, const ScanOptions& options, WallTime wall)
+      : store_(store),
+        question_(request.question),
+        slot_end_(request.slot_end),
+        wall_(wall),
+        place_(request.question.from),
+        limit_(std::min<std::size_t>(question_.count_max, options.record_count),
+               options.page_bytes),
+        steps_left_(options.step_count) {}
+
+  bool is_done() const {
+    return limit_.is_reached() || steps_left_ == 0 || slot_of_place(place_) >= slot_end_;
+  }
+  /// Lists the next records. Errors: corruption in the slot damaged(), which the next step skips;
+  /// storage.
+  Status step() {
+    --steps_left_;
+    damaged_nearby_.reset();
+    looked_at_ = slot_of_place(place_);
+    const Status listed = question_.bucket.empty() ? list_bucket() : list_keys();
+    if (!listed) place_ = begin_of_slot(looked_at_ + 1);
+    return listed;
+  }
+  std::uint32_t damaged() const { return looked_at_; }
+  /// A slot in which the last step found corruption that may belong to another bucket.
+  std::optional<std::uint32_t> damaged_nearby() const { return damaged_nearby_; }
+
+  ReplicaScanPage take() { return {std::move(names_), std::move(place_), {}}; }
+
+ private:
+  Status list_keys() {
+    if (stride_ > 1) return list_across_slots();
+    const std::uint32_t slot = looked_at_;
+    const Bytes first = std::max(place_, begin_of_bucket(question_.bucket, slot));
+    const Bytes last = end_of_bucket(question_.bucket, static_cast<Slot>(slot));
+    bool has_keys = false;
+    if (first < last) {
+      const auto records = store_.scan(Space::objects, first, last, limit_);
+      if (!records) return fail(records.error());
+      for (const auto& record : *records) {
+        if (const Status listed = list_key(record); !listed) return listed;
+      }
+      has_keys = !records->empty();
+      place_ = limit_.is_reached() ? records->back().first + '\0' : last;
+    }
+    if (limit_.is_reached()) return {};
+    if (!has_met_other_buckets_) return list_across_slots();
+    // Other buckets' objects may be large, so read them only to skip empty slots.
+    place_ = begin_of_slot(slot + 1);
+    return has_keys || is_done() ? Status{} : list_across_slots();
+  }
+
+  /// Reads the next records of any bucket. The batch grows until another bucket appears.
+  Status list_across_slots() {
+    auto page = scan_round_damage(store_, {.first = place_, .slot_end = slot_end_},
+                                  limit_.at_most(stride_));
+    if (!page) return fail(page.error());
+    if (page->has_damage) damaged_nearby_ = slot_of_place(page->next) - 1;
+    for (const auto& record : page->records) {
+      const auto parts = parse_object_key(record.first);
+      if (!parts || parts->bucket != question_.bucket) {
+        has_met_other_buckets_ = true;
+        limit_.take_bytes_of(record);
+      } else if (const Status listed = list_key(record); !listed) {
+        return listed;
+      }
+    }
+    if (page->has_damage) {
+      // The corrupt record may be in another bucket. The next step reads only this bucket there.
+      has_met_other_buckets_ = true;
+      place_ = std::max(place_, begin_of_slot(*damaged_nearby_));
+    } else {
+      place_ = std::move(page->next);
+    }
+    stride_ = has_met_other_buckets_ ? 1 : std::min(stride_ * kStrideGrowth, kStrideMax);
+    return {};
+  }
+
+  Status list_key(const ScanLimit::Record& record) {
+    const auto shown = look_at(record);
+    if (!shown) return fail(shown.error());
+    limit_.take(record);
+    if (shown->is_shown && shown->parts.key.starts_with(question_.prefix)) {
+      names_.push_back({Bytes(shown->parts.key)});
+    }
+    return {};
+  }
+
+  Status list_bucket() {
+    const auto next = next_record();
+    if (!next) return fail(next.error());
+    if (next->empty()) return {};
+    const auto shown = look_at(next->front());
+    if (!shown) return fail(shown.error());
+    limit_.take_bytes_of(next->front());
+    const BytesView name = shown->parts.bucket;
+    const bool is_wanted = name.starts_with(question_.prefix);
+    const bool is_known = std::any_of(names_.begin(), names_.end(),
+                                      [name](const ListedName& each) { return each.name == name; });
+    if (is_wanted && !is_known && shown->is_shown) names_.push_back({Bytes(name)});
+    // A live key of the bucket may follow a deleted one.
+    const bool is_told = !is_wanted || is_known || shown->is_shown;
+    place_ = is_told ? end_of_bucket(name, shown->parts.slot) : next->front().first + '\0';
+    return {};
+  }
+
+  /// The first record from `place_` on. If there is none, `place_` skips the empty range. Errors:
+  /// corruption of that record, in the slot damaged(), which may lie far beyond this page.
+  Result<std::vector<ScanLimit::Record>> next_record() {
+    auto found = scan_round_damage(store_, {.first = place_, .slot_end = slot_end_}, 1);
+    if (!found) return fail(found.error());
+    if (!found->records.empty()) return std::move(found->records);
+    place_ = std::move(found->next);
+    if (!found->has_damage) return std::vector<ScanLimit::Record>();
+    looked_at_ = slot_of_place(place_) - 1;
+    return fail(ErrorCode::corruption, "a record cannot be read");
+  }
+
+  struct Shown {
+    ObjectKeyParts parts;
+    bool is_shown = false;
+  };
+  Result<Shown> look_at(const ScanLimit::Record& record) {
+    looked_at_ = slot_of_place(record.first);
+    const auto parts = parse_object_key(record.first);
+    if (!parts) return fail(ErrorCode::corruption, "a record of an object has a malformed key");
+    const auto is_shown = shows_value(record.second, wall_);
+    if (!is_shown) return fail(is_shown.error());
+    return Shown{*parts, *is_shown};
+  }
+
+  Scanner& store_;
+  const ScanQuestion& question_;
+  const std::uint32_t slot_end_;
+  const WallTime wall_;
+  Bytes place_;
+  /// The slot of the last record examined.
+  std::uint32_t looked_at_ = 0;
+  std::optional<std::uint32_t> damaged_nearby_;
+  ScanLimit limit_;
+  std::size_t steps_left_;
+  /// How many records list_across_slots() asks for.
+  std::size_t stride_ = 1;
+  bool has_met_other_buckets_ = false;
+  std::vector<ListedName> names_;
+};
+
+bool has_slots(const ReplicaScan& request) {
+  const Bytes& from = request.question.from;
+  return !from.empty() && slot_of_place(from) < request.slot_end && request.slot_end <= kSlotCount;
+}
+
+}  // namespace
+
+Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& request) {
+  const std::uint32_t first = slot_of_place(request.question.from);
+  if (!has_slots(request)) {
+    return fail(ErrorCode::invalid_argument, "there are no such slots to scan");
+  }
+  Lister lister(store_, request, options_, now.wall);
+  SlotSet incomplete;
+  while (!lister.is_done()) {
+    const Status listed = lister.step();
+    if (const auto slot = lister.damaged_nearby()) objects_.note_damage(static_cast<Slot>(*slot));
+    if (listed) continue;
+    if (store_.condition() == StoreCondition::failed) return fail(listed.error());
+    objects_.note_damage(static_cast<Slot>(lister.damaged()));
+    incomplete.set(lister.damaged());
+  }
+  ReplicaScanPage page = lister.take();
+  if (!identity_.all_copies_count()) {
+    const std::uint32_t last = std::min(slot_of_place(page.next), request.slot_end - 1u);
+    for (std::uint32_t slot = first; slot <= last; ++slot) {
+      if (!identity_.copy_counts(static_cast<Slot>(slot))) incomplete.set(slot);
+    }
+  }
+  page.incomplete = ranges_of(incomplete, first);
+  return page;
+}
+
+std::optional<ReadAhead> ScanReplica::reads_of(Now now, const Message& message) const {
+  const auto* asked = std::get_if<ScanRequest>(&message.body);
+  const auto* passed_on = std::get_if<ReplicaScan>(&message.body);
+  if (asked == nullptr && passed_on == nullptr) return std::nullopt;
+  // The coordinator has not yet chosen the end of its own page.
+  ReplicaScan request =
+      passed_on != nullptr ? *passed_on : ReplicaScan{{}, asked->question, kSlotCount};
+  if (request.question.from.empty()) request.question.from = begin_of_slot(0);
+  if (!has_slots(request) || request.question.bucket.size() > kBucketNameBytesMax) {
+    return std::nullopt;
+  }
+  return ReadAhead{[request = std::move(request), options = options_, now](Scanner& store) {
+    Lister lister(store, request, options, now.wall);
+    while (!lister.is_done()) {
+      if (!lister.step()) return;
+    }
+  }};
+}
+
+}  // namespace dynakv

@@ -1,0 +1,36 @@
+// The serving side of a scan: lists one page of the keys or buckets that this node stores.
+// ScanCoordinator merges the pages of several owners.
+//
+// The work for a page is bounded (ScanOptions), so a page may be empty before the scan ends. Slots
+// that are corrupt or still being recovered are reported as incomplete.
+#pragma once
+
+#include <optional>
+
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/storage/object_table.h"
+#include "dynakv/protocol/storage/store.h"
+
+namespace dynakv {
+
+class ScanReplica {
+ public:
+  ScanReplica(const Identity& identity, Store& store, ObjectTable& objects,
+              const ScanOptions& options)
+      : identity_(identity), store_(store), objects_(objects), options_(options) {}
+
+  /// Errors: invalid_argument, storage.
+  Result<ReplicaScanPage> make_page(Now now, const ReplicaScan& request);
+  /// What the store should read ahead of a ScanRequest or ReplicaScan; nothing for other messages.
+  std::optional<ReadAhead> reads_of(Now now, const Message& message) const;
+
+ private:
+  const Identity& identity_;
+  Store& store_;
+  ObjectTable& objects_;
+  const ScanOptions& options_;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,156 @@
+#include "dynakv/protocol/requests/write_event.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "dynakv/base/check.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/reader_view.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+
+namespace dynakv {
+namespace {
+
+/// The event of an earlier try of the same write; nullptr when there is none.
+const Sibling* earlier_try(const WriteRequest& request, const Object& object) {
+  if (request.write_id == 0) return nullptr;
+  const auto& siblings = object.siblings();
+  const auto at = std::find_if(siblings.begin(), siblings.end(), [&](const Sibling& sibling) {
+    return sibling.payload.write_id == request.write_id;
+  });
+  return at == siblings.end() ? nullptr : &*at;
+}
+
+HybridTime stamp_for(Now now, const Object& object) {
+  switch (traits_of(object.kind()).join_rule) {
+    case JoinRule::causal:
+      break;  // The timestamp is only informational.
+    case JoinRule::latest_timestamp:
+      if (object.siblings().empty()) break;
+      return stamp_after(now.wall, object.siblings().front().payload.written_at);
+  }
+  return HybridTime::from_wall(now.wall);
+}
+
+/// Zero: never.
+std::int64_t expiry_of(const WriteRequest& request, WallTime wall) {
+  if (request.expires_at_ms > 0) return request.expires_at_ms;
+  if (request.ttl <= Duration{}) return 0;
+  return wall.milliseconds + std::max<std::int64_t>(request.ttl.milliseconds(), 1);
+}
+
+}  // namespace
+
+bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object) {
+  if (request.kind != WriteKind::put) return false;
+  const std::optional<SiblingView>& old = object.sibling;
+  return !old ||
+         (seen.covers(old->dot) && (request.write_id == 0 || old->write_id != request.write_id));
+}
+
+void replace_all(Now now, const WriteRequest& request, const Dot& dot, SimpleObject& object) {
+  DYNAKV_CHECK(object.context.highest_counter_of(dot.actor) < dot.counter);
+  object.context.advance(dot);
+  object.sibling = {.dot = dot,
+                    .written_at = HybridTime::from_wall(now.wall),
+                    .expires_at_ms = expiry_of(request, now.wall),
+                    .write_id = request.write_id,
+                    .content_type = request.content_type,
+                    .value = request.value};
+}
+
+Result<Context> check_precondition(const WriteRequest& request, const Object& found,
+                                   WallTime wall) {
+  const auto& siblings = found.siblings();
+  const Sibling* earlier = earlier_try(request, found);
+  const bool was_applied = earlier != nullptr && is_visible(*earlier, wall);
+  const bool is_asked = !was_applied && !canary(Canary::condition_not_asked);
+  sometimes(Sometimes::condition_held_before, was_applied);
+  const auto any_visible = [&](const auto& is_counted) {
+    return is_asked && std::any_of(siblings.begin(), siblings.end(), [&](const Sibling& each) {
+             return is_visible(each, wall) && is_counted(each);
+           });
+  };
+  if (request.precondition == Precondition::if_absent &&
+      any_visible([](const Sibling&) { return true; })) {
+    return fail(ErrorCode::condition_failed, "the key has a value; if_absent asked for none");
+  }
+  if (request.precondition == Precondition::if_context &&
+      any_visible([&](const Sibling& each) { return !request.context.covers(each.dot); })) {
+    return fail(ErrorCode::condition_failed,
+                "the key has a value that the context has not seen; read it and try again");
+  }
+  Context seen = request.context;
+  seen.join(found.context());
+  return seen;
+}
+
+Status EventMaker::check_siblings(const WriteEvent& event, const Object& object) const {
+  if (!traits_of(object.kind()).limits_siblings) return {};
+  std::size_t surviving = 0;
+  std::size_t surviving_bytes = 0;
+  for (const Sibling& sibling : object.siblings()) {
+    if (event.seen.covers(sibling.dot)) continue;
+    ++surviving;
+    surviving_bytes += sibling.payload.value.size();
+  }
+  const std::size_t replaced = object.siblings().size() - surviving;
+  sometimes(Sometimes::blind_put_made_sibling, event.seen.empty() && surviving > 0);
+  sometimes(Sometimes::third_sibling, surviving >= 2);
+  sometimes(Sometimes::siblings_merged, replaced >= 2);
+  sometimes(Sometimes::partial_supersede, replaced > 0 && surviving > 0);
+  if (surviving >= options_.sibling_count_max) {
+    sometimes(Sometimes::too_many_siblings);
+    return fail(ErrorCode::too_many_siblings,
+                "the key has " + std::to_string(surviving) +
+                    " siblings that this write has not seen; read the key, reconcile, and put "
+                    "with the context");
+  }
+  if (surviving_bytes > 0 &&
+      surviving_bytes + event.request.value.size() > options_.object_bytes_max) {
+    return fail(ErrorCode::too_many_siblings,
+                "the siblings that this write has not seen are too large together with it; read "
+                "the key, reconcile, and put with the context");
+  }
+  return {};
+}
+
+Result<AddedEvent> EventMaker::add(Now now, const WriteEvent& event, Object& object) const {
+  WriteRequest& request = event.request;
+  if (request.kind == WriteKind::merge) {
+    const auto given = decode_object(request.value);
+    if (!given || given->kind() != object.kind()) {
+      return fail(ErrorCode::invalid_argument,
+                  "this is no object of a bucket with this conflict policy; give the bucket the "
+                  "properties that it had");
+    }
+    object.join(*given);
+    return AddedEvent{{}, event.seen};
+  }
+  if (is_causal(object.kind()) && request.kind == WriteKind::remove) {
+    object.remove(event.seen);
+    return AddedEvent{{}, event.seen};
+  }
+  const Sibling* earlier = earlier_try(request, object);
+  sometimes(Sometimes::write_deduplicated, earlier != nullptr);
+  if (earlier != nullptr && !canary(Canary::retry_is_new_event)) {
+    const bool claims_all = canary(Canary::retry_claims_what_it_read);
+    return AddedEvent{earlier->dot, claims_all ? event.seen : request.context};
+  }
+
+  if (const Status fits = check_siblings(event, object); !fits) return fail(fits.error());
+  const HybridTime written_at = stamp_for(now, object);
+  const Dot dot = event.next_dot();
+  if (request.kind == WriteKind::remove) {
+    object.put_deletion(dot, written_at, request.write_id);
+    return AddedEvent{dot, event.seen};
+  }
+  object.put(event.seen, dot,
+             {std::move(request.value), request.content_type, written_at,
+              expiry_of(request, now.wall), request.write_id});
+  return AddedEvent{dot, event.seen};
+}
+
+}  // namespace dynakv

@@ -1,0 +1,87 @@
+// What one node (or client) knows of the cluster: the layout, the ring made from it, and which
+// members can be reached.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "dynakv/base/hash.h"
+#include "dynakv/base/prefetch.h"
+#include "dynakv/base/result.h"
+#include "dynakv/domain/layout/layout.h"
+#include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/routing/reachability.h"
+#include "dynakv/protocol/routing/route.h"
+
+namespace dynakv {
+
+class ClusterView : public Reachability {
+ public:
+  /// `zone`: where this node or client is, or only its datacenter. Where the cluster has several,
+  /// nodes in the same one come first when somebody is chosen to coordinate or to stand in.
+  explicit ClusterView(const std::string& zone = {}) : home_(datacenter_of(zone)) {}
+
+  bool has_layout() const { return layout_.has_value(); }
+  const Layout& layout() const { return *layout_; }
+  const Ring& ring() const { return *ring_; }
+  /// Null without a layout.
+  const std::shared_ptr<const Ring>& shared_ring() const { return ring_; }
+  const Hash128& digest() const { return digest_; }
+  bool has_member(const NodeId& node) const { return layout_ && layout_->find(node) != nullptr; }
+  LayoutVersion version() const { return layout_ ? layout_->version : LayoutVersion{}; }
+
+  /// What this node's messages say of its layouts.
+  LayoutStamp stamp() const { return {version(), reap_epoch_}; }
+  std::uint64_t reap_epoch() const { return reap_epoch_; }
+  void set_reap_epoch(std::uint64_t epoch) { reap_epoch_ = epoch; }
+  /// Errors: stale_layout, when the sender of a message knows other layouts than this node.
+  Status check(const LayoutStamp& of_sender) const {
+    if (of_sender.version == version()) return {};
+    return fail(ErrorCode::stale_layout, "the sender's layout is not this node's");
+  }
+
+  /// Returns whether slots may have other owners than before.
+  bool adopt(Layout layout, const RingSource& rings = nullptr);
+
+  /// Where a request for the key goes; `mode` is the request's own wish. REQUIRES: has_layout().
+  Route route_to(const KeyRef& key, QuorumMode mode) const;
+
+  /// Whether this node, `self`, coordinates what goes there: it owns the key, or stands in because
+  /// no owner can be reached and the quorum is sloppy.
+  bool coordinates(const NodeId& self, const Route& route) const;
+
+  /// The owners of a key in their order; where this node or client prefers a datacenter, only those
+  /// that are there.
+  ShortList<NodeId> near_owners(const KeyRef& key) const;
+
+  /// Owners and fallbacks of a slot in their order (Ring::walk), those at home first.
+  std::vector<NodeId> walk(Slot slot) const;
+  /// The owners of a slot that are read, in a bucket with N = n, nearest first.
+  std::vector<NodeId> owners(Slot slot, int n) const { return ring_->preference_list(slot, n); }
+  /// The slot's other group of owners, which is written to as well while it moves; else nobody.
+  std::vector<NodeId> other_owners(Slot slot, int n) const;
+  /// A route to the slot will soon be asked for; the processor fetches its walk meanwhile.
+  void expect(Slot slot) const {
+    if (has_layout()) prefetch(ring_->walk(slot).data());
+  }
+
+ private:
+  /// Puts those at home first; the rest stays in order.
+  void put_near_first(std::vector<NodeId>& nodes) const;
+  /// The same for a route, which also learns where its owners are.
+  [[gnu::noinline]] void add_datacenters(Route& route) const;
+
+  std::optional<Layout> layout_;
+  std::shared_ptr<const Ring> ring_;
+  Hash128 digest_;
+  std::uint64_t reap_epoch_ = 0;
+  std::string home_;
+  /// By member index; empty when all nodes are alike to this one.
+  std::vector<bool> is_near_;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,120 @@
+#include "dynakv/protocol/storage/incomplete_slots.h"
+
+#include <utility>
+
+#include "dynakv/base/byte_io.h"
+#include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+
+std::uint32_t next_slot(const SlotSet& slots, std::uint32_t from) {
+  if (from >= kSlotCount) return kSlotCount;
+  // Only the bitset itself can skip whole words, by this extension of libstdc++.
+  const std::size_t found = from == 0 ? slots._Find_first() : slots._Find_next(from - 1);
+  return static_cast<std::uint32_t>(found);
+}
+
+SlotSet first_slots(const SlotSet& slots, std::uint32_t from, std::size_t count_max) {
+  SlotSet first;
+  std::uint32_t slot = next_slot(slots, from);
+  for (; slot < kSlotCount && count_max > 0; --count_max) {
+    first.set(slot);
+    slot = next_slot(slots, slot + 1);
+  }
+  return first;
+}
+
+std::vector<SlotRange> ranges_of(const SlotSet& slots, std::uint32_t from) {
+  std::vector<SlotRange> ranges;
+  std::uint32_t first = next_slot(slots, from);
+  while (first < kSlotCount) {
+    std::uint32_t end = first + 1;
+    while (end < kSlotCount && slots[end]) ++end;
+    ranges.push_back({static_cast<std::uint16_t>(first), static_cast<std::uint16_t>(end)});
+    first = next_slot(slots, end);
+  }
+  return ranges;
+}
+
+Result<SlotSet> set_of(const std::vector<SlotRange>& ranges) {
+  SlotSet slots;
+  std::uint32_t behind = 0;
+  for (const auto& [first, end] : ranges) {
+    if (first < std::exchange(behind, end) || first >= end || end > kSlotCount) {
+      return fail(ErrorCode::invalid_argument, "no ranges of slots in their order");
+    }
+    for (std::uint32_t slot = first; slot < end; ++slot) slots.set(slot);
+  }
+  return slots;
+}
+
+Bytes bits_of(const SlotSet& slots) {
+  if (slots.none()) return {};
+  Bytes bits(kSlotCount / 8, '\0');
+  for (std::uint32_t slot = next_slot(slots, 0); slot < kSlotCount;
+       slot = next_slot(slots, slot + 1)) {
+    bits[slot / 8] = static_cast<char>(bits[slot / 8] | 1 << slot % 8);
+  }
+  return bits;
+}
+
+Status IncompleteSlots::load() {
+  const auto record = store_.get(Space::node_state, kIncompleteKey);
+  if (!record) return fail(record.error());
+  if (!record->has_value()) return {};
+  std::vector<SlotRange> ranges;
+  ByteReader in(**record);
+  while (in.ok() && !in.at_end()) {
+    const auto first = in.fixed<std::uint16_t>();
+    ranges.push_back({first, in.fixed<std::uint16_t>()});
+  }
+  const auto slots = set_of(ranges);
+  if (!in.ok() || !slots) {
+    return fail(ErrorCode::corruption, "the record of incomplete slots is malformed");
+  }
+  slots_ = *slots;
+  count_ = slots_.count();
+  return {};
+}
+
+void IncompleteSlots::add_all() {
+  is_changed_ = is_changed_ || count_ != kSlotCount;
+  slots_.set();
+  count_ = kSlotCount;
+}
+
+void IncompleteSlots::lose(Slot slot) {
+  add(slot);
+  lost_.set(to_number(slot));
+  has_lost_ = true;
+}
+
+void IncompleteSlots::add(Slot slot) {
+  if (contains(slot)) return;
+  slots_.set(to_number(slot));
+  ++count_;
+  is_changed_ = true;
+}
+
+void IncompleteSlots::remove(Slot slot) {
+  if (!contains(slot)) return;
+  slots_.reset(to_number(slot));
+  --count_;
+  is_changed_ = true;
+}
+
+void IncompleteSlots::save() {
+  if (!is_changed_) return;
+  is_changed_ = false;
+  if (is_empty()) return store_.erase(Space::node_state, kIncompleteKey);
+  Bytes record;
+  ByteWriter out(record);
+  for (const auto& [first, end] : ranges_of(slots_)) {
+    out.fixed(first);
+    out.fixed(end);
+  }
+  store_.put(Space::node_state, kIncompleteKey, record);
+}
+
+}  // namespace dynakv

@@ -1,0 +1,80 @@
+// The slots in which this node's copies lack something that they once held: all of them after a
+// wipe or a rollback, some after damage on the disk. What is there is joined by reads and counts
+// for nothing in R, until Recovery has merged enough of the other owners' copies (I15, I20).
+//
+//   record := (first:u16 end:u16)*                      ranges of slots, in order
+//
+// Invariant: a slot is stored as incomplete before anything depends on it, and as complete together
+// with the last object that it lacked. So a recovery goes on where it was when the node ended.
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "dynakv/base/result.h"
+#include "dynakv/base/time.h"
+#include "dynakv/base/types.h"
+#include "dynakv/protocol/messages/repair_messages.h"
+#include "dynakv/protocol/storage/store.h"
+
+namespace dynakv {
+
+using SlotSet = std::bitset<kSlotCount>;
+
+/// The first slot of the set from this number on; kSlotCount when there is none.
+std::uint32_t next_slot(const SlotSet& slots, std::uint32_t from);
+/// Those from this number on, no more than `count_max` of them.
+SlotSet first_slots(const SlotSet& slots, std::uint32_t from, std::size_t count_max);
+/// The set as ranges, from this number on.
+std::vector<SlotRange> ranges_of(const SlotSet& slots, std::uint32_t from = 0);
+/// Errors: invalid_argument, when these are no ranges of slots in their order.
+Result<SlotSet> set_of(const std::vector<SlotRange>& ranges);
+
+/// One bit for each slot, in each byte the lowest first; empty when there are none.
+Bytes bits_of(const SlotSet& slots);
+
+class IncompleteSlots {
+ public:
+  explicit IncompleteSlots(Store& store) : store_(store) {}
+
+  /// Errors: corruption, storage.
+  Status load();
+
+  void add_all();
+  void add(Slot slot);
+  /// The same, of a slot that may be incomplete already: what was merged there is gone in part.
+  void lose(Slot slot);
+  void remove(Slot slot);
+
+  bool is_empty() const { return count_ == 0; }
+  bool contains(Slot slot) const { return slots_[to_number(slot)]; }
+  const SlotSet& slots() const { return slots_; }
+
+  /// The slots of lose() since this was last asked.
+  bool has_lost() const { return has_lost_; }
+  SlotSet take_lost() {
+    has_lost_ = false;
+    return std::exchange(lost_, {});
+  }
+
+  /// When the last slot of an owner was merged here, or the recovery began.
+  void note_progress(Instant at) { progress_at_ = at; }
+  Instant progress_at() const { return progress_at_; }
+
+  bool has_unsaved() const { return is_changed_; }
+  /// Adds what changed to the pending batch.
+  void save();
+
+ private:
+  Store& store_;
+  SlotSet slots_;
+  std::size_t count_ = 0;
+  bool is_changed_ = false;
+  SlotSet lost_;
+  bool has_lost_ = false;
+  Instant progress_at_;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,308 @@
+#include "dynakv/protocol/storage/merkle_trees.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "dynakv/base/prefetch.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/protocol/storage/store_scan.h"
+
+namespace dynakv {
+namespace {
+
+/// What one scan of a range returns.
+constexpr ScanLimit kVisitChunk{32, 1u << 20};
+
+ObjectMark mark_of(const KeyRef& key, const Hash128& object) {
+  return {static_cast<std::uint32_t>(context_scope(key)), object.low};
+}
+
+/// Equal objects of two keys must not cancel each other out, so an entry depends on this as well.
+std::uint64_t tree_name_of(const KeyRef& key) { return key.key_hash ^ key.bucket_hash; }
+
+/// What an object of this digest adds to its slot's tree; zero for none.
+Hash128 entry_of(std::uint64_t name, const Hash128& object) {
+  if (object == Hash128{}) return {};
+  const std::uint64_t high = hash64_of_pair(name, object.high);
+  return {high, object.low + high};
+}
+
+void apply_change(SlotTree& tree, Token token, const Hash128& before, const Hash128& after) {
+  if (before == Hash128{}) return tree.add(token, after);
+  if (after == Hash128{}) return tree.remove(token, before);
+  tree.change(token, before, after);
+}
+
+}  // namespace
+
+SharedObjects::SharedObjects(const ClusterView& view, const NodeId& one, const NodeId& other)
+    : ring_(view.ring()), one_(ring_.index_of(one)), other_(ring_.index_of(other)) {}
+
+int SharedObjects::n_min(Slot slot) const {
+  if (is_empty()) return std::numeric_limits<int>::max();
+  return std::max(ring_.place_of(*one_, slot), ring_.place_of(*other_, slot));
+}
+
+bool SharedObjects::is_empty() const { return !one_ || !other_; }
+
+void MerkleTrees::begin_reading() {
+  if (std::exchange(has_begun_, true)) return;
+  reading_ = Reading{begin_of_slot(0), kSlotCount};
+}
+
+void MerkleTrees::read_all_anew() {
+  if (!has_begun_) return;
+  pages_ = {};
+  to_be_remade_.clear();
+  crowded_.reset();
+  growth_.reset();
+  doubtful_.clear();
+  reading_ = Reading{begin_of_slot(0), kSlotCount};
+}
+
+SlotTree& MerkleTrees::tree_of(int n, Slot slot) {
+  const std::uint16_t number = to_number(slot);
+  std::unique_ptr<Page>& page = pages_[n][number / kSlotsPerPage];
+  if (!page) make(page);
+  return (*page)[number % kSlotsPerPage];
+}
+
+void MerkleTrees::make(std::unique_ptr<Page>& page) { page = std::make_unique<Page>(); }
+
+const SlotTree* MerkleTrees::find(const Pages& pages, Slot slot) const {
+  const std::uint16_t number = to_number(slot);
+  const std::unique_ptr<Page>& page = pages[number / kSlotsPerPage];
+  return page ? &(*page)[number % kSlotsPerPage] : nullptr;
+}
+
+std::map<int, SlotTree> MerkleTrees::new_trees_for(Slot slot) const {
+  std::map<int, SlotTree> trees;
+  for (const auto& [n, pages] : pages_) {
+    if (const SlotTree* tree = find(pages, slot)) trees[n] = SlotTree::for_entries(tree->count());
+  }
+  return trees;
+}
+
+void MerkleTrees::replace_trees(Slot slot, std::map<int, SlotTree> trees) {
+  crowded_[to_number(slot)] = std::any_of(
+      trees.begin(), trees.end(), [](const auto& each) { return each.second.is_crowded(); });
+  for (auto& [n, tree] : trees) tree_of(n, slot) = std::move(tree);
+}
+
+void MerkleTrees::grow_some(ScanLimit limit) {
+  if (!growth_) {
+    while (!crowded_[grow_at_]) grow_at_ = (grow_at_ + 1) % kSlotCount;
+    const auto slot = static_cast<Slot>(grow_at_);
+    growth_ = Growth{slot, begin_of_slot(to_number(slot)), new_trees_for(slot)};
+  }
+  const Slot slot = growth_->slot;
+  const Bytes end = begin_of_slot(to_number(slot) + 1u);
+  const auto records = store_.scan(Space::objects, growth_->next, end, limit);
+  if (!records) return read_anew(slot);  // which goes round damage, and reports it
+  for (const auto& [store_key, object] : *records) {
+    const auto parts = parse_object_key(store_key);
+    if (!parts) continue;
+    const KeyRef key(parts->bucket, parts->key);
+    SlotTree& tree = growth_->trees[view_.layout().copies_of(key.bucket)];
+    tree.add(key.token, entry_of(tree_name_of(key), digest_of_object(object)));
+  }
+  if (!limit.is_reached_by(*records)) {
+    return replace_trees(slot, std::exchange(growth_, std::nullopt)->trees);
+  }
+  growth_->next = records->back().first + '\0';
+  store_.read_ahead(reads_of_ranges({{growth_->next, end}}, limit));
+}
+
+std::optional<Slot> MerkleTrees::read_some(ScanLimit limit) {
+  if (!reading_ && !to_be_remade_.empty()) {
+    const Slot slot = *to_be_remade_.begin();
+    to_be_remade_.erase(to_be_remade_.begin());
+    replace_trees(slot, new_trees_for(slot));
+    doubtful_.erase(slot);
+    reading_ = Reading{begin_of_slot(to_number(slot)), to_number(slot) + 1u};
+  }
+  if (!reading_) return std::nullopt;
+  const ScanStart start{.first = reading_->next, .slot_end = reading_->end};
+  auto scanned = scan_round_damage(store_, start, limit);
+  if (!scanned) return std::nullopt;  // the store serves no more
+  for (const auto& [store_key, object] : scanned->records) {
+    if (const auto parts = parse_object_key(store_key)) add(*parts, object);
+  }
+  reading_->next = std::move(scanned->next);
+  const std::uint32_t behind = slot_of_place(reading_->next);
+  if (scanned->is_last || behind >= reading_->end) {
+    reading_.reset();
+  } else {
+    store_.read_ahead(reads_of_ranges({{reading_->next, begin_of_slot(reading_->end)}}, limit));
+  }
+  if (!scanned->has_damage) return std::nullopt;
+  const auto damaged = static_cast<Slot>(behind - 1);
+  doubt(damaged);
+  return damaged;
+}
+
+void MerkleTrees::add(const ObjectKeyParts& parts, BytesView object) {
+  const KeyRef key(parts.bucket, parts.key);
+  const int n = view_.layout().copies_of(parts.bucket);
+  SlotTree& tree = tree_of(n, parts.slot);
+  // Slots are about equally full. Without this guess, a start would read a large store twice.
+  const SlotTree* last = std::exchange(reading_->last[n], &tree);
+  if (tree.count() == 0 && last != nullptr && last->count() > SlotTree::kEntriesPerLeafMax) {
+    tree = SlotTree::for_entries(last->count());
+  }
+  tree.add(key.token, entry_of(tree_name_of(key), digest_of_object(object)));
+  if (tree.is_crowded()) crowded_.set(to_number(parts.slot));
+}
+
+bool MerkleTrees::follows(Slot slot, BytesView store_key) const {
+  if (!has_begun_) return false;
+  // What is still to be read is read as it is then.
+  const bool is_unread = reading_ && store_key >= reading_->next && to_number(slot) < reading_->end;
+  return !is_unread;
+}
+
+void MerkleTrees::expect(Slot slot) const {
+  for (const auto& [n, pages] : pages_) {
+    if (const SlotTree* tree = find(pages, slot)) prefetch(tree, sizeof(SlotTree));
+  }
+}
+
+void MerkleTrees::note_change(const KeyRef& key, const Hash128& before, const Hash128& after) {
+  if (canary(Canary::trees_miss_changes)) return;
+  const int n = view_.layout().copies_of(key.bucket);
+  SlotTree& tree = tree_of(n, key.slot());
+  const std::uint64_t name = tree_name_of(key);
+  const Hash128 old_entry = entry_of(name, before);
+  const Hash128 new_entry = entry_of(name, after);
+  apply_change(tree, key.token, old_entry, new_entry);
+  if (tree.is_crowded()) crowded_.set(to_number(key.slot()));
+  if (growth_ && growth_->slot == key.slot() && object_key(key) < growth_->next) {
+    apply_change(growth_->trees[n], key.token, old_entry, new_entry);
+  }
+}
+
+Hash128 MerkleTrees::digest_of(TokenRange range, const SharedObjects& shared) const {
+  const Slot first = slot_of(range.first());
+  const Slot last = slot_of(range.last());
+  Hash128 digest;
+  for (const auto& [n, pages] : pages_) {
+    const std::size_t last_page = to_number(last) / kSlotsPerPage;
+    for (std::size_t page = to_number(first) / kSlotsPerPage; page <= last_page; ++page) {
+      for (std::size_t i = 0; pages[page] && i < kSlotsPerPage; ++i) {
+        const SlotTree& tree = (*pages[page])[i];
+        const auto slot = static_cast<Slot>(page * kSlotsPerPage + i);
+        if (slot < first || slot > last || tree.count() == 0) continue;
+        if (n < shared.n_min(slot)) continue;
+        digest ^= range.depth() <= kSlotBits ? tree.digest() : tree.digest_of(range);
+      }
+    }
+  }
+  return digest;
+}
+
+std::optional<std::uint64_t> MerkleTrees::sure_digest_of(Slot slot,
+                                                         const SharedObjects& shared) const {
+  if (!is_sure(slot)) return std::nullopt;
+  const int n_min = shared.n_min(slot);
+  Hash128 digest;
+  for (const auto& [n, pages] : pages_) {
+    const SlotTree* tree = n >= n_min ? find(pages, slot) : nullptr;
+    if (tree != nullptr) digest ^= tree->digest();
+  }
+  return digest.low;
+}
+
+std::map<int, Hash128> MerkleTrees::sure_digests_of(Slot slot) const {
+  std::map<int, Hash128> digests;
+  if (!is_sure(slot)) return digests;
+  for (const auto& [n, pages] : pages_) {
+    const SlotTree* tree = find(pages, slot);
+    if (tree != nullptr && tree->count() != 0) digests[n] = tree->digest();
+  }
+  return digests;
+}
+
+bool MerkleTrees::is_sure(Slot slot) const {
+  const bool is_unread = reading_ && to_number(slot) < reading_->end &&
+                         to_number(slot) >= slot_of_place(reading_->next);
+  return has_begun_ && !is_unread && !doubtful_.contains(slot);
+}
+
+SlotSet MerkleTrees::sure_slots() const {
+  if (!has_begun_) return {};
+  SlotSet sure;
+  sure.set();
+  for (const Slot slot : doubtful_) sure.reset(to_number(slot));
+  if (!reading_) return sure;
+  for (std::uint32_t slot = slot_of_place(reading_->next); slot < reading_->end; ++slot) {
+    sure.reset(slot);
+  }
+  return sure;
+}
+
+TokenRange MerkleTrees::no_finer_than_leaves(TokenRange range, const SharedObjects& shared) const {
+  const int finer = range.depth() - kSlotBits;
+  if (finer <= 0) return range;
+  return range.outer(std::max(0, finer - leaf_bits(slot_of(range.first()), shared)));
+}
+
+int MerkleTrees::leaf_bits(Slot slot, const SharedObjects& shared) const {
+  int bits = kLeafBitsMax;
+  bool has_any = false;
+  for (const auto& [n, pages] : pages_) {
+    const SlotTree* tree = find(pages, slot);
+    if (tree == nullptr || tree->count() == 0 || n < shared.n_min(slot)) continue;
+    bits = std::min(bits, tree->leaf_bits());
+    has_any = true;
+  }
+  return has_any ? bits : 0;
+}
+
+Status MerkleTrees::visit(TokenRange range, const SharedObjects& shared,
+                          const std::function<bool(const Visited&)>& visitor) const {
+  const Slot slot = slot_of(range.first());
+  const int n_min = shared.n_min(slot);
+  const Bytes end = begin_of_slot(to_number(slot) + 1u);
+  Bytes next = begin_of_slot(to_number(slot));
+  while (!next.empty()) {
+    const auto records = store_.scan(Space::objects, next, end, kVisitChunk);
+    if (!records) return fail(records.error());
+    const bool has_more = kVisitChunk.is_reached_by(*records);
+    next = has_more ? records->back().first + '\0' : Bytes{};
+    for (const auto& [store_key, object] : *records) {
+      const auto parts = parse_object_key(store_key);
+      if (!parts) return fail(ErrorCode::corruption, "a record of an object has a malformed key");
+      const KeyRef key(parts->bucket, parts->key);
+      if (!range.contains(key.token)) {
+        // A bucket's objects lie in the order of their tokens: goes straight to the range, or
+        // behind it.
+        const Token to = key.token < range.first() ? range.first() : range_of(slot).last();
+        Bytes place = object_place(parts->bucket, to);
+        if (!has_more || place <= store_key) continue;
+        next = std::move(place);
+        break;
+      }
+      if (view_.layout().copies_of(parts->bucket) < n_min) continue;
+      const ObjectMark mark = mark_of(key, digest_of_object(object));
+      if (!visitor({parts->bucket, parts->key, object, mark})) return {};
+    }
+  }
+  return {};
+}
+
+std::uint64_t MerkleTrees::object_count() const {
+  std::uint64_t count = 0;
+  for (const auto& [n, pages] : pages_) {
+    for (const std::unique_ptr<Page>& page : pages) {
+      if (!page) continue;
+      for (const SlotTree& tree : *page) count += tree.count();
+    }
+  }
+  return count;
+}
+
+}  // namespace dynakv

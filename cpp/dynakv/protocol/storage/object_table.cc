@@ -1,0 +1,294 @@
+#include "dynakv/protocol/storage/object_table.h"
+
+#include <utility>
+
+#include "dynakv/base/check.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+namespace {
+
+/// Damaged objects that are told apart. Others begin a recovery with each read.
+constexpr std::size_t kUnreadableMax = 4096;
+/// Of one scan, where a whole slot is looked at.
+constexpr ScanLimit kSlotScan{1024, 1u << 20};
+
+/// The join of both is the incoming object, as for most writes: the stored one's values need not be
+/// looked at.
+bool takes_its_place(const ObjectOutline& incoming, BytesView stored) {
+  if (stored.empty()) return true;
+  const auto head = decode_object_head(stored);
+  return head && head->kind == incoming.kind && incoming.replaces(head->context);
+}
+
+}  // namespace
+
+ObjectTable::ObjectTable(const Needs& needs)
+    : store_(needs.store),
+      actors_(needs.actors),
+      incomplete_(needs.incomplete),
+      trees_(needs.trees),
+      tombstones_(needs.tombstones),
+      recent_(needs.options.cache_bytes, needs.options.cache_item_bytes_max,
+              [this](RecentObject& object) { versions_.note(object); }),
+      versions_(needs.options.cache_bytes / 2, needs.options.small_bytes_max) {}
+
+ObjectTable::Place ObjectTable::find(const KeyRef& key) {
+  RecentObject* recent = recent_.find(key);
+  if (recent != nullptr) return {key, recent->store_key(), recent};
+  write_object_key(key, store_key_);
+  return {key, store_key_};
+}
+
+Result<BytesView> ObjectTable::view(Place& place) {
+  if (place.recent == nullptr) return read(place);
+  place.recent->note_use();
+  return place.recent->encoded();
+}
+
+Result<BytesView> ObjectTable::read(Place& place) {
+  const KeyRef& key = place.key;
+  Bytes& read = place.read;
+  auto stored = store_.get(Space::objects, place.store_key);
+  if (!stored && canary(Canary::read_error_is_absent)) return BytesView(read);
+  if (!stored) {
+    if (stored.error().code == ErrorCode::corruption) meet_damage(key, place.store_key);
+    actors_.retire(key.slot());
+    return fail(stored.error());
+  }
+  if (*stored) read = std::move(**stored);
+  last_read_key_ = place.store_key;
+  last_digest_ = digest_of_object(read);
+  if (*stored) remember(place, read, last_digest_);
+  return BytesView(read);
+}
+
+inline void ObjectTable::remember(Place& place, BytesView encoded, const Hash128& digest) {
+  const RecentObject* before = place.recent;
+  place.recent = recent_.set(place.recent, place.key, encoded, digest);
+  if (place.recent == nullptr) return versions_.note(place.key, encoded, digest);
+  if (before == nullptr) versions_.forget(place.key);
+}
+
+std::optional<SimpleObject> ObjectTable::version_of(const KeyRef& key) const {
+  auto version = versions_.find(key);
+  if (!version) return std::nullopt;
+  return std::move(version->object);
+}
+
+bool ObjectTable::replaces_version(const KeyRef& key, const ObjectOutline& incoming) const {
+  const auto version = versions_.find(key);
+  return version && incoming.replaces(version->object.context);
+}
+
+void ObjectTable::expect(std::span<const KeyRef> keys) { recent_.expect(keys); }
+
+Whereabouts ObjectTable::look_for(const KeyRef& key) {
+  if (RecentObject* known = recent(key); known != nullptr || recent_.is_off()) return {known};
+  Place place = find(key);
+  if (store_.is_slow(place.store_key)) return {.is_on_disk = true};
+  // Whoever reads the object alone meets the error, if there is one.
+  (void)view(place);
+  // It is needed again when the answers come.
+  if (place.recent != nullptr) place.recent->note_use();
+  return {place.recent};
+}
+
+Result<Bytes> ObjectTable::load_encoded(const KeyRef& key) {
+  Place place = find(key);
+  const auto stored = view(place);
+  if (!stored) return fail(stored.error());
+  return stored->data() == place.read.data() ? std::move(place.read) : Bytes(*stored);
+}
+
+Result<Hash128> ObjectTable::digest(const KeyRef& key) {
+  Place place = find(key);
+  const auto stored = view(place);
+  if (!stored) return fail(stored.error());
+  return place.recent != nullptr ? place.recent->digest() : digest_of_object(*stored);
+}
+
+void ObjectTable::meet_damage(const KeyRef& key, BytesView store_key) {
+  if (unreadable_.size() >= kUnreadableMax) return lose(key.slot());
+  const auto at = unreadable_.try_emplace(Bytes(store_key), true).first;
+  // While the recovery that the first read has begun is under way, another read must not begin it
+  // anew: whoever reads again and again would keep the slot incomplete for ever (seed 8960438).
+  if (std::exchange(at->second, false)) lose(key.slot());
+}
+
+bool ObjectTable::is_given_up(const KeyRef& key) {
+  if (unreadable_.empty()) return false;
+  const auto found = unreadable_.find(find(key).store_key);
+  return found != unreadable_.end() && found->second;
+}
+
+void ObjectTable::lose(Slot slot) {
+  given_up_.reset(to_number(slot));
+  note_damage(slot);
+  // A recovery that merged the object already must fetch it again.
+  incomplete_.lose(slot);
+}
+
+void ObjectTable::note_damage(Slot slot) {
+  sometimes(Sometimes::actor_retired_by_read_error);
+  actors_.retire(slot);
+  trees_.doubt(slot);
+  // A recovery that is under way may be past the damaged object: note_recovered() looks.
+  const bool is_noted = incomplete_.contains(slot) && damaged_[to_number(slot)];
+  if (is_noted || given_up_[to_number(slot)]) return;
+  damaged_.set(to_number(slot));
+  incomplete_.add(slot);
+  // What is remembered would hide the damage from whatever comes to mend it.
+  for (const RecentObject* recent : recent_.all_of(slot)) {
+    store_.put(Space::objects, recent->store_key(), recent->encoded());
+  }
+  // The trees may not count what cannot be read.
+  versions_.forget(slot);
+}
+
+void ObjectTable::note_recovered(Slot slot) {
+  const auto end = unreadable_.lower_bound(begin_of_slot(to_number(slot) + 1u));
+  for (auto at = unreadable_.lower_bound(begin_of_slot(to_number(slot))); at != end; ++at) {
+    at->second = true;
+  }
+  if (!damaged_[to_number(slot)]) return;
+  damaged_.reset(to_number(slot));
+  if (can_be_scanned(slot)) return;
+  given_up_.set(to_number(slot));
+  // So that it differs from an owner that has the object, or gets it later.
+  trees_.read_anew(slot);
+}
+
+bool ObjectTable::can_be_scanned(Slot slot) {
+  Bytes next = begin_of_slot(to_number(slot));
+  const Bytes end = begin_of_slot(to_number(slot) + 1u);
+  while (true) {
+    const auto records = store_.scan(Space::objects, next, end, kSlotScan);
+    if (!records) return false;
+    if (!kSlotScan.is_reached_by(*records)) return true;
+    next = records->back().first + '\0';
+  }
+}
+
+Result<Object> ObjectTable::decode(const KeyRef& key, ObjectKind kind,
+                                   const Result<BytesView>& stored) {
+  if (!stored && stored.error().code != ErrorCode::corruption) return fail(stored.error());
+  Result<Object> object(kind);
+  if (!stored) {
+    object = fail(stored.error());
+  } else if (!stored->empty()) {
+    object = decode_object(*stored);
+  }
+  if (!object) {
+    sometimes(Sometimes::damaged_copy_replaced);
+    lose(key.slot());
+    return Object(kind);
+  }
+  if (canary(Canary::other_kind_is_refused) && object->kind() != kind) {
+    return fail(ErrorCode::corruption, "this node's copy is not of its bucket's conflict policy");
+  }
+  return object;
+}
+
+Hash128 ObjectTable::note_change(const Place& place, BytesView encoded) {
+  const KeyRef& key = place.key;
+  const bool is_followed = trees_.follows(key.slot(), place.store_key);
+  if (is_followed && place.recent == nullptr) return note_change_of_stored(place, encoded);
+  last_read_key_.clear();  // it may be this one
+  if (!is_followed) return {};
+  const Hash128 after = digest_of_object(encoded);
+  trees_.note_change(key, place.recent->digest(), after);
+  return after;
+}
+
+Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded) {
+  const bool was_last_read = place.store_key == last_read_key_;
+  Hash128 before;
+  if (was_last_read) {
+    before = last_digest_;
+  } else if (const auto version = versions_.find(place.key)) {
+    before = version->digest;
+  } else if (const auto stored = store_.get(Space::objects, place.store_key); !stored) {
+    // Nobody can say any more what the trees have counted.
+    trees_.read_anew(place.key.slot());
+    return {};
+  } else if (*stored) {
+    before = digest_of_object(**stored);
+  }
+  const Hash128 after = digest_of_object(encoded);
+  trees_.note_change(place.key, before, after);
+  if (was_last_read) last_digest_ = after;
+  return after;
+}
+
+void ObjectTable::erase(const KeyRef& key) {
+  const Place place = find(key);
+  note_change(place, {});
+  store_.erase(Space::objects, place.store_key);
+  versions_.forget(key);
+  if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
+  if (place.recent != nullptr) recent_.erase(place.recent);
+}
+
+void ObjectTable::erase(const KeyRef& key, BytesView stored) {
+  last_read_key_ = object_key(key);
+  last_digest_ = digest_of_object(stored);
+  erase(key);
+}
+
+void ObjectTable::save(Place& place, const NewObject& object) {
+  const KeyRef& key = place.key;
+  const BytesView encoded = object.encoded;
+  tombstones_.note(key.slot(), object.outline);
+  const Hash128 digest = note_change(place, encoded);
+  store_.put(Space::objects, place.store_key, encoded);
+  if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
+  if (place.recent == nullptr && object.demand == Demand::rare) return versions_.forget(key);
+  remember(place, encoded, digest);
+  if (place.recent != nullptr) place.recent->note_outline(object.outline);
+}
+
+Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView encoded,
+                                   Demand demand) {
+  auto incoming = decode_outline(encoded);
+  if (!incoming) return fail(incoming.error());
+  actors_.check_against(key.slot(), incoming->context);
+
+  // A delete of an absent key by a writer that had seen nothing leaves no state.
+  if (incoming->is_absent()) return std::move(incoming->context);
+  Place place = find(key);
+  if (place.recent == nullptr && has_version_of(key) && replaces_version(key, *incoming)) {
+    sometimes(Sometimes::copy_replaced_unread);
+  } else if (const auto stored = view(place); !stored || !takes_its_place(*incoming, *stored)) {
+    return join(place, kind, stored, {*incoming, encoded, demand});
+  }
+  save(place, {*incoming, encoded, demand});
+  return std::move(incoming->context);
+}
+
+Result<Context> ObjectTable::join(Place& place, ObjectKind kind, const Result<BytesView>& stored,
+                                  const NewObject& incoming) {
+  const KeyRef& key = place.key;
+  const auto local = decode(key, kind, stored);
+  if (!local) return fail(local.error());
+  if (canary(Canary::replica_misses_delete) && local->context() == incoming.outline.context) {
+    return local->context();
+  }
+  Object joined = decode_object(incoming.encoded).value();
+  if (!canary(Canary::overwrite_not_join)) join_as(kind, joined, *local);
+  if (canary(Canary::replica_counts_too) && joined != *local && !joined.siblings().empty()) {
+    const Payload payload = joined.siblings().back().payload;
+    const Dot again = actors_.next_dot(key.slot());
+    joined.put(joined.context(), again, payload);
+  }
+  sometimes(Sometimes::replica_joined_siblings, joined.siblings().size() > 1);
+  sometimes(Sometimes::replica_put_was_old, joined == *local);
+  if (joined != *local) save(place, {joined, encode_object(joined), incoming.demand});
+  return joined.context();
+}
+
+}  // namespace dynakv

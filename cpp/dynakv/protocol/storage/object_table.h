@@ -1,0 +1,184 @@
+// The objects of this node: reads and writes of one key's object, with recent ones in memory.
+//
+// Every apply is read, join, write (DESIGN §4); the memory makes the read cheap where writes repeat
+// (PERFORMANCE §2.2). It holds encoded objects, so it serves digests and replies without decoding.
+// A large object that has no room there leaves its version, which is enough for most puts.
+//
+// Invariant 1: what is in memory equals what the store, its pending batch in view, would answer.
+// Invariant 2: after a read error in a slot, no more writes use the slot's actor: the object that
+// cannot be read may hold an event of this node (B1). Invariant 3: a copy that is damaged answers
+// with an error (I20), its slot is incomplete until Recovery has fetched it from the other owners,
+// and whatever comes for its key takes its place.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "dynakv/base/hash.h"
+#include "dynakv/base/result.h"
+#include "dynakv/base/types.h"
+#include "dynakv/domain/object/context.h"
+#include "dynakv/domain/object/key_ref.h"
+#include "dynakv/domain/object/object.h"
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/storage/actor_table.h"
+#include "dynakv/protocol/storage/incomplete_slots.h"
+#include "dynakv/protocol/storage/merkle_trees.h"
+#include "dynakv/protocol/storage/recent_objects.h"
+#include "dynakv/protocol/storage/store.h"
+#include "dynakv/protocol/storage/tombstone_slots.h"
+#include "dynakv/protocol/storage/version_map.h"
+
+namespace dynakv {
+
+class ObjectTable {
+ public:
+  struct Needs {
+    Store& store;
+    ActorTable& actors;
+    IncompleteSlots& incomplete;
+    MerkleTrees& trees;
+    TombstoneSlots& tombstones;
+    const ObjectTableOptions& options;
+  };
+  explicit ObjectTable(const Needs& needs);
+
+  /// The object in its byte form; empty when the key was never written.
+  /// Errors: corruption, storage.
+  Result<Bytes> load_encoded(const KeyRef& key);
+  /// digest_of_object() it. Errors: as load_encoded().
+  Result<Hash128> digest(const KeyRef& key);
+
+  /// Stores an object, which is also given in its byte form, with the current step.
+  void save(const KeyRef& key, const ObjectOutline& object, BytesView encoded) {
+    Place place = find(key);
+    save(place, object, encoded);
+  }
+
+  // To change an object: find() it, view() and perhaps decode() it, and save() it in its place.
+
+  /// Where a key's object is. Valid until another key is looked for, or this one is saved.
+  struct Place {
+    const KeyRef& key;
+    BytesView store_key;
+    /// Null when the object is not in memory.
+    RecentObject* recent = nullptr;
+    /// What view() has read from the store.
+    Bytes read;
+  };
+  Place find(const KeyRef& key);
+  Place find(const KeyRef&&) = delete;
+  /// As load_encoded(), but without a copy. Valid as long as the place.
+  Result<BytesView> view(Place& place);
+  /// The object that view() has returned; one without context and siblings when the key was never
+  /// written, or when its copy is damaged. Only then is it certain to be of `kind`.
+  /// Errors: storage.
+  Result<Object> decode(const KeyRef& key, ObjectKind kind, const Result<BytesView>& stored);
+  void save(Place& place, const ObjectOutline& object, BytesView encoded) {
+    save(place, {object, encoded, Demand::soon});
+  }
+
+  bool has_version_of(const KeyRef& key) const { return versions_.contains(key); }
+  /// The object without its value, if only that is in memory. It can stand for what view() would
+  /// read where a write replaces the value.
+  std::optional<SimpleObject> version_of(const KeyRef& key) const;
+  /// Whether the version alone shows that an incoming object takes the stored one's place.
+  bool replaces_version(const KeyRef& key, const ObjectOutline& incoming) const;
+
+  /// Forgets the key with the current step, as if it had never been written. REQUIRES: nothing that
+  /// its object kept away can come back (Reaper).
+  void erase(const KeyRef& key);
+
+  /// The same where the stored object has just been read: it need not be read again.
+  void erase(const KeyRef& key, BytesView stored);
+
+  /// The same of a copy that cannot be read, and may have been newer than what its key may forget:
+  /// the slot is incomplete from now on.
+  void erase_damaged(const KeyRef& key) {
+    lose(key.slot());
+    erase(key);
+  }
+
+  /// Joins an encoded object that another node sent into this node's copy, with the current step:
+  /// replica puts, hints that come home, repairs and recovered objects all go through here. Returns
+  /// the context of the copy afterwards.
+  /// `kind` is the bucket's (domain/object/object_kinds.h). Errors: corruption, storage.
+  Result<Context> merge(const KeyRef& key, ObjectKind kind, BytesView encoded) {
+    return merge(key, kind, encoded, Demand::soon);
+  }
+  /// The same for one of many objects that nobody has asked for: it takes no room in memory.
+  Result<Context> merge_cold(const KeyRef& key, ObjectKind kind, BytesView encoded) {
+    return merge(key, kind, encoded, Demand::rare);
+  }
+
+  /// The object, if it is in memory: null says nothing. Valid until another one is read or saved.
+  RecentObject* recent(const KeyRef& key) { return recent_.find(key); }
+  /// The same, and if the store need not wait for the disk, it is read into memory first.
+  RecentObject* at_hand(const KeyRef& key) { return look_for(key).recent; }
+  /// The same, with the reason where there is none.
+  Whereabouts look_for(const KeyRef& key);
+  /// These will soon be read. Lookups that are made together wait for memory together.
+  void expect(std::span<const KeyRef> keys);
+
+  /// A scan met something in the slot that it cannot read.
+  void note_damage(Slot slot);
+  /// An object of the slot is damaged, and other owners may have it: Recovery fetches it again.
+  void lose(Slot slot);
+  /// This object cannot be read, and was not fetched either: no other owner had it.
+  bool is_given_up(const KeyRef& key);
+  /// The slot is complete again. What a scan still cannot read there is an old version of an object
+  /// in a damaged file, or nobody else had it: scans begin no recovery any more, only lose() does.
+  void note_recovered(Slot slot);
+
+  StoreCondition condition() const { return store_.condition(); }
+
+ private:
+  enum class Demand : std::uint8_t { soon, rare };
+
+  struct NewObject {
+    const ObjectOutline& outline;
+    BytesView encoded;
+    Demand demand = Demand::soon;
+  };
+
+  /// A read has met damage.
+  void meet_damage(const KeyRef& key, BytesView store_key);
+  [[gnu::noinline]] Result<BytesView> read(Place& place);
+  void save(Place& place, const NewObject& object);
+  /// Keeps the object in memory, or else its version; never both.
+  void remember(Place& place, BytesView encoded, const Hash128& digest);
+  Result<Context> merge(const KeyRef& key, ObjectKind kind, BytesView encoded, Demand demand);
+  /// The rest of merge(), where the incoming object cannot simply take the stored one's place.
+  Result<Context> join(Place& place, ObjectKind kind, const Result<BytesView>& stored,
+                       const NewObject& incoming);
+  bool can_be_scanned(Slot slot);
+  /// Tells the trees of an object that is about to be stored, or erased (empty). Returns its
+  /// digest, or zero when the trees do not follow it.
+  Hash128 note_change(const Place& place, BytesView encoded);
+  /// The same where the trees follow it, and the old object is not in memory.
+  [[gnu::noinline]] Hash128 note_change_of_stored(const Place& place, BytesView encoded);
+
+  Store& store_;
+  ActorTable& actors_;
+  IncompleteSlots& incomplete_;
+  MerkleTrees& trees_;
+  TombstoneSlots& tombstones_;
+  RecentObjects recent_;
+  VersionMap versions_;
+  Bytes store_key_;
+  /// Slots that a scan made incomplete, and those that it could not read after a recovery either.
+  SlotSet damaged_;
+  SlotSet given_up_;
+  /// Objects that cannot be read, by store key. True: the recovery that the first read of them
+  /// began has ended without them.
+  std::map<Bytes, bool, std::less<>> unreadable_;
+  /// What was last read from the store and is not in memory, because it is absent or too large.
+  Bytes last_read_key_;
+  Hash128 last_digest_;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,92 @@
+#include "dynakv/protocol/storage/store_scan.h"
+
+#include <algorithm>
+
+#include "dynakv/domain/object/merkle_tree.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+
+Result<ScannedPage> scan_round_damage(Scanner& store, const ScanStart& from, ScanLimit limit) {
+  const auto begin_of = [&](std::uint32_t slot) { return from.prefix + begin_of_slot(slot); };
+  const Bytes begin = from.first.empty() ? begin_of(0) : from.first;
+  const auto scan_until = [&](std::uint32_t slot) {
+    return store.scan(from.space, begin, begin_of(slot), limit);
+  };
+  ScannedPage page;
+  auto records = scan_until(from.slot_end);
+  if (records) {
+    page.is_last = !limit.is_reached_by(*records);
+    page.next = page.is_last ? begin_of(from.slot_end) : records->back().first + '\0';
+    page.records = std::move(*records);
+    return page;
+  }
+  if (store.condition() == StoreCondition::failed) return fail(records.error());
+
+  // The first slot up to whose end a scan fails has the damage. Where in it, nobody can say.
+  sometimes(Sometimes::scan_went_round_damage);
+  std::uint32_t readable = slot_of_place(begin.substr(from.prefix.size()));
+  std::uint32_t damaged = from.slot_end;
+  const auto probe = [&](std::uint32_t slot) {
+    auto before = scan_until(slot);
+    (before ? readable : damaged) = slot;
+    if (before) page.records = std::move(*before);
+  };
+  // It looks near first: a damaged file covers many slots in a row.
+  for (std::uint32_t step = 1; damaged - readable > step; step *= 2) probe(readable + step);
+  while (damaged - readable > 1) probe(readable + (damaged - readable) / 2);
+  if (limit.is_reached_by(page.records)) {
+    // The error has passed, or the store had looked further than this page goes.
+    page.next = page.records.back().first + '\0';
+    return page;
+  }
+  page.next = begin_of(damaged);
+  page.is_last = damaged == from.slot_end;
+  page.has_damage = true;
+  return page;
+}
+
+ReadAhead reads_of_ranges(std::vector<KeyRange> ranges, ScanLimit limit) {
+  auto rehearse = [ranges = std::move(ranges), limit](Scanner& store) {
+    ScanLimit left = limit;
+    for (const auto& [first, last] : ranges) {
+      const auto records = store.scan(Space::objects, first, last, left);
+      if (!records) return;
+      for (const auto& record : *records) left.take(record);
+      if (left.is_reached()) return;
+    }
+  };
+  return {.rehearse = std::move(rehearse), .is_sequential = true};
+}
+
+void read_ahead(Store& store, const std::vector<std::uint32_t>& slots, BytesView first,
+                ScanLimit limit) {
+  std::vector<KeyRange> ranges;
+  for (const std::uint32_t slot : slots) {
+    ranges.push_back({begin_of_slot(slot), begin_of_slot(slot + 1)});
+  }
+  if (slots.empty()) return;
+  Bytes& begin = ranges.front().first;
+  if (first > begin && first < ranges.front().last) begin = Bytes(first);
+  store.read_ahead(reads_of_ranges(std::move(ranges), limit));
+}
+
+Result<bool> has_objects_of(Scanner& store, BytesView bucket) {
+  std::uint32_t slot = 0;
+  while (slot < kSlotCount) {
+    const Bytes place = object_place(bucket, range_of(static_cast<Slot>(slot)).first());
+    const auto next = store.scan(Space::objects, place, begin_of_slot(kSlotCount), 1);
+    if (!next) return fail(next.error());
+    if (next->empty()) return false;
+    const auto parts = parse_object_key(next->front().first);
+    if (!parts) return fail(ErrorCode::corruption, "a record of an object has a malformed key");
+    if (parts->bucket == bucket) return true;
+    // The slots between the two have no objects at all.
+    const bool is_past = next->front().first >= end_of_bucket(bucket, parts->slot);
+    slot = std::max<std::uint32_t>(slot + 1, to_number(parts->slot) + (is_past ? 1u : 0u));
+  }
+  return false;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,54 @@
+#include "dynakv/protocol/storage/tombstone_slots.h"
+
+#include "dynakv/domain/layout/ring.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+
+bool TombstoneSlots::has_long_context(const ObjectOutline& object) const {
+  const Context& context = object.context;
+  const std::size_t entries = context.vector().entries().size() + context.isolated().size();
+  return traits_of(object.kind).is_reaped &&
+         entries > object.dots.size() + options_.spare_entries_max;
+}
+
+bool TombstoneSlots::needs_reaping(const ObjectOutline& object) const {
+  return !object.has_lasting || has_long_context(object);
+}
+
+Status TombstoneSlots::load() {
+  auto records =
+      store_.scan(Space::node_state, kTombstonePrefix, end_of_prefix(kTombstonePrefix), kSlotCount);
+  if (!records) return fail(records.error());
+  for (const auto& [key, value] : *records) {
+    const auto number = number_behind(kTombstonePrefix, key);
+    if (!number || *number >= kSlotCount) {
+      return fail(ErrorCode::corruption, "the record of a slot with tombstones is malformed");
+    }
+    slots_.insert(static_cast<std::uint16_t>(*number));
+  }
+  return {};
+}
+
+void TombstoneSlots::note(Slot slot, const ObjectOutline& object) {
+  if (needs_reaping(object)) add(slot);
+}
+
+[[gnu::noinline]] void TombstoneSlots::add(Slot slot) {
+  if (!slots_.insert(to_number(slot)).second) return;
+  store_.put(Space::node_state, numbered_key(kTombstonePrefix, to_number(slot)), {});
+}
+
+void TombstoneSlots::forget(Slot slot) {
+  slots_.erase(to_number(slot));
+  store_.erase(Space::node_state, numbered_key(kTombstonePrefix, to_number(slot)));
+}
+
+std::optional<Slot> TombstoneSlots::next(std::uint32_t from) const {
+  if (from >= kSlotCount) return std::nullopt;
+  const auto at = slots_.lower_bound(static_cast<std::uint16_t>(from));
+  return at == slots_.end() ? std::nullopt : std::optional(static_cast<Slot>(*at));
+}
+
+}  // namespace dynakv

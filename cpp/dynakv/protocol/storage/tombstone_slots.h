@@ -1,0 +1,50 @@
+// The slots in which there may be something for Reaper, so that it need not look everywhere.
+//
+// A slot is noted with the first tombstone in it, with values whose lifetime ends some day, and
+// with contexts that have grown long. It is forgotten when a whole look at it found none of these.
+// That is stored: a start knows where to look.
+//
+// Invariant: what needs_reaping() lies only in noted slots.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+
+#include "dynakv/base/result.h"
+#include "dynakv/base/types.h"
+#include "dynakv/domain/object/object.h"
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/storage/store.h"
+
+namespace dynakv {
+
+class TombstoneSlots {
+ public:
+  TombstoneSlots(Store& store, const ReapOptions& options) : store_(store), options_(options) {}
+
+  /// Errors: corruption, storage.
+  Status load();
+
+  /// The context can be shorter by so much that it should be.
+  bool has_long_context(const ObjectOutline& object) const;
+  /// The object shows nothing, or will show nothing some day, or has a long context.
+  bool needs_reaping(const ObjectOutline& object) const;
+
+  /// An object of the slot was stored.
+  void note(Slot slot, const ObjectOutline& object);
+  void forget(Slot slot);
+
+  bool is_empty() const { return slots_.empty(); }
+  /// The first noted slot from this number on.
+  std::optional<Slot> next(std::uint32_t from) const;
+
+ private:
+  void add(Slot slot);
+
+  Store& store_;
+  const ReapOptions& options_;
+  std::set<std::uint16_t> slots_;
+};
+
+}  // namespace dynakv
