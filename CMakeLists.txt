@@ -25,7 +25,7 @@ include(cmake/flags.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/targets.cmake)
 
-# Who may use what. tests/py/test_tidy.py holds the same table for includes, because with one
+# Who may use what. tests/py/project/test_tidy.py holds the same table for includes, because with one
 # include root the compiler would not notice an include that points upwards.
 dynakv_add_layer(base THIRD_PARTY dynakv_abseil dynakv_expected dynakv_xxhash)
 dynakv_wrap_new()

@@ -19,19 +19,16 @@ from importlib.metadata import PackageNotFoundError as _PackageNotFoundError
 from importlib.metadata import version as _version
 
 # The first comes first: it refuses interpreters in which the native module would hang.
-from dynakv import _interpreter, resolvers  # noqa: F401
-from dynakv._admin import Admin
-from dynakv._async_bucket import AsyncBucket
-from dynakv._async_client import AsyncAdmin, AsyncClient, AsyncSession, connect_async
-from dynakv._async_cluster import AsyncLocalCluster
-from dynakv._bucket import Bucket
-from dynakv._client import Client, Session, connect
-from dynakv._cluster import LocalCluster
-from dynakv._codecs import Codec, bytes_codec, json_codec, str_codec
-from dynakv._config import NodeConfig
-from dynakv._core import Context, Layout, Member
-from dynakv._data_loss import DataLoss, DataLossWarning
-from dynakv._exceptions import (
+from dynakv import _interpreter, _renamed, resolvers  # noqa: F401
+from dynakv._admin.admin import Admin
+from dynakv._admin.data_loss import DataLoss, DataLossWarning
+from dynakv._admin.merkle import SlotComparison, SlotTree, UnevenLeaf
+from dynakv._admin.plan import Loss, Plan, plan
+from dynakv._admin.tombstones import TombstoneReport
+from dynakv._admin.verify import UnevenKey, Verification, verify
+from dynakv._client.async_client import AsyncAdmin, AsyncClient, AsyncSession, connect_async
+from dynakv._client.client import Client, Session, connect
+from dynakv._common.exceptions import (
     ArgumentTypeError,
     AuthError,
     ClockSkewError,
@@ -61,18 +58,23 @@ from dynakv._exceptions import (
     ValueTooLarge,
     VersionMismatch,
 )
-from dynakv._explain import Explain, ExplainEvent
-from dynakv._merkle import SlotComparison, SlotTree, UnevenLeaf
-from dynakv._node import Node
-from dynakv._options import Quorum, ReadRepair, RequestOptions, RetryPolicy, deadline
-from dynakv._plan import Loss, Plan, plan
-from dynakv._requests import BucketProperties
-from dynakv._results import GetResult, PutResult, Resolver, StandIn
-from dynakv._siblings import Dot, Sibling
-from dynakv._simulation import Simulation
-from dynakv._status import NodeStatus, PeerStatus, Placement, copies_left
-from dynakv._tombstones import TombstoneReport
-from dynakv._verify import UnevenKey, Verification, verify
+from dynakv._common.explain import Explain, ExplainEvent
+from dynakv._common.options import Quorum, ReadRepair, RequestOptions, RetryPolicy, deadline
+from dynakv._core import Context, Layout, Member
+from dynakv._data.async_bucket import AsyncBucket
+from dynakv._data.bucket import Bucket
+from dynakv._data.requests import BucketProperties
+from dynakv._local.async_cluster import AsyncLocalCluster
+from dynakv._local.cluster import LocalCluster
+from dynakv._server.config import NodeConfig
+from dynakv._server.node import Node
+from dynakv._server.status import NodeStatus, PeerStatus, Placement, copies_left
+from dynakv._sim.simulation import Simulation
+from dynakv._values.codecs import Codec, bytes_codec, json_codec, str_codec
+from dynakv._values.results import GetResult, PutResult, Resolver, StandIn
+from dynakv._values.siblings import Dot, Sibling
+
+_renamed.add_former_names()
 
 try:
     __version__ = _version("dynakv")

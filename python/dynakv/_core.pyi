@@ -3,9 +3,9 @@
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Literal, NotRequired, TypedDict, final
 
-from dynakv._exceptions import DynakvError
-from dynakv._explain import CopyKind, EventKind
-from dynakv._options import ReadRepair
+from dynakv._common.exceptions import DynakvError
+from dynakv._common.explain import CopyKind, EventKind
+from dynakv._common.options import ReadRepair
 
 version: str
 replicas_max: int

@@ -11,10 +11,10 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from dataclasses import fields, is_dataclass
 from typing import Any, NoReturn, TypeVar, cast
 
-from dynakv._exceptions import ArgumentTypeError, SiblingsError
-from dynakv._items import Items, items_codec, merge_items
-from dynakv._results import Resolver
-from dynakv._siblings import Sibling
+from dynakv._common.exceptions import ArgumentTypeError, SiblingsError
+from dynakv._values.items import Items, items_codec, merge_items
+from dynakv._values.results import Resolver
+from dynakv._values.siblings import Sibling
 
 __all__ = [
     "Items",

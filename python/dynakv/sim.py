@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from typing import Literal, cast
 
 from dynakv import _core
-from dynakv._arguments import as_seconds, check_number
-from dynakv._exceptions import ConfigError
-from dynakv._sim_client import Pending, SimClient, SimEvent, SimNode
-from dynakv._sim_history import History, Operation
-from dynakv._simulation import Simulation, Snapshot
+from dynakv._common.arguments import as_seconds, check_number
+from dynakv._common.exceptions import ConfigError
+from dynakv._sim.sim_client import Pending, SimClient, SimEvent, SimNode
+from dynakv._sim.sim_history import History, Operation
+from dynakv._sim.simulation import Simulation, Snapshot
 
 __all__ = [
     "History",

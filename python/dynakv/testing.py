@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterable
 from itertools import combinations, permutations, product
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from dynakv._codecs import Codec
-from dynakv._exceptions import ConfigError
-from dynakv._results import Resolver
-from dynakv._siblings import Sibling
+from dynakv._common.exceptions import ConfigError
+from dynakv._values.codecs import Codec
+from dynakv._values.results import Resolver
+from dynakv._values.siblings import Sibling
 
 if TYPE_CHECKING:
-    from dynakv._store_machine import StoreMachine
+    from dynakv._sim.store_machine import StoreMachine
 
 __all__ = ["StoreMachine", "check_resolver"]
 
@@ -26,7 +26,7 @@ EXAMPLES_MAX = 12  # three of them at a time are some thousand merges
 def __getattr__(name: str) -> Any:
     if name != "StoreMachine":
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from dynakv._store_machine import StoreMachine
+    from dynakv._sim.store_machine import StoreMachine
 
     return StoreMachine
 

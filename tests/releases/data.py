@@ -1,6 +1,6 @@
 """A three-node cluster with each kind of stored record, and what applications keep beside it.
 
-``write`` runs in the release; ``tests/py/test_formats.py`` checks the result in later ones.
+``write`` runs in the release; ``tests/py/project/test_formats.py`` checks the result in later ones.
 
     cluster/        the data_dir of a LocalCluster
     contexts/       bytes(context), named by key

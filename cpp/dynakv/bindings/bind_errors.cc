@@ -27,7 +27,7 @@ class CheckFailure : public std::logic_error {
 
 py::object exception_class(std::string_view name) {
   const auto module = py::reinterpret_steal<py::object>(
-      stand_still_at_end([] { return PyImport_ImportModule("dynakv._exceptions"); }));
+      stand_still_at_end([] { return PyImport_ImportModule("dynakv._common.exceptions"); }));
   if (!module) throw py::error_already_set();
   return module.attr(std::string(name).c_str());
 }

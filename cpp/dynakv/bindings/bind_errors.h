@@ -1,5 +1,5 @@
 // The only place that turns an Error into a Python exception. The table in base/error_code.h names
-// the classes, which are in python/dynakv/_exceptions.py.
+// the classes, which are in python/dynakv/_common/exceptions.py.
 //
 // Threads: with the interpreter lock held.
 #pragma once

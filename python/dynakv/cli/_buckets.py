@@ -8,8 +8,8 @@ from typing import Annotated
 import typer
 
 import dynakv
-from dynakv._obstacles import obstacles
-from dynakv._reading import by_name
+from dynakv._admin.obstacles import obstacles
+from dynakv._common.reading import by_name
 from dynakv.cli._output import (
     At,
     Json,

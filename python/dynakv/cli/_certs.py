@@ -10,7 +10,7 @@ from typing import Annotated
 import typer
 
 from dynakv import _core
-from dynakv._certificates import AUTHORITY_DAYS, DAYS, certify, hosts_of, make_authority
+from dynakv._server.certificates import AUTHORITY_DAYS, DAYS, certify, hosts_of, make_authority
 from dynakv.cli._output import Json, print_data, reports_errors, say
 
 __all__ = ["app"]

@@ -12,9 +12,9 @@ import typer
 from rich.filesize import decimal
 
 import dynakv
-from dynakv._member_changes import missing_moves
-from dynakv._ownership import Ownership, fair_shares, ownership
-from dynakv._reading import by_name
+from dynakv._admin.member_changes import missing_moves
+from dynakv._admin.ownership import Ownership, fair_shares, ownership
+from dynakv._common.reading import by_name
 from dynakv.cli._doctor import examine
 from dynakv.cli._output import (
     FAILED,

@@ -10,8 +10,8 @@ from typing import Annotated, Any, cast
 import typer
 
 import dynakv
-from dynakv._options import Quorum
-from dynakv._reading import counted
+from dynakv._common.options import Quorum
+from dynakv._common.reading import counted
 from dynakv.cli._escapes import printable, quoted
 from dynakv.cli._output import (
     CONFLICT,

@@ -14,8 +14,8 @@ import typer
 
 import dynakv
 from dynakv import ConfigError, DynakvError, StorageError
-from dynakv._reading import counted
-from dynakv._requests import PART
+from dynakv._common.reading import counted
+from dynakv._data.requests import PART
 from dynakv.cli._escapes import json_text
 from dynakv.cli._keep import Progress
 from dynakv.cli._output import (

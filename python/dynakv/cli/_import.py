@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from dynakv import ConfigError, DynakvError
-from dynakv._arguments import bucket_name
-from dynakv._expiry import expiry_of
-from dynakv._reading import counted
-from dynakv._requests import PART, reworded
+from dynakv._common.arguments import bucket_name
+from dynakv._common.expiry import expiry_of
+from dynakv._common.reading import counted
+from dynakv._data.requests import PART, reworded
 from dynakv.cli._escapes import printable, quoted
 from dynakv.cli._importer import Counts, Importer
 from dynakv.cli._keep import Progress

@@ -17,8 +17,8 @@ from dataclasses import dataclass
 
 import dynakv
 from dynakv import ConditionFailed, Context, DynakvError, SiblingsWarning, TooManySiblings
-from dynakv._expiry import Expiry, as_datetime
-from dynakv._requests import IF_ABSENT, OVERWRITE, PART, reworded
+from dynakv._common.expiry import Expiry, as_datetime
+from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART, reworded
 from dynakv.cli._escapes import quoted
 from dynakv.cli._output import raw_bucket
 from dynakv.cli._records import Record

@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from dynakv import DynakvError
-from dynakv._reading import by_name, counted
+from dynakv._common.reading import by_name, counted
 from dynakv.cli._output import (
     FAILED,
     At,

@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 import dynakv
-from dynakv._reading import by_name
+from dynakv._common.reading import by_name
 from dynakv.cli._data import BucketOption
 from dynakv.cli._output import (
     FAILED,

@@ -39,7 +39,7 @@ from dynakv import (
     SiblingsWarning,
     TooManySiblings,
 )
-from dynakv._requests import reworded
+from dynakv._data.requests import reworded
 from dynakv.cli._escapes import json_text, printable, quoted
 
 __all__ = [

@@ -14,11 +14,11 @@ import typer
 from rich.filesize import decimal
 
 import dynakv
-from dynakv._clock import monotonic
-from dynakv._data_loss import DataLossWarning
-from dynakv._member_changes import copy_bytes, unfinished_work, with_statuses
-from dynakv._obstacles import down_members, listed, obstacles
-from dynakv._reading import by_name
+from dynakv._admin.data_loss import DataLossWarning
+from dynakv._admin.member_changes import copy_bytes, unfinished_work, with_statuses
+from dynakv._admin.obstacles import down_members, listed, obstacles
+from dynakv._common.clock import monotonic
+from dynakv._common.reading import by_name
 from dynakv.cli._output import (
     At,
     Json,

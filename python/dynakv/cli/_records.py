@@ -13,8 +13,8 @@ from pathlib import PurePath
 from typing import Any, NamedTuple
 
 from dynakv import ConfigError, DynakvError, json_codec
-from dynakv._arguments import bucket_name, checked_value, encode_key
-from dynakv._expiry import PERMANENT, Expiry, expiry_of
+from dynakv._common.arguments import bucket_name, checked_value, encode_key
+from dynakv._common.expiry import PERMANENT, Expiry, expiry_of
 from dynakv.cli._json_input import BLANK, Number, compact_json, json_objects, kind_of
 from dynakv.cli._table_input import DELIMITERS, TableFormat, table_rows
 from dynakv.cli._text_input import LineError

@@ -10,9 +10,9 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
-from dynakv._clock import monotonic
-from dynakv._reading import by_name
-from dynakv._status import equal_ago_of_pairs
+from dynakv._common.clock import monotonic
+from dynakv._common.reading import by_name
+from dynakv._server.status import equal_ago_of_pairs
 from dynakv.cli._output import (
     At,
     Json,

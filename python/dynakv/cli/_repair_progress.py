@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import dynakv
-from dynakv._clock import monotonic
+from dynakv._common.clock import monotonic
 
 _EVERY_S = 2.0
 _COUNTED_PAIRS_MAX = 32  # to count costs both nodes of a pair up to 128 KB

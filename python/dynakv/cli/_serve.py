@@ -14,7 +14,7 @@ from typing import Annotated, Any, Literal
 import typer
 
 import dynakv
-from dynakv._arguments import bucket_name
+from dynakv._common.arguments import bucket_name
 from dynakv.cli._output import (
     FAILED,
     Certificate,

@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager
 from itertools import groupby
 
 from dynakv import StorageError
-from dynakv._expiry import Expiry
+from dynakv._common.expiry import Expiry
 from dynakv.cli._records import Record
 
 __all__ = ["Staging", "staged"]

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
-from dynakv._arguments import VALUE_BYTES_MAX
+from dynakv._common.arguments import VALUE_BYTES_MAX
 from dynakv.cli._json_input import BLANK
 from dynakv.cli._output import say
 from dynakv.cli._text_input import LineError

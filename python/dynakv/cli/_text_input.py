@@ -12,7 +12,7 @@ from contextlib import ExitStack, contextmanager
 from typing import IO, Any
 
 from dynakv import ConfigError
-from dynakv._encodings import detect_encoding
+from dynakv._common.encodings import detect_encoding
 
 __all__ = ["PIECE_CHARS", "LineError", "open_text"]
 

@@ -6,8 +6,8 @@ from typing import Annotated, cast
 
 import typer
 
-from dynakv._reading import readable
-from dynakv._users import Grant, Right, describe_grants, users_in
+from dynakv._admin.users import Grant, Right, describe_grants, users_in
+from dynakv._common.reading import readable
 from dynakv.cli._output import (
     At,
     Json,

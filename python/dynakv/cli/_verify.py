@@ -9,7 +9,7 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
-from dynakv._reading import readable
+from dynakv._common.reading import readable
 from dynakv.cli._output import (
     FAILED,
     Json,

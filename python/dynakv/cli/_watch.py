@@ -13,8 +13,8 @@ import typer
 from rich.live import Live
 
 import dynakv
-from dynakv._clock import monotonic
-from dynakv._reading import by_name
+from dynakv._common.clock import monotonic
+from dynakv._common.reading import by_name
 from dynakv.cli._output import (
     At,
     Json,

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from dynakv import Bucket, DynakvError, GetResult, resolvers
-from dynakv._debian import VersionKey, version_key
+from dynakv.demo._debian import VersionKey, version_key
 from dynakv.demo._packages import Dataset, version_of
 from dynakv.demo._run import R, Run, W
 from dynakv.demo._traffic import Writing, write_all

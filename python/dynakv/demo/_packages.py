@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from dynakv._debian import version_key
+from dynakv.demo._debian import version_key
 
 __all__ = ["APT_LISTS", "SAMPLE", "Dataset", "load_dataset", "version_of"]
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 from typing import Any
 
-from dynakv._arguments import bucket_name
-from dynakv._ownership import Ownership, fair_shares, ownership
-from dynakv._reading import counted
+from dynakv._admin.ownership import Ownership, fair_shares, ownership
+from dynakv._common.arguments import bucket_name
+from dynakv._common.reading import counted
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._lanes import tick_step
 from dynakv.viz._sources import layout_of, members_of

@@ -10,7 +10,7 @@ from html import escape
 from pathlib import Path
 from typing import Any
 
-from dynakv._exceptions import ConfigError
+from dynakv._common.exceptions import ConfigError
 from dynakv.viz._svg import Element, clean
 
 _SUFFIXES = (".svg", ".html", ".txt", ".json")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any
 
-from dynakv._reading import counted
-from dynakv._sim_client import SimEvent
+from dynakv._common.reading import counted
+from dynakv._sim.sim_client import SimEvent
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._lanes import LEFT, RIGHT, Axis, lane_lines
 from dynakv.viz._sources import natural

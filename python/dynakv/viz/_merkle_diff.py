@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from dynakv._exceptions import ArgumentTypeError
-from dynakv._merkle import SlotComparison
-from dynakv._reading import readable
-from dynakv._verify import UnevenKey
+from dynakv._admin.merkle import SlotComparison
+from dynakv._admin.verify import UnevenKey
+from dynakv._common.exceptions import ArgumentTypeError
+from dynakv._common.reading import readable
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._style import LINK, NEUTRAL, SPECIAL, WARN, WIDTH, label, page, text_class
 from dynakv.viz._svg import Element, group

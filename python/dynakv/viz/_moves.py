@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from dynakv._reading import counted
+from dynakv._common.reading import counted
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._sources import layout_of, natural, owners_of_slots
 from dynakv.viz._style import GOOD, WARN, WIDTH, label, page

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from dynakv._arguments import bucket_name, encode_key
-from dynakv._ownership import ownership
-from dynakv._reading import counted, readable
+from dynakv._admin.ownership import ownership
+from dynakv._common.arguments import bucket_name, encode_key
+from dynakv._common.reading import counted, readable
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._sources import (
     SLOT_COUNT,

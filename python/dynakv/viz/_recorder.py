@@ -8,15 +8,15 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Literal, TypeVar, cast
 
-from dynakv._arguments import encode_key
-from dynakv._bucket import Bucket
+from dynakv._common.arguments import encode_key
+from dynakv._common.exceptions import ArgumentTypeError, DynakvError
 from dynakv._core import Context
-from dynakv._exceptions import ArgumentTypeError, DynakvError
-from dynakv._results import GetResult, PutResult, StandIn
-from dynakv._siblings import Dot
-from dynakv._sim_client import Pending
-from dynakv._sim_history import Operation
-from dynakv._simulation import Simulation
+from dynakv._data.bucket import Bucket
+from dynakv._sim.sim_client import Pending
+from dynakv._sim.sim_history import Operation
+from dynakv._sim.simulation import Simulation
+from dynakv._values.results import GetResult, PutResult, StandIn
+from dynakv._values.siblings import Dot
 
 B = TypeVar("B", bound=Bucket[Any])
 

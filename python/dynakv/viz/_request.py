@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from dynakv._reading import counted
+from dynakv._common.reading import counted
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._request_axis import RequestAxis, readable_us
 from dynakv.viz._request_record import CLIENT, Exchange, exchanges_of, lane_names, read_record

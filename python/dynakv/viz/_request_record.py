@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from dynakv._exceptions import ArgumentTypeError, DynakvError
+from dynakv._common.exceptions import ArgumentTypeError, DynakvError
 from dynakv.viz._trace import read_trace
 
 CLIENT = "client"  # its lane: no node

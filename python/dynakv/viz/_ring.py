@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from dynakv._arguments import bucket_name, encode_key
-from dynakv._exceptions import ConfigError
-from dynakv._ownership import Ownership, ownership
-from dynakv._reading import counted, readable
+from dynakv._admin.ownership import Ownership, ownership
+from dynakv._common.arguments import bucket_name, encode_key
+from dynakv._common.exceptions import ConfigError
+from dynakv._common.reading import counted, readable
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._ring_circle import ARCS, BINS, circle
 from dynakv.viz._ring_legend import STRIP, legend, note, strip

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dynakv._ownership import Ownership
+from dynakv._admin.ownership import Ownership
 from dynakv.viz._sources import SLOT_COUNT
 from dynakv.viz._style import GOOD, LINK, WARN, color, label, marker
 from dynakv.viz._svg import Element, group, polar, wedge

@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Sequence
 
-from dynakv._ownership import Ownership
+from dynakv._admin.ownership import Ownership
 from dynakv.viz._sources import MemberLike
 from dynakv.viz._style import LINK, color, label, member_marker, text_class, text_width
 from dynakv.viz._svg import Element, group

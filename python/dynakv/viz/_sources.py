@@ -6,14 +6,14 @@ import re
 from collections.abc import Sequence
 from typing import Any, Protocol, cast
 
-from dynakv._admin import Admin
-from dynakv._arguments import bucket_name
-from dynakv._client import Client
-from dynakv._cluster import LocalCluster
-from dynakv._exceptions import ArgumentTypeError
-from dynakv._ownership import OwnersLike
-from dynakv._reading import by_name
-from dynakv._simulation import Simulation
+from dynakv._admin.admin import Admin
+from dynakv._admin.ownership import OwnersLike
+from dynakv._client.client import Client
+from dynakv._common.arguments import bucket_name
+from dynakv._common.exceptions import ArgumentTypeError
+from dynakv._common.reading import by_name
+from dynakv._local.cluster import LocalCluster
+from dynakv._sim.simulation import Simulation
 
 SLOT_COUNT = 1 << 14  # kSlotCount of the core
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from importlib.util import find_spec
 from typing import Any
 
-from dynakv._exceptions import ConfigError
+from dynakv._common.exceptions import ConfigError
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._svg import Element
 

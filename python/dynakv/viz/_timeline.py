@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import asdict
 from typing import Any
 
-from dynakv._reading import counted, readable
+from dynakv._common.reading import counted, readable
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._lanes import Axis, lane_lines
 from dynakv.viz._recorder import Recorded

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from dynakv._reading import readable
-from dynakv._sim_client import SimEvent
+from dynakv._common.reading import readable
+from dynakv._sim.sim_client import SimEvent
 from dynakv.viz._lanes import RIGHT, Axis
 from dynakv.viz._recorder import Recorded
 from dynakv.viz._style import BAD, GOOD, LINK, SPECIAL, WARN, cross, label, marker

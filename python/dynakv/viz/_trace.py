@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-from dynakv._exceptions import ArgumentTypeError
-from dynakv._sim_client import SimEvent
-from dynakv._simulation import Simulation
+from dynakv._common.exceptions import ArgumentTypeError
+from dynakv._sim.sim_client import SimEvent
+from dynakv._sim.simulation import Simulation
 from dynakv.viz._recorder import Recorded, operation_of
 from dynakv.viz._sources import natural
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
+from dynakv._common.reading import readable
 from dynakv._core import Context
-from dynakv._reading import readable
-from dynakv._results import GetResult, PutResult
-from dynakv._siblings import Dot
+from dynakv._values.results import GetResult, PutResult
+from dynakv._values.siblings import Dot
 from dynakv.viz._recorder import Recorded, operation_of
 
 DRAWN_MAX = 300

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from dynakv._arguments import encode_key
-from dynakv._exceptions import ArgumentTypeError
-from dynakv._reading import counted, readable
-from dynakv._results import GetResult, PutResult
+from dynakv._common.arguments import encode_key
+from dynakv._common.exceptions import ArgumentTypeError
+from dynakv._common.reading import counted, readable
+from dynakv._values.results import GetResult, PutResult
 from dynakv.viz._figure import Figure, table
 from dynakv.viz._recorder import Recorded
 from dynakv.viz._sources import Key

@@ -1,5 +1,5 @@
 // The migration of a format 1 store, whose records are encoded here as release 8691680 did.
-// tests/py/test_formats.py opens directories that the release itself wrote.
+// tests/py/project/test_formats.py opens directories that the release itself wrote.
 #include "dynakv/protocol/identity/v1_migration.h"
 
 #include <gtest/gtest.h>

@@ -1,0 +1,115 @@
+"""How a bucket of a running cluster gets other properties.
+
+Nothing here asks a node: the generator yields what is to be asked, is sent the batch when it has
+ended, and returns the result. So blocking clients and asyncio share it.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Generator, Sequence
+from typing import TypeVar
+
+from dynakv import _core
+from dynakv._common.arguments import bucket_name
+from dynakv._common.exceptions import ConfigError, DynakvError, RequestTimeout
+from dynakv._core import Layout
+from dynakv._data.requests import BucketProperties
+from dynakv._server.config import BucketChanges, property_texts
+
+# Called with a client, a timeout in seconds and a tag.
+Question = Callable[[_core.Client, float, int], _core.Batch]
+Result = TypeVar("Result")
+Steps = Generator[Question, _core.Batch, Result]
+
+# A layout keeps the properties of all buckets that have none of their own under this name.
+DEFAULTS = b""
+# Members that have a newer layout tell the client of it a moment after they are asked.
+LAYOUT_PATIENCE_S = 10.0
+
+
+def check_patience(since: float) -> None:
+    """Raise when the client has lacked its members' newest layout since then (monotonic)."""
+    if time.monotonic() - since > LAYOUT_PATIENCE_S:
+        raise RequestTimeout(
+            "the nodes have a newer layout than this client, which does not get it; connect again"
+        )
+
+
+def properties_of(layout: Layout) -> dict[str, BucketProperties]:
+    """Return the buckets that have properties of their own."""
+    return {name: BucketProperties(**layout.properties(name.encode())) for name in layout.buckets}
+
+
+def change_bucket(
+    latest: Callable[[], Layout], name: str | None, changes: BucketChanges, *, is_new: bool
+) -> Steps[Layout]:
+    """Have a layout chosen in which the bucket has these properties, or begins to get them.
+
+    Without a name, it is about all buckets that have no properties of their own.
+    """
+    bucket = DEFAULTS if name is None else bucket_name(name)
+    texts = property_texts(changes)
+    has_keys = False
+    while True:
+        layout = (yield from newest_layout(latest)) if "n" in texts else latest()
+        if is_new and name in layout.buckets and not has_keys:
+            raise ConfigError(f"there is a bucket {name!r} already; use set_bucket to change it")
+        wish = layout.with_bucket(bucket, texts, has_keys)
+        before, wanted = layout.properties(bucket), wish.coming_properties(bucket)
+        is_other = before["n"] != wanted["n"] or before["conflict"] != wanted["conflict"]
+        # Where more or fewer owners copy first, it may have keys.
+        if is_other and wish.stage != "moving":
+            batch = yield _ask_for_keys(layout, bucket)
+            has_keys = _has_keys(layout, batch.take_statuses())
+            if has_keys and before["conflict"] != wanted["conflict"]:
+                raise ConfigError(
+                    f"the bucket {name!r} has keys already, so its conflict cannot change; "
+                    "copy them into a new bucket"
+                )
+            if has_keys:
+                continue
+        batch = yield propose(wish)
+        chosen = batch.take_layout()
+        is_listed = name is None or name in chosen.buckets
+        if is_listed and chosen.coming_properties(bucket) == wanted:
+            return chosen
+        # Another change was chosen first, and the client knows it now: this one is made again on
+        # top of it.
+
+
+def _ask_for_keys(layout: Layout, bucket: bytes) -> Question:
+    ids = [member.id for member in layout.members]
+    return lambda native, timeout, tag: native.status(ids, bucket, b"", timeout, tag)
+
+
+def propose(wish: Layout) -> Question:
+    """Ask a node to have this layout chosen; the answer is the one that the cluster has then."""
+    return lambda native, timeout, tag: native.change_layout(wish, timeout, tag)
+
+
+def _has_keys(layout: Layout, answers: Sequence[_core.StatusFields | DynakvError]) -> bool:
+    """Return whether some node has a key of the bucket; each of them must say so."""
+    for _member, answer in zip(layout.members, answers, strict=True):
+        if isinstance(answer, DynakvError):
+            raise answer
+        if answer["holding"]["copy"] != "none":
+            return True
+    return False
+
+
+def newest_layout(latest: Callable[[], Layout]) -> Steps[Layout]:
+    """Ask the members how far the layout is; the client learns of a newer one by that."""
+    begun = time.monotonic()
+    while True:
+        layout = latest()
+        batch = yield _ask_members(layout)
+        answers = [a for a in batch.take_statuses() if not isinstance(a, DynakvError)]
+        if all(answer["layout_version"] <= layout.version for answer in answers):
+            return layout
+        check_patience(begun)
+
+
+def _ask_members(layout: Layout) -> Question:
+    ids = [member.id for member in layout.members]
+    return lambda native, timeout, tag: native.status(ids, b"", b"", min(timeout, 1.0), tag)

@@ -1,0 +1,226 @@
+"""How the members of a running cluster change: who joins and leaves, and how much each holds."""
+
+from __future__ import annotations
+
+import time
+import warnings
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace as replace_fields
+
+from dynakv._admin.bucket_changes import LAYOUT_PATIENCE_S, Steps, newest_layout, propose
+from dynakv._admin.data_loss import DataLossWarning, data_loss
+from dynakv._admin.obstacles import down_members, listed, obstacles, spare_nodes
+from dynakv._admin.plan import Newcomer, Plan, name_of, plan
+from dynakv._common.exceptions import ConfigError, DynakvError, QuorumTimeout, RequestTimeout
+from dynakv._core import Layout, Member
+from dynakv._server.status import NodeStatus, node_status
+
+
+def plan_change(
+    layout: Layout,
+    statuses: Iterable[NodeStatus],
+    *,
+    join: Iterable[Newcomer] = (),
+    leave: Iterable[str] = (),
+    replace: Mapping[str, Newcomer] | None = None,
+    capacity: Mapping[str, float] | None = None,
+    zone: Mapping[str, str] | None = None,
+    dead: Iterable[str] = (),
+) -> Plan:
+    """Plan a change in which newcomers are nodes that run, as the members know them."""
+    statuses = list(statuses)
+    known = {
+        name: Member(peer.id, name, peer.address, peer.zone, peer.capacity)
+        for name, peer in spare_nodes(statuses).items()
+    }
+    members = {member.name: member for member in layout.members}
+
+    def find(newcomer: Newcomer) -> Member:
+        name = name_of(newcomer)
+        if name in known:
+            return known[name]
+        if name in members:
+            return members[name]
+        raise ConfigError(
+            f"no node {name!r} has come to the cluster yet; start it with the address of a member: "
+            f"dynakv serve --name {name} --contact HOST:PORT"
+        )
+
+    planned = plan(
+        layout,
+        join=[find(newcomer) for newcomer in join],
+        leave=leave,
+        replace={old: find(newcomer) for old, newcomer in (replace or {}).items()},
+        capacity=capacity,
+        zone=zone,
+        dead=dead,
+    )
+    return with_statuses(planned, statuses)
+
+
+def with_statuses(planned: Plan, statuses: Sequence[NodeStatus]) -> Plan:
+    """Add what only the nodes know to a plan: the size of a slot, and incomplete replicas."""
+    layout, losses = planned.before, planned.data_loss
+    if any(status.incomplete_slots for status in statuses):
+        losses = data_loss(layout, [member.name for member in planned.dead], statuses)
+    return replace_fields(planned, copy_bytes=copy_bytes(layout, statuses), data_loss=losses)
+
+
+def copy_bytes(layout: Layout, statuses: Iterable[NodeStatus]) -> float:
+    """Return how many bytes a copy of a slot takes on average, by what the nodes say."""
+    owned = layout.slots_owned()
+    whole = [s for s in statuses if s.state == "up" and not s.counters["slots_to_copy"]]
+    slots = sum(owned.get(status.name, 0) for status in whole)
+    return sum(s.counters["object_bytes"] for s in whole if owned.get(s.name)) / max(slots, 1)
+
+
+def missing_moves(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]:
+    """Return the unfinished work of each node, then any obstacles to it with their remedies."""
+    statuses = list(statuses)
+    work = unfinished_work(layout, statuses)
+    return work + obstacles(layout, statuses) if work else []
+
+
+def unfinished_work(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]:
+    """Say what keeps slots from being where the layout wants them, node by node."""
+    missing = []
+    for status in statuses:
+        if status.state != "up":
+            if layout.stage != "settled":
+                missing.append(f"{status.name} does not answer")
+        elif status.layout_version != layout.version:
+            missing.append(f"{status.name} has another layout")
+        elif slots := status.counters["slots_to_copy"]:
+            missing.append(f"{status.name} copies {slots:,} slots")
+        elif status.counters["leftovers"]:
+            missing.append(f"{status.name} hands over what others own")
+    return missing if missing or layout.stage == "settled" else [f"the layout is {layout.stage}"]
+
+
+def begin_change(latest: Callable[[], Layout], planned: Plan, *, force: bool) -> Steps[Layout]:
+    """Have a layout chosen in which the change that was planned begins."""
+    if not planned.dead:
+        return _begin_move(latest, planned)
+    dead, before = planned.dead, planned.before.members
+    if len(dead) * 2 >= len(before) and not force:
+        raise ConfigError(
+            f"{len(dead)} of {len(before)} members are called dead, so no majority is left. If one "
+            "of them still runs somewhere, there are two clusters from then on. Use --force "
+            "(force=True) if you know that they are permanently lost"
+            + "".join(f"; {loss}" for loss in planned.data_loss)
+        )
+    if lost := [str(loss) for loss in planned.data_loss if loss.slots_lost]:
+        warnings.warn("; ".join(lost), DataLossWarning, stacklevel=3)
+    return _remove_dead(latest, planned)
+
+
+def _remove_dead(latest: Callable[[], Layout], planned: Plan) -> Steps[Layout]:
+    layout = yield from newest_layout(latest)
+    while True:
+        left = [member for member in planned.dead if member.id in _ids(layout)]
+        if not left:
+            return layout
+        step = layout._removal_step(left, planned.after)
+        only_ends_move = left[0].id in _ids(step)
+        if only_ends_move and not (yield from _may_end_move(latest, layout, left)):
+            layout = latest()
+        else:
+            layout = yield from _choose(layout, step)
+
+
+def _may_end_move(
+    latest: Callable[[], Layout], layout: Layout, dead: Sequence[Member]
+) -> Steps[bool]:
+    """Check the step that ends a move before the dead are removed; False: the layout is outdated.
+
+    The nodes cannot check it, because the step does not name the dead.
+    """
+    begun = time.monotonic()
+    names = {member.name for member in dead}
+    while True:
+        statuses = yield from _statuses(layout)
+        if latest().version > layout.version:
+            return False
+        down = down_members(layout, statuses)
+        if alive := sorted(names.difference(down)):
+            raise ConfigError(
+                f"{alive[0]!r} is not dead, it answers; let it leave, and it hands over what it has"
+            )
+        if layout.stage != "switched":
+            return True
+        # A survivor that has not heard of the switch would go on reading from the old owners.
+        if names != set(down):
+            raise ConfigError(
+                "the change in progress must end first, which needs every surviving member: "
+                f"{obstacles(layout, statuses)[0]}"
+            )
+        behind = [
+            status.name
+            for status in statuses
+            if status.name not in names and status.layout_version < layout.version
+        ]
+        if not behind:
+            return True
+        if time.monotonic() - begun > LAYOUT_PATIENCE_S:
+            raise RequestTimeout(
+                f"the change in progress must end first, but {listed(behind)} did not confirm "
+                f"layout {layout.version}; check dynakv status, and try again"
+            )
+
+
+def _statuses(layout: Layout) -> Steps[list[NodeStatus]]:
+    members = layout.members
+    ids = [member.id for member in members]
+    batch = yield lambda native, timeout, tag: native.status(ids, b"", b"", min(timeout, 1.0), tag)
+    return [node_status(*each) for each in zip(members, batch.take_statuses(), strict=True)]
+
+
+def _choose(layout: Layout, successor: Layout) -> Steps[Layout]:
+    """Propose a successor; if too few members answer, the error says what to do about them."""
+    try:
+        return (yield propose(successor)).take_layout()
+    except QuorumTimeout as error:
+        _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+        raise
+
+
+def _add_advice(error: DynakvError, advice: Sequence[str]) -> None:
+    error.message = "; ".join([error.message, *advice])
+    error.args = (error.message,)
+
+
+def _ids(layout: Layout) -> set[str]:
+    return {member.id for member in layout.members}
+
+
+def _begin_move(latest: Callable[[], Layout], planned: Plan) -> Steps[Layout]:
+    members = _ids(planned.after)
+    while True:
+        layout = yield from newest_layout(latest)
+        if _ids(layout) != _ids(planned.before):
+            raise ConfigError("nodes have joined or left since this was planned; plan it again")
+        try:
+            moving = layout.with_move(planned.after)
+        except ConfigError as error:
+            if layout.stage in ("moving", "switched"):
+                _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+            raise
+        chosen = yield from _choose(layout, moving)
+        # The first steps may have been taken already.
+        if chosen.stage != "settled" and members <= _ids(chosen):
+            return chosen
+
+
+def give_up_move(latest: Callable[[], Layout]) -> Steps[Layout]:
+    """Have a layout chosen in which the owners stay who they were."""
+    while True:
+        layout = yield from newest_layout(latest)
+        try:
+            wish = layout.without_move()
+        except ConfigError as error:
+            if layout.stage != "settled":
+                _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+            raise
+        chosen = yield from _choose(layout, wish)
+        if chosen == wish:
+            return chosen

@@ -1,0 +1,237 @@
+"""How the Merkle trees of nodes compare: which slots differ, and which keys in them.
+
+Nothing here asks a node: each function is a generator that yields the questions of a round, is sent
+their answers, and returns the result. So blocking clients and asyncio share it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Sequence
+from dataclasses import dataclass
+from functools import reduce
+from operator import xor
+from typing import TypeAlias, TypeVar
+
+from dynakv import _core
+from dynakv._admin.verify import UnevenKey
+from dynakv._common.arguments import bucket_name, check_number
+from dynakv._common.exceptions import ConfigError, DynakvError
+from dynakv._core import Layout, Member
+
+SLOT_COUNT = 1 << 14  # kSlotCount of the core
+_GROUP_BITS = 7  # the ring is compared by 128 groups of 128 slots
+_LEAF_BITS = 10  # as many parts of a slot as a node shows
+
+# (node, another that must own it too, range, parts as a power of two, or else its objects). Ranges
+# have the numbers of TokenRange: 1 is the whole ring, n has the halves 2n and 2n + 1.
+Question = tuple[str, str, int, int, bool]
+Answer: TypeAlias = "_core.RangeFields | DynakvError"
+Result = TypeVar("Result")
+Asking = Generator[list[Question], Sequence[Answer], Result]
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class SlotTree:
+    """What the Merkle tree of one node says of a slot.
+
+    Parameters
+    ----------
+    node : str
+    leaves : tuple of int
+        Digests of equal parts of the slot, in the order of the keys' hashes: 1, 2, 4 or more. A
+        part without keys has 0.
+    """
+
+    node: str
+    leaves: tuple[int, ...]
+
+    @property
+    def depth(self) -> int:
+        """Levels below the root."""
+        return len(self.leaves).bit_length() - 1
+
+    def level(self, depth: int) -> tuple[int, ...]:
+        """Return the digests of the 2**depth parts that are so deep in the tree; 0 is the root."""
+        size = len(self.leaves) >> depth
+        return tuple(
+            reduce(xor, self.leaves[i : i + size]) for i in range(0, len(self.leaves), size)
+        )
+
+    def __repr__(self) -> str:
+        return f"SlotTree({self.node}: {self.level(0)[0]:016x}, leaves: {len(self.leaves)})"
+
+
+@dataclass(frozen=True, slots=True)
+class UnevenLeaf:
+    """A part of a slot in which nodes differ.
+
+    Parameters
+    ----------
+    number : int
+        Its place in `SlotTree.leaves`.
+    keys : tuple of UnevenKey
+        Empty when they became equal while they were asked for, or beyond the limit.
+    """
+
+    number: int
+    keys: tuple[UnevenKey, ...]
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class SlotComparison:
+    """How nodes compare in one slot. Only what all of them own counts.
+
+    Parameters
+    ----------
+    slot : int
+    trees : tuple of SlotTree
+        One for each node, all with the same number of leaves.
+    uneven : tuple of UnevenLeaf
+        The leaves that differ.
+    complete : bool
+        False: there are more keys than the limit, and some are not named.
+    """
+
+    slot: int
+    trees: tuple[SlotTree, ...]
+    uneven: tuple[UnevenLeaf, ...]
+    complete: bool
+
+    @property
+    def equal(self) -> bool:
+        """All hold the same."""
+        return not self.uneven
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The names of those that were compared."""
+        return tuple(tree.node for tree in self.trees)
+
+    @property
+    def keys(self) -> tuple[UnevenKey, ...]:
+        """The keys that differ, of all leaves."""
+        return tuple(key for leaf in self.uneven for key in leaf.keys)
+
+    def __repr__(self) -> str:
+        said = f"SlotComparison(slot {self.slot} of {', '.join(self.nodes)}: "
+        if self.equal:
+            return said + "equal)"
+        count = len(self.trees[0].leaves)
+        keys = f"{len(self.keys)}{'' if self.complete else ' or more'}"
+        return f"{said}uneven leaves: {len(self.uneven)} of {count}, uneven keys: {keys})"
+
+
+def compare_slot(
+    layout: Layout, slot: int, nodes: Sequence[str], bucket: str, limit: int
+) -> Asking[SlotComparison]:
+    """Compare a slot at some of its owners (none given: at all); name the keys that differ."""
+    check_number("slot", slot, 0, SLOT_COUNT - 1)
+    check_number("limit", limit, 0, 1 << 31)
+    owners = layout.slot_owners(bucket_name(bucket))[slot]
+    for name in nodes:
+        if name not in owners:
+            raise ConfigError(f"{name!r} does not own slot {slot}; its owners: {', '.join(owners)}")
+    compared = _Compared(layout, [name for name in owners if not nodes or name in nodes])
+    whole = SLOT_COUNT + slot
+    answers = yield from compared.ask(whole, _LEAF_BITS)
+    depth = min(len(answer["digests"]) for answer in answers).bit_length() - 1
+    trees = tuple(
+        SlotTree(member.name, SlotTree("", tuple(answer["digests"])).level(depth))
+        for member, answer in zip(compared.members, answers, strict=True)
+    )
+    uneven: list[UnevenLeaf] = []
+    left = limit
+    complete = True
+    for number, digests in enumerate(zip(*(tree.leaves for tree in trees), strict=True)):
+        if len(set(digests)) == 1:
+            continue
+        keys: tuple[UnevenKey, ...] = ()
+        if left > 0:
+            keys = yield from compared.uneven_keys((whole << depth) + number)
+        complete = complete and 0 < left >= len(keys)
+        uneven.append(UnevenLeaf(number, keys[:left]))
+        left -= len(uneven[-1].keys)
+    return SlotComparison(slot, trees, tuple(uneven), complete)
+
+
+def uneven_slots(layout: Layout, one: str, other: str) -> Asking[tuple[int, ...]]:
+    """Find the slots in which two nodes differ."""
+    compared = _Compared(layout, [one, other])
+    groups = yield from compared.uneven_parts([1])
+    slots = yield from compared.uneven_parts(groups)
+    return tuple(number - SLOT_COUNT for number in slots)
+
+
+class _Compared:
+    """The nodes that are compared, in the order in which a slot prefers them."""
+
+    def __init__(self, layout: Layout, names: Sequence[str]) -> None:
+        known = {member.name: member for member in layout.members}
+        for name in names:
+            if name not in known:
+                raise ConfigError(f"{name!r} is no member; there are {', '.join(known)}")
+        if len(set(names)) < 2:
+            raise ConfigError("two nodes are needed to compare them")
+        self.members: list[Member] = [known[name] for name in names]
+
+    def ask(
+        self, number: int, bits: int, *, objects: bool = False
+    ) -> Asking[list[_core.RangeFields]]:
+        return (yield from self._ask_all([number], bits, objects=objects))[0]
+
+    def _ask_all(
+        self, numbers: Sequence[int], bits: int, *, objects: bool = False
+    ) -> Asking[list[list[_core.RangeFields]]]:
+        """Ask each node after each of these ranges; return a list for each range."""
+        ids = [member.id for member in self.members]
+        # What the last one owns, all before it own too.
+        others = [*[ids[-1]] * (len(ids) - 1), ids[0]]
+        said = yield [
+            (node, other, number, bits, objects)
+            for number in numbers
+            for node, other in zip(ids, others, strict=True)
+        ]
+        answers: list[_core.RangeFields] = []
+        for i, answer in enumerate(said):
+            if isinstance(answer, DynakvError):
+                raise _of_node(self.members[i % len(ids)].name, answer)
+            answers.append(answer)
+        return [answers[i : i + len(ids)] for i in range(0, len(answers), len(ids))]
+
+    def uneven_parts(self, numbers: Sequence[int]) -> Asking[list[int]]:
+        """Return the parts of these ranges that differ."""
+        if not numbers:
+            return []
+        answers = yield from self._ask_all(numbers, _GROUP_BITS)
+        return [
+            (number << _GROUP_BITS) + i
+            for number, said in zip(numbers, answers, strict=True)
+            for i, digests in enumerate(zip(*(each["digests"] for each in said), strict=True))
+            if len(set(digests)) > 1
+        ]
+
+    def uneven_keys(self, number: int) -> Asking[tuple[UnevenKey, ...]]:
+        """Return the keys in a range that not all hold alike."""
+        answers = yield from self.ask(number, 0, objects=True)
+        if any(answer["cut"] for answer in answers):
+            first = yield from self.uneven_keys(2 * number)
+            second = yield from self.uneven_keys(2 * number + 1)
+            return first + second
+        held = [{(bucket, key): digest for bucket, key, digest in a["objects"]} for a in answers]
+        uneven = []
+        for bucket, key in sorted(set().union(*held)):
+            digests = [copies.get((bucket, key)) for copies in held]
+            if len(set(digests)) == 1:
+                continue
+            lacking = tuple(
+                member.name
+                for member, digest in zip(self.members, digests, strict=True)
+                if digest is None
+            )
+            uneven.append(UnevenKey(bucket, key, lacking, len(set(digests) - {None}) > 1))
+        return tuple(uneven)
+
+
+def _of_node(name: str, error: DynakvError) -> DynakvError:
+    """Say which node an error is of."""
+    return type(error)(f"{name}: {error.message}", code=error.code, retryable=error.retryable)

@@ -1,0 +1,142 @@
+"""Counts copies on the disks of nodes, without a read that would repair what it finds."""
+
+from __future__ import annotations
+
+import heapq
+import os
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import groupby
+from operator import itemgetter
+from pathlib import Path
+
+from dynakv._common.exceptions import ConfigError
+from dynakv._common.paths import absolute_path
+from dynakv._core import Layout, StoredCopies
+from dynakv._server.cluster_config import ADDRESSES_FILE
+
+_PAGE = 1000
+_Digest = tuple[int, int] | None  # None: deleted, and a tombstone is left
+_Copy = tuple[bytes, str, bytes, bytes, _Digest]  # place, node, bucket, key, digest
+
+
+@dataclass(frozen=True, slots=True)
+class UnevenKey:
+    """A key that its owners do not hold alike.
+
+    Attributes
+    ----------
+    bucket, key : bytes
+    lacking : tuple[str, ...]
+        Owners that have nothing under it.
+    differing : bool
+        Those that have something do not have the same.
+    """
+
+    bucket: bytes
+    key: bytes
+    lacking: tuple[str, ...]
+    differing: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Verification:
+    """What `verify` found.
+
+    Attributes
+    ----------
+    nodes : tuple[str, ...]
+        Whose directories were read. Other owners are not judged.
+    keys : int
+        Deleted ones included, as long as something of them is kept.
+    copies : int
+        Of these keys, at their owners.
+    uneven : list[UnevenKey]
+        Empty when every owner holds the same.
+    """
+
+    nodes: tuple[str, ...]
+    keys: int = 0
+    copies: int = 0
+    uneven: list[UnevenKey] = field(default_factory=list)
+
+
+def verify(data_dirs: Iterable[str | os.PathLike[str]]) -> Verification:
+    """Compare what lies in the data directories of stopped nodes, key by key.
+
+    The directory of a `LocalCluster` stands for those of its nodes.
+
+    Nothing is changed, repaired or asked of a node. Owners hold a key alike when they would show a
+    reader the same. So an owner that has nothing is like one that still keeps the tombstone of a
+    deleted key. A difference is not always a fault: a write that failed may have reached some
+    owners, and hints may wait for others.
+
+    Raises
+    ------
+    ConfigError
+        A directory is no node's, or two are of different clusters.
+    CorruptionError
+        Something cannot be read.
+
+    Examples
+    --------
+    >>> import tempfile
+    >>> with tempfile.TemporaryDirectory() as folder:
+    ...     with dynakv.LocalCluster(3, data_dir=folder) as cluster:
+    ...         _ = cluster.client().put("cart:42", b"milk", w="all")
+    ...     found = dynakv.verify([folder])
+    >>> found.keys, found.copies, found.uneven
+    (1, 3, [])
+    """
+    stores = stores_in(data_dirs)
+    layout = newest_of(stores)
+    given = tuple(store.node for store in stores)
+    keys = copies = 0
+    uneven = []
+    merged = heapq.merge(*map(_copies_of, stores))
+    for _, group in groupby(merged, key=itemgetter(0)):
+        found = list(group)
+        _, _, bucket, key, _ = found[0]
+        held = {node: digest for _, node, _, _, digest in found}
+        owners = [node for node in layout.owners(key, bucket) if node in given]
+        lacking = tuple(node for node in owners if node not in held)
+        is_deleted = not any(held.values())
+        differing = len({held[node] for node in owners if node in held}) > 1
+        keys += 1
+        copies += len(owners) - len(lacking)
+        if differing or (lacking and not is_deleted):
+            uneven.append(UnevenKey(bucket, key, lacking, differing))
+    return Verification(given, keys, copies, uneven)
+
+
+def stores_in(data_dirs: Iterable[str | os.PathLike[str]]) -> list[StoredCopies]:
+    """Open the data directories of stopped nodes, or their backups, to read them."""
+    now = int(time.time() * 1000)
+    return [StoredCopies(os.fsencode(path), now) for path in _node_dirs(data_dirs)]
+
+
+def newest_of(stores: Sequence[StoredCopies]) -> Layout:
+    """Return the newest layout of the one cluster that all belong to."""
+    if not stores:
+        raise ConfigError("give at least one data directory")
+    layout = max((store.layout for store in stores), key=lambda each: each.version)
+    if any(store.layout.cluster != layout.cluster for store in stores):
+        raise ConfigError("the data directories are of different clusters")
+    return layout
+
+
+def _node_dirs(data_dirs: Iterable[str | os.PathLike[str]]) -> Iterator[Path]:
+    for given in data_dirs:
+        path = Path(absolute_path("data_dir", given))
+        if os.path.exists(path / ADDRESSES_FILE):
+            yield from sorted(each for each in path.iterdir() if each.is_dir())
+        # "data/*" names the cluster's files, too.
+        elif os.path.isdir(path) or path.suffix != ".json":
+            yield path
+
+
+def _copies_of(store: StoredCopies) -> Iterator[_Copy]:
+    while page := store.next(_PAGE):
+        for place, bucket, key, digest, _ in page:
+            yield place, store.node, bucket, key, digest

@@ -1,0 +1,433 @@
+"""The asyncio client."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import time
+from collections.abc import Iterable, Mapping, Sequence
+from types import TracebackType
+from typing import Any, Self, TypeVar, Unpack, overload
+
+from dynakv import _core
+from dynakv._admin.admin import Admin
+from dynakv._admin.bucket_changes import (
+    Steps,
+    change_bucket,
+    check_patience,
+    newest_layout,
+    properties_of,
+)
+from dynakv._admin.member_changes import (
+    begin_change,
+    give_up_move,
+    missing_moves,
+    plan_change,
+)
+from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, uneven_slots
+from dynakv._admin.plan import Newcomer, Plan
+from dynakv._admin.tombstones import TombstoneReport, tombstone_report
+from dynakv._admin.users import (
+    Grant,
+    Right,
+    change_password,
+    change_user,
+    one_more,
+    users_in,
+    without,
+)
+from dynakv._client.client import flows_of, open_native
+from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
+from dynakv._common.exceptions import DynakvError
+from dynakv._common.lifecycle import close_at_exit
+from dynakv._common.options import OptionArguments, RequestOptions, RetryPolicy
+from dynakv._core import Layout
+from dynakv._data.async_bucket import AsyncBucket
+from dynakv._data.flows import Flow
+from dynakv._data.loop import Wakeup
+from dynakv._data.requests import PART, BucketProperties, all_buckets
+from dynakv._server.config import BucketChanges
+from dynakv._server.status import NodeStatus, Placement, members_near, node_status, placement
+from dynakv._values.codecs import Codec, bytes_codec
+from dynakv._values.results import Resolver
+
+V = TypeVar("V")
+
+
+class AsyncClient(AsyncBucket[bytes]):
+    """A connection to a cluster for one event loop; its own verbs act on the bucket "default".
+
+    `connect_async` makes one. Each task is a session of its own. An async context manager: leaving
+    the block closes it.
+
+    A verb belongs to the task that calls it, also when `asyncio.wait_for`, `shield` or `gather`
+    runs it in another one. But a coroutine of yours that runs as a task is another session, and
+    before Python 3.12 `wait_for` makes a task of it: use `asyncio.timeout`, or a `session`.
+    """
+
+    _is_owner: bool
+
+    @overload
+    def bucket(
+        self,
+        name: str,
+        *,
+        codec: Codec[V],
+        resolver: Resolver[V] | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncBucket[V]: ...
+    @overload
+    def bucket(
+        self,
+        name: str,
+        *,
+        resolver: Resolver[bytes] | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncBucket[bytes]: ...
+    def bucket(
+        self,
+        name: str,
+        *,
+        codec: Codec[Any] = bytes_codec,
+        resolver: Resolver[Any] | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncBucket[Any]:
+        """Return a handle on a bucket; see `Client.bucket`."""
+        bucket: AsyncBucket[Any] = AsyncBucket()
+        bucket._become(self, codec)
+        bucket._name = bucket_name(name)
+        bucket._resolver = resolver or self._resolver
+        bucket._options = self._merged(options)
+        bucket._wakeup = self._wakeup
+        return bucket
+
+    def with_options(self, **options: Unpack[OptionArguments]) -> Self:
+        """Return a handle on the same connections with other defaults; closing it does nothing."""
+        derived = super().with_options(**options)
+        derived._is_owner = False
+        return derived
+
+    def session(self) -> AsyncSession:
+        """Return a handle with a memory of its own, to be handed from task to task."""
+        session = AsyncSession()
+        session._become(self, self._codec)
+        session._wakeup = self._wakeup
+        session._is_owner = False
+        session._flow = session._own_flow = Flow(self._connection.native.forget_flow)
+        return session
+
+    async def buckets(self, **options: Unpack[OptionArguments]) -> list[str]:
+        """Return the names of all buckets; see `Client.buckets`."""
+        merged = self._merged(options)
+        native = self._connection.native
+        listed: set[bytes] = set()
+        place = b""
+        while True:
+            tag = self._wakeup.next_tag()
+            page = native.scan((b"", b"", place, PART), self._time(merged), tag)
+            await self._wakeup.finished(page)
+            names, place = page.take_scan()
+            listed.update(names)
+            if not place:
+                return all_buckets(listed, native.layout())
+
+    @property
+    def admin(self) -> AsyncAdmin:
+        """Members, health and placement."""
+        return AsyncAdmin(self)
+
+    @property
+    def layout(self) -> Layout:
+        """The newest layout that this client knows."""
+        return self._connection.native.layout()
+
+    @property
+    def closed(self) -> bool:
+        """True after `aclose`."""
+        return self._connection.native.closed
+
+    async def aclose(self) -> None:
+        """End all requests with `ClosedError` and give the connections back."""
+        self._close_at_exit()
+
+    def _close_at_exit(self) -> None:
+        if self._is_owner:
+            self._connection.native.close()
+            self._wakeup.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        await self.aclose()
+
+    def __repr__(self) -> str:
+        state = "closed" if self.closed else f"{len(self.layout.members)} members"
+        return f"<{type(self).__name__} {state}>"
+
+
+class AsyncSession(AsyncClient):
+    """An explicit session; see `Session`."""
+
+    _own_flow: Flow
+
+    async def aclose(self) -> None:
+        """Forget what this session saw."""
+        self._own_flow.forget()
+
+
+class AsyncAdmin:
+    """Members, health and placement, seen through a client; see `Admin`."""
+
+    def __init__(self, client: AsyncClient) -> None:
+        self._client = client
+
+    async def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:
+        """Ask each member how it is; see `Admin.status`."""
+        return await self._ask(self.layout().members, timeout)
+
+    def layout(self) -> Layout:
+        """Return the newest layout that the client knows."""
+        return self._client.layout
+
+    async def buckets(self, *, timeout: Seconds = 1.0) -> dict[str, BucketProperties]:
+        """Return the buckets that have properties of their own; see `Admin.buckets`."""
+        return properties_of(await self._run(newest_layout(self.layout), timeout))
+
+    async def create_bucket(
+        self, name: str, *, timeout: Seconds = 10.0, **properties: str | int
+    ) -> Layout:
+        """Give a bucket properties of its own; see `Admin.create_bucket`."""
+        return await self._change(name, properties, timeout, is_new=True)
+
+    async def set_bucket(
+        self, name: str, *, timeout: Seconds = 10.0, **properties: str | int
+    ) -> Layout:
+        """Change the properties of a bucket; see `Admin.set_bucket`."""
+        return await self._change(name, properties, timeout, is_new=False)
+
+    async def set_defaults(self, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
+        """Change what buckets without properties of their own have; see `Admin.set_defaults`."""
+        return await self._change(None, properties, timeout, is_new=False)
+
+    async def plan(
+        self,
+        *,
+        join: Iterable[Newcomer] = (),
+        leave: Iterable[str] = (),
+        replace: Mapping[str, Newcomer] | None = None,
+        capacity: Mapping[str, float] | None = None,
+        zone: Mapping[str, str] | None = None,
+        dead: Iterable[str] = (),
+        timeout: Seconds = 1.0,
+    ) -> Plan:
+        """Plan a change of the members; see `Admin.plan`."""
+        layout = await self._run(newest_layout(self.layout), timeout)
+        return plan_change(
+            layout,
+            await self.status(timeout=timeout),
+            join=join,
+            leave=leave,
+            replace=replace,
+            capacity=capacity,
+            zone=zone,
+            dead=dead,
+        )
+
+    async def commit(
+        self, planned: Plan, *, force: bool = False, timeout: Seconds = 10.0
+    ) -> Layout:
+        """Begin to move slots as planned; see `Admin.commit`."""
+        return await self._run(begin_change(self.layout, planned, force=force), timeout)
+
+    async def give_up(self, *, timeout: Seconds = 10.0) -> Layout:
+        """Give up the move that is under way; see `Admin.give_up`."""
+        return await self._run(give_up_move(self.layout), timeout)
+
+    async def moves_left(self, *, timeout: Seconds = 1.0) -> list[str]:
+        """Ask what keeps slots from being where they belong; see `Admin.moves_left`."""
+        begun = time.monotonic()
+        while True:
+            statuses = await self.status(timeout=timeout)
+            layout = self.layout()
+            if all(status.layout_version <= layout.version for status in statuses):
+                return missing_moves(layout, statuses)
+            check_patience(begun)
+
+    async def where(
+        self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
+    ) -> Placement:
+        """Return the nodes that hold a key, and how they are; see `Admin.where`."""
+        encoded = encode_key(key)
+        layout = self.layout()
+        members = members_near(layout, encoded, bucket)
+        return placement(layout, encoded, bucket, await self._ask(members, timeout))
+
+    async def explain_tombstone(
+        self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
+    ) -> TombstoneReport:
+        """Ask each member what it has of a deleted key; see `Admin.explain_tombstone`."""
+        encoded = encode_key(key)
+        layout = self.layout()
+        wakeup = self._client._wakeup
+        limit = as_seconds("timeout", timeout)
+        batch = self._client._connection.native.status(
+            [member.id for member in layout.members],
+            bucket_name(bucket),
+            encoded,
+            limit,
+            wakeup.next_tag(),
+        )
+        await wakeup.finished(batch)
+        said = zip(layout.members, batch.take_statuses(), strict=True)
+        return tombstone_report(layout, encoded, bucket, said)
+
+    async def merkle(
+        self,
+        slot: int,
+        *,
+        nodes: Sequence[str] = (),
+        bucket: str = "default",
+        limit: int = 1000,
+        timeout: Seconds = 1.0,
+    ) -> SlotComparison:
+        """Compare the Merkle trees of a slot's owners; see `Admin.merkle`."""
+        return await self._compare(compare_slot(self.layout(), slot, nodes, bucket, limit), timeout)
+
+    async def uneven_slots(
+        self, one: str, other: str, *, timeout: Seconds = 1.0
+    ) -> tuple[int, ...]:
+        """Return the slots in which two nodes differ; see `Admin.uneven_slots`."""
+        return await self._compare(uneven_slots(self.layout(), one, other), timeout)
+
+    async def users(self, *, timeout: Seconds = 1.0) -> dict[str, tuple[Grant, ...]]:
+        """Return who may do what; see `Admin.users`."""
+        return users_in(await self._run(newest_layout(self.layout), timeout))
+
+    async def grant(
+        self, user: str, right: Right, *, buckets: str = "*", timeout: Seconds = 10.0
+    ) -> Layout:
+        """Let a user do something; see `Admin.grant`."""
+        steps = change_user(self.layout, user, one_more(Grant(right, buckets)))
+        return await self._run(steps, timeout)
+
+    async def revoke(
+        self, user: str, right: Right, *, buckets: str = "*", timeout: Seconds = 10.0
+    ) -> Layout:
+        """Remove a user's grants of one right; see `Admin.revoke`."""
+        steps = change_user(self.layout, user, without(user, Grant(right, buckets)))
+        return await self._run(steps, timeout)
+
+    async def remove_user(self, user: str, *, timeout: Seconds = 10.0) -> Layout:
+        """Take all rights away from a user; the last admin stays."""
+        return await self._run(change_user(self.layout, user, lambda _: []), timeout)
+
+    async def new_password(self, user: str, *, timeout: Seconds = 10.0) -> str:
+        """Make a password for a user and return it; see `Admin.new_password`."""
+        return await self._run(change_password(self.layout, user), timeout)
+
+    async def backup(
+        self, name: str | None = None, *, timeout: Seconds = 600.0
+    ) -> dict[str, str | DynakvError]:
+        """Have each node save what it holds; see `Admin.backup`."""
+        admin = Admin(self._client._connection)
+        return await asyncio.to_thread(lambda: admin.backup(name, timeout=timeout))
+
+    async def restore(
+        self, backups: Iterable[str | os.PathLike[str]], *, timeout: Seconds = 10.0
+    ) -> int:
+        """Join what backups hold into this cluster; see `Admin.restore`."""
+        admin = Admin(self._client._connection)
+        return await asyncio.to_thread(lambda: admin.restore(backups, timeout=timeout))
+
+    async def _compare(self, asking: Asking[Result], timeout: Seconds) -> Result:
+        wakeup = self._client._wakeup
+        native = self._client._connection.native
+        limit = as_seconds("timeout", timeout)
+        try:
+            questions = next(asking)
+            while True:
+                batch = native.ranges(questions, limit, wakeup.next_tag())
+                await wakeup.finished(batch)
+                questions = asking.send(batch.take_ranges())
+        except StopIteration as end:
+            result: Result = end.value
+            return result
+
+    async def _change(
+        self, name: str | None, properties: BucketChanges, timeout: Seconds, *, is_new: bool
+    ) -> Layout:
+        return await self._run(change_bucket(self.layout, name, properties, is_new=is_new), timeout)
+
+    async def _run(self, steps: Steps[Result], timeout: Seconds) -> Result:
+        wakeup = self._client._wakeup
+        limit = as_seconds("timeout", timeout)
+        try:
+            question = next(steps)
+            while True:
+                batch = question(self._client._connection.native, limit, wakeup.next_tag())
+                await wakeup.finished(batch)
+                question = steps.send(batch)
+        except StopIteration as end:
+            result: Result = end.value
+            return result
+
+    async def _ask(self, members: Iterable[_core.Member], timeout: Seconds) -> list[NodeStatus]:
+        asked = list(members)
+        wakeup = self._client._wakeup
+        native = self._client._connection.native
+        limit = as_seconds("timeout", timeout)
+        ids = [member.id for member in asked]
+        batch = native.status(ids, b"", b"", limit, wakeup.next_tag())
+        await wakeup.finished(batch)
+        outcomes = batch.take_statuses()
+        return [node_status(m, outcome) for m, outcome in zip(asked, outcomes, strict=True)]
+
+
+async def connect_async(
+    contact_points: str | Sequence[str] = "127.0.0.1:7400",
+    *,
+    options: RequestOptions | None = None,
+    retry: RetryPolicy | None = None,
+    resolver: Resolver[Any] | None = None,
+    sessions: bool = True,
+    connect_timeout: Seconds = 5.0,
+    max_in_flight: int = 16384,
+    prefer: str | None = None,
+    tls: str | os.PathLike[str] | None = None,
+    auth: tuple[str, str] | None = None,
+) -> AsyncClient:
+    """Connect to a cluster from the running event loop; see `connect`.
+
+    Returns
+    -------
+    AsyncClient
+        It belongs to the running event loop.
+    """
+    connection, chosen = await asyncio.to_thread(
+        open_native,
+        contact_points,
+        options,
+        retry,
+        connect_timeout,
+        max_in_flight,
+        prefer,
+        tls,
+        auth,
+    )
+    client = AsyncClient()
+    client._connection = connection
+    client._name = b"default"
+    client._codec = bytes_codec
+    client._resolver = resolver
+    client._options = chosen
+    client._flow = flows_of(connection, sessions=sessions)
+    client._wakeup = Wakeup(connection.native)
+    client._is_owner = True
+    close_at_exit(client)
+    return client

@@ -1,0 +1,1 @@
+"""Errors, argument checks and options that every other package uses."""

@@ -1,0 +1,1 @@
+"""Reads and writes on a bucket, blocking and with asyncio."""

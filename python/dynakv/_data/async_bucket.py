@@ -1,0 +1,280 @@
+"""The verbs, for asyncio: the same as in _bucket.py, awaited."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from datetime import datetime
+from typing import Self, TypeVar, Unpack, overload
+
+from dynakv import _core
+from dynakv._common.arguments import Key, Seconds, as_seconds, check_number, encode_key
+from dynakv._common.exceptions import ConditionFailed, DynakvError
+from dynakv._common.expiry import expiry_of
+from dynakv._common.options import OptionArguments
+from dynakv._core import Context
+from dynakv._data.flows import of_caller
+from dynakv._data.loop import Wakeup
+from dynakv._data.many import Items, Keys
+from dynakv._data.requests import (
+    PART,
+    BucketBase,
+    Item,
+    Scan,
+    UpdateTtl,
+    backoff,
+    expiry_arguments,
+    new_expiry,
+    precondition,
+    version_of,
+)
+from dynakv._values.results import GetResult, PutResult, Resolver
+
+V = TypeVar("V")
+D = TypeVar("D")
+
+
+class AsyncBucket(BucketBase[V]):
+    """A named group of keys; `AsyncClient.bucket` makes one. For tasks of the client's event loop.
+
+    The verbs mean what those of `Bucket` mean. A cancelled read is forgotten; a cancelled write is
+    in doubt. Neither disturbs other requests.
+    """
+
+    _wakeup: Wakeup
+
+    def with_options(self, **options: Unpack[OptionArguments]) -> Self:
+        """Return a handle on the same connections with other defaults."""
+        derived = type(self).__new__(type(self))
+        derived.__dict__.update(self.__dict__)
+        derived._options = self._merged(options)
+        return derived
+
+    def _in_current_flow(self) -> Self:
+        flow = self._flow()
+        if flow is self._flow:
+            return self
+        handle = type(self).__new__(type(self))
+        handle.__dict__.update(self.__dict__)
+        handle._flow = flow
+        return handle
+
+    @of_caller
+    async def get(self, key: Key, **options: Unpack[OptionArguments]) -> GetResult[V]:
+        """Read a key; see `Bucket.get`."""
+        merged = self._merged(options)
+        encoded = encode_key(key)
+        batch = self._start_get((encoded,), merged, self._wakeup.next_tag())
+        await self._wakeup.finished(batch)
+        return self._got(encoded, batch.take_get())
+
+    @overload
+    async def get_value(
+        self,
+        key: Key,
+        default: None = None,
+        *,
+        resolver: Resolver[V] | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> V | None: ...
+    @overload
+    async def get_value(
+        self,
+        key: Key,
+        default: D,
+        *,
+        resolver: Resolver[V] | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> V | D: ...
+    @of_caller  # type: ignore[misc]  # its parameters are those of the overloads
+    async def get_value(
+        self,
+        key: Key,
+        default: D | None = None,
+        *,
+        resolver: Resolver[V] | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> V | D | None:
+        """Read a key's value, or `default` when it has none; see `Bucket.get_value`."""
+        found = await self.get(key, **options)
+        return found.resolve(resolver).value if found.exists else default
+
+    @of_caller
+    async def put(
+        self,
+        key: Key,
+        value: V,
+        *,
+        context: Context | None = None,
+        overwrite: bool = False,
+        if_absent: bool = False,
+        if_context: bool = False,
+        ttl: Seconds | None = None,
+        expires_at: datetime | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> PutResult:
+        """Write a value; see `Bucket.put`."""
+        condition = precondition(
+            context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
+        )
+        encoded = encode_key(key)
+        items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
+        tag = self._wakeup.next_tag()
+        batch = self._start_put(items, self._merged(options), tag, context, condition, expiry)
+        await self._wakeup.finished(batch)
+        return self._wrote(encoded, batch)
+
+    @of_caller
+    async def delete(
+        self, key: Key, *, context: Context | None = None, **options: Unpack[OptionArguments]
+    ) -> PutResult:
+        """Delete what `context` covers, or what the task has seen; see `Bucket.delete`."""
+        encoded = encode_key(key)
+        tag = self._wakeup.next_tag()
+        batch = self._start_delete(encoded, self._merged(options), tag, context)
+        await self._wakeup.finished(batch)
+        return PutResult(encoded, batch.take_write())
+
+    @of_caller
+    async def update(
+        self,
+        key: Key,
+        fn: Callable[[V | None], V],
+        *,
+        resolver: Resolver[V] | None = None,
+        attempts: int = 5,
+        ttl: UpdateTtl = "keep",
+        **options: Unpack[OptionArguments],
+    ) -> GetResult[V]:
+        """Change a value: read, reconcile, call `fn`, put with context; see `Bucket.update`."""
+        check_number("attempts", attempts, 1, 1_000_000)
+        expiry = new_expiry(ttl)
+        may_insist = (resolver or self._resolver) is not None
+        for attempt in range(1, attempts + 1):
+            found = await self.get(key, **options)
+            value = fn(self._current(found, resolver))
+            careful = attempt < attempts or not may_insist
+            ends = expiry_arguments(found, expiry)
+            try:
+                wrote = await self.put(
+                    key, value, context=found.context, if_context=careful, **ends, **options
+                )
+            except ConditionFailed:
+                if attempt == attempts:
+                    raise
+                await asyncio.sleep(backoff(attempt))
+            else:
+                return self._updated(found, value, wrote, expiry)
+        raise AssertionError("unreachable")
+
+    def watch(
+        self, key: Key, *, every: Seconds = 0.5, **options: Unpack[OptionArguments]
+    ) -> AsyncIterator[GetResult[V]]:
+        """Read a key again and again, with ``async for``; see `Bucket.watch`."""
+        bucket = self._in_current_flow()
+        return bucket._watch(key, as_seconds("every", every), options)
+
+    async def _watch(
+        self, key: Key, pause: float, options: OptionArguments
+    ) -> AsyncIterator[GetResult[V]]:
+        last = None
+        while True:
+            found = await self.get(key, **options)
+            if (version := version_of(found)) != last:
+                last = version
+                yield found
+            await asyncio.sleep(pause)
+
+    @of_caller
+    async def get_many(
+        self, keys: Iterable[Key], **options: Unpack[OptionArguments]
+    ) -> dict[bytes, GetResult[V] | DynakvError]:
+        """Read many keys at once: a result or an error for each; see `Bucket.get_many`."""
+        merged = self._merged(options)
+        asked: Keys[GetResult[V]] = Keys(keys)
+        timeout = self._time(merged)
+        results: dict[bytes, GetResult[V] | DynakvError] = {}
+
+        def start(part: Sequence[bytes]) -> _core.Batch:
+            return self._start_peek(part, merged, self._wakeup.next_tag(), timeout)
+
+        async for part, batch in self._in_parts(asked.good, start):
+            results.update(self._got_many(part, batch))
+        self._hand_over(results.values())
+        return asked.outcomes(results)
+
+    @of_caller
+    async def put_many(
+        self,
+        items: Mapping[str, V] | Mapping[bytes, V] | Iterable[tuple[Key, V]],
+        *,
+        overwrite: bool = False,
+        if_absent: bool = False,
+        ttl: Seconds | None = None,
+        expires_at: datetime | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> list[PutResult | DynakvError]:
+        """Write many values at once, not atomically; see `Bucket.put_many`."""
+        condition = precondition(None, overwrite=overwrite, if_absent=if_absent, if_context=False)
+        merged = self._merged(options)
+        expiry = expiry_of(ttl, expires_at)
+        given = Items(items, self._codec, if_absent=if_absent)
+        timeout = self._time(merged)
+        results: list[PutResult | DynakvError] = []
+
+        def start(part: Sequence[tuple[bytes, bytes]]) -> _core.Batch:
+            tag = self._wakeup.next_tag()
+            return self._start_put(part, merged, tag, None, condition, expiry, timeout)
+
+        async for part, batch in self._in_parts(given.good, start):
+            results.extend(self._wrote_many(part, batch))
+        self._warn_of_siblings(condition, results)
+        return given.outcomes(results)
+
+    def scan(
+        self,
+        prefix: Key = b"",
+        *,
+        after: Key | None = None,
+        page_size: int = PART,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncIterator[GetResult[V]]:
+        """Go through the keys of the bucket, with ``async for``; see `Bucket.scan`."""
+        merged = self._merged(options)
+        bucket = self._in_current_flow()
+        return bucket._scan(Scan(encode_key(prefix), page_size, merged), self._place_behind(after))
+
+    async def _scan(self, scan: Scan, place: bytes) -> AsyncIterator[GetResult[V]]:
+        while True:
+            page = self._start_scan(scan, place, self._wakeup.next_tag())
+            await self._wakeup.finished(page)
+            keys, place = page.take_scan()
+            if keys:
+                values = self._start_peek(keys, scan.options, self._wakeup.next_tag())
+                await self._wakeup.finished(values)
+                for found in self._existing(keys, values):
+                    yield found
+            if not place:
+                return
+
+    async def _in_parts(
+        self, items: Sequence[Item], start: Callable[[Sequence[Item]], _core.Batch]
+    ) -> AsyncIterator[tuple[Sequence[Item], _core.Batch]]:
+        """Start parts ahead, as many as the window allows, and yield each when it has ended."""
+        waiting: deque[tuple[Sequence[Item], _core.Batch]] = deque()
+        try:
+            for part in self._parts(items):
+                waiting.append((part, start(part)))
+                if len(waiting) * PART >= self._connection.window:
+                    await self._wakeup.finished(waiting[0][1])
+                    yield waiting.popleft()
+            while waiting:
+                await self._wakeup.finished(waiting[0][1])
+                yield waiting.popleft()
+        finally:
+            for _, batch in waiting:  # only after a cancellation
+                batch.cancel()
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.name!r}>"

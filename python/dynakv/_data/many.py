@@ -1,0 +1,104 @@
+"""What get_many and put_many were given: each key once, and an outcome for everything given."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Generic, TypeVar
+
+from dynakv._common.arguments import checked_value, key_bytes
+from dynakv._common.exceptions import (
+    ArgumentTypeError,
+    ConditionFailed,
+    ConfigError,
+    DynakvError,
+    ValueTooLarge,
+)
+from dynakv._values.codecs import Codec
+
+V = TypeVar("V")
+R = TypeVar("R")
+
+_TEXTS = (str, bytes, bytearray, memoryview)
+
+
+def _iterated(what: str, given: object, advice: str) -> Iterable[Any]:
+    if isinstance(given, _TEXTS) or not isinstance(given, Iterable):
+        raise ArgumentTypeError(f"{what} is one {type(given).__name__}; give {advice}")
+    return given
+
+
+class Keys(Generic[R]):
+    """The keys of a get_many.
+
+    A key whose text has no UTF-8 form has its error as its outcome, under the bytes that the error
+    handler "surrogatepass" makes of it. One of a wrong type is refused with the whole call.
+    """
+
+    def __init__(self, given: object) -> None:
+        self._outcomes: dict[bytes, R | DynakvError | None] = {}
+        for key in _iterated("keys", given, "a list of keys, [key] for a single one"):
+            try:
+                self._outcomes[key_bytes(key)] = None
+            except ArgumentTypeError:
+                raise
+            except ConfigError as error:
+                self._outcomes[key.encode(errors="surrogatepass")] = error
+        self.good = [key for key, outcome in self._outcomes.items() if outcome is None]
+
+    def outcomes(self, results: dict[bytes, R | DynakvError]) -> dict[bytes, R | DynakvError]:
+        """Return the outcome of each key, in their order."""
+        if len(results) == len(self._outcomes):
+            return results
+        return {key: outcome or results[key] for key, outcome in self._outcomes.items()}
+
+
+class Items(Generic[V]):
+    """The items of a put_many.
+
+    They leave what the same puts one by one would leave, each key being written once: with its last
+    value, or with its first where only an absent key is written. An item whose key or value has no
+    form as bytes has its error as its outcome.
+    """
+
+    def __init__(self, given: object, codec: Codec[V], *, if_absent: bool) -> None:
+        pairs = given.items() if isinstance(given, Mapping) else given
+        self._places: list[bytes | DynakvError] = []
+        values: dict[bytes, bytes] = {}
+        for item in _iterated("items", pairs, "a dict, or a list of pairs (key, value)"):
+            try:
+                key, value = _pair(item)
+                encoded = key_bytes(key)
+                raw = checked_value(codec.dump(value, encoded))
+            except ArgumentTypeError:
+                raise
+            except (ConfigError, ValueTooLarge) as error:
+                self._places.append(error)
+                continue
+            if if_absent and encoded in values:
+                self._places.append(_not_absent(encoded))
+                continue
+            values[encoded] = raw
+            self._places.append(encoded)
+        self.good = list(values.items())
+
+    def outcomes(self, results: list[R | DynakvError]) -> list[R | DynakvError]:
+        """Return the outcome of each item, in their order."""
+        if len(results) == len(self._places):
+            return results
+        by_key = {key: result for (key, _), result in zip(self.good, results, strict=True)}
+        return [by_key[at] if isinstance(at, bytes) else at for at in self._places]
+
+
+def _pair(item: Any) -> tuple[Any, Any]:
+    if not isinstance(item, _TEXTS):
+        try:
+            key, value = item
+        except (TypeError, ValueError):
+            pass
+        else:
+            return key, value
+    raise ArgumentTypeError(f"an item is a pair (key, value), not this {type(item).__name__}")
+
+
+def _not_absent(key: bytes) -> ConditionFailed:
+    return ConditionFailed(f"another item of this call comes first with the key {key!r}")

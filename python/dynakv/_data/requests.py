@@ -1,0 +1,399 @@
+"""What the sync and async clients share: arguments in, native batches out, and results back."""
+
+from __future__ import annotations
+
+import inspect
+import random
+import time
+import warnings
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Generic, Literal, NoReturn, TypedDict, TypeVar, cast
+
+from dynakv import _core
+from dynakv._common.arguments import Key, Seconds, check_number, checked_value, encode_key
+from dynakv._common.exceptions import (
+    ArgumentTypeError,
+    ConditionFailed,
+    ConfigError,
+    DynakvError,
+    SiblingsWarning,
+    TooManySiblings,
+)
+from dynakv._common.expiry import NEVER, PERMANENT, Expiry, expiry_of
+from dynakv._common.options import OptionArguments, ReadRepair, RequestOptions, time_left
+from dynakv._common.portable import PortableGot
+from dynakv._common.reading import readable
+from dynakv._core import Context
+from dynakv._data.flows import Flow
+from dynakv._values.codecs import Codec
+from dynakv._values.results import GetResult, PutResult, Resolver
+from dynakv._values.siblings import Dot
+
+V = TypeVar("V")
+Item = TypeVar("Item")
+E = TypeVar("E", bound=DynakvError)
+
+# Many keys go out in parts: results of the first are made while the others are on their way.
+PART = 256
+
+PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # Precondition in protocol/messages/messages.h
+
+_SIBLING_REMEDIES = (
+    "a put replaces only what its thread, task or session has read, so use update(), put with the "
+    "context of a get, put(..., overwrite=True), one client.session() for all writers, or a bucket "
+    'with conflict="lww"'
+)
+
+
+@dataclass(frozen=True)
+class BucketProperties:
+    """Properties of all keys of a bucket.
+
+    Parameters
+    ----------
+    n : int
+        Copies of each key.
+    r, w : str
+        Owners that a read needs and that a write needs: a number, "quorum" or "all".
+    conflict : str
+        "siblings", or "lww": the value with the latest timestamp stays and the others are lost.
+    sloppy : bool
+        Nodes that stand in for owners count towards R and W too.
+    read_repair : "off", "background" or "blocking"
+        When reads update owners that are behind.
+    """
+
+    n: int
+    r: str
+    w: str
+    conflict: str
+    sloppy: bool
+    read_repair: ReadRepair
+
+
+@dataclass(frozen=True)
+class Connection:
+    """A native client and what all handles on it have in common."""
+
+    native: _core.Client
+    timeout: float
+    window: int
+    """Most operations that go out together; larger calls are cut."""
+    pause: Callable[[float], None] = time.sleep
+    """Lets time pass between two attempts of an update."""
+    wall_clock: Callable[[], float] = time.time
+
+    def __reduce__(self) -> NoReturn:
+        raise ArgumentTypeError(
+            "a client and its buckets stay in the process that made them; connect in the other "
+            "one, and send it keys, values and results"
+        )
+
+
+@dataclass(frozen=True)
+class Scan:
+    """What all pages of a scan have in common."""
+
+    prefix: bytes
+    page_size: int
+    options: RequestOptions
+
+    def __post_init__(self) -> None:
+        check_number("page_size", self.page_size, 1, PART)
+
+
+def all_buckets(listed: Iterable[bytes], layout: _core.Layout) -> list[str]:
+    """Put together which buckets there are."""
+    names = {readable(name) for name in listed}
+    return sorted(names | set(layout.buckets))
+
+
+def precondition(
+    context: Context | None, *, overwrite: bool, if_absent: bool, if_context: bool
+) -> int:
+    """Choose between the conditions of a put.
+
+    Raises
+    ------
+    ConfigError
+        They contradict each other.
+    """
+    if context is not None and not isinstance(context, Context):
+        raise ArgumentTypeError(
+            f"context is a {type(context).__name__}; give result.context, or "
+            "Context.from_bytes(token) for one that was stored"
+        )
+    if overwrite + if_absent + if_context > 1:
+        raise ConfigError("overwrite, if_absent and if_context exclude each other; choose one")
+    if context is not None and (overwrite or if_absent):
+        raise ConfigError("overwrite and if_absent go without a context; leave one of them out")
+    if if_context:
+        if context is None:
+            raise ConfigError("if_context needs the context it is about: context=result.context")
+        return IF_CONTEXT
+    if overwrite:
+        return OVERWRITE
+    return IF_ABSENT if if_absent else PLAIN
+
+
+UpdateTtl = Seconds | Literal["keep"] | None
+
+
+class ExpiryArguments(TypedDict, total=False):
+    """The keywords of a put that set its expiry."""
+
+    ttl: float | None
+    expires_at: datetime | None
+
+
+def new_expiry(ttl: UpdateTtl) -> Expiry | None:
+    """Check the `ttl` of an update; None if the update keeps the expiry that it finds."""
+    if isinstance(ttl, str):
+        if ttl != "keep":
+            raise ArgumentTypeError(f'ttl is {ttl!r}; use seconds, a timedelta, None or "keep"')
+        return None
+    return expiry_of(ttl, None)
+
+
+def expiry_arguments(found: GetResult[Any], expiry: Expiry | None) -> ExpiryArguments:
+    """Return the arguments with which an update writes over what it found."""
+    return {"expires_at": found.expires_at} if expiry is None else {"ttl": expiry.ttl or None}
+
+
+def version_of(found: GetResult[Any]) -> frozenset[Dot | None]:
+    """Return what changes whenever a key's values do; the context misses deletes and expiry."""
+    return frozenset(sibling.dot for sibling in found.siblings)
+
+
+def reworded(error: E, message: str) -> E:
+    """Return the same error with another message."""
+    error.message, error.args = message, (message,)
+    return error
+
+
+def _warn(message: str) -> None:
+    """Issue a `SiblingsWarning` at the line that called into this package."""
+    level, frame = 1, inspect.currentframe()
+    while frame is not None and frame.f_globals.get("__package__") == __package__:
+        level, frame = level + 1, frame.f_back
+    warnings.warn(message, SiblingsWarning, stacklevel=level)
+
+
+def backoff(attempt: int) -> float:
+    """Seconds to wait before another attempt of an update; random, so that rivals part."""
+    return random.uniform(0, min(0.2, 0.005 * 2**attempt))
+
+
+class BucketBase(Generic[V]):
+    """A bucket as its requests see it: names, defaults, and the flow they belong to."""
+
+    _connection: Connection
+    _name: bytes
+    _codec: Codec[V]
+    _resolver: Resolver[V] | None
+    _options: RequestOptions
+    _flow: Callable[[], Flow]
+
+    def _become(self, other: BucketBase[Any], codec: Codec[V]) -> None:
+        """Take over what handles on one connection share."""
+        self._connection = other._connection
+        self._name = other._name
+        self._codec = codec
+        self._resolver = other._resolver
+        self._options = other._options
+        self._flow = other._flow
+
+    @property
+    def name(self) -> str:
+        """The bucket's name."""
+        return readable(self._name)
+
+    @property
+    def codec(self) -> Codec[V]:
+        """How values become bytes."""
+        return self._codec
+
+    @property
+    def properties(self) -> BucketProperties:
+        """The properties of all keys of this bucket, from the layout."""
+        return BucketProperties(**self._connection.native.layout().properties(self._name))
+
+    def _merged(self, options: OptionArguments) -> RequestOptions:
+        return self._options.merged(options) if options else self._options
+
+    def _time(self, options: RequestOptions) -> float:
+        """Seconds that a request may take; raises when a block's deadline is over."""
+        return time_left(options.timeout_s or self._connection.timeout)
+
+    def _start_get(self, keys: Sequence[bytes], options: RequestOptions, tag: int) -> _core.Batch:
+        return self._connection.native.get(
+            self._name, keys, options.read_choices, self._time(options), self._flow().number, tag
+        )
+
+    def _start_peek(
+        self,
+        keys: Sequence[bytes],
+        options: RequestOptions,
+        tag: int,
+        timeout: float | None = None,
+    ) -> _core.Batch:
+        """Start reads whose results the session has not seen until they pass `_hand_over`."""
+        return self._connection.native.peek(
+            self._name,
+            keys,
+            options.read_choices,
+            timeout or self._time(options),
+            self._flow().number,
+            tag,
+        )
+
+    def _hand_over(self, outcomes: Iterable[GetResult[V] | DynakvError]) -> None:
+        """Record that the application receives these results of `_start_peek`."""
+        if flow := self._flow().number:
+            replies = (each._got for each in outcomes if isinstance(each, GetResult))
+            self._connection.native.remember(flow, cast("Iterable[_core.Got]", replies))
+
+    def _item(self, key: bytes, value: V) -> tuple[bytes, bytes]:
+        return key, checked_value(self._codec.dump(value, key))
+
+    def _start_put(
+        self,
+        items: Sequence[tuple[bytes, bytes]],
+        options: RequestOptions,
+        tag: int,
+        context: Context | None = None,
+        condition: int = PLAIN,
+        expiry: Expiry = PERMANENT,
+        timeout: float | None = None,
+    ) -> _core.Batch:
+        return self._connection.native.put(
+            self._name,
+            items,
+            self._codec.content_type,
+            options.write_choices,
+            timeout or self._time(options),
+            self._flow().number,
+            tag,
+            context,
+            condition,
+            expiry.ttl_from(self._connection.wall_clock) if expiry.at_ms else expiry.ttl,
+            expiry.at_ms,
+        )
+
+    def _start_delete(
+        self, key: bytes, options: RequestOptions, tag: int, context: Context | None
+    ) -> _core.Batch:
+        precondition(context, overwrite=False, if_absent=False, if_context=False)
+        return self._connection.native.delete(
+            self._name,
+            key,
+            options.write_choices,
+            self._time(options),
+            self._flow().number,
+            tag,
+            context,
+        )
+
+    def _start_scan(self, scan: Scan, place: bytes, tag: int) -> _core.Batch:
+        question = (self._name, scan.prefix, place, scan.page_size)
+        return self._connection.native.scan(question, self._time(scan.options), tag)
+
+    def _place_behind(self, key: Key | None) -> bytes:
+        """Where a scan begins that goes on behind a key."""
+        return b"" if key is None else _core.place_behind(self._name, encode_key(key))
+
+    def _existing(self, keys: Sequence[bytes], batch: _core.Batch) -> Iterable[GetResult[V]]:
+        """Give out what a scan has found, without what was deleted meanwhile."""
+        for _, got in self._got_many(keys, batch):
+            if isinstance(got, DynakvError):
+                raise got
+            if got.exists:
+                self._hand_over((got,))
+                yield got
+
+    def _parts(self, items: Sequence[Item]) -> Iterable[Sequence[Item]]:
+        size = min(PART, self._connection.window)
+        return (items[start : start + size] for start in range(0, len(items), size))
+
+    def _got(self, key: bytes, got: _core.Got) -> GetResult[V]:
+        return GetResult(key, got, self._codec, self._resolver)
+
+    def _got_many(
+        self, keys: Sequence[bytes], batch: _core.Batch
+    ) -> Iterable[tuple[bytes, GetResult[V] | DynakvError]]:
+        codec, resolver = self._codec, self._resolver
+        for key, got in zip(keys, batch.take_gets(), strict=True):
+            if isinstance(got, DynakvError):
+                yield key, got
+            else:
+                yield key, GetResult(key, got, codec, resolver)
+
+    def _wrote(self, key: bytes, batch: _core.Batch) -> PutResult:
+        try:
+            wrote = batch.take_write()
+        except DynakvError as error:
+            self._explain(key, error)
+            raise
+        if wrote.has_siblings:
+            self._warn_near_limit(key, wrote)
+        return PutResult(key, wrote)
+
+    def _wrote_many(
+        self, items: Sequence[tuple[bytes, bytes]], batch: _core.Batch
+    ) -> Iterable[PutResult | DynakvError]:
+        for (key, _), wrote in zip(items, batch.take_writes(), strict=True):
+            if isinstance(wrote, DynakvError):
+                self._explain(key, wrote)
+                yield wrote
+            else:
+                yield PutResult(key, wrote)
+
+    def _warn_near_limit(self, key: bytes, wrote: _core.Wrote) -> None:
+        """Warn from a quarter of the sibling limit on; older nodes report no count."""
+        limit = wrote.sibling_count_max
+        threshold = max(limit // 4, 2)
+        if wrote.sibling_count >= threshold:
+            # The text has no exact count, so that Python's default filter shows it once per key.
+            _warn(
+                f"key {key!r} has {threshold} or more siblings, and puts fail beyond {limit}; "
+                + _SIBLING_REMEDIES
+            )
+
+    def _warn_of_siblings(
+        self, condition: int, outcomes: Sequence[PutResult | DynakvError]
+    ) -> None:
+        """Tell whoever called a put_many that it left siblings where a plain load seldom should."""
+        if condition != PLAIN:
+            return
+        count = sum(isinstance(each, PutResult) and each._has_siblings for each in outcomes)
+        if count and self.properties.conflict != "lww":
+            _warn(
+                f"{count} of {len(outcomes)} items became siblings of values that this session had "
+                "not seen, or no longer remembers; to load data again, use "
+                "put_many(..., overwrite=True)",
+            )
+
+    def _explain(self, key: bytes, error: DynakvError) -> None:
+        """Complete the error of a put: what its condition met, or how to avoid siblings."""
+        if isinstance(error, ConditionFailed) and isinstance(error.result, _core.Got):
+            error.result = GetResult(key, error.result, self._codec, self._resolver)
+        elif isinstance(error, TooManySiblings):
+            reworded(error, f"{error.message.partition(';')[0]}; {_SIBLING_REMEDIES}")
+
+    def _current(self, found: GetResult[V], resolver: Resolver[V] | None) -> V | None:
+        return found.resolve(resolver).value if found.exists else None
+
+    def _updated(
+        self, found: GetResult[V], value: V, wrote: PutResult, expiry: Expiry | None
+    ) -> GetResult[V]:
+        if expiry is None:
+            at_ms = found._expires_at_ms
+        else:  # an estimate: the coordinator's clock sets the stored time
+            at_ms = found._read_at_ms + round(expiry.ttl * 1000) if expiry.ttl else NEVER
+        raw = self._codec.dump(value, found.key)
+        when = PortableGot(
+            [], [], all_answered=False, strict=False, explain=None, read_at_ms=found._read_at_ms
+        )
+        return GetResult._made(found, value, raw, wrote.context, when, at_ms)

@@ -1,0 +1,1 @@
+"""Clusters on one machine, for tests and notebooks."""

@@ -1,0 +1,1 @@
+"""Configuring, starting and inspecting one node."""

@@ -1,0 +1,107 @@
+"""The configuration that the nodes of a `LocalCluster` share, and the files beside their data."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Protocol
+
+from dynakv._common.arguments import Seconds
+from dynakv._common.exceptions import ConfigError
+from dynakv._core import Member
+from dynakv._server.config import BucketChanges, NodeConfig
+
+ADDRESSES_FILE = "cluster.json"
+FIRST_MEMBERS_FILE = "first_members.json"
+
+
+class ClusterNode(Protocol):
+    """What a node of either kind can do."""
+
+    config: NodeConfig
+
+    def bootstrap(self, members: list[Member] | None = None) -> None: ...
+    def start(self) -> object: ...
+    def wait_ready(self, timeout: Seconds = 10.0, peers: int = 0) -> None: ...
+    def stop(self) -> None: ...
+    def kill(self) -> None: ...
+    def _pause(self) -> None: ...
+    def _resume(self) -> None: ...
+    def _set_link_faults(self, rows: list[tuple[str, int, int, float]]) -> None: ...
+    @property
+    def name(self) -> str: ...
+    @property
+    def pid(self) -> int | None: ...
+    @property
+    def running(self) -> bool: ...
+    @property
+    def member(self) -> Member: ...
+    @property
+    def address(self) -> str: ...
+
+
+def cluster_config(
+    count: int,
+    config: NodeConfig | None,
+    buckets: Mapping[str, BucketChanges] | None,
+    fields: Mapping[str, Any],
+) -> NodeConfig:
+    """Make the template of all nodes from the arguments of LocalCluster.
+
+    Raises
+    ------
+    ConfigError
+        They do not fit each other or the number of nodes.
+    """
+    content: dict[str, Any] = {"data_dir": "/"}  # each node gets its own
+    if config is not None:
+        content |= config.to_fields()
+    else:
+        n = fields.get("n", min(3, count))
+        small = min(2, n) if isinstance(n, int) else 2
+        content |= {"n": n, "r": small, "w": small}
+    content |= fields
+    content["development"] = True  # it obeys pause, partition, …
+    if buckets is not None:
+        content["buckets"] = buckets
+    template = NodeConfig.from_fields(content, origin="LocalCluster")
+    if template.contact_points:
+        raise ConfigError(
+            "contact_points: a LocalCluster is a cluster of its own; start a dynakv.Node with the "
+            "cluster's addresses as its contact_points instead"
+        )
+    if template.tls:
+        raise ConfigError(
+            "tls names one node's certificate; LocalCluster(tls=True) makes one for each node"
+        )
+    if template.n > count:
+        raise ConfigError(
+            f"N={template.n} needs as many nodes, but the cluster has {count}; add nodes or lower n"
+        )
+    return template
+
+
+def first_members(directory: Path, names: list[str]) -> list[str]:
+    """Return those of the nodes with which a directory's cluster began; a new one, with all."""
+    path = directory / FIRST_MEMBERS_FILE
+    if not os.path.exists(path):
+        path.write_text(json.dumps(names))
+    known: list[str] = json.loads(path.read_text())
+    return [name for name in names if name in known]
+
+
+def load_addresses(directory: Path) -> dict[str, str]:
+    """Return where the nodes of a kept directory listened, by name."""
+    try:
+        content: dict[str, str] = json.loads((directory / ADDRESSES_FILE).read_text())
+    except FileNotFoundError:
+        return {}
+    return content
+
+
+def save_addresses(directory: Path, members: list[Member]) -> None:
+    """Remember where nodes listen: their layout names these addresses."""
+    content = {member.name: member.address for member in members}
+    (directory / ADDRESSES_FILE).write_text(json.dumps(content))

@@ -1,0 +1,138 @@
+"""Checks that a data directory is started with the shards that it holds.
+
+Each shard is a member of the cluster, NAME/0, NAME/1 and so on, with a numbered subdirectory. A
+different number of shards would leave the data of some members unused.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from dynakv import _core
+from dynakv._common.exceptions import ConfigError
+from dynakv._common.reading import counted
+
+if TYPE_CHECKING:
+    from dynakv._server.config import NodeConfig
+
+_SHARDS_MAX = 64
+
+
+@dataclass(frozen=True)
+class _StoredNode:
+    name: str
+    members: frozenset[str]
+
+
+def check_node_directory(config: NodeConfig) -> None:
+    """Refuse to start an empty node on a sharded directory, or an empty shard in an unsharded one.
+
+    Raises
+    ------
+    ConfigError
+    """
+    if config.storage == "memory":
+        return
+    directory = Path(config.data_dir)
+    if directory.name.isdecimal() and config.name.endswith(f"/{directory.name}"):
+        _check_not_unsharded(directory.parent)
+    if not _shard_numbers(directory) or _stored_node(directory):
+        return
+    shards = _member_shards(directory, _shard_numbers(directory))
+    if shards:
+        count = max(shards) + 1
+        raise ConfigError(
+            f"data directory {directory} holds {counted(count, 'shard')}, but shards is not set; "
+            f"start it with --shards {count}. To run without shards, start a new node with an "
+            "empty directory and --contact HOST:PORT, then run: dynakv cluster change --join NEW "
+            + _options("--leave", shards.values())
+        )
+
+
+def check_shard_count(config: NodeConfig, count: int) -> None:
+    """Refuse a number of shards that does not fit the data directory of a machine.
+
+    Raises
+    ------
+    ConfigError
+    """
+    if config.storage == "memory":
+        return
+    directory = Path(config.data_dir)
+    _check_not_unsharded(directory)
+    numbers = _shard_numbers(directory)
+    dropped = _member_shards(directory, [number for number in numbers if number >= count])
+    if dropped:
+        held = max(dropped) + 1
+        raise ConfigError(
+            f"data directory {directory} holds {held} shards, but shards is {count}; start it with "
+            f"--shards {held}. To reduce the number, first run: dynakv cluster change "
+            f"{_options('--leave', dropped.values())}. If those shards were declared dead, move "
+            "their subdirectories away"
+        )
+    empty = [f"{config.name}/{number}" for number in range(count) if number not in numbers]
+    if not empty or not numbers or config.contact_points:
+        return
+    first = _stored_node(directory / str(numbers[0]))
+    added = [name for name in empty if first and name not in first.members]
+    if added:
+        held = count - len(added)
+        raise ConfigError(
+            f"data directory {directory} holds {counted(held, 'shard')}, but shards is {count}; "
+            f"start it with --shards {held}. To add shards, start it with --shards {count} and "
+            "--contact HOST:PORT (any member, in place of --member), then run: dynakv cluster "
+            f"change {_options('--join', added)}"
+        )
+
+
+def _check_not_unsharded(directory: Path) -> None:
+    node = _stored_node(directory)
+    if node is None or node.name not in node.members:
+        return
+    # Earlier releases started shards beside an unsharded node; such a directory still opens.
+    if any(_stored_node(directory / str(number)) for number in _shard_numbers(directory)):
+        return
+    raise ConfigError(
+        f"data directory {directory} holds the node {node.name!r}, which has no shards; start it "
+        "without --shards. To use shards, start a new node with an empty directory, --shards and "
+        "--contact HOST:PORT, then run: dynakv cluster change --join NEW/0 --join NEW/1 ... "
+        + _options("--leave", [node.name])
+    )
+
+
+def _has_store(directory: Path) -> bool:
+    return os.path.isdir(directory / "db")
+
+
+def _shard_numbers(directory: Path) -> list[int]:
+    return [number for number in range(_SHARDS_MAX) if _has_store(directory / str(number))]
+
+
+def _stored_node(directory: Path) -> _StoredNode | None:
+    """Read the node of a directory; None if there is none, or it was never in a cluster."""
+    if not _has_store(directory):
+        return None
+    try:
+        stored = _core.StoredCopies(os.fsencode(directory), 0)
+    except ConfigError:
+        return None
+    return _StoredNode(stored.node, frozenset(member.name for member in stored.layout.members))
+
+
+def _member_shards(directory: Path, numbers: Iterable[int]) -> dict[int, str]:
+    """Return the names of those shards that have joined their cluster and not left it."""
+    nodes = {number: _stored_node(directory / str(number)) for number in numbers}
+    return {
+        number: node.name
+        for number, node in nodes.items()
+        if node and node.name in node.members and node.name.endswith(f"/{number}")
+    }
+
+
+def _options(option: str, names: Iterable[str]) -> str:
+    return shlex.join(word for name in names for word in (option, name))

@@ -1,0 +1,1 @@
+"""Values and results: codecs, siblings, and what reads and writes return."""

@@ -1,0 +1,142 @@
+"""How values become bytes and back."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar
+
+from dynakv._common.arguments import utf8
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError
+from dynakv._common.portable import portable
+
+V = TypeVar("V")
+
+
+@dataclass(frozen=True)
+class Codec(Generic[V]):
+    """A pair of functions between values and bytes.
+
+    In another process, a function that pickle cannot take there raises `ConfigError`; values that
+    were decoded before are not affected.
+
+    Parameters
+    ----------
+    name : str
+        For messages.
+    content_type : str
+        Stored beside each value, at most 255 bytes.
+    encode : callable
+        Value to bytes.
+    decode : callable
+        Bytes to value.
+
+    Examples
+    --------
+    >>> hexadecimal = Codec("hex", "text/x-hex", lambda value: value.encode(), bytes.decode)
+    >>> hexadecimal.decode(hexadecimal.encode("c0ffee"))
+    'c0ffee'
+    """
+
+    name: str
+    content_type: str
+    encode: Callable[[V], bytes]
+    decode: Callable[[bytes], V]
+
+    def __post_init__(self) -> None:
+        if len(utf8("a codec's content_type", self.content_type)) > 255:
+            raise ConfigError("a codec's content_type has more than 255 bytes")
+
+    def dump(self, value: V, key: bytes) -> bytes:
+        """Encode a value to be stored.
+
+        Raises
+        ------
+        ConfigError
+            The value has no such form.
+        """
+        try:
+            raw = self.encode(value)
+        except DynakvError:
+            raise
+        except ValueError as error:
+            raise ConfigError(
+                f"the value for {key!r} has no form as {self.name}: {error}"
+            ) from error
+        if not isinstance(raw, bytes):
+            raise ArgumentTypeError(
+                f"the codec for {self.name} made {type(raw).__name__} of a value; let its encode "
+                "return bytes"
+            )
+        return raw
+
+    def load(self, raw: bytes, key: bytes) -> V:
+        """Decode a stored value.
+
+        Raises
+        ------
+        ConfigError
+            The bytes are not of this codec's kind.
+        """
+        try:
+            return self.decode(raw)
+        except DynakvError:
+            raise
+        except ValueError as error:
+            raise ConfigError(
+                f"the value of {key!r} is not {self.name}: {error}; read it with the codec that "
+                "wrote it, or take Sibling.raw"
+            ) from error
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        encode, decode = portable(self.encode, _left_behind), portable(self.decode, _left_behind)
+        return Codec, (self.name, self.content_type, encode, decode)
+
+    def __copy__(self) -> Codec[V]:
+        return self
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> Codec[V]:
+        return self
+
+
+def _left_behind(_: object) -> Any:
+    raise ConfigError(
+        "this codec came from another process without its functions; define them with def in a "
+        "module that both processes import"
+    )
+
+
+def _encode_bytes(value: object) -> bytes:
+    if isinstance(value, bytes):
+        return value
+    if isinstance(value, (bytearray, memoryview)):
+        return bytes(value)
+    raise ArgumentTypeError(
+        f"values of this bucket are bytes, not {type(value).__name__}; encode it, or choose a "
+        "codec: client.bucket(name, codec=dynakv.str_codec or dynakv.json_codec)"
+    )
+
+
+def _encode_str(value: object) -> bytes:
+    if not isinstance(value, str):
+        raise ArgumentTypeError(
+            f"values of this bucket are str, not {type(value).__name__}; convert it, or choose "
+            "another codec: client.bucket(name, codec=dynakv.json_codec)"
+        )
+    return value.encode()
+
+
+def _encode_json(value: Any) -> bytes:
+    try:
+        text = json.dumps(value, ensure_ascii=False, separators=(",", ":"), sort_keys=True)
+    except TypeError as error:
+        raise ArgumentTypeError(
+            f"values of this bucket are JSON: {error}; use dict, list, str, numbers, bool and None"
+        ) from error
+    return text.encode()
+
+
+bytes_codec: Codec[bytes] = Codec("bytes", "", _encode_bytes, bytes)
+str_codec: Codec[str] = Codec("UTF-8 text", "text/plain", _encode_str, bytes.decode)
+json_codec: Codec[Any] = Codec("JSON", "application/json", _encode_json, json.loads)

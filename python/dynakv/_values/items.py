@@ -1,0 +1,139 @@
+"""A set that remembers what was removed from it, as a value."""
+
+from __future__ import annotations
+
+import json
+import secrets
+from collections.abc import Iterable, Iterator, Sequence, Set
+from typing import TypeVar
+
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError
+from dynakv._values.codecs import Codec
+from dynakv._values.siblings import Sibling
+
+TAG_BYTES = 6
+
+_T = TypeVar("_T")
+
+
+def _checked(item: object) -> str:
+    if not isinstance(item, str):
+        raise ArgumentTypeError(
+            f"Items holds str, not {type(item).__name__}; convert it, for example with str(item)"
+        )
+    return item
+
+
+def _new_tag() -> frozenset[str]:
+    return frozenset({secrets.token_hex(TAG_BYTES)})
+
+
+class Items(Set[str]):
+    """A set of strings whose concurrent changes merge; an add wins over a concurrent removal.
+
+    Every `add` gives the item a new random tag, and `remove` removes the tags that it has seen. An
+    item that is added concurrently therefore stays, and a removed one does not come back. A tag
+    takes about 16 bytes permanently, also after its removal. Change a stored set with `add` and
+    `remove`, starting from `Items(cart)`, which is an empty set when `cart` is None. The set
+    operators `-` and `|` return a `frozenset`, which the codec refuses.
+
+    This is an observed-remove set (Shapiro and others, 2011, "A comprehensive study of convergent
+    and commutative replicated data types", section 3.3.5).
+
+    Examples
+    --------
+    >>> from dynakv.resolvers import Items, items_codec, merge_items
+    >>> carts = kv.bucket("orders", codec=items_codec, resolver=merge_items)
+    >>> _ = carts.update("42", lambda cart: Items(cart).add("milk", "eggs"))
+    >>> _ = carts.update("42", lambda cart: cart.remove("milk"))
+    >>> sorted(carts["42"])
+    ['eggs']
+    """
+
+    __slots__ = ("_removed", "_tags")
+
+    def __init__(self, items: Iterable[str] | None = None) -> None:
+        self._tags: dict[str, frozenset[str]]
+        self._removed: frozenset[str]
+        if isinstance(items, Items):
+            self._tags, self._removed = items._tags, items._removed
+        else:
+            self._tags = {_checked(item): _new_tag() for item in items or ()}
+            self._removed = frozenset()
+
+    @classmethod
+    def _from_iterable(cls, it: Iterable[_T]) -> frozenset[_T]:
+        """Make what the operators of `Set` return: they know nothing of removals."""
+        return frozenset(it)
+
+    @classmethod
+    def _made(cls, tags: dict[str, frozenset[str]], removed: frozenset[str]) -> Items:
+        made = cls()
+        left = {item: found - removed for item, found in tags.items()}
+        made._tags = {item: left[item] for item in sorted(left) if left[item]}
+        made._removed = removed
+        return made
+
+    def add(self, *items: str) -> Items:
+        """Return a set that has these items, even if another writer removes them concurrently."""
+        new = {item: self._tags.get(_checked(item), frozenset()) | _new_tag() for item in items}
+        return self._made({**self._tags, **new}, self._removed)
+
+    def remove(self, *items: str) -> Items:
+        """Return a set without these, whether they were in it or not."""
+        tags = (self._tags.get(_checked(item), frozenset()) for item in items)
+        return self._made(self._tags, self._removed.union(*tags))
+
+    def __contains__(self, item: object) -> bool:
+        return item in self._tags
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._tags)
+
+    def __len__(self) -> int:
+        return len(self._tags)
+
+    def __repr__(self) -> str:
+        return f"Items({list(self)})"
+
+
+def merge_items(siblings: Sequence[Sibling[Items]]) -> Items:
+    """Merge sets of the kind `Items`: all that was added, without what was removed.
+
+    Examples
+    --------
+    >>> from dynakv import Sibling
+    >>> from dynakv.resolvers import Items
+    >>> cart = Items(["milk", "eggs"])
+    >>> merge_items([Sibling(cart.remove("milk")), Sibling(cart.add("tea"))])
+    Items(['eggs', 'tea'])
+    """
+    tags: dict[str, frozenset[str]] = {}
+    removed: frozenset[str] = frozenset()
+    for sibling in siblings:
+        removed |= sibling.value._removed
+        for item, found in sibling.value._tags.items():
+            tags[item] = tags.get(item, frozenset()) | found
+    return Items._made(tags, removed)
+
+
+def _encode(items: Items) -> bytes:
+    if not isinstance(items, Items):
+        raise ConfigError(
+            f"this bucket keeps Items, not {type(items).__name__}: change the stored value with"
+            " Items(value).add(…) and .remove(…)"
+        )
+    tags = {item: sorted(found) for item, found in items._tags.items()}
+    return json.dumps({"items": tags, "removed": sorted(items._removed)}).encode()
+
+
+def _decode(raw: bytes) -> Items:
+    stored = json.loads(raw)
+    try:
+        tags = {str(item): frozenset(map(str, found)) for item, found in stored["items"].items()}
+        return Items._made(tags, frozenset(map(str, stored["removed"])))
+    except (KeyError, TypeError, AttributeError) as error:
+        raise ConfigError("the value is no set of Items; another codec has written it") from error
+
+
+items_codec: Codec[Items] = Codec("items", "application/json", _encode, _decode)

@@ -1,0 +1,172 @@
+"""One of the values that a key has at the same time."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import UTC, datetime
+from typing import Any, Generic, NamedTuple, TypeVar, cast
+
+from dynakv import _core
+from dynakv._common.expiry import NEVER, as_datetime
+from dynakv._core import Context
+from dynakv._values.codecs import Codec
+
+V = TypeVar("V")
+V_co = TypeVar("V_co", covariant=True)
+
+
+class Dot(NamedTuple):
+    """The name of one write event: the counter of an actor."""
+
+    actor: int
+    counter: int
+
+    def __str__(self) -> str:
+        return f"{self.actor >> 32:08x}:{self.counter}"
+
+
+class _NotDecoded:
+    """Stands for a value that nobody has asked for; a class, because pickle keeps its identity."""
+
+
+_NOT_DECODED: Any = _NotDecoded
+
+
+class Sibling(Generic[V_co]):
+    """One of the values that a key has at the same time.
+
+    Attributes
+    ----------
+    value : V
+        Decoded when first asked for.
+    raw : bytes
+        As stored.
+    dot : Dot or None
+        The write event that made it; None for a value that was made here.
+    context : Context or None
+        Covers this sibling and no other: a put with it replaces only this one.
+    written_at : datetime or None
+        When a coordinator took the write, by its clock; for people, it orders nothing.
+    content_type : str
+    expires_at : datetime or None
+        When the value expires, in UTC; None if it is permanent. Equal siblings, which are shown
+        once, have the latest of their expiry times.
+    """
+
+    __slots__ = (
+        "_codec",
+        "_content_type",
+        "_context",
+        "_dot",
+        "_expires_at_ms",
+        "_key",
+        "_raw",
+        "_value",
+        "_write_id",
+        "_written_at",
+    )
+
+    def __init__(
+        self,
+        value: V_co,
+        *,
+        raw: bytes = b"",
+        dot: Dot | None = None,
+        context: Context | None = None,
+        written_at_packed: int = 0,
+        content_type: str = "",
+        expires_at_ms: int = NEVER,
+    ) -> None:
+        self._value: Any = value
+        self._raw = raw
+        self._dot = dot
+        self._context = context
+        self._written_at = written_at_packed
+        self._content_type = content_type
+        self._expires_at_ms = expires_at_ms
+        self._write_id = 0
+        self._codec: Codec[Any] | None = None
+        self._key = b""
+
+    @staticmethod
+    def _from_core(fields: _core.SiblingFields, key: bytes, codec: Codec[V]) -> Sibling[V]:
+        raw, (actor, counter), context, written_at, content_type, write_id, expires_at_ms = fields
+        sibling: Sibling[V] = Sibling(
+            _NOT_DECODED,
+            raw=raw,
+            dot=Dot(actor, counter),
+            context=context,
+            written_at_packed=written_at,
+            content_type=content_type,
+            expires_at_ms=expires_at_ms,
+        )
+        sibling._write_id = write_id
+        sibling._codec = codec
+        sibling._key = key
+        return sibling
+
+    def __getstate__(self) -> tuple[None, dict[str, Any]]:
+        with suppress(Exception):  # it stays as it is, and raises when it is asked for
+            _ = self.value  # the codec's functions may not go where this goes
+        return None, {name: getattr(self, name) for name in self.__slots__}
+
+    def __setstate__(self, state: tuple[None, dict[str, Any]]) -> None:
+        self._expires_at_ms = NEVER  # older pickles lack it
+        for name, value in state[1].items():
+            setattr(self, name, value)
+
+    @property
+    def value(self) -> V_co:
+        if self._value is _NOT_DECODED and self._codec is not None:
+            self._value = self._codec.load(self._raw, self._key)
+        return cast(V_co, self._value)
+
+    @property
+    def raw(self) -> bytes:
+        return self._raw
+
+    @property
+    def dot(self) -> Dot | None:
+        return self._dot
+
+    @property
+    def context(self) -> Context | None:
+        return self._context
+
+    @property
+    def written_at(self) -> datetime | None:
+        if self._written_at == 0:
+            return None
+        return datetime.fromtimestamp((self._written_at >> 16) / 1000, UTC)
+
+    @property
+    def written_at_packed(self) -> int:
+        """Milliseconds since 1970 shifted left by 16, plus a logical counter."""
+        return self._written_at
+
+    @property
+    def expires_at(self) -> datetime | None:
+        return as_datetime(self._expires_at_ms)
+
+    @property
+    def content_type(self) -> str:
+        return self._content_type
+
+    @property
+    def write_id(self) -> int:
+        """The same in each try of one put; 0 when it is not known."""
+        return self._write_id
+
+    def _shown(self) -> object:
+        """For people: the value, or its bytes if it has not been decoded yet."""
+        return self._raw if self._value is _NOT_DECODED else self._value
+
+    def __repr__(self) -> str:
+        return f"Sibling({self._shown()!r}, dot={self._dot}{expiry_field(self.expires_at)})"
+
+
+def expiry_field(expires_at: datetime | None) -> str:
+    """Return the part of a repr that shows an expiry; nothing for a permanent value."""
+    if expires_at is None:
+        return ""
+    return f", expires_at={expires_at.isoformat(timespec='milliseconds')}"

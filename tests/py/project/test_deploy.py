@@ -1,0 +1,173 @@
+"""What a node is deployed with: the systemd unit, the alert rules, the configuration file."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import dynakv
+import pytest
+import yaml
+from dynakv._server.certificates import certify, make_authority
+
+ROOT = Path(__file__).resolve().parents[3]
+DEPLOY = ROOT / "deploy"
+
+
+def test_a_service_manager_hears_how_a_node_goes(tmp_path: Path) -> None:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(str(tmp_path / "notify"))
+        manager.settimeout(30)
+        command = [sys.executable, "-m", "dynakv", "serve", "-n", "1", "--data-dir"]
+        command += [str(tmp_path / "data"), "--listen", "127.0.0.1:0"]
+        environment = {"NOTIFY_SOCKET": str(tmp_path / "notify"), "PATH": "/usr/bin:/bin"}
+        with subprocess.Popen(command, env=environment) as process:
+            try:
+                assert manager.recv(1000).startswith(b"READY=1")
+                assert manager.recv(1000) == b"STATUS=ready"
+                process.send_signal(signal.SIGTERM)
+                assert manager.recv(1000) == b"STOPPING=1"
+                assert process.wait(timeout=20) == 0
+            finally:
+                process.kill()
+
+
+def test_the_unit_is_one(tmp_path: Path) -> None:
+    text = (DEPLOY / "dynakv.service").read_text()
+    assert "Type=notify" in text
+    if (verify := shutil.which("systemd-analyze")) is None:
+        return
+    unit = tmp_path / "dynakv.service"
+    unit.write_text(re.sub("^ExecStart=[^ ]+", "ExecStart=/bin/true", text, flags=re.M))
+    done = subprocess.run([verify, "verify", str(unit)], capture_output=True, text=True)
+    # Where systemd does not run, it says so as well.
+    assert "dynakv.service:" not in done.stderr, done.stderr
+
+
+def _mount_secrets(pod: str, secrets: Path, root: Path) -> None:
+    """Copy below `root` what the manifest mounts into a pod from the Secrets in `secrets`."""
+    documents = yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text())
+    spec = next(d for d in documents if d["kind"] == "StatefulSet")["spec"]["template"]["spec"]
+    (volume,) = spec["volumes"]
+    files = {
+        item["path"]: secrets / source["secret"]["name"] / item["key"]
+        for source in volume["projected"]["sources"]
+        for item in source["secret"]["items"]
+    }
+    (container,) = spec["containers"]
+    for mount in container["volumeMounts"]:
+        if mount["name"] == volume["name"]:
+            target = root / mount["mountPath"].lstrip("/")
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(files[mount["subPathExpr"].replace("$(POD_NAME)", pod)], target)
+
+
+def test_a_pod_mounts_only_its_own_key(tmp_path: Path) -> None:
+    certs = make_authority(tmp_path / "certs")
+    pods = [certify(certs, f"dynakv-{number}", is_node=True) for number in range(3)]
+    for pod in pods:
+        _mount_secrets(pod.name, certs, tmp_path / pod.name)
+        mounted = [path.read_text() for path in (tmp_path / pod.name).rglob("*") if path.is_file()]
+        assert [text for text in mounted if "PRIVATE KEY" in text] == [
+            (pod / "tls.key").read_text()
+        ]
+
+
+class _Pod:
+    """A pod of the manifest, as a process on this machine."""
+
+    def __init__(self, number: int, certs: Path, ports: list[int]) -> None:
+        own = certs / "pods" / certify(certs, f"dynakv-{number}", is_node=True).name
+        _mount_secrets(own.name, certs, own)
+        text = (DEPLOY / "kubernetes.yaml").read_text().replace("$(POD_NAME)", own.name)
+        for each in range(3):
+            text = text.replace(f"dynakv-{each}.dynakv:7400", f"127.0.0.1:{ports[each]}")
+        text = text.replace("0.0.0.0:7400", f"127.0.0.1:{ports[number]}")
+        text = text.replace("0.0.0.0:7480", f"127.0.0.1:{ports[number + 3]}")
+        text = text.replace("/var/lib/dynakv", str(own))
+        probe = re.search(r"readinessProbe:.*?\[sh, -c, '(.*?)'\]", text, re.DOTALL)
+        assert probe
+        place = f"curl --connect-to ::127.0.0.1:{ports[number + 3]}"
+        self._probe = " ".join(probe[1].split()).replace("curl", place)
+        tls = re.search(r"DYNAKV_TLS, value: (\S+)}", text)
+        assert tls
+        self._environment = os.environ | {"DYNAKV_TLS": f"{own}{tls[1]}", "POD_NAME": own.name}
+        arguments = re.findall(r"- (\S+)", text.partition("args:\n")[2].partition("ports:")[0])
+        command = [sys.executable, "-m", "dynakv", *arguments]
+        self.process = subprocess.Popen(command, env=self._environment)
+
+    def is_ready(self) -> bool:
+        command = ["sh", "-c", self._probe]
+        return subprocess.run(command, env=self._environment, capture_output=True).returncode == 0
+
+
+def test_the_pods_of_the_manifest_form_a_cluster(
+    tmp_path: Path, wait_until: Callable[..., None], free_ports: Callable[[int], list[int]]
+) -> None:
+    if shutil.which("curl") is None:
+        pytest.skip("curl is not installed; ./dev test installs it")
+    certs = make_authority(tmp_path)
+    ports = free_ports(6)
+    pods: list[_Pod] = []
+    try:
+        for number in range(3):
+            pods.append(_Pod(number, certs, ports))
+        for pod in pods:
+            wait_until(pod.is_ready, timeout_s=60, what="a pod is ready")
+        with dynakv.connect(f"127.0.0.1:{ports[0]}", tls=certs / "dynakv-1") as kv:
+            kv.put("cart", b"milk")
+            assert kv.get("cart").value == b"milk"
+        for pod in pods:
+            pod.process.send_signal(signal.SIGTERM)
+        assert [pod.process.wait(timeout=60) for pod in pods] == [0, 0, 0]
+    finally:
+        for pod in pods:
+            pod.process.kill()
+            pod.process.wait()
+
+
+def test_the_dashboard_is_one() -> None:
+    panels = json.loads((DEPLOY / "grafana.json").read_text())["panels"]
+    assert len({panel["id"] for panel in panels}) == len(panels) > 5
+    assert all(target["expr"] for panel in panels for target in panel["targets"])
+
+
+@pytest.mark.parametrize("name", ["alerts.yml", "grafana.json"])
+def test_alerts_and_panels_ask_for_metrics_that_there_are(name: str) -> None:
+    source = (ROOT / "cpp/dynakv/node/observe/metrics.cc").read_text()
+    there_are = set(re.findall(r'"(dynakv_[a-z_]+)', source))
+    rules = (DEPLOY / name).read_text()
+    asked = {re.sub("_(bucket|count|sum)$", "", name) for name in re.findall(r"dynakv_\w+", rules)}
+    assert asked
+    assert asked <= there_are, asked - there_are
+    if promtool := shutil.which("promtool"):
+        subprocess.run([promtool, "check", "rules", str(DEPLOY / "alerts.yml")], check=True)
+
+
+def test_a_configuration_file_is_shown_with_the_origin_of_each_value(tmp_path: Path) -> None:
+    testing = pytest.importorskip("typer.testing")
+    from dynakv.cli._app import app
+
+    def show(*options: str) -> tuple[int, str]:
+        result = testing.CliRunner().invoke(app, ["config", "show", str(path), *options])
+        return result.exit_code, result.output
+
+    path = tmp_path / "node.toml"
+    path.write_text('name = "a"\ndata_dir = "/d"\nmembers = {a = "127.0.0.1:7401"}\nn = 1\n')
+    given = json.loads(show("--json")[1])
+    assert set(given) == {"name", "data_dir", "members", "n"}
+    shown = json.loads(show("--json", "--effective")[1])
+    assert shown["listen"] == {"value": "127.0.0.1:7401", "from": "derived"}
+    assert shown["w"] == {"value": 1, "from": "derived"}
+    assert shown["durability"] == {"value": "group", "from": "default"}
+    path.write_text('name = "a"\ndata_dri = "/d"\n')
+    code, output = show()
+    assert (code, "did you mean data_dir?" in output.replace("\n", " ")) == (2, True), output

@@ -1,0 +1,89 @@
+"""The programs in examples/ do what they say."""
+
+from __future__ import annotations
+
+import importlib.util
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+import dynakv
+import pytest
+
+EXAMPLES = Path(__file__).parents[3] / "examples"
+
+
+def load(name: str) -> ModuleType:
+    spec = importlib.util.spec_from_file_location(f"example_{name}", EXAMPLES / f"{name}.py")
+    assert spec is not None
+    assert spec.loader is not None
+    module = importlib.util.module_from_spec(spec)
+    sys.modules[spec.name] = module
+    spec.loader.exec_module(module)
+    return module
+
+
+@pytest.fixture
+def nodes() -> Iterator[dynakv.LocalCluster]:
+    with dynakv.LocalCluster(3, storage="memory") as cluster:
+        yield cluster
+
+
+def test_two_services_change_a_cart_at_the_same_time(nodes: dynakv.LocalCluster) -> None:
+    client_of = pytest.importorskip("fastapi.testclient").TestClient
+    make_app = load("cart_service").make_app
+    with client_of(make_app(nodes.addresses)) as one, client_of(make_app(nodes.addresses)) as two:
+        assert one.put("/carts/ann/milk").json() == ["milk"]
+        assert two.put("/carts/ann/eggs").json() == ["eggs", "milk"]
+        nodes.kill(1)
+        assert one.delete("/carts/ann/milk").json() == ["eggs"]
+        assert two.get("/carts/ann").json() == ["eggs"]
+        assert two.get("/carts/nobody").json() == []
+
+
+def test_servers_share_sessions(nodes: dynakv.LocalCluster) -> None:
+    client_of = pytest.importorskip("fastapi.testclient").TestClient
+    from starlette.applications import Starlette
+    from starlette.responses import JSONResponse
+    from starlette.routing import Route
+
+    middleware = load("web_sessions").SharedSessions
+
+    async def visit(request: Any) -> JSONResponse:
+        session = request.state.session
+        session["visits"] = session.get("visits", 0) + 1
+        return JSONResponse(session["visits"])
+
+    def make_server() -> Starlette:
+        app = Starlette(routes=[Route("/visit", visit)])
+        app.add_middleware(middleware, contact_points=nodes.addresses)
+        return app
+
+    with client_of(make_server()) as one, client_of(make_server()) as two:
+        assert one.get("/visit").json() == 1
+        two.cookies = one.cookies
+        assert two.get("/visit").json() == 2
+        assert one.get("/visit").json() == 3
+    with client_of(make_server(), cookies={"session": "made-up"}) as three:
+        first = three.get("/visit")
+        assert first.json() == 1
+        assert first.cookies["session"] != "made-up"
+
+
+def test_notes_of_two_devices_merge(tmp_path: Path) -> None:
+    assert sorted(load("offline_notes").main(tmp_path)) == ["eggs", "milk", "tea"]
+
+
+def test_the_tests_of_an_application_run() -> None:
+    ran = subprocess.run(
+        [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_voting.py"],
+        cwd=EXAMPLES,
+        capture_output=True,
+        text=True,
+        timeout=120,
+    )
+    assert ran.returncode == 0, ran.stdout
+    assert "2 passed" in ran.stdout

@@ -1,0 +1,133 @@
+"""What each release stored opens in this one, whole. ``./dev snapshot REF`` adds a release."""
+
+from __future__ import annotations
+
+import json
+import pickle
+import sys
+import tarfile
+from pathlib import Path
+
+import dynakv
+import pytest
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
+
+from tests.releases import DATA_FILE, FOLDER, data, recorded
+
+PATIENT = dynakv.RequestOptions(timeout=30)
+DELETED = [(b, key) for b in ("default", "likes") for key in ("deleted", "deleted without n2")]
+
+
+def unpack(archive: Path, folder: Path) -> Path:
+    careful = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}  # since 3.11.4
+    with tarfile.open(archive) as opened:
+        opened.extractall(folder, **careful)
+    return folder
+
+
+@pytest.fixture(params=recorded())
+def stored(request, tmp_path):
+    return unpack(FOLDER / request.param / DATA_FILE, tmp_path)
+
+
+def assert_whole(kv):
+    for bucket, pairs in [*data.FLUSHED.items(), *data.MISSED.items()]:
+        got = kv.bucket(bucket).get_many(list(pairs), r="all")
+        assert [each.values for each in got.values()] == [[value] for value in pairs.values()]
+    assert [kv.get(key).value for key in data.ODD_KEYS] == [b"odd"] * len(data.ODD_KEYS)
+    assert kv.get("large").value == data.LARGE
+    assert kv.bucket("documents", codec=dynakv.json_codec).get("d").value == data.DOCUMENT
+    assert kv.bucket("likes").get("overwritten").values == [b"new"]
+    assert kv.get("expires").value == b"later"
+    for bucket, key in [*DELETED, ("default", "expired")]:
+        assert not kv.bucket(bucket).get(key, r="all").exists
+    assert {each.key.decode() for each in kv.bucket("single").scan()} == {
+        *data.FLUSHED["single"],
+        *data.MISSED["single"],
+    }
+
+
+def test_the_releases_have_snapshots():
+    assert {"8691680", "f8612e8"} <= set(recorded())
+
+
+def test_a_cluster_of_each_release_opens_whole(stored):
+    addresses = json.loads((stored / "cluster" / "cluster.json").read_text())
+    # Without anti-entropy, only the stored hints can give n2 what it has missed.
+    with data.open_cluster(stored, anti_entropy=False) as cluster:
+        assert cluster.addresses == list(addresses.values())
+        expected = json.loads((stored / "placement.json").read_text())
+        assert data.placement(cluster.layout()) == expected
+        cluster.wait_until("hints_drained")
+    assert dynakv.verify([stored / "cluster"]).uneven == []
+
+    with data.open_cluster(stored) as cluster:
+        kv = cluster.client(options=PATIENT)
+        assert_whole(kv)
+        for name, properties in data.BUCKETS.items():
+            actual = kv.bucket(name).properties
+            for field, value in properties.items():
+                assert str(getattr(actual, field)) == str(value)
+
+        # A kept context replaces exactly the values that it had seen.
+        for key, survivors in (("read", []), ("written", [b"milk"])):
+            assert sorted(kv.get(key).values) == [b"milk", b"tea"]
+            context = dynakv.Context.from_bytes((stored / "contexts" / key).read_bytes())
+            cluster.client(options=PATIENT).put(key, b"new", context=context, w="all")
+            assert sorted(kv.get(key).values) == [*survivors, b"new"]
+
+
+@pytest.mark.extended
+def test_tombstones_of_each_release_are_reaped(stored):
+    with data.open_cluster(stored) as cluster:
+        admin = cluster.client().admin
+        for key in ("deleted", "deleted without n2", "expired"):  # those of lww buckets stay
+            cluster.wait_until(lambda k=key: not admin.explain_tombstone(k).holders, timeout=120)
+        assert_whole(cluster.client(options=PATIENT))
+
+
+def test_offline_tools_read_each_release_without_changing_it(stored):
+    files = [path for path in sorted((stored / "cluster").rglob("*")) if path.is_file()]
+    before = [path.read_bytes() for path in files]
+    missed = {key.encode() for key in (*data.MISSED["default"], "deleted without n2")}
+    assert {each.key for each in dynakv.verify([stored / "cluster"]).uneven} == missed
+    with dynakv.LocalCluster(3, storage="memory") as cluster:
+        kv = cluster.client(options=PATIENT)
+        kv.admin.restore([stored / "cluster"])
+        cluster.wait_until("hints_drained")
+        assert_whole(kv)
+    assert [path.read_bytes() for path in files] == before
+
+
+def test_pickles_of_each_release_load(stored, request):
+    paths = sorted((stored / "pickles").glob("*.pickle"))
+    assert {"PeerStatus", "NodeStatus", "Context"} <= {path.stem for path in paths}
+    for path in paths:
+        thing = pickle.loads(path.read_bytes())
+        assert type(thing) is getattr(dynakv, path.stem)
+        expected = json.loads(path.with_suffix(".json").read_text())
+        if (request.node.callspec.id, path.stem) == ("8691680", "Sibling"):
+            del expected["value"]  # that release could not read it back either; `raw` has it
+        # This reads every attribute, including those that the release did not have.
+        assert expected.items() <= data.plain_attributes(thing).items()
+        assert expected.items() <= data.plain_attributes(pickle.loads(pickle.dumps(thing))).items()
+
+
+def test_a_single_node_with_a_created_bucket_opens(tmp_path):
+    unpack(FOLDER / "0.1.0.tar.xz", tmp_path)
+    config = dynakv.NodeConfig(
+        name="n1", data_dir=tmp_path / "n1", n=1, r=1, w=1, accept_backup=True
+    )
+    with dynakv.Node(config) as node:
+        node.wait_ready()
+        with dynakv.connect(node.address) as kv:
+            assert kv.get("one").value == b"value" * 100
+            assert sorted(kv.get("both").values) == [b"milk", b"tea"]
+            assert not kv.get("gone").exists
+            assert kv.get("expires").exists
+            assert kv.bucket("likes").get("k").value == b"new"
+            assert kv.admin.buckets()["likes"].conflict == "lww"
+            context = dynakv.Context.from_bytes((tmp_path / "context").read_bytes())
+            kv.put("both", b"milk,tea", context=context)
+            assert kv.get("both").value == b"milk,tea"
