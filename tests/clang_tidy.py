@@ -57,7 +57,8 @@ def check(program: str, layer: str, files: list[Path]) -> str:
 
 def main(program: str) -> int:
     UNITS.mkdir(parents=True, exist_ok=True)
-    findings = [f"{EXEMPT}: {path} does not exist\n" for path in exempt_files() if not path.exists()]
+    missing = sorted(path for path in exempt_files() if not path.exists())
+    findings = [f"{EXEMPT}: {path} does not exist\n" for path in missing]
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         findings += pool.map(lambda layer: check(program, *layer), files_by_layer().items())
     sys.stderr.write("".join(findings))

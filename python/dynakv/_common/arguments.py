@@ -17,7 +17,7 @@ Seconds = float | timedelta
 
 DAY_S = 86400.0
 LIFETIME_MAX_S = 100 * 365 * DAY_S
-# The bounds of the wire format (protocol/config/options.h). A node closes a connection that exceeds them.
+# Bounds of the wire format (protocol/config/options.h); exceeding one closes the connection.
 KEY_BYTES_MAX = 4096
 VALUE_BYTES_MAX = 16 << 20
 NAME_BYTES_MAX = 255

@@ -1,6 +1,6 @@
 """Which flow of control a request belongs to: a thread, a task, or an explicit session.
 
-The client in C++ remembers per flow what it saw of each key (sessions, protocol/client/client_session.h).
+The client in C++ remembers per flow what it saw of each key (protocol/client/).
 A flow's memory ends with its thread or task.
 
 One person's code is one flow, whatever runs it, or two puts in a row would become siblings:

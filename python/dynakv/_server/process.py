@@ -1,4 +1,4 @@
-"""One node in a process of its own, as `LocalCluster` runs it; the child is dynakv._server.server."""
+"""One node in its own process, as `LocalCluster` runs it; see `dynakv._server.server`."""
 
 from __future__ import annotations
 

@@ -514,7 +514,8 @@ ALLOWED = {
         "std::unordered_map<int, int> m;\n"
     ),
     "cpp/dynakv/adapters/rocksdb/rocksdb_store.cc": (
-        '#include "dynakv/adapters/rocksdb/rocksdb_keys.h"\n#include <rocksdb/db.h>\n#include <fcntl.h>\n'
+        '#include "dynakv/adapters/rocksdb/rocksdb_keys.h"\n'
+        "#include <rocksdb/db.h>\n#include <fcntl.h>\n"
     ),
     "cpp/dynakv/sim/simulation.cc": '#include "dynakv/adapters/wire/wire_codec.h"\n',
     "cpp/dynakv/sim/draws.cc": (
@@ -529,7 +530,8 @@ ALLOWED = {
         '#include "dynakv/adapters/rocksdb/rocksdb_store.h"\n#include <rocksdb/env.h>\n'
     ),
     "cpp/dynakv/node/server/node.cc": (
-        '#include "dynakv/adapters/asio/asio_transport.h"\n#include <spdlog/spdlog.h>\nstd::mutex m;\n'
+        '#include "dynakv/adapters/asio/asio_transport.h"\n'
+        "#include <spdlog/spdlog.h>\nstd::mutex m;\n"
     ),
     "build/a.cc": "x" * 200 + "\n",
 }
