@@ -1,4 +1,4 @@
-# Three nodes behind TLS; see docs/guides/deployment.md for the certificates, and for more nodes.
+# Three nodes behind TLS; see docs/operations/deployment.md for certificates and more nodes.
 apiVersion: v1
 kind: Service
 metadata:

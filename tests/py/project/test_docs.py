@@ -31,7 +31,8 @@ def blocks(document: str, language: str) -> list[str]:
 def named_paths(document: str) -> list[str]:
     prose = re.sub(r"^```.*?^```$", "", (ROOT / document).read_text(), flags=re.M | re.S)
     found = {*PATH.findall(prose), *LINK.findall(prose)}
-    return sorted(path for path in found - WRITTEN if path[0] != "/")  # those are the reader's
+    # Absolute paths are on the reader's machine, and media types only look like paths.
+    return sorted(path for path in found - WRITTEN if not path.startswith(("/", "application/")))
 
 
 @pytest.mark.parametrize("document", DOCUMENTS)
@@ -96,7 +97,7 @@ def test_the_site_is_built_without_a_warning() -> None:
 
 
 def test_tests_that_documents_name_exist() -> None:
-    sources = "\n".join(path.read_text() for path in (ROOT / "tests/py").glob("test_*.py"))
+    sources = "\n".join(path.read_text() for path in (ROOT / "tests/py").rglob("test_*.py"))
     named = {
         each for page in PAGES for each in re.findall(r"`(test_\w+)`", (ROOT / page).read_text())
     }
@@ -107,7 +108,7 @@ def test_tests_that_documents_name_exist() -> None:
 def test_the_configuration_of_a_node_in_the_page_on_running_clusters_is_one(
     tmp_path: Path,
 ) -> None:
-    (configuration,) = blocks("docs/guides/deployment.md", "toml")
+    (configuration,) = blocks("docs/operations/deployment.md", "toml")
     path = tmp_path / "node.toml"
     path.write_text(configuration)
     assert dynakv.NodeConfig.from_toml(path).advertised == "10.0.0.1:7400"
