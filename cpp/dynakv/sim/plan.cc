@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "dynakv/adapters/wire/wire_codec.h"
+#include "dynakv/sim/decimal_text.h"
 #include "dynakv/sim/perturbations.h"
 #include "dynakv/sim/plan_buckets.h"
 #include "dynakv/sim/plan_faults.h"
@@ -239,7 +240,8 @@ void draw_dead_members(Plan& plan, const PlanLimits& limits, Random random) {
 
 std::string at_text(Instant at) {
   char text[32];
-  std::snprintf(text, sizeof(text), "%10.3f ms", static_cast<double>(at.nanoseconds) / 1e6);
+  std::snprintf(text, sizeof(text), "%10s ms",
+                decimal_text(static_cast<double>(at.nanoseconds) / 1e6, 3).c_str());
   return text;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "dynakv/sim/decimal_text.h"
+
 namespace dynakv {
 
 void Report::add(const RunResult& result) {
@@ -42,9 +44,9 @@ std::string Report::points() const {
     const double share =
         runs_ == 0 ? 0 : 100.0 * static_cast<double>(runs_with_[i]) / static_cast<double>(runs_);
     char line[200];
-    std::snprintf(line, sizeof(line), "%8llu %6.1f %%  %-28s %s\n",
-                  static_cast<unsigned long long>(runs_with_[i]), share, point_at(i).name.data(),
-                  point_at(i).happened.data());
+    std::snprintf(line, sizeof(line), "%8llu %6s %%  %-28s %s\n",
+                  static_cast<unsigned long long>(runs_with_[i]), decimal_text(share, 1).c_str(),
+                  point_at(i).name.data(), point_at(i).happened.data());
     text += line;
   }
   return text;

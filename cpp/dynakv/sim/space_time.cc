@@ -1,9 +1,9 @@
 #include "dynakv/sim/space_time.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <map>
+
+#include "dynakv/sim/decimal_text.h"
 
 namespace dynakv {
 namespace {
@@ -89,10 +89,8 @@ class Table {
     }
     std::string text = line("seconds", head, is_used);
     for (const Row& row : rows_) {
-      std::array<char, 32> time{};
-      std::snprintf(time.data(), time.size(), "%.6f",
-                    static_cast<double>(row.at.nanoseconds) / 1e9);
-      text += line(time.data(), row, is_used);
+      const std::string time = decimal_text(static_cast<double>(row.at.nanoseconds) / 1e9, 6);
+      text += line(time, row, is_used);
     }
     return text;
   }
