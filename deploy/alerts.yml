@@ -7,22 +7,22 @@ groups:
         expr: up{job="dynakv"} == 0
         for: 2m
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Other nodes take its writes. If it is permanently lost, see `dynakv cluster change --dead`.
+          summary: "{{ $labels.instance }} is down"
+          description: Other nodes accept its writes. If it is permanently lost, see `dynakv cluster change --dead`.
 
       # A full disk has its own alert.
       - alert: DynakvNotReady
         expr: dynakv_ready == 0 unless dynakv_disk_full == 1
         for: 5m
         annotations:
-          summary: "{{ $labels.instance }} runs, but takes no writes"
+          summary: "{{ $labels.instance }} is running but not accepting writes"
           description: /health/ready gives the reason.
 
       - alert: DynakvMembersMissing
         expr: sum by (instance) (dynakv_members{state=~"suspect|dead"}) > 0
         for: 5m
         annotations:
-          summary: "{{ $labels.instance }} does not hear from {{ $value }} members"
+          summary: "{{ $labels.instance }} sees {{ $value }} members as suspect or down"
           description: "`dynakv status` names them, and shows how many slots lack replicas."
 
       - alert: DynakvRequestsFail
@@ -31,7 +31,7 @@ groups:
             / sum by (instance) (rate(dynakv_requests_total[5m])) > 0.01
         for: 5m
         annotations:
-          summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests"
+          summary: "{{ $value | humanizePercentage }} of requests to {{ $labels.instance }} are failing"
           description: The label `outcome` of dynakv_requests_total names the errors.
 
       - alert: DynakvSlow
@@ -39,15 +39,15 @@ groups:
           histogram_quantile(0.99, sum by (instance, le) (rate(dynakv_request_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         annotations:
-          summary: "The 99th percentile latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          summary: "The p99 latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: "`dynakv explain get KEY` shows what a request waits for."
 
       - alert: DynakvHintsStay
         expr: dynakv_hints_pending > 0 and increase(dynakv_hints_delivered_total[30m]) == 0
         for: 30m
         annotations:
-          summary: "{{ $labels.instance }} holds {{ $value }} hints, and delivers none"
-          description: The node that they are meant for is down.
+          summary: "{{ $labels.instance }} has {{ $value }} pending hints and is delivering none"
+          description: The target node of the hints is down.
 
       - alert: DynakvDiskLow
         expr: dynakv_disk_free_bytes / dynakv_disk_total_bytes < 0.1
@@ -70,7 +70,7 @@ groups:
             or (dynakv_rollbacks_found_total > 0 and time() - dynakv_start_time_seconds < 3600)
             or (dynakv_rollbacks_found_total > 0 unless dynakv_rollbacks_found_total offset 1h unless dynakv_start_time_seconds)
         annotations:
-          summary: "{{ $labels.instance }} came back with less than it had acknowledged"
+          summary: "{{ $labels.instance }} restarted without some writes that it had acknowledged"
           description: It recovers from the other nodes. Check for a restored backup, or a disk that loses synced data.
 
       - alert: DynakvClocksApart
@@ -78,7 +78,7 @@ groups:
         for: 5m
         annotations:
           summary: "The clocks of {{ $labels.instance }} and another member are {{ $value }} s apart"
-          description: TTLs end early or late, and in `lww` buckets the clock that is ahead wins. Run NTP on all machines.
+          description: TTLs expire early or late, and in `lww` buckets the clock that is ahead wins. Run NTP on all machines.
 
       - alert: DynakvCertificateExpires
         expr: dynakv_certificate_expiry_seconds > 0 and dynakv_certificate_expiry_seconds - time() < 14 * 86400
@@ -97,4 +97,4 @@ groups:
         for: 1d
         annotations:
           summary: "{{ $labels.instance }} cannot remove {{ $value }} tombstones"
-          description: "`dynakv explain tombstone KEY` names the member that they wait for."
+          description: "`dynakv explain tombstone KEY` names the member that blocks their removal."

@@ -1,4 +1,4 @@
-# Three nodes behind TLS; see docs/operations/deployment.md for certificates and more nodes.
+# Three nodes with TLS; see docs/operations/deployment.md for certificates and scaling.
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,7 +28,7 @@ metadata:
 spec:
   serviceName: dynakv
   replicas: 3
-  # A new cluster is ready when its members have met, not one after the other.
+  # No pod of a new cluster is ready until all initial members have connected.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: dynakv}
@@ -36,7 +36,7 @@ spec:
     metadata:
       labels: {app: dynakv}
     spec:
-      # A node that is stopped first hands over what only it knows.
+      # On shutdown, a node first replicates the writes that only it holds.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       securityContext: {runAsNonRoot: true, runAsUser: 7400, runAsGroup: 7400, fsGroup: 7400}
@@ -54,7 +54,7 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            # For `serve`, and for the commands of `kubectl exec`.
+            # Used by `serve` and by commands run with `kubectl exec`.
             - {name: DYNAKV_TLS, value: /tls}
           args:
             - serve
@@ -70,7 +70,7 @@ spec:
           ports:
             - {name: dynakv, containerPort: 7400}
             - {name: http, containerPort: 7480}
-          # The port asks for a certificate, which an httpGet of Kubernetes cannot show.
+          # The port requires a client certificate, which an httpGet probe cannot present.
           readinessProbe:
             periodSeconds: 5
             timeoutSeconds: 3
