@@ -131,7 +131,7 @@ SharedBatch remove(const SharedClient& client, const py::bytes& bucket, const py
 
 NodeId node_from(const std::string& id) {
   const std::optional<NodeId> node = parse_node_id(id);
-  if (!node) raise_error({ErrorCode::invalid_argument, "'" + id + "' is no node id"});
+  if (!node) raise_error({ErrorCode::invalid_argument, "'" + id + "' is not a node ID"});
   return *node;
 }
 

@@ -28,7 +28,7 @@ namespace py = pybind11;
 constexpr const char* kMemberDoc =
     "One member of a cluster: id, name, address, zone and capacity (1.0 is an ordinary node).";
 constexpr const char* kLayoutDoc =
-    "The members of a cluster, the buckets' properties, and where keys belong. Immutable.";
+    "An immutable cluster layout: the members, the bucket properties and the placement of keys.";
 
 PropertyList property_list(const py::dict& given) {
   PropertyList list;
@@ -50,7 +50,8 @@ Member make_member(const std::string& id, std::string name, std::string address,
                    double capacity) {
   const std::optional<NodeId> parsed = id.empty() ? NodeId{} : parse_node_id(id);
   if (!parsed) {
-    raise_error({ErrorCode::invalid_argument, "'" + id + "' is no node id; it has 32 hex digits"});
+    raise_error(
+        {ErrorCode::invalid_argument, "'" + id + "' is not a node ID; an ID has 32 hex digits"});
   }
   check_length("zone", zone, kNameBytesMax);
   check_length("address", address, kAddressBytesMax);
@@ -181,8 +182,8 @@ std::shared_ptr<LayoutView> change_user(const LayoutView& view, const py::bytes&
   for (const auto& [name, buckets] : given) {
     const auto right = find_right(name);
     if (!right) {
-      raise_error(
-          {ErrorCode::invalid_argument, "'" + name + "' is no right; use read, write or admin"});
+      raise_error({ErrorCode::invalid_argument,
+                   "'" + name + "' is not a valid right; use read, write or admin"});
     }
     grants.push_back({*right, buckets.cast<std::string>()});
   }
@@ -245,8 +246,8 @@ std::shared_ptr<LayoutView> give_up_move(const LayoutView& view) {
   if (view.layout().move.stage != MoveStage::moving) {
     raise_error({ErrorCode::invalid_argument,
                  view.layout().move.stage == MoveStage::settled
-                     ? "no slots are on the move"
-                     : "the slots have moved already; plan another change to move them back"});
+                     ? "no slot move is in progress"
+                     : "the slots have already moved; plan another change to move them back"});
   }
   return std::make_shared<LayoutView>(std::make_shared<const Layout>(without_move(view.layout())));
 }
@@ -331,25 +332,26 @@ void bind_changes(py::class_<LayoutView, std::shared_ptr<LayoutView>>& layout) {
   layout
       .def_property_readonly(
           "stage", &stage_of,
-          "\"settled\"; \"moving\": slots are copied to other owners; \"switched\": these are "
-          "read already; \"leaving\": members that own nothing any more are about to go.")
+          "The stage of the slot move. \"settled\": none is in progress; \"moving\": slots are "
+          "being copied to their new owners; \"switched\": reads use the new owners; \"leaving\": "
+          "members that no longer own slots are about to be removed.")
       .def("with_move", &begin_move, py::arg("planned"),
-           "The layout that follows, in which slots begin to move to the owners of another one.")
+           "The next layout, which starts moving slots to their owners in `planned`.")
       .def("without_dead", &remove_dead, py::arg("dead"), py::arg("planned"),
-           "The layout that follows, in which others have the places of dead members.")
+           "The next layout, in which other nodes take over the slots of dead members.")
       .def("_removal_step", &step_to_removal, py::arg("dead"), py::arg("planned"))
       .def("without_move", &give_up_move,
-           "The layout that follows, in which the move that is under way is given up.")
+           "The next layout, in which the move in progress is aborted.")
       .def("with_bucket", &change_bucket, py::arg("bucket"), py::arg("changes"),
            py::arg("has_keys") = false,
-           "The layout that follows, in which a bucket has other properties, or begins to get "
-           "another n.")
-      .def("users", &users_of, "What each user may do, and with which buckets.")
-      .def("password_digests", &password_digests_of, "Those of the users who have a password.")
+           "The next layout, which changes a bucket's properties or starts a change of its n.")
+      .def("users", &users_of, "Each user's rights, and the buckets they apply to.")
+      .def("password_digests", &password_digests_of,
+           "The password digests of the users that have a password.")
       .def("with_user", &change_user, py::arg("user"), py::arg("grants"),
-           "The layout that follows, in which a user may do this and nothing else.")
+           "The next layout, in which the user has exactly these grants.")
       .def("with_password", &change_password, py::arg("user"), py::arg("digest"),
-           "The layout that follows, in which the user's password has this SHA-256 digest.")
+           "The next layout, in which the user's password has this SHA-256 digest.")
       .def(
           "__eq__",
           [](const LayoutView& a, const LayoutView& b) {
@@ -406,16 +408,17 @@ void bind_layout(py::module_& module) {
       .def("properties", &properties_of, py::arg("bucket") = py::bytes("default"),
            "n, r, w, conflict, sloppy and read_repair of a bucket.")
       .def("coming_properties", &coming_properties, py::arg("bucket") = py::bytes("default"),
-           "The same, as they are when the change of n that is under way has ended.")
+           "A bucket's properties after the change of n in progress has finished.")
       .def(
           "slot",
           [](const LayoutView&, const py::bytes& key) {
             return to_number(slot_of(token_of_key(key.cast<std::string_view>())));
           },
-          py::arg("key"), "The slot of the ring that a key is in.")
+          py::arg("key"), "The ring slot that a key hashes to.")
       .def(
           "walk", [](LayoutView& v, const py::bytes& key) { return walk_of(v, key, kWalkLength); },
-          py::arg("key"), "Names of the nodes for a key, owners first, then fallbacks.")
+          py::arg("key"),
+          "The preference list of a key, as node names: owners first, then fallbacks.")
       .def(
           "owners",
           [](LayoutView& v, const py::bytes& key, const py::bytes& bucket) {
@@ -423,14 +426,14 @@ void bind_layout(py::module_& module) {
             return walk_of(v, key, static_cast<std::size_t>(n));
           },
           py::arg("key"), py::arg("bucket") = py::bytes("default"),
-          "Names of the nodes that hold a key, in the order of preference.")
+          "The names of a key's owners, in order of preference.")
       .def("slot_owners", &slot_owners, py::arg("bucket") = py::bytes("default"),
-           "For each slot, the names of its owners, in the order of preference.")
+           "For each slot, the names of its owners, in order of preference.")
       .def("other_slot_owners", &other_slot_owners, py::arg("bucket") = py::bytes("default"),
-           "The same for the owners that are written to as well while slots move: the coming ones "
-           "while \"moving\", those before while \"switched\", and else nobody.")
+           "For each slot, the additional owners that receive writes during a move: the new owners "
+           "while \"moving\", the previous owners while \"switched\", and otherwise none.")
       .def("slots_owned", &slots_owned, py::arg("bucket") = py::bytes("default"),
-           "For each member, the number of slots that it holds a copy of.")
+           "For each member, the number of slots that it holds a replica of.")
       .def(py::pickle([](const LayoutView& v) { return py::bytes(encode_layout(v.layout())); },
                       &layout_from))
       .def("__repr__", [](const LayoutView& v) {

@@ -67,7 +67,7 @@ std::vector<LinkFault> faults_from(const std::vector<FaultFields>& rows) {
   std::vector<LinkFault> faults;
   for (const auto& [id, lose_sent, lose_received, delay] : rows) {
     const std::optional<NodeId> peer = parse_node_id(id);
-    if (!peer) raise_error({ErrorCode::invalid_argument, "'" + id + "' is no node id"});
+    if (!peer) raise_error({ErrorCode::invalid_argument, "'" + id + "' is not a node ID"});
     faults.push_back({*peer, lose_sent, lose_received, {static_cast<std::int64_t>(delay * 1e9)}});
   }
   return faults;

@@ -18,11 +18,10 @@ namespace py = pybind11;
 constexpr std::size_t kShownDotsMax = 4;
 
 constexpr const char* kContextDoc =
-    "What a read or write has seen of one key; give it to the next put or delete of that key.\n\n"
-    "Opaque. ``bytes(context)`` can be stored and brought back with ``Context.from_bytes``; a "
-    "token\n"
-    "that is damaged, cut short, or used for another key is refused with `ContextError`.\n"
-    "``a | b`` has seen what either has.";
+    "The causal context of one key: the writes that a read or write has seen.\n\n"
+    "Pass it to the next put or delete of that key. It is opaque: store ``bytes(context)`` and\n"
+    "restore it with ``Context.from_bytes``. A token that is corrupt, truncated, or used for\n"
+    "another key raises `ContextError`. ``a | b`` covers every write that either context covers.";
 
 py::tuple as_tuple(const Dot& dot) { return py::make_tuple(to_number(dot.actor), dot.counter); }
 
@@ -83,18 +82,19 @@ void bind_context(py::module_& module) {
           "from_bytes",
           [](const py::object& token) {
             if (!py::isinstance<py::bytes>(token)) {
-              raise("ArgumentTypeError", "a stored context is bytes; give what bytes(context) made",
+              raise("ArgumentTypeError",
+                    "a stored context must be bytes; pass the result of bytes(context)",
                     ErrorCode::invalid_argument);
             }
             return unwrap(decode_token(token.cast<std::string_view>()));
           },
           py::arg("token"), "The inverse of bytes(). Raises ContextError.")
       .def("descends", &related<&Context::descends>, py::arg("other"),
-           "Has seen everything that `other` has.")
+           "Whether this context covers every write that `other` covers.")
       .def("dominates", &related<&Context::dominates>, py::arg("other"),
-           "Descends, and has seen more.")
+           "Whether this context descends from `other` and covers more writes.")
       .def("concurrent", &related<&Context::concurrent>, py::arg("other"),
-           "Neither descends the other.")
+           "Whether neither context descends from the other.")
       .def("__or__", &united, py::is_operator())
       .def(
           "__eq__", [](const ContextToken& a, const ContextToken& b) { return a == b; },

@@ -158,11 +158,11 @@ py::object reply_to_python(Reply reply, const char* verb, std::uint64_t scope,
   if (auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
     return to_exception(std::move(*error), {verb, scope, layout, wall});
   }
-  return to_exception(Error{ErrorCode::protocol, "a reply of an unexpected kind"});
+  return to_exception(Error{ErrorCode::protocol, "the node sent an unexpected reply type"});
 }
 
 std::vector<Reply> BatchHandle::take() {
-  if (!is_done()) raise_error({ErrorCode::internal, "the batch has not ended"});
+  if (!is_done()) raise_error({ErrorCode::internal, "the batch has not finished"});
   return take_replies();
 }
 

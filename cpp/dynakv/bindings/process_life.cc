@@ -63,7 +63,7 @@ void stand_still() {
 
 WithoutGil::WithoutGil(Purpose purpose) {
   if (purpose == Purpose::work && exiting.load()) {
-    raise_error({ErrorCode::closed, "the interpreter is ending"});
+    raise_error({ErrorCode::closed, "the interpreter is shutting down"});
   }
   sections.fetch_add(1);
   state_ = PyEval_SaveThread();
@@ -78,8 +78,8 @@ void abandon(std::thread thread) { abandoned_threads().push_back(std::move(threa
 
 void raise_forked() {
   raise("ForkedError",
-        "this handle was made before a fork and belongs to the parent process; open a new one in "
-        "this process",
+        "this handle was created before a fork and belongs to the parent process; open a new one "
+        "in this process",
         ErrorCode::closed);
 }
 

@@ -143,7 +143,8 @@ std::shared_ptr<SimHandle> SimHandle::fork(const SimSnapshot& snapshot) {
   const SimPoint reached = point_of(fork->simulation_);
   if (fork->simulation_.trace_hash() != snapshot.trace_hash ||
       reached.events != snapshot.at.events || reached.now != snapshot.at.now) {
-    raise_error({ErrorCode::internal, "the same calls gave another run; please report this seed"});
+    raise_error({ErrorCode::internal,
+                 "replaying the same calls produced a different run; please report this seed"});
   }
   return fork;
 }
@@ -190,7 +191,7 @@ std::shared_ptr<LayoutView> SimClient::layout() {
 }
 
 SharedBatch SimClient::submit(std::vector<Operation> operations, Requested requested) {
-  if (is_closed_) raise_error({ErrorCode::closed, "the client is closed; take another one"});
+  if (is_closed_) raise_error({ErrorCode::closed, "the client is closed; create a new one"});
   std::vector<OperationId> ids;
   ids.reserve(operations.size());
   in_flight_ += operations.size();
@@ -214,9 +215,9 @@ void SimClient::remember(FlowId flow, std::vector<SeenKey> keys) {
 }
 
 int SimClient::completion_fd() const {
-  raise_error(
-      {ErrorCode::invalid_argument,
-       "a simulated client has no event loop; use its sync verbs, start_get and start_put"});
+  raise_error({ErrorCode::invalid_argument,
+               "a simulated client has no event loop; use its synchronous methods, start_get and "
+               "start_put"});
 }
 
 void SimClient::note_ended() {

@@ -11,11 +11,11 @@ namespace dynakv {
 namespace {
 
 tl::unexpected<Error> failed_before() {
-  return fail(ErrorCode::storage, "the simulated disk failed before");
+  return fail(ErrorCode::storage, "the simulated disk has already failed");
 }
 
 tl::unexpected<Error> call_failed() {
-  return fail(ErrorCode::storage, "the simulated call was made to fail");
+  return fail(ErrorCode::storage, "injected failure of the simulated disk");
 }
 
 constexpr std::size_t kEverything = std::size_t{1} << 30;
@@ -50,7 +50,7 @@ Result<std::optional<Bytes>> SimDisk::get(Space space, BytesView key) {
   }
   if (space == Space::objects && !damaged_.empty() && is_damaged(key)) {
     meet_damage(key);
-    return fail(ErrorCode::corruption, "the simulated record is damaged");
+    return fail(ErrorCode::corruption, "the simulated record is corrupt");
   }
   return expected;
 }
@@ -86,7 +86,7 @@ Result<std::vector<std::pair<Bytes, Bytes>>> SimDisk::scan(Space space, BytesVie
   for (const auto& [key, value] : *records) {
     if (!is_damaged(key)) continue;
     meet_damage(key);
-    return fail(ErrorCode::corruption, "a simulated record is damaged");
+    return fail(ErrorCode::corruption, "a simulated record is corrupt");
   }
   return records;
 }
@@ -156,11 +156,12 @@ Status SimDisk::take_room() {
   }
   writes_stopped_ = true;
   if (no_room_ == NoRoom::step_waits) {
-    return fail(ErrorCode::disk_full, "the simulated disk has no room; the step stays pending");
+    return fail(ErrorCode::disk_full,
+                "the simulated disk is full; the write batch remains pending");
   }
   sometimes(SimSometimes::ended_without_room);
   has_failed_ = has_lost_nothing_ = true;
-  return fail(ErrorCode::storage, "the simulated disk has no room for the log");
+  return fail(ErrorCode::storage, "the simulated disk has no space for the WAL");
 }
 
 Status SimDisk::sync() { return finish_sync(written_steps_); }
@@ -333,7 +334,7 @@ bool SimDisk::damage_object(Random& random) {
 Status SimDisk::open(const std::string& boot_id) {
   if (writes_stopped_) {
     sometimes(SimSometimes::start_found_no_room);
-    return fail(ErrorCode::disk_full, "the simulated disk has no room to start in");
+    return fail(ErrorCode::disk_full, "the simulated disk is too full for the node to start");
   }
   if (!store_) return {};
   auto opened = store_->open(boot_id);

@@ -62,7 +62,7 @@ def test_three_datacenters_with_three_copies_each_bear_the_loss_of_one() -> None
 
 
 def test_names_that_are_no_datacenter_and_buckets_that_ask_for_one_are_refused() -> None:
-    with pytest.raises(dynakv.ConfigError, match="give it with each request"):
+    with pytest.raises(dynakv.ConfigError, match="pass it with each request"):
         dynakv.NodeConfig(storage="memory", r="local_quorum")
     with dynakv.LocalCluster(1, storage="memory") as cluster:
         with pytest.raises(dynakv.ConfigError, match="no member and no datacenter; there are: dc1"):

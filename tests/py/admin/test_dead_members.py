@@ -138,7 +138,7 @@ def test_a_node_that_answers_cannot_cancel_a_change_by_being_declared_dead():
         with pytest.raises(dynakv.ConfigError, match="'n2' is not dead"):
             kv.admin.commit(kv.admin.plan(dead=["n2"]))
         assert cluster.layout().stage == "moving"
-        with pytest.raises(dynakv.ConfigError, match=r"on the move already.*--dead n1"):
+        with pytest.raises(dynakv.ConfigError, match=r"already in progress.*--dead n1"):
             kv.admin.commit(kv.admin.plan(capacity={"n0": 2}))
 
 
@@ -291,7 +291,7 @@ def test_a_leaving_node_dies_after_reads_have_switched():
         kill(cluster, kv, 3)
         kv.admin.commit(kv.admin.plan(leave=["n3"]))
         cluster.wait_until(lambda: cluster.layout().stage == "switched")
-        with pytest.raises(dynakv.ConfigError, match=r"moved already.*--dead n3") as refusal:
+        with pytest.raises(dynakv.ConfigError, match=r"already moved.*--dead n3") as refusal:
             kv.admin.give_up()
         assert "cancels" not in follow_advice(cluster, str(refusal.value)).stdout
         assert names(cluster.layout()) == ["n0", "n1", "n2"]

@@ -195,7 +195,7 @@ def test_what_cannot_be_is_refused_with_a_reason(cluster: dynakv.LocalCluster) -
     with cluster.client() as kv:
         with pytest.raises(dynakv.ConfigError, match="has come to the cluster yet"):
             kv.admin.plan(join=["n7"])
-        with pytest.raises(dynakv.ConfigError, match="no slots are on the move"):
+        with pytest.raises(dynakv.ConfigError, match="no slot move is in progress"):
             kv.admin.give_up()
         with pytest.raises(dynakv.ConfigError):
             kv.admin.plan(leave=["n0"])  # N=3 needs three nodes

@@ -110,7 +110,7 @@ def test_what_cannot_be_compared_is_refused(divided: Divided) -> None:
     with pytest.raises(dynakv.ConfigError, match="'n7' is no member"):
         divided.admin.uneven_slots("n0", "n7")
     without = dynakv.Simulation(3, seed=5, anti_entropy=False).client()
-    with pytest.raises(dynakv.ConfigError, match="anti-entropy is off"):
+    with pytest.raises(dynakv.ConfigError, match="anti-entropy is disabled"):
         without.admin.merkle(3)
 
 

@@ -71,7 +71,7 @@ def test_the_command_says_it_and_fails(tmp_path: Path, capfd: pytest.CaptureFixt
 
 
 def test_what_is_no_data_directory_is_named(tmp_path: Path) -> None:
-    with pytest.raises(dynakv.ConfigError, match="no store is in"):
+    with pytest.raises(dynakv.ConfigError, match="no store found in"):
         dynakv.verify([tmp_path])
     with pytest.raises(dynakv.ConfigError, match="at least one"):
         dynakv.verify([])

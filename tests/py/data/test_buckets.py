@@ -43,7 +43,7 @@ def test_what_would_harm_data_is_refused(cluster: dynakv.LocalCluster) -> None:
             kv.admin.create_bucket("carts")
         with pytest.raises(dynakv.ConfigError, match="smaller steps"):
             kv.admin.set_bucket("carts", n=1, r=1, w=1)
-        with pytest.raises(dynakv.ConfigError, match="cannot change any more"):
+        with pytest.raises(dynakv.ConfigError, match="can no longer be changed"):
             kv.admin.set_bucket("carts", conflict="lww")
         # Two owners have acknowledged each write, so one may not be enough for a read.
         with pytest.raises(dynakv.ConfigError, match="raise w to 3 first"):
@@ -83,7 +83,9 @@ def test_the_defaults_change_too() -> None:
         assert kv.bucket("a").get("k", r="all").value == b"1"
         kv.admin.set_defaults(read_repair="off")
         assert kv.bucket("c").properties.read_repair == "off"
-        with pytest.raises(dynakv.ConfigError, match="the defaults: conflict cannot change"):
+        with pytest.raises(
+            dynakv.ConfigError, match="the defaults: the conflict policy can no longer"
+        ):
             kv.admin.set_defaults(conflict="lww")
 
 

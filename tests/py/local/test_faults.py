@@ -250,7 +250,7 @@ def test_a_wiped_node_is_refused_where_rejoin_is_off() -> None:
         kv.put("k", b"v", w="all")
         cluster.wipe(1)
         # The whole reason, up to its remedy: a refusal is not longer than the Hello it answers.
-        reason = "'n1' belongs to a node with another id: .* the node under a new layout"
+        reason = "'n1' belongs to a node with another ID: .* the node with a layout change"
         with pytest.raises(dynakv.DynakvError, match=reason):
             cluster.restart(1, timeout=5)
         assert kv.get("k").value == b"v"
@@ -322,6 +322,6 @@ def test_a_log_in_json_has_an_object_in_each_line(capfd: pytest.CaptureFixture[s
     with dynakv.Node(config) as node:
         address = node.address
     lines = [json.loads(line) for line in capfd.readouterr().err.splitlines()]
-    assert [line["message"] for line in lines] == [f"listens on {address}", "stops"]
+    assert [line["message"] for line in lines] == [f"listening on {address}", "stopping"]
     assert {(line["node"], line["level"]) for line in lines} == {(name, "info")}
     assert all(datetime.fromisoformat(line["time"]).tzinfo for line in lines)

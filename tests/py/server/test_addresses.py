@@ -127,7 +127,7 @@ def test_a_wildcard_is_told_to_nobody(host: str, free_ports: FreePorts) -> None:
     (port,) = free_ports(1)
     fields = {"storage": "memory", "n": 1, "r": 1, "w": 1, "insecure": True}
     config = dynakv.NodeConfig.from_fields({"listen": f"{host}:{port}"} | fields)
-    with pytest.raises(dynakv.ConfigError, match="say where they can: advertise"):
+    with pytest.raises(dynakv.ConfigError, match="set a reachable address with advertise"):
         dynakv.Node(config).start()
     here = f"localhost:{port}"
     for changes in ({"members": {"n0": here}}, {"advertise": here}):
@@ -162,7 +162,9 @@ def test_a_kept_directory_says_what_differs(tmp_path: Path) -> None:
         2, data_dir=tmp_path, n=2, w=1, buckets={"votes": {"conflict": "lww"}}
     ):
         pass
-    with pytest.raises(dynakv.ConfigError, match=r"w is 1, not 2; it has a bucket 'votes'"):
+    with pytest.raises(
+        dynakv.ConfigError, match=r"w is 1, not 2; it has separate properties for bucket 'votes'"
+    ):
         dynakv.LocalCluster(2, data_dir=tmp_path, n=2, w=2)
     with pytest.raises(dynakv.ConfigError, match=r"members are n0, n1, not n0"):
         dynakv.LocalCluster(1, data_dir=tmp_path, n=1)

@@ -83,7 +83,7 @@ def test_health_says_why_a_node_is_not_ready(watched: dynakv.LocalCluster) -> No
     with dynakv.Node(config) as node:
         assert ask(node.http_address, "/health/live")[0] == 200
         status, reason = ask(node.http_address, "/health/ready")
-        assert (status, "no cluster" in reason) == (503, True)
+        assert (status, "not joined a cluster" in reason) == (503, True)
         node.bootstrap()
         node.wait_ready()
         assert ask(node.http_address, "/health/ready") == (200, "ready\n")
@@ -235,11 +235,11 @@ def test_the_page_shows_the_cluster_in_a_browser(tmp_path: Path) -> None:
         )
     assert "CONSOLE" not in shown.stderr, shown.stderr
     text = re.sub("<[^>]+>", " ", shown.stdout.partition("<script>")[0])
-    assert "is ready; layout 1, 3 members" in text
-    assert re.search(r"put\s+[\d.]+ a second .* in all", text)
+    assert "is ready; layout version 1, 3 members" in text
+    assert re.search(r"put\s+[\d.]+/s\s+p50 .* p99 .* total", text)
     assert "polyline" in shown.stdout
     owners = shown.stdout.partition('<table id="owners">')[2].partition("</table>")[0]
     assert sorted(re.findall(r"<th>(\w+)</th>", owners)) == ["n0", "n1", "n2"]
-    assert "It has 2 values" in text
+    assert "The key has 2 siblings" in text
     assert "unseen (6 bytes)" in text
     assert re.search(r"after\s[\d.]+ ms\s+n0\s+replied", text)

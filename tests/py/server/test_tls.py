@@ -36,7 +36,7 @@ def test_a_guarded_cluster_is_used_like_any_other(guarded: dynakv.LocalCluster) 
 def test_who_has_no_certificate_of_the_authority_is_told_so(
     guarded: dynakv.LocalCluster, tmp_path: Path
 ) -> None:
-    with pytest.raises(dynakv.NoNodesAvailable, match="speaks TLS only: connect with tls="):
+    with pytest.raises(dynakv.NoNodesAvailable, match="requires TLS; connect with tls="):
         dynakv.connect(guarded.addresses, connect_timeout=1)
     stranger = certify(make_authority(tmp_path / "other"), "mallory", is_node=False)
     with pytest.raises(dynakv.NoNodesAvailable, match="certificate"):
@@ -202,7 +202,7 @@ def test_a_user_with_a_password_needs_no_certificate(
         login = (user, password)
         return dynakv.connect(running.addresses, connect_timeout=2, tls=tmp_path, auth=login)
 
-    with pytest.raises(dynakv.NoNodesAvailable, match="wants a certificate"):
+    with pytest.raises(dynakv.NoNodesAvailable, match="requires a certificate"):
         log_in("shop", "no user has a password yet")
     admin = running.client().admin
     with pytest.raises(dynakv.ConfigError, match="no user eve"):
@@ -236,7 +236,7 @@ def test_a_login_is_a_pair_of_texts(auth: Any, tmp_path: Path) -> None:
 
 
 def test_a_password_is_never_sent_in_the_clear(kv: dynakv.Client) -> None:
-    with pytest.raises(dynakv.ConfigError, match="only sent through TLS"):
+    with pytest.raises(dynakv.ConfigError, match="only sent over TLS"):
         dynakv.connect("127.0.0.1:1", auth=("shop", "secret"))
 
 

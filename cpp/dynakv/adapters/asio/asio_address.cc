@@ -46,8 +46,8 @@ Status validate_dialled(const std::string& address) {
   if (!parsed) return fail(parsed.error());
   if (parsed->port != 0) return {};
   return fail(ErrorCode::invalid_argument,
-              "nobody can be reached at \"" + printable(address) +
-                  "\": port 0 only asks for a free one; name the port where the node listens");
+              "cannot connect to \"" + printable(address) +
+                  "\": port 0 is only valid for listening; give the port that the node listens on");
 }
 
 Status validate_advertised(const std::string& address) {
@@ -56,9 +56,9 @@ Status validate_advertised(const std::string& address) {
   const auto numeric = asio::ip::make_address(parse_host_port(address)->host, error);
   if (error || !numeric.is_unspecified()) return {};
   return fail(ErrorCode::invalid_argument,
-              "others cannot reach this node at " + address +
-                  "; say where they can: advertise = \"host:port\", or its address in members; or "
-                  "listen on one address of this machine");
+              "other nodes and clients cannot reach this node at " + address +
+                  "; set a reachable address with advertise = \"host:port\" or in members, or "
+                  "listen on a specific address of this machine");
 }
 
 }  // namespace dynakv

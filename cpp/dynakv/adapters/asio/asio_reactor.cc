@@ -20,7 +20,7 @@ void check_descriptors(asio::io_context& io) {
   asio::error_code error;
   probe.open(asio::ip::tcp::v4(), error);
   if (error == asio::error::bad_descriptor || error == asio::error::invalid_argument) {
-    throw std::system_error(error, "other code has closed the descriptors of this event loop");
+    throw std::system_error(error, "the event loop's file descriptors were closed by other code");
   }
 }
 

@@ -51,8 +51,8 @@ Result<std::string> AsioTransport::listen(const std::string& address, bool any_i
   }
   if (!any_interface && !endpoint.address().is_loopback()) {
     return refused(
-        "everybody there could read and change the data; give the node certificates "
-        "(tls, and `dynakv certs` makes them), listen on 127.0.0.1, or allow it with insecure");
+        "without TLS, anyone on that network could read and change the data; set tls (`dynakv "
+        "certs` creates certificates), listen on 127.0.0.1, or allow it with insecure");
   }
   const auto listener = std::make_shared<Parts::Listener>(parts_->reactor.io);
   tcp::acceptor& acceptor = listener->acceptor;
@@ -62,12 +62,12 @@ Result<std::string> AsioTransport::listen(const std::string& address, bool any_i
   if (!error) acceptor.listen(tcp::acceptor::max_listen_connections, error);
   if (error == asio::error::no_descriptors) {
     return fail(ErrorCode::overloaded, "cannot listen on " + address + ": " + error.message() +
-                                           "; raise the limit (ulimit -n), or close some");
+                                           "; raise the limit (ulimit -n), or close unused files");
   }
   if (error) {
     return refused(error.message() + (error == asio::error::address_in_use
-                                          ? "; stop the process that has the port, or choose "
-                                            "another one (0 takes a free one)"
+                                          ? "; stop the process that uses the port, or choose "
+                                            "another port (0 selects a free one)"
                                           : ""));
   }
   parts_->listeners.push_back(listener);

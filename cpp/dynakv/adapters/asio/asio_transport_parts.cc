@@ -214,14 +214,14 @@ void AsioTransport::Parts::refuse_unfiltered(const ConnectionPtr& connection,
   if (connection->accepted && refusal.size() <= received_bytes) {
     connection->output.bytes = refusal;
   }
-  drop_filtered(*connection, "the other side speaks without TLS");
+  drop_filtered(*connection, "the peer does not use TLS");
 }
 
 void AsioTransport::Parts::handle_read(const ConnectionPtr& connection, asio::error_code error,
                                        std::size_t size) {
   if (error) {
     return drop(connection,
-                error == asio::error::eof ? "closed by the other side" : error.message());
+                error == asio::error::eof ? "connection closed by peer" : error.message());
   }
   if (!deliver(connection, size)) return;
   std::size_t total = size;
@@ -246,7 +246,7 @@ void AsioTransport::Parts::watch(const ConnectionPtr& connection) {
     // The system takes more only once it is rid of megabytes: a slow reader may need longer.
     if (connection->unacknowledged() < connection->unacknowledged_before) return watch(connection);
     ++counters.closed_stalled;
-    drop(connection, "the other side takes nothing of what is sent to it");
+    drop(connection, "the peer stopped reading from the connection");
   });
 }
 

@@ -19,7 +19,7 @@ Result<std::optional<HttpRequest>> HttpReader::next() {
     error = http::error::header_limit;
   }
   if (error) return fail(ErrorCode::protocol, error.message());
-  if (!parser.is_done()) return fail(ErrorCode::protocol, "a request here has no body");
+  if (!parser.is_done()) return fail(ErrorCode::protocol, "a request body is not allowed");
   unread_.erase(0, used);
   const auto& request = parser.get();
   const std::string target(request.target());

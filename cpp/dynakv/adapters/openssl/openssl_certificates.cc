@@ -56,13 +56,13 @@ Status check(const std::string& name, std::int64_t days) {
   });
   if (name.empty() || name.size() > kCertifiedNameBytesMax || !is_plain) {
     return fail(ErrorCode::invalid_argument,
-                "no certificate can name \"" + printable(name) + "\"; use 1 to " +
+                "invalid certificate name \"" + printable(name) + "\"; use 1 to " +
                     std::to_string(kCertifiedNameBytesMax) +
                     " letters, digits, dots, hyphens, underscores and slashes");
   }
   if (days < -kDaysMax || days > kDaysMax) {
     return fail(ErrorCode::invalid_argument,
-                "a certificate is valid for " + std::to_string(kDaysMax) + " days at most");
+                "a certificate can be valid for at most " + std::to_string(kDaysMax) + " days");
   }
   return {};
 }
@@ -173,7 +173,7 @@ Result<CertifiedKey> sign_certificate(const CertifiedKey& authority,
   if (issuer == nullptr || issuer_key == nullptr ||
       X509_check_private_key(issuer.get(), issuer_key.get()) != 1) {
     return fail(ErrorCode::invalid_argument,
-                "the authority's certificate and key cannot be used: " + last_openssl_error());
+                "the CA certificate and key cannot be used: " + last_openssl_error());
   }
   const auto key = new_key();
   const auto certificate = begin_certificate(request.name, key.get(), request.days);
@@ -196,7 +196,7 @@ Result<CertifiedKey> checked(const std::string& name, std::int64_t days, Sign si
   try {
     return sign();
   } catch (const OpensslFailure&) {
-    return fail(ErrorCode::internal, "no certificate could be made: " + last_openssl_error());
+    return fail(ErrorCode::internal, "cannot create the certificate: " + last_openssl_error());
   }
 }
 

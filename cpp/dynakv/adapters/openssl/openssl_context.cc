@@ -23,7 +23,7 @@ constexpr long kChainBytesMax = 16 << 10;
 constexpr std::size_t kChainLengthMax = 16;
 
 constexpr char kRemedy[] =
-    "; the directory has the files ca.crt, tls.crt and tls.key, and `dynakv certs` makes them";
+    "; the directory must contain ca.crt, tls.crt and tls.key, which `dynakv certs` creates";
 
 Error unusable(const std::string& path, const std::string& cause) {
   return {ErrorCode::invalid_argument, "cannot use " + printable(path, 1024) + ": " + cause};
@@ -61,7 +61,7 @@ Result<Certificates> read_certificates(const std::string& path) {
   if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
     return fail(unusable(path, "a certificate in it is malformed (" + last_openssl_error() + ")"));
   }
-  if (found.empty()) return fail(unusable(path, "it holds no certificate in PEM format"));
+  if (found.empty()) return fail(unusable(path, "it contains no certificate in PEM format"));
   return found;
 }
 
@@ -74,7 +74,7 @@ Result<OpensslPtr<EVP_PKEY>> read_key(const std::string& path) {
   if (key != nullptr) return key;
   return fail(unusable(path, was_asked ? "the key is encrypted with a passphrase; decrypt it with "
                                          "`openssl pkey -in ENCRYPTED -out tls.key`"
-                                       : "it holds no private key in PEM format"));
+                                       : "it contains no private key in PEM format"));
 }
 
 std::string algorithm_of(const EVP_PKEY* key) {
@@ -207,10 +207,11 @@ Result<TlsContext> load_context(const std::string& directory, TlsFiles needed) {
                      " in ") +
       printable(directory + std::string(first.file), 1024);
   if (loaded.expires_at > std::time(nullptr)) return loaded;
-  return fail(ErrorCode::invalid_argument,
-              loaded.first_to_expire + " has expired (" +
-                  date_of(X509_get0_notAfter(first.certificate)) + "); " +
-                  (is_leaf ? "`dynakv certs` makes a new one" : "replace it on every machine"));
+  return fail(
+      ErrorCode::invalid_argument,
+      loaded.first_to_expire + " has expired (" + date_of(X509_get0_notAfter(first.certificate)) +
+          "); " +
+          (is_leaf ? "create a new one with `dynakv certs`" : "replace it on every machine"));
 }
 
 }  // namespace dynakv

@@ -68,7 +68,7 @@ std::string rejection_of(X509_STORE_CTX* chain, bool dialled) {
 
 /// The cause of the last failure on this thread, where this side did not reject a certificate.
 std::string last_failure() {
-  const std::string refused = "the other side does not accept this side's certificate: ";
+  const std::string refused = "the peer rejected the local certificate: ";
   switch (ERR_GET_REASON(ERR_peek_last_error())) {
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
     case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
@@ -82,14 +82,14 @@ std::string last_failure() {
              "node serverAuth too";
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
-      return refused + "it is not valid yet, too weak, or lacks the host name that was asked for";
+      return refused + "it is not valid yet, too weak, or lacks the requested host name";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-      return "the other side wants a certificate; `dynakv certs client` makes one";
+      return "the peer requires a certificate; create one with `dynakv certs client`";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return "the other side has no certificate";
+      return "the peer presented no certificate";
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
-      return "the other side does not support TLS 1.3";
+      return "the peer does not support TLS 1.3";
     default:
       return "TLS failed: " + last_openssl_error();
   }
@@ -160,7 +160,7 @@ class TlsStream final : public StreamFilter {
       X509_STORE_CTX_set_error(chain, X509_V_ERR_INVALID_PURPOSE);
     }
     static_cast<TlsStream*>(SSL_get_app_data(connection))->rejection_ =
-        "the certificate of the other side is not accepted: " + rejection_of(chain, dialled);
+        "the peer's certificate was rejected: " + rejection_of(chain, dialled);
     return 0;
   }
 

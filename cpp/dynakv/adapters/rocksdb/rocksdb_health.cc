@@ -48,7 +48,7 @@ void RocksDbHealth::try_to_recover(rocksdb::DB& db) {
   if (status.ok()) {
     writes_stopped_ = false;
   } else if (!is_no_space(status) && !status.IsBusy()) {
-    note_failure(error_of(status, "cannot go on after the disk was full"));
+    note_failure(error_of(status, "cannot resume writes after the disk was full"));
   }
 }
 

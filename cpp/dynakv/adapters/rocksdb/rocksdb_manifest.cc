@@ -54,7 +54,7 @@ Result<std::uint64_t> current_number(rocksdb::Env& env, const std::string& direc
   const std::string digits = name.starts_with(kPrefix) ? name.substr(kPrefix.size()) : "";
   if (digits.size() < 2 || digits.size() > 19 || digits.back() != '\n' ||
       digits.find_first_not_of("0123456789") != digits.size() - 1) {
-    return fail(ErrorCode::corruption, directory + "/CURRENT is damaged" + kRejoinRemedy);
+    return fail(ErrorCode::corruption, directory + "/CURRENT is corrupt" + kRejoinRemedy);
   }
   return std::stoull(digits);
 }

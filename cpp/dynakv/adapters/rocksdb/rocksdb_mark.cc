@@ -41,8 +41,8 @@ Status create_file(rocksdb::Env& env, const std::string& directory, const std::s
   rocksdb::Status status = env.GetChildren(directory, &names);
   if (!status.ok()) return fail(error_of(status, "cannot list " + directory));
   if (std::any_of(names.begin(), names.end(), belongs_to_rocksdb)) {
-    return fail(ErrorCode::corruption,
-                directory + " holds files of a database, but not its " + kFileName + kRejoinRemedy);
+    return fail(ErrorCode::corruption, directory + " contains database files, but lacks the file " +
+                                           kFileName + kRejoinRemedy);
   }
   const std::string unfinished = path + ".new";
   std::unique_ptr<rocksdb::WritableFile> file;
@@ -83,7 +83,7 @@ Result<std::unique_ptr<RocksDbMark>> RocksDbMark::open(rocksdb::Env& env,
     if (has_newer_version(bytes)) {
       return fail(newer_format_error(directory, Bytes(bytes.substr(0, kMarkMagic.size()))));
     }
-    return fail(ErrorCode::corruption, path + " is damaged" + kRejoinRemedy);
+    return fail(ErrorCode::corruption, path + " is corrupt" + kRejoinRemedy);
   }
   mark->boot_ = boot_now;
   return mark;
@@ -129,7 +129,7 @@ Status RocksDbMark::begin(std::uint64_t sequence, const ManifestExtent& manifest
   if (Status stored = store(); !stored) return stored;
   if (!is_new) return {};
   const rocksdb::Status status = file_->Sync();
-  if (!status.ok()) return fail(error_of(status, "cannot sync the mark"));
+  if (!status.ok()) return fail(error_of(status, "cannot sync the WAL high-water mark"));
   return {};
 }
 
@@ -158,7 +158,7 @@ Status RocksDbMark::note_manifest(const ManifestExtent& manifest) {
 
 Status RocksDbMark::store() {
   const rocksdb::Status status = file_->Write(0, encode());
-  if (!status.ok()) return fail(error_of(status, "cannot write the mark"));
+  if (!status.ok()) return fail(error_of(status, "cannot write the WAL high-water mark"));
   return {};
 }
 

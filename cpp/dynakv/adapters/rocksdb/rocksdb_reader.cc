@@ -32,7 +32,7 @@ Result<std::unique_ptr<RocksDbReader>> RocksDbReader::open(const std::string& di
       database_options(options), directory, column_families(options, cache), &parts->families,
       RocksDbOutPtr(parts->db));
   if (status.IsPathNotFound() || status.IsNotFound()) {
-    return fail(ErrorCode::invalid_argument, "no store is in " + directory);
+    return fail(ErrorCode::invalid_argument, "no store found in " + directory);
   }
   if (!status.ok()) return fail(error_of(status, "cannot read " + directory));
   return std::unique_ptr<RocksDbReader>(new RocksDbReader(std::move(parts)));

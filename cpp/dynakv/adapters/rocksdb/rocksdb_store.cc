@@ -144,8 +144,8 @@ Status RocksDbStore::Parts::open_database() {
   if (!status.ok()) return fail(open_error(status, options.directory));
   const std::uint64_t sequence = db->GetLatestSequenceNumber();
   if (sequence < mark->sequence_min()) {
-    return fail(ErrorCode::corruption, options.directory + ": the log ends at change " +
-                                           std::to_string(sequence) + ", but change " +
+    return fail(ErrorCode::corruption, options.directory + ": the WAL ends at sequence number " +
+                                           std::to_string(sequence) + ", but sequence number " +
                                            std::to_string(mark->sequence_min()) + " was written" +
                                            kRejoinRemedy);
   }
@@ -272,7 +272,7 @@ Status RocksDbStore::write_step() {
   if (health.writes_stopped()) health.try_to_recover(*parts_->db);
   if (const auto failure = health.failure()) return fail(*failure);
   if (health.writes_stopped()) {
-    return fail(ErrorCode::disk_full, "the disk is full; the step stays pending");
+    return fail(ErrorCode::disk_full, "the disk is full; the write batch remains pending");
   }
   stop_counting_on_this_thread();
   rocksdb::WriteBatch& batch = parts_->batch.make(parts_->pending, parts_->families);
@@ -284,9 +284,9 @@ Status RocksDbStore::write_step() {
   if (const auto failure = health.failure()) return fail(*failure);  // the listener came first
   if (is_no_space(status)) {
     health.note_refusal();
-    return fail(error_of(status, "the step stays pending"));
+    return fail(error_of(status, "the write batch remains pending"));
   }
-  if (!status.ok()) return fail(health.note_failure(error_of(status, "cannot write a step")));
+  if (!status.ok()) return fail(health.note_failure(error_of(status, "cannot write a batch")));
   if (Status noted = parts_->mark->note_written(parts_->db->GetLatestSequenceNumber()); !noted) {
     return fail(health.note_failure(noted.error()));
   }

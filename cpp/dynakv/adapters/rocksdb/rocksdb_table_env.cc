@@ -40,7 +40,7 @@ class TableFile final : public rocksdb::RandomAccessFileWrapper {
     }
     rocksdb::Status status = file_->Read(offset, bytes, result, scratch);
     if (!status.ok() || result->size() == bytes || offset + result->size() >= size_) return status;
-    return rocksdb::Status::Corruption(path_ + " has become shorter since it was opened");
+    return rocksdb::Status::Corruption(path_ + " was truncated after it was opened");
   }
 
   /// The base class hands each to Read(); the wrapper would go past that.

@@ -101,14 +101,14 @@ Result<FrameReader::Header> FrameReader::read_header(BytesView bytes, Sender sen
                                                      std::size_t body_bytes_max) {
   const char* at = bytes.data();
   if (read_number<std::uint32_t>(at) != kFrameMagic) {
-    return fail(ErrorCode::protocol, "the other side does not speak DynaKV's protocol");
+    return fail(ErrorCode::protocol, "the peer does not speak the DynaKV protocol");
   }
   const auto version = read_number<std::uint8_t>(at + 4);
   if (version < kWireVersionOldest || version > kWireVersion) {
     return fail(ErrorCode::version_mismatch,
-                "the other side speaks protocol version " + std::to_string(version) +
-                    ", this side " + std::to_string(kWireVersionOldest) + " to " +
-                    std::to_string(kWireVersion) + "; upgrade one release after the other");
+                "the peer uses protocol version " + std::to_string(version) +
+                    ", but this release supports " + std::to_string(kWireVersionOldest) + " to " +
+                    std::to_string(kWireVersion) + "; upgrade one release at a time");
   }
   Header header;
   header.version = version;
@@ -119,9 +119,10 @@ Result<FrameReader::Header> FrameReader::read_header(BytesView bytes, Sender sen
   }
   if (!row->may_come_from(sender)) {
     const bool is_stranger = sender == Sender::stranger;
-    return fail(ErrorCode::protocol,
-                std::string(row->name) + (is_stranger ? " comes before Hello was accepted"
-                                                      : " is sent by nodes, not by clients"));
+    return fail(
+        ErrorCode::protocol,
+        std::string(row->name) + (is_stranger ? " was received before Hello was accepted"
+                                              : " may be sent by nodes only, not by clients"));
   }
   header.flags = read_number<std::uint16_t>(at + kFlagsOffset);
   if (header.flags > kLastPart || (header.flags != kWhole && sender == Sender::stranger)) {
@@ -131,8 +132,8 @@ Result<FrameReader::Header> FrameReader::read_header(BytesView bytes, Sender sen
   header.length = read_number<std::uint32_t>(at + kLengthOffset);
   if (header.length > body_bytes_max) {
     return fail(ErrorCode::protocol, "a frame of " + std::to_string(header.length) +
-                                         " bytes; at most " + std::to_string(body_bytes_max) +
-                                         " are taken");
+                                         " bytes is too large; at most " +
+                                         std::to_string(body_bytes_max) + " are allowed");
   }
   header.crc = read_number<std::uint32_t>(at + kCrcOffset);
   return header;
@@ -141,7 +142,7 @@ Result<FrameReader::Header> FrameReader::read_header(BytesView bytes, Sender sen
 Result<std::optional<Message>> FrameReader::read_frame(const Header& header, BytesView frame) {
   const BytesView body = frame.substr(kFrameHeaderBytes);
   if (crc32c(body, crc32c(frame.substr(0, kCrcOffset))) != header.crc) {
-    return fail(ErrorCode::protocol, "a frame's checksum is wrong");
+    return fail(ErrorCode::protocol, "frame checksum mismatch");
   }
   if (header.flags == kWhole) return read_body({header.version, header.type, header.id}, body);
   if (const Status added = add_part(header, body); !added) return fail(added.error());
@@ -155,16 +156,16 @@ Status FrameReader::add_part(const Header& header, BytesView body) {
     parts_type_ = header.type;
     parts_id_ = header.id;
   } else if (header.type != parts_type_ || header.id != parts_id_) {
-    return fail(ErrorCode::protocol, "parts of two messages are mixed");
+    return fail(ErrorCode::protocol, "parts of two messages are interleaved");
   }
   const std::size_t size = parts_.size() + body.size();
   const bool is_last = header.flags == kLastPart;
   const bool is_cut_well =
       is_last ? !body.empty() && size > kFrameBodyBytesMax : body.size() == kPartBytes;
-  if (!is_cut_well) return fail(ErrorCode::protocol, "a part of a message has a wrong length");
+  if (!is_cut_well) return fail(ErrorCode::protocol, "a message part has an invalid length");
   if (size > message_bytes_max_) {
     return fail(ErrorCode::protocol,
-                "a message of more than " + std::to_string(message_bytes_max_) + " bytes");
+                "a message exceeds the limit of " + std::to_string(message_bytes_max_) + " bytes");
   }
   parts_.append(body);
   return {};
@@ -240,7 +241,7 @@ Result<bool> FrameReader::skip() {
   if (skipped_->bytes_left > 0) return false;
   const Skipped frame = *std::exchange(skipped_, std::nullopt);
   const Header& header = frame.header;
-  if (frame.crc != header.crc) return fail(ErrorCode::protocol, "a frame's checksum is wrong");
+  if (frame.crc != header.crc) return fail(ErrorCode::protocol, "frame checksum mismatch");
   if (header.flags == kWhole || refused_parts_ != header.id) refused_.push_back(header.id);
   if (header.flags == kPart) refused_parts_ = header.id;
   if (header.flags == kLastPart) refused_parts_.reset();

@@ -24,8 +24,8 @@ Result<QuorumSize> parse_quorum(const std::string& name, const std::string& text
   if (text == "local_quorum" || text == "each_quorum") {
     return fail(ErrorCode::invalid_argument,
                 name + " of a bucket cannot be \"" + text +
-                    "\", because datacenters come and go; give it with each request, or as a "
-                    "default of the client");
+                    "\", because the set of datacenters can change; pass it with each request, or "
+                    "set it as a client default");
   }
   const Result<int> count = parse_count(name, text);
   if (!count) {
@@ -99,17 +99,18 @@ Status validate(const BucketProperties& properties, std::size_t member_count) {
                                                  "; use 1 to " + std::to_string(kReplicasMax));
   }
   if (static_cast<std::size_t>(properties.n) > member_count) {
-    return fail(ErrorCode::invalid_argument,
-                "N=" + std::to_string(properties.n) + " needs as many nodes, but the cluster has " +
-                    std::to_string(member_count) + "; add nodes or lower n");
+    return fail(ErrorCode::invalid_argument, "N=" + std::to_string(properties.n) +
+                                                 " requires that many nodes, but the cluster has " +
+                                                 std::to_string(member_count) +
+                                                 "; add nodes or lower n");
   }
   if (properties.r.is_default() || properties.w.is_default()) {
     return fail(ErrorCode::invalid_argument,
-                "r and w of a bucket cannot be \"default\", because they are it; use 1 to " +
+                "a bucket's r and w define the default, so they cannot be \"default\"; use 1 to " +
                     std::to_string(properties.n) + ", \"quorum\" or \"all\"");
   }
   if (properties.r.is_by_datacenter() || properties.w.is_by_datacenter()) {
-    return fail(ErrorCode::invalid_argument, "r and w of a bucket do not depend on datacenters");
+    return fail(ErrorCode::invalid_argument, "a bucket's r and w cannot be per-datacenter quorums");
   }
   const Result<int> r = properties.r.resolve(properties.n);
   if (!r) return fail(r.error().code, "r: " + r.error().message);
@@ -130,7 +131,7 @@ PropertyList to_property_list(const BucketProperties& properties) {
 Status validate_bucket_name(BytesView name) {
   if (name.empty() || name.size() > kBucketNameBytesMax) {
     return fail(ErrorCode::invalid_argument,
-                "a bucket's name has 1 to " + std::to_string(kBucketNameBytesMax) +
+                "a bucket name must have 1 to " + std::to_string(kBucketNameBytesMax) +
                     " bytes; this one has " + std::to_string(name.size()));
   }
   return {};

@@ -10,8 +10,8 @@ namespace dynakv {
 Result<int> QuorumSize::misfit(int n) const {
   DYNAKV_CHECK(!is_default());
   return fail(ErrorCode::invalid_argument,
-              "a quorum of " + text() + " does not fit N=" + std::to_string(n) + "; use 1 to " +
-                  std::to_string(n) + ", \"quorum\" or \"all\"");
+              "a quorum of " + text() + " is out of range for N=" + std::to_string(n) +
+                  "; use 1 to " + std::to_string(n) + ", \"quorum\" or \"all\"");
 }
 
 std::string QuorumSize::text() const {

@@ -27,13 +27,13 @@ Status validate_grant(const Bytes& user, const Grant& grant) {
   };
   const BytesView pattern = grant.buckets;
   if (pattern.empty() || pattern.size() > kBucketNameBytesMax) {
-    return refuse("name a bucket, or the beginning of several with * behind");
+    return refuse("give a bucket name, or a prefix followed by *");
   }
   if (pattern.substr(0, pattern.size() - 1).find(kAnyEnd) != BytesView::npos) {
-    return refuse("* can only stand at the end of a name");
+    return refuse("* is only allowed at the end of a bucket name");
   }
   if (grant.right == Right::admin && pattern != kAllBuckets) {
-    return refuse("an admin is one of all buckets; leave out which");
+    return refuse("admin applies to all buckets; omit the bucket list");
   }
   return {};
 }
@@ -69,30 +69,31 @@ bool may(const Users& users, const Bytes& user, Right right, BytesView bucket) {
 
 Status validate(const Users& users) {
   if (users.size() > kUserCountMax) {
-    return fail(ErrorCode::invalid_argument, "a cluster has room for 1,024 users");
+    return fail(ErrorCode::invalid_argument, "a cluster can have at most 1,024 users");
   }
   bool has_admin = users.empty();
   for (const auto& [name, user] : users) {
     const std::vector<Grant>& grants = user.grants;
     if (name.empty() || name.size() > kBucketNameBytesMax) {
-      return fail(ErrorCode::invalid_argument, "a user's name has 1 to 255 bytes");
+      return fail(ErrorCode::invalid_argument, "a user name must have 1 to 255 bytes");
     }
     if (grants.empty() || grants.size() > kGrantCountMax) {
-      return fail(ErrorCode::invalid_argument, "user " + printable(name) + " has " +
-                                                   std::to_string(grants.size()) +
-                                                   " grants; use 1 to 64, or a * for many buckets");
+      return fail(ErrorCode::invalid_argument,
+                  "user " + printable(name) + " has " + std::to_string(grants.size()) +
+                      " grants; use 1 to 64, or a trailing * to match many buckets");
     }
     for (const Grant& grant : grants) {
       if (const Status valid = validate_grant(name, grant); !valid) return valid;
       has_admin = has_admin || grant.right == Right::admin;
     }
     if (!user.password_digest.empty() && user.password_digest.size() != kPasswordDigestBytes) {
-      return fail(ErrorCode::invalid_argument, "of a password only its SHA-256 digest is kept");
+      return fail(ErrorCode::invalid_argument, "a password must be given as its SHA-256 digest");
     }
   }
   if (has_admin) return {};
-  return fail(ErrorCode::invalid_argument,
-              "no user would be an admin, and nobody could change that again; make one first");
+  return fail(
+      ErrorCode::invalid_argument,
+      "the change would leave no admin, and could not be undone; grant admin to a user first");
 }
 
 bool has_passwords(const Users& users) {

@@ -41,12 +41,13 @@ Status check_overlap(const Bytes& bucket, const BucketProperties& now,
                               "; set r and w as well, for example to \"quorum\"");
   }
   if (before.w + after.r <= before.n) {
-    return refuse(bucket, "reads with r=" + std::to_string(after.r) + " could miss what " +
-                              std::to_string(before.w) + " of " + std::to_string(before.n) +
-                              " nodes have acknowledged; lower n in smaller steps");
+    return refuse(bucket, "reads with r=" + std::to_string(after.r) +
+                              " could miss writes acknowledged by " + std::to_string(before.w) +
+                              " of " + std::to_string(before.n) +
+                              " nodes; lower n in smaller steps");
   }
   if (now.read_repair == ReadRepair::blocking && after.r < before.r) {
-    return refuse(bucket, "reads could go back in time with r=" + std::to_string(after.r) +
+    return refuse(bucket, "reads would no longer be monotonic with r=" + std::to_string(after.r) +
                               "; keep r at " + std::to_string(before.r) +
                               ", or set read_repair to \"background\" first");
   }
@@ -65,8 +66,8 @@ Status check_majorities(const Bytes& bucket, const std::vector<Member>& members,
   const bool overlap = is_even ? part / 2 + 1 + after / count / 2 + 1 > part : after + 1 >= before;
   if (overlap) return {};
   return refuse(bucket, "a majority of " + std::to_string(after) +
-                            " copies could miss what a majority of " + std::to_string(before) +
-                            " has acknowledged; lower n in smaller steps");
+                            " replicas could miss writes acknowledged by a majority of " +
+                            std::to_string(before) + "; lower n in smaller steps");
 }
 
 /// The owners until now, and behind them as many more as there are to be.
@@ -118,14 +119,15 @@ Layout begin(const Layout& parent, const Bytes& bucket, const BucketProperties& 
 Status check_wish(const Layout& parent, const Bytes& bucket, const BucketProperties& wanted) {
   const BucketProperties& now = parent.properties_of(bucket);
   if (parent.move.stage != MoveStage::settled) {
-    return refuse(bucket, "n cannot change while slots are on the move; wait until that has ended");
+    return refuse(bucket, "n cannot change while slots are moving; wait for the move to finish");
   }
   if (const Status valid = validate_listed_name(bucket); !valid) return valid;
   if (const Status valid = validate(wanted, parent.members.size()); !valid) {
     return refuse(bucket, valid.error().message);
   }
   if (wanted.kind != now.kind) {
-    return refuse(bucket, "conflict cannot change any more; copy its data into a new bucket");
+    return refuse(bucket,
+                  "the conflict policy can no longer be changed; copy the data into a new bucket");
   }
   if (const Status safe = check_overlap(bucket, now, wanted); !safe) return safe;
   return check_majorities(bucket, parent.members, now.n, wanted.n);
@@ -157,7 +159,8 @@ Result<Layout> with_copies(const Layout& parent, const Bytes& bucket,
 }
 
 Status check_copies(const Layout& parent, const Layout& next, const Ring* ring) {
-  if (next.move.buckets.size() != 1) return fail(ErrorCode::invalid_argument, "one n at a time");
+  if (next.move.buckets.size() != 1)
+    return fail(ErrorCode::invalid_argument, "n can change for only one bucket at a time");
   const auto& [bucket, properties] = *next.move.buckets.begin();
   if (const Status valid = check_wish(parent, bucket, properties); !valid) return valid;
   Layout allowed = begin(parent, bucket, properties);
@@ -169,7 +172,8 @@ Status check_copies(const Layout& parent, const Layout& next, const Ring* ring) 
                         next.buckets.size() <= kBucketCountMax + 1 &&
                         next.assignment.copies == static_cast<std::size_t>(next.copies_max()) &&
                         first_owners(next.assignment, before.copies) == before;
-  return is_sound ? Status{} : refuse(bucket, "this is no change of its n alone");
+  return is_sound ? Status{}
+                  : refuse(bucket, "a change of n cannot be combined with other changes");
 }
 
 }  // namespace dynakv

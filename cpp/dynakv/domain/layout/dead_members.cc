@@ -239,8 +239,8 @@ Result<Layout> without_dead(const Layout& parent, const std::vector<NodeId>& dea
           heir = heirs.pick(slot, datacenter_of(parent.find(owner)->zone), taken);
           if (heir.is_nil()) {
             return fail(ErrorCode::invalid_argument,
-                        "too few nodes are left to take the places of the dead; let a new node "
-                        "join in their place");
+                        "too few nodes remain to take over the slots of the dead members; join a "
+                        "new node to replace them");
           }
           taken.push_back(heir);
           heirs.note(heir);
@@ -253,7 +253,7 @@ Result<Layout> without_dead(const Layout& parent, const std::vector<NodeId>& dea
   }
   if (const Member* idle = idle_newcomer(parent, next)) {
     return fail(ErrorCode::invalid_argument,
-                "nothing is left for '" + idle->name + "' in the place of the dead");
+                "the dead members leave no slots for '" + idle->name + "' to take over");
   }
   return next;
 }
@@ -280,7 +280,7 @@ Status check_without_dead(const Layout& parent, const Layout& next, const Ring* 
   const std::vector<NodeId> dead = missing_members(parent, next);
   if (parent.move.stage != MoveStage::settled && next.move.stage == MoveStage::settled) {
     if (has_majority_without(parent, dead) || next.move.begun_from != parent.version) {
-      return refuse("the move must end before dead members are removed");
+      return refuse("the move must finish before dead members are removed");
     }
     const Layout ended = without_move(parent);
     return check_without_dead(ended, rebased(next, ended));
@@ -301,12 +301,13 @@ Status check_without_dead(const Layout& parent, const Layout& next, const Ring* 
   if (dead.empty() || digest_of(allowed) != digest_of(next) || next.assignment.owners.empty() ||
       next.assignment.copies != before.copies ||
       next.move.others.copies != parent.move.others.copies) {
-    return refuse("members come and go by moves only, or in the place of dead ones");
+    return refuse(
+        "members can be added or removed only by a slot move, or to replace dead members");
   }
   for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
     if (!is_heir_free(groups_of(before, parent, slot), groups_of(next.assignment, next, slot),
                       dead)) {
-      return refuse("only the places of dead members can go to others at once");
+      return refuse("only the slots of dead members can be reassigned without a move");
     }
   }
   return {};

@@ -244,7 +244,7 @@ Bytes encode(const Layout& layout, bool with_addresses) {
 Status validate_member(const Member& member) {
   if (member.name.empty() || member.name.size() > kNameBytesMax) {
     return fail(ErrorCode::invalid_argument,
-                "a node's name has " + std::to_string(member.name.size()) + " bytes; use 1 to 255");
+                "a node name has " + std::to_string(member.name.size()) + " bytes; use 1 to 255");
   }
   if (member.capacity_percent == 0 || member.capacity_percent > kCapacityPercentMax) {
     return fail(ErrorCode::invalid_argument,
@@ -293,7 +293,7 @@ Result<Layout> unplanned_layout(std::vector<Member> members, BucketProperties de
                                 BucketMap buckets) {
   if (members.empty() || members.size() > kMemberCountMax) {
     return fail(ErrorCode::invalid_argument,
-                "a cluster of " + std::to_string(members.size()) + " members; use 1 to 4096");
+                "the cluster has " + std::to_string(members.size()) + " members; use 1 to 4096");
   }
   std::sort(members.begin(), members.end(),
             [](const Member& a, const Member& b) { return a.id < b.id; });
@@ -304,8 +304,8 @@ Result<Layout> unplanned_layout(std::vector<Member> members, BucketProperties de
     if (const Status valid = validate_member(member); !valid) return fail(valid.error());
     if (layout.find_by_name(member.name) != &member ||
         (i > 0 && layout.members[i - 1].id == member.id)) {
-      return fail(ErrorCode::invalid_argument, "two members have the name or the id of '" +
-                                                   member.name + "'; give each its own");
+      return fail(ErrorCode::invalid_argument, "two members share the name or ID of '" +
+                                                   member.name + "'; names and IDs must be unique");
     }
   }
   if (const Status valid = validate(defaults, layout.members.size()); !valid) {

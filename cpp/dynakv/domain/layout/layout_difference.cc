@@ -39,9 +39,9 @@ std::string difference(const Layout& kept, const Layout& asked) {
   for (const auto& [name, properties] : kept.buckets) {
     const auto found = asked.buckets.find(name);
     if (found == asked.buckets.end()) {
-      lines.push_back("it has a " + title_of_bucket(name) + " of its own");
+      lines.push_back("it has separate properties for " + title_of_bucket(name));
     } else {
-      const std::string where = name == kOtherBuckets ? "" : "of " + title_of_bucket(name) + ", ";
+      const std::string where = name == kOtherBuckets ? "" : "for " + title_of_bucket(name) + ", ";
       compare(where, properties, found->second, lines);
     }
   }

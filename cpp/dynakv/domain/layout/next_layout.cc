@@ -28,16 +28,15 @@ Status check_overlap(const BucketProperties& before, const BucketProperties& aft
   const int r = resolved(after.r, after);
   if (w_before + r_before <= n) return {};
   if (w_before + r <= n) {
-    return refuse("reads with r=" + std::to_string(r) + " could miss what " +
-                  std::to_string(w_before) + " nodes have acknowledged; raise w to " +
-                  std::to_string(n - r + 1) +
-                  " first, let the owners compare what they hold (dynakv repair --wait), and lower "
-                  "r then");
+    return refuse("reads with r=" + std::to_string(r) + " could miss writes acknowledged by " +
+                  std::to_string(w_before) + " nodes; raise w to " + std::to_string(n - r + 1) +
+                  " first, run a repair (dynakv repair --wait), and then lower r");
   }
   if (w + r_before <= n) {
     return refuse("nodes that still read with r=" + std::to_string(r_before) +
                   " could miss writes with w=" + std::to_string(w) + "; raise r to " +
-                  std::to_string(n - w + 1) + " first, and lower w when every node knows of that");
+                  std::to_string(n - w + 1) +
+                  " first, and lower w after that change has reached every node");
   }
   return {};
 }
@@ -50,23 +49,23 @@ Status check_bucket(const Layout& parent, const Bytes& bucket, const BucketPrope
   const BucketProperties& before = parent.properties_of(bucket);
   const bool is_alike = before.n == after.n && before.kind == after.kind;
   if (parent.is_resizing(bucket)) {
-    return refuse("its n is about to change; wait until that has ended");
+    return refuse("a change of n is in progress; wait for it to finish");
   }
   const bool has_same_quorums = before.r == after.r && before.w == after.w;
   if (parent.move.stage != MoveStage::settled && parent.buckets.contains(bucket) &&
       !has_same_quorums) {
     // Who lets go the owners before counts how many of them could still answer a read.
-    return refuse("r and w cannot change while slots are on the move; wait until that has ended");
+    return refuse("r and w cannot change while slots are moving; wait for the move to finish");
   }
   if (!is_alike && parent.buckets.contains(bucket)) {
-    return refuse("conflict cannot change any more; copy its data into a new bucket");
+    return refuse("the conflict policy can no longer be changed; copy the data into a new bucket");
   }
   if (const Status valid = validate(after, parent.members.size()); !valid) {
     return refuse(valid.error().message);
   }
   if (after.n > parent.copies_max()) {
     return refuse("slots have " + std::to_string(parent.copies_max()) +
-                  " owners; more of them must copy first");
+                  " owners; a larger n requires copying the data to more owners first");
   }
   return is_alike ? check_overlap(before, after, refuse) : Status{};
 }
@@ -148,7 +147,7 @@ Result<Layout> with_user(const Layout& parent, const Bytes& user, std::vector<Gr
 Result<Layout> with_password(const Layout& parent, const Bytes& user, Bytes digest) {
   if (!parent.users.contains(user)) {
     return fail(ErrorCode::invalid_argument,
-                "there is no user " + printable(user) + "; `dynakv user grant` makes one");
+                "there is no user " + printable(user) + "; create it with `dynakv user grant`");
   }
   Layout next = successor_of(parent);
   next.users[user].password_digest = std::move(digest);
@@ -168,10 +167,12 @@ Status check_next(const Layout& parent, const Layout& next, const Ring* ring) {
   const auto refuse = [](const char* reason) { return fail(ErrorCode::invalid_argument, reason); };
   const bool follows = next.cluster == parent.cluster && next.parent == digest_of(parent) &&
                        to_number(next.version) == to_number(parent.version) + 1;
-  if (!follows) return refuse("the layout does not follow the cluster's present one");
+  if (!follows)
+    return refuse("the proposed layout is not the successor of the cluster's current layout");
   if (const Status valid = validate(next.users); !valid) return valid;
   if (!has_same_places(parent, next)) {
-    if (next.users != parent.users) return refuse("users and owners change one after the other");
+    if (next.users != parent.users)
+      return refuse("users and slot owners cannot change in the same layout version");
     return check_move(parent, next, ring);
   }
   const auto is_same_node = [](const Member& before, const Member& after) {
@@ -179,14 +180,14 @@ Status check_next(const Layout& parent, const Layout& next, const Ring* ring) {
   };
   if (!std::equal(parent.members.begin(), parent.members.end(), next.members.begin(),
                   next.members.end(), is_same_node)) {
-    return refuse("a member keeps its name, and does not go back to an earlier life");
+    return refuse("a member's name cannot change, and its generation cannot decrease");
   }
   if (next.buckets.size() > kBucketCountMax + 1) {
-    return refuse("a cluster has room for 1,024 buckets with properties of their own");
+    return refuse("a cluster can have at most 1,024 buckets with their own properties");
   }
   const auto is_kept = [&](const auto& bucket) { return next.buckets.contains(bucket.first); };
   if (!std::all_of(parent.buckets.begin(), parent.buckets.end(), is_kept)) {
-    return refuse("a bucket cannot lose its properties");
+    return refuse("a bucket's properties cannot be removed");
   }
   for (const auto& [bucket, properties] : next.buckets) {
     const bool is_new = !parent.buckets.contains(bucket);

@@ -127,7 +127,7 @@ std::optional<Layout> step_without_lost(const Layout& layout,
 Result<Layout> with_move(const Layout& parent, const Layout& planned, const Ring* ring) {
   if (parent.move.stage != MoveStage::settled) {
     return fail(ErrorCode::invalid_argument,
-                "slots are on the move already; wait until that has ended, or give it up");
+                "a slot move is already in progress; wait for it to finish, or abort it");
   }
   Layout next = successor_of(parent);
   const std::vector<bool> owns = owners_in(planned.assignment);
@@ -139,7 +139,8 @@ Result<Layout> with_move(const Layout& parent, const Layout& planned, const Ring
     const Member* namesake = parent.find_by_name(member.name);
     if (namesake != nullptr && namesake->id != member.id) {
       return fail(ErrorCode::invalid_argument,
-                  "there is a member '" + member.name + "' already; a newcomer needs another name");
+                  "a member named '" + member.name +
+                      "' already exists; give the joining node another name");
     }
     if (is_known) {
       at->zone = member.zone;
@@ -148,7 +149,7 @@ Result<Layout> with_move(const Layout& parent, const Layout& planned, const Ring
       next.members.insert(at, member);
     } else {
       return fail(ErrorCode::invalid_argument,
-                  "'" + member.name + "' would own nothing; give it more capacity");
+                  "'" + member.name + "' would own no slots; increase its capacity");
     }
   }
   next.assignment = among(next.members, assignment_of(parent, ring));
@@ -212,7 +213,7 @@ Status check_move(const Layout& parent, const Layout& next, const Ring* ring) {
   if (parent.move.stage != MoveStage::settled) {
     return is(with_next_stage(parent))
                ? Status{}
-               : refuse("slots are on the move; other changes must wait until that has ended");
+               : refuse("slots are moving; other changes must wait for the move to finish");
   }
   if (!next.move.buckets.empty()) return check_copies(parent, next, ring);
   if (next.move.stage == MoveStage::moving) {
@@ -220,9 +221,11 @@ Status check_move(const Layout& parent, const Layout& next, const Ring* ring) {
     planned.assignment = next.move.others;
     const auto begun = with_move(parent, planned, ring);
     if (!begun) return fail(begun.error());
-    return is(*begun) ? Status{} : refuse("the layout does not begin a move from the present one");
+    return is(*begun)
+               ? Status{}
+               : refuse("the proposed layout does not start a valid move from the current layout");
   }
-  return refuse("members come and go by moves only");
+  return refuse("members can be added or removed only by a slot move");
 }
 
 Bytes encode_next(const Layout& parent, const Layout& next) {
@@ -261,7 +264,7 @@ Bytes encode_next(const Layout& parent, const Layout& next) {
 Result<Layout> decode_next(const Layout& parent, BytesView bytes) {
   ByteReader in(bytes);
   const auto form = static_cast<Form>(in.fixed<std::uint8_t>());
-  if (!in.ok()) return fail(ErrorCode::corruption, "the layout's successor is empty");
+  if (!in.ok()) return fail(ErrorCode::corruption, "the encoded successor layout is empty");
   if (form == Form::whole) return decode_layout(bytes.substr(1));
   if (form == Form::same_places) {
     auto next = decode_layout(bytes.substr(1));
@@ -284,7 +287,7 @@ Result<Layout> decode_next(const Layout& parent, BytesView bytes) {
   if (in.finished() && form == Form::next_stage && parent.move.stage != MoveStage::settled) {
     return with_next_stage(parent);
   }
-  return fail(ErrorCode::corruption, "the encoded successor of the layout is malformed");
+  return fail(ErrorCode::corruption, "the encoded successor layout is malformed");
 }
 
 std::optional<Layout> due_step(const Layout& layout,

@@ -263,7 +263,7 @@ Result<MemberState> decode_member_state(BytesView bytes) {
     state.capacity_percent = in.fixed<std::uint32_t>();
   }
   if (in.finished()) return state;
-  return fail(ErrorCode::corruption, "the record of a member is malformed");
+  return fail(ErrorCode::corruption, "a member record is malformed");
 }
 
 }  // namespace dynakv

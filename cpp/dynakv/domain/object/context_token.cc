@@ -36,19 +36,19 @@ Bytes encode_token(const ContextToken& token) {
 
 Result<ContextToken> decode_token(BytesView bytes) {
   if (bytes.empty() || static_cast<std::uint8_t>(bytes.front()) != kTokenMagic) {
-    return refused_token("these bytes are no context token");
+    return refused_token("the bytes are not a context token");
   }
-  if (bytes.size() < kTokenBytesMin) return refused_token("the context token is cut short");
+  if (bytes.size() < kTokenBytesMin) return refused_token("the context token is truncated");
   const BytesView body = bytes.substr(0, bytes.size() - kCrcBytes);
   ByteReader end(bytes.substr(body.size()));
   if (end.fixed<std::uint32_t>() != crc32c(body)) {
-    return refused_token("the context token is damaged or cut short");
+    return refused_token("the context token is corrupt or truncated");
   }
   ByteReader in(body.substr(1));
   const auto version = in.fixed<std::uint8_t>();
   if (version > kVersion) return refused_token("the context token is from a newer release");
   if (version < kVersionOldest) {
-    return refused_token("the context token is of another version");
+    return refused_token("the context token has an unsupported version");
   }
   ContextToken token;
   token.scope = in.fixed<std::uint64_t>();
@@ -60,13 +60,13 @@ Result<ContextToken> decode_token(BytesView bytes) {
 Status check_scope(std::uint64_t of_context, std::uint64_t of_key) {
   if (of_context == of_key) return {};
   return fail(ErrorCode::context_mismatch,
-              "the context was read from another key or bucket; read this key and use its own");
+              "the context was read from another key or bucket; read this key and use its context");
 }
 
 Status check_same_key(const ContextToken& a, const ContextToken& b) {
   if (a.scope == b.scope) return {};
   return fail(ErrorCode::context_mismatch,
-              "the contexts are of different keys and cannot be compared or united");
+              "the contexts belong to different keys and cannot be compared or merged");
 }
 
 }  // namespace dynakv

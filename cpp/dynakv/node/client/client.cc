@@ -20,12 +20,13 @@ constexpr Duration kSettleTimeMax = milliseconds(500);
 constexpr Duration kWaitSlice = milliseconds(20);
 
 Error no_nodes(const std::vector<std::string>& contact_points, const ClientBoard& board) {
-  std::string text = "no contact point gave a layout:";
+  std::string text = "no contact point returned a layout:";
   for (const std::string& address : contact_points) {
     const auto found = board.contact_errors.find(address);
-    text += "\n  " + address + ": " +
-            (found == board.contact_errors.end() ? "no answer, or the node is in no cluster yet"
-                                                 : found->second);
+    text +=
+        "\n  " + address + ": " +
+        (found == board.contact_errors.end() ? "no answer, or the node has not joined a cluster yet"
+                                             : found->second);
   }
   return {ErrorCode::no_nodes_available, std::move(text)};
 }
@@ -69,7 +70,8 @@ Result<std::unique_ptr<Client>> Client::connect(std::vector<std::string> contact
   const bool has_login = !credentials.login.user.empty();
   if (credentials.tls.empty() && has_login) {
     return fail(ErrorCode::invalid_argument,
-                "a password is only sent through TLS: name a directory with the cluster's ca.crt");
+                "passwords are only sent over TLS; set tls to a directory that contains the "
+                "cluster's ca.crt");
   }
   if (!credentials.tls.empty()) {
     // Who renews a client's certificate badly hears of it when the client connects anew.
@@ -92,7 +94,7 @@ Result<std::unique_ptr<Client>> Client::connect(std::vector<std::string> contact
     if (board.layout != nullptr) layout_at = std::min(layout_at, now);
     const bool late = now - start >= connect_timeout;
     if (connected || (board.layout != nullptr && (late || now - layout_at >= kSettleTimeMax))) {
-      if (board.ended) return fail(ErrorCode::internal, "the client's thread has ended");
+      if (board.ended) return fail(ErrorCode::internal, "the client's I/O thread has stopped");
       return std::unique_ptr<Client>(new Client(std::move(parts)));
     }
     if (late) return fail(no_nodes(contact_points, board));

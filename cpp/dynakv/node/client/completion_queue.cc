@@ -29,7 +29,9 @@ CompletionQueue::CompletionQueue() {
     write_end_ = ends[1];
   }
 #endif
-  if (read_end_ < 0) throw std::system_error(errno, std::generic_category(), "a client's wake-up");
+  if (read_end_ < 0)
+    throw std::system_error(errno, std::generic_category(),
+                            "cannot create the client's wake-up descriptor");
 }
 
 CompletionQueue::~CompletionQueue() {

@@ -30,9 +30,9 @@ void Backups::begin(const Origin& client, const BackupRequest& request) {
                           Body(refused(code, std::move(message))));
   };
   if (!is_good_name(request.name)) {
-    return refuse(
-        ErrorCode::invalid_argument,
-        "a backup's name has 1 to 100 letters, digits, and . - _, and begins with no dot");
+    return refuse(ErrorCode::invalid_argument,
+                  "a backup name must have 1 to 100 letters, digits, dots, hyphens or underscores, "
+                  "and must not begin with a dot");
   }
   if (!store_.is_on_disk()) {
     return refuse(ErrorCode::invalid_argument,
@@ -43,7 +43,8 @@ void Backups::begin(const Origin& client, const BackupRequest& request) {
     helper_ = std::make_unique<Helper>("dynakv backup", work, notify_);
   }
   if (helper_->is_busy()) {
-    return refuse(ErrorCode::overloaded, "the node makes another backup now; wait for its end");
+    return refuse(ErrorCode::overloaded,
+                  "another backup is in progress on this node; wait for it to finish");
   }
   client_ = client;
   target_ = directory_ + "/" + request.name;

@@ -40,7 +40,7 @@ Result<std::unique_ptr<StoredCopies>> StoredCopies::open(const std::string& data
   const auto encoded = (*reader)->get(Space::node_state, kLayoutKey);
   if (!encoded) return fail(encoded.error());
   if (!identity->has_value() || !encoded->has_value()) {
-    return fail(ErrorCode::invalid_argument, "the node in " + data_dir + " was in no cluster yet");
+    return fail(ErrorCode::invalid_argument, "the node in " + data_dir + " never joined a cluster");
   }
   Status known = check_record_version(kIdentityKey, **identity, data_dir);
   if (known) known = check_record_version(kLayoutKey, **encoded, data_dir);

@@ -41,7 +41,7 @@ void HttpDoor::handle_bytes(ConnectionId connection, BytesView bytes) {
   if (!visitor->second.asked) return serve(connection);
   if (visitor->second.reader.unread_bytes() <= kHttpRequestBytesMax) return;
   transport_.close(connection);
-  handle_closed(connection, "it does not wait for its page");
+  handle_closed(connection, "too much request data while a response was pending");
 }
 
 void HttpDoor::serve(ConnectionId connection) {
@@ -54,12 +54,12 @@ void HttpDoor::serve(ConnectionId connection) {
     }
     if (!request->has_value()) return;
     if (count == kHttpAtOnceMax) {
-      (void)answer(connection, {}, {429, "wait for the answers\n"});
+      (void)answer(connection, {}, {429, "too many pipelined requests; wait for the responses\n"});
       return;
     }
     const bool is_look = (*request)->method == "GET" || (*request)->method == "HEAD";
     const auto page = is_look ? pages_({connection, **request, transport_.proven_peer(connection)})
-                              : HttpAnswer{405, "only GET and HEAD are answered\n"};
+                              : HttpAnswer{405, "only GET and HEAD are supported\n"};
     if (!page) {
       visitor.asked = std::move(**request);
       deadlines_.set(connection, system_now().steady + kHttpPageMax);

@@ -16,13 +16,13 @@ namespace dynakv {
 namespace {
 
 constexpr char kIndex[] =
-    "/               a page that shows the cluster as it goes\n"
-    "/metrics        for Prometheus\n"
+    "/               live cluster dashboard\n"
+    "/metrics        Prometheus metrics\n"
     "/health/live    200 while the node runs\n"
     "/health/ready   200 when it accepts writes\n"
-    "/status         JSON\n"
-    "/owners/BUCKET/KEY     JSON: the nodes that hold a key\n"
-    "/versions/BUCKET/KEY   JSON: what a read of it finds, and how it went\n";
+    "/status         JSON: node status, peers and counters\n"
+    "/owners/BUCKET/KEY     JSON: the owners of a key\n"
+    "/versions/BUCKET/KEY   JSON: a key's siblings and context, with a trace of the read\n";
 
 /// Undoes the percent signs in a part of a URL; nothing when one of them begins no byte.
 std::optional<Bytes> without_percents(BytesView text) {
@@ -92,11 +92,11 @@ HttpAnswer readiness(const NodeStatus& status) {
   if (is_disk_full(status)) {
     return {503, "not ready: the disk is full; puts are refused until space is freed\n"};
   }
-  if (status.ready && status.recovering) return {200, "ready; some copies are being recovered\n"};
+  if (status.ready && status.recovering) return {200, "ready; some replicas are being recovered\n"};
   if (status.ready) return {200, "ready\n"};
   const bool has_layout = to_number(status.layout) != 0;
-  return {503, has_layout ? "not ready: it is verifying its state with the other members\n"
-                          : "not ready: it belongs to no cluster yet\n"};
+  return {503, has_layout ? "not ready: the node is verifying its state with the other members\n"
+                          : "not ready: the node has not joined a cluster yet\n"};
 }
 
 }  // namespace
@@ -108,8 +108,8 @@ Result<KeyPlace> place_in(const std::string& path) {
   auto bucket = without_percents(place.substr(0, slash));
   auto key = without_percents(place.substr(std::min(slash + 1, place.size())));
   if (!bucket || !key || bucket->empty() || key->empty()) {
-    return fail(ErrorCode::invalid_argument,
-                "ask for " + path.substr(0, first + 1) + "BUCKET/KEY, with %25 for a percent sign");
+    return fail(ErrorCode::invalid_argument, "the path must be " + path.substr(0, first + 1) +
+                                                 "BUCKET/KEY, with %25 for a percent sign");
   }
   return KeyPlace{std::move(*bucket), std::move(*key)};
 }
@@ -152,7 +152,7 @@ HttpAnswer http_page(const std::string& path, const NodeStatus& status,
   if (path == "/health/ready") return readiness(status);
   if (path == "/status") return {200, status_json(status), "application/json"};
   if (path == "/") return {200, kLivePage, "text/html; charset=utf-8"};
-  return {404, std::string("there is no such page; there are:\n") + kIndex};
+  return {404, std::string("page not found; available pages:\n") + kIndex};
 }
 
 }  // namespace dynakv

@@ -46,57 +46,57 @@ td, th { border-top: 1px solid var(--line); padding: .3rem .4rem; text-align: le
 </head>
 <body>
 <h1 id="name">DynaKV</h1>
-<p id="state">Asks the node …</p>
+<p id="state">Loading …</p>
 <main>
 <section>
-<h2>Who owns the data</h2>
-<svg id="ring" viewBox="0 0 120 120" role="img" aria-label="Shares of the members"></svg>
-<p class="dim">Each key belongs to one of 16,384 slots, and each slot to several nodes.</p>
+<h2>Data ownership</h2>
+<svg id="ring" viewBox="0 0 120 120" role="img" aria-label="Share of slots per member"></svg>
+<p class="dim">Each key hashes to one of 16,384 slots, and each slot is stored on several nodes.</p>
 </section>
 <section>
-<h2>Nodes, as this one sees them</h2>
+<h2>Members, as seen from this node</h2>
 <table id="nodes"></table>
 </section>
 <section class="wide">
-<h2>Who has a key</h2>
+<h2>Key lookup</h2>
 <p><label>Bucket <input id="bucket"></label> <label>Key <input id="key"></label>
-<button id="read">Read it</button></p>
+<button id="read">Read</button></p>
 <table id="owners"></table>
 <p class="dim" id="slot"></p>
 <p id="values"></p>
-<svg id="versions" role="img" aria-label="The events of the key, and its values"></svg>
+<svg id="versions" role="img" aria-label="Version history and siblings of the key"></svg>
 <table id="events"></table>
 </section>
 <section class="wide">
-<h2>Requests of clients to this node</h2>
+<h2>Client requests to this node</h2>
 <table id="requests"></table>
-<svg id="past" viewBox="0 0 600 60" role="img" aria-label="Requests a second, the last minute">
+<svg id="past" viewBox="0 0 600 60" role="img" aria-label="Requests per second, last minute">
 </svg>
 <p class="dim" id="scale"></p>
 </section>
 <section class="wide">
-<h2>What it does beside that</h2>
+<h2>Background activity</h2>
 <table id="work"></table>
 </section>
 </main>
 <script>
 'use strict';
 const WORK = [
-  ['hints_pending', 'hints', 'Writes kept here for nodes that are away.'],
-  ['read_repairs', 'repairs by reads', 'Copies that a read found behind, and brought up to date.'],
-  ['anti_entropy_sent', 'repairs by comparison', 'Objects sent because another owner lacked them.'],
-  ['recovered_records', 'recovered', 'Objects fetched again after a loss, or for a new place.'],
-  ['handed_over', 'handed over', 'Copies that other nodes own now, and that are gone from here.'],
-  ['tombstones_reaped', 'tombstones gone', 'Deleted keys of which nothing is left anywhere.'],
-  ['refused', 'refused', 'Requests that were refused before they began.'],
+  ['hints_pending', 'pending hints', 'Writes stored here for nodes that are down.'],
+  ['read_repairs', 'read repairs', 'Stale replicas updated by a read.'],
+  ['anti_entropy_sent', 'anti-entropy repairs', 'Objects sent because another owner lacked them.'],
+  ['recovered_records', 'recovered', 'Objects copied here after data loss or a slot move.'],
+  ['handed_over', 'handed over', 'Objects transferred to their new owners and removed here.'],
+  ['tombstones_reaped', 'tombstones reaped', 'Deleted keys removed from all replicas.'],
+  ['refused', 'refused', 'Requests rejected by admission control.'],
 ];
-const WORDS = { alive: 'is there', suspect: 'is silent', dead: 'is gone', left: 'has left' };
+const WORDS = { alive: 'up', suspect: 'suspect', dead: 'down', left: 'left' };
 /// What the events of a read mean; those that are not here speak for themselves.
 const READING = {
-  received: 'took the request', answered: 'answered with what it has', sent: 'was asked',
-  digest_equal: 'has the same', digest_differs: 'has something else', failed: 'could not answer',
-  silent: 'has not answered yet', skipped: 'was not asked, because it is away',
-  quorum_met: 'had heard enough nodes',
+  received: 'received the request', answered: 'returned its replica', sent: 'was queried',
+  digest_equal: 'digest matches', digest_differs: 'digest differs', failed: 'failed',
+  silent: 'no reply yet', skipped: 'skipped (down)',
+  quorum_met: 'quorum reached',
 };
 const KEPT = 60;
 const $ = (id) => document.getElementById(id);
@@ -151,7 +151,7 @@ function quantile(from, to, verb, share) {
   const all = buckets.length ? buckets[buckets.length - 1][1] : 0;
   if (!all) return '';
   const [seconds] = buckets.find(([, count]) => count >= share * all);
-  if (seconds === Infinity) return 'longer';
+  if (seconds === Infinity) return 'off the scale';
   return `≤ ${number(seconds * 1000, seconds < 0.01 ? 1 : 0)} ms`;
 }
 
@@ -193,7 +193,7 @@ function drawPast() {
     `${600 - (rates.length - 1 - i) * (600 / KEPT)},${58 - 54 * rate / most}`);
   $('past').replaceChildren(shape('polyline', {
     points: points.join(' '), fill: 'none', stroke: 'var(--alive)', 'stroke-width': 2 }));
-  $('scale').textContent = `The last minute; the highest point is ${number(most)} a second.`;
+  $('scale').textContent = `Last minute; peak ${number(most)} requests/s.`;
 }
 
 function show(status, metrics) {
@@ -202,10 +202,10 @@ function show(status, metrics) {
   members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
   document.title = `${status.name} – DynaKV`;
   $('name').textContent = status.name;
-  const ready = status.recovering ? 'is ready, and copies data that it lacks' : 'is ready';
+  const ready = status.recovering ? 'is ready and recovering data' : 'is ready';
   const notReady = status.disk_full ? 'refuses puts: its disk is full' : 'is not ready yet';
   $('state').textContent = `${status.address} ${status.ready ? ready : notReady}; ` +
-    `layout ${status.layout_version}, ${members.length} members`;
+    `layout version ${status.layout_version}, ${members.length} members`;
   drawRing(members);
   states = new Map(members.map((each) =>
     [each.name, [each.is_self ? 'this node' : WORDS[each.state], each.state]]));
@@ -224,10 +224,10 @@ function show(status, metrics) {
     const all = sum(metrics, name);
     return [
       element('th', verb),
-      element('td', `${number((all - sum(first.metrics, name)) / seconds, 1)} a second`, 'number'),
-      element('td', `half ${quantile(first.metrics, metrics, verb, 0.5) || '–'}`, 'number'),
-      element('td', `99 % ${quantile(first.metrics, metrics, verb, 0.99) || '–'}`, 'number'),
-      element('td', `${number(all)} in all`, 'number'),
+      element('td', `${number((all - sum(first.metrics, name)) / seconds, 1)}/s`, 'number'),
+      element('td', `p50 ${quantile(first.metrics, metrics, verb, 0.5) || '–'}`, 'number'),
+      element('td', `p99 ${quantile(first.metrics, metrics, verb, 0.99) || '–'}`, 'number'),
+      element('td', `${number(all)} total`, 'number'),
     ];
   }));
   drawPast();
@@ -280,9 +280,9 @@ async function read() {
   }
   const found = await answer.json();
   const count = found.siblings.filter((each) => !each.deleted).length;
-  const words = ['It has no value.', 'It has one value.'];
+  const words = ['The key has no value.', 'The key has one value.'];
   $('values').textContent = words[count] ??
-    `It has ${count} values: who wrote one had not seen the others. The next reader merges them.`;
+    `The key has ${count} siblings from concurrent writes. The next reader must merge them.`;
   drawVersions(found);
   fill('events', found.request.events.map((each) => [
     element('td', `after ${number(each.after_us / 1000, 2)} ms`, 'number'),
@@ -296,13 +296,13 @@ async function lookUp() {
   const place = [$('bucket').value, $('key').value];
   if (place.includes('')) {
     $('owners').replaceChildren();
-    $('slot').textContent = 'Type its name: this shows where it is kept, whether it exists or not.';
+    $('slot').textContent = 'Enter a key to see its owners. The key does not have to exist.';
     return;
   }
   const found = await (await fetch(`owners/${place.map(encodeURIComponent).join('/')}`)).json();
   fill('owners', found.owners.map((name) =>
     [element('th', name), element('td', ...(states.get(name) ?? ['']))]));
-  $('slot').textContent = `The owners of slot ${number(found.slot)}, in the order of preference.`;
+  $('slot').textContent = `Owners of slot ${number(found.slot)}, in order of preference.`;
 }
 
 async function look() {
@@ -312,7 +312,7 @@ async function look() {
     await lookUp();
     document.body.className = '';
   } catch (error) {
-    $('state').textContent = 'The node does not answer.';
+    $('state').textContent = 'The node is not responding.';
     document.body.className = 'away';
   }
   setTimeout(look, 1000);

@@ -52,7 +52,7 @@ Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, 
                                                              : kWireVersionOldest;
     if (links.lowest_version() < since) {
       return fail(ErrorCode::invalid_argument,
-                  "some nodes run an older release, which knows no " +
+                  "some nodes run an older release that does not support " +
                       std::string(since == kUsersSince ? "users" : "passwords") +
                       "; upgrade them first");
     }

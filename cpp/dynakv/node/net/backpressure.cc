@@ -33,8 +33,9 @@ bool Backpressure::drops(const NodeId& to, const Body& body) {
 std::optional<Body> Backpressure::substitute_for(const Body& dropped) {
   if (is_small_message(dropped)) return std::nullopt;
   auto answer = answer_to_unsent(
-      dropped, {ErrorCode::overloaded,
-                "too many answers wait for the other side to read them; ask for less at once"});
+      dropped,
+      {ErrorCode::overloaded,
+       "too many replies are waiting for the peer to read them; send fewer requests at once"});
   // A dropped request is left to its sender's timeout.
   if (!answer || answer->is_for_sender) return std::nullopt;
   return std::move(answer->body);
@@ -55,8 +56,9 @@ bool Backpressure::has_capacity(StepRunner& runner) {
 void Backpressure::reclaim_memory(StepRunner& runner, Instant now) {
   full_since_ = has_capacity(runner) ? Instant::far_future() : std::min(full_since_, now);
   if (now - full_since_ < kFullTimeout) return;
-  counters_.connections_closed_full += links_.hang_up_largest_clients(
-      options_.protocol.admission.in_flight_bytes_max / 2, "it held memory that others wait for");
+  counters_.connections_closed_full +=
+      links_.hang_up_largest_clients(options_.protocol.admission.in_flight_bytes_max / 2,
+                                     "evicted to free memory for other requests");
   full_since_ = Instant::far_future();
 }
 

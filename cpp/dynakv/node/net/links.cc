@@ -23,10 +23,9 @@ Links::Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& ha
 
 void Links::set_filters(StreamFilters& filters) {
   Bytes refusal;
-  const Error why{
-      ErrorCode::auth,
-      "this node speaks TLS only: connect with tls=DIRECTORY or --tls; `dynakv certs client` "
-      "makes one"};
+  const Error why{ErrorCode::auth,
+                  "this node requires TLS; connect with tls=DIRECTORY or --tls (`dynakv certs "
+                  "client` creates the directory)"};
   (void)encode_message({RequestId{}, Refusal{why, {}}}, refusal, kMessageBytesMax,
                        kWireVersionOldest);
   transport_.set_filters(filters, std::move(refusal));
@@ -50,7 +49,7 @@ void Links::set_targets(const std::vector<Target>& targets) {
     Peer& peer = peers_[id];
     peer.address.clear();
     redials_.cancel(id);
-    if (peer.dialled != ConnectionId{}) hang_up(peer.dialled, "not a member any more");
+    if (peer.dialled != ConnectionId{}) hang_up(peer.dialled, "no longer a member");
     erase_if_idle(id);
   }
 }
@@ -90,7 +89,8 @@ void Links::set_faults(const std::vector<LinkFault>& faults) {
     if (link->ended_unheard && !faults_.hides(link->peer())) ended.push_back(link->connection);
   }
   std::sort(ended.begin(), ended.end());
-  for (const ConnectionId connection : ended) forget(connection, "it had ended");
+  for (const ConnectionId connection : ended)
+    forget(connection, "the connection had already closed");
 }
 
 bool Links::is_up(const NodeId& peer) const {
@@ -107,7 +107,7 @@ bool Links::targets_are_settled() const {
 void Links::run_timers(Instant now) {
   while (const auto connection = handshakes_.take_due(now)) {
     ++counters_.handshakes_timed_out;
-    hang_up(*connection, "no Hello in time");
+    hang_up(*connection, "timed out waiting for Hello");
   }
   while (const auto id = redials_.take_due(now)) {
     const auto found = peers_.find(*id);
@@ -311,7 +311,7 @@ void Links::establish_dialled(Link& link, const Hello& hello) {
 
 void Links::refuse(Link& link, Refusal refusal) {
   const ConnectionId connection = link.connection;
-  const std::string reason = "refused here: " + refusal.error.message;
+  const std::string reason = "refused locally: " + refusal.error.message;
   report_failure(link, transport_.remote_address(connection), printable(reason, 1024));
   Bytes frame;
   bool fits = encode_message({RequestId{}, refusal}, frame, kMessageBytesMax, kWireVersionOldest);

@@ -21,7 +21,7 @@ Status check_node_certificate(const ProvenPeer& certificate, const Bytes& name) 
   return fail(ErrorCode::auth, "the certificate is for " +
                                    (names.empty() ? "no name" : printable(names, 256)) +
                                    ", and not for a node named " + printable(name) + cause +
-                                   "; `dynakv certs node` makes one");
+                                   "; create one with `dynakv certs node`");
 }
 
 Status check_own_certificate(const ProvenPeer& certificate, const Bytes& name) {

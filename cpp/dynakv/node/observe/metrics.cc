@@ -13,98 +13,133 @@ namespace {
 // clang-format off
 constexpr MetricRow kRows[] = {
     // Requests, as coordinator and as replica.
-    {"gets", "dynakv_coordinated_gets_total", "Gets that this node answered."},
-    {"writes", "dynakv_coordinated_writes_total", "Puts and deletes that this node coordinated."},
-    {"scans", "dynakv_scan_pages_total", "Pages of keys that this node put together."},
-    {"forwarded", "dynakv_forwarded_total", "Requests passed on to an owner of their key."},
-    {"refused", "dynakv_refused_total", "Requests refused before they began."},
-    {"replica_gets", "dynakv_replica_gets_total", "Reads for other coordinators."},
-    {"replica_puts", "dynakv_replica_puts_total", "Writes for other coordinators."},
-    {"in_flight", "dynakv_in_flight_requests", "Requests under way."},
-    {"in_flight_bytes", "dynakv_in_flight_bytes", "Memory that requests and answers hold."},
+    {"gets", "dynakv_coordinated_gets_total", "Gets coordinated by this node."},
+    {"writes", "dynakv_coordinated_writes_total", "Puts and deletes coordinated by this node."},
+    {"scans", "dynakv_scan_pages_total", "Scan pages coordinated by this node."},
+    {"forwarded", "dynakv_forwarded_total", "Requests forwarded to an owner of the key."},
+    {"refused", "dynakv_refused_total", "Requests rejected by admission control."},
+    {"replica_gets", "dynakv_replica_gets_total", "Replica reads served for other coordinators."},
+    {"replica_puts", "dynakv_replica_puts_total", "Replica writes applied for other coordinators."},
+    {"in_flight", "dynakv_in_flight_requests", "Requests in flight."},
+    {"in_flight_bytes", "dynakv_in_flight_bytes",
+     "Memory held by in-flight requests and replies, in bytes."},
     // What brings copies together.
-    {"hints_made", "dynakv_hints_made_total", "Hints that this node had others keep."},
-    {"hints_stored", "dynakv_hints_stored_total", "Hints that this node took for others."},
-    {"hints_delivered", "dynakv_hints_delivered_total", "Hints brought to their owners."},
-    {"hints_refused", "dynakv_hints_refused_total", "Hints refused for want of room."},
+    {"hints_made", "dynakv_hints_made_total",
+     "Hints created for writes that this node coordinated."},
+    {"hints_stored", "dynakv_hints_stored_total", "Hints stored on this node for other nodes."},
+    {"hints_delivered", "dynakv_hints_delivered_total", "Hints delivered to their owners."},
+    {"hints_refused", "dynakv_hints_refused_total",
+     "Hints refused because of a size or age limit, or a full disk."},
     {"hints_malformed", "dynakv_hints_malformed_total", "Stored hints that cannot be read."},
-    {"hints_pending", "dynakv_hints_pending", "Hints that wait for their owners."},
-    {"hints_pending_bytes", "dynakv_hints_pending_bytes", "Their size."},
-    {"read_repairs", "dynakv_read_repairs_total", "Owners brought up to date by a read."},
-    {"anti_entropy_comparisons", "dynakv_anti_entropy_comparisons_total", "Merkle trees compared."},
-    {"anti_entropy_sent", "dynakv_anti_entropy_sent_total", "Objects sent after a comparison."},
-    {"anti_entropy_received", "dynakv_anti_entropy_received_total", "Objects received so."},
-    {"recovered_records", "dynakv_recovered_records_total", "Objects copied back after a loss."},
-    {"recoveries", "dynakv_recoveries_total", "Losses that were made good."},
-    {"slots_to_copy", "dynakv_slots_to_copy", "Slots whose copies here do not count yet."},
+    {"hints_pending", "dynakv_hints_pending", "Hints waiting for delivery."},
+    {"hints_pending_bytes", "dynakv_hints_pending_bytes",
+     "Size of the hints waiting for delivery, in bytes."},
+    {"read_repairs", "dynakv_read_repairs_total", "Replicas updated by read repair."},
+    {"anti_entropy_comparisons", "dynakv_anti_entropy_comparisons_total",
+     "Merkle tree comparisons made by anti-entropy."},
+    {"anti_entropy_sent", "dynakv_anti_entropy_sent_total", "Objects sent by anti-entropy."},
+    {"anti_entropy_received", "dynakv_anti_entropy_received_total",
+     "Objects received by anti-entropy."},
+    {"recovered_records", "dynakv_recovered_records_total",
+     "Objects copied from other owners after data loss or a slot move."},
+    {"recoveries", "dynakv_recoveries_total", "Recoveries completed."},
+    {"slots_to_copy", "dynakv_slots_to_copy",
+     "Slots still to be copied to this node; they do not count towards read quorums."},
     // Deletes.
-    {"tombstones", "dynakv_tombstones", "Deleted keys that are not forgotten yet."},
-    {"tombstones_blocked", "dynakv_tombstones_blocked", "Those that wait for a member."},
-    {"tombstones_reaped", "dynakv_tombstones_reaped_total", "Deleted keys that were forgotten."},
-    {"contexts_shortened", "dynakv_contexts_shortened_total", "Contexts that lost old actors."},
+    {"tombstones", "dynakv_tombstones", "Tombstones not yet reaped."},
+    {"tombstones_blocked", "dynakv_tombstones_blocked",
+     "Tombstones whose reaping is blocked by a member."},
+    {"tombstones_reaped", "dynakv_tombstones_reaped_total", "Tombstones reaped."},
+    {"contexts_shortened", "dynakv_contexts_shortened_total",
+     "Contexts from which obsolete actors were removed."},
     // Identity.
-    {"actors_minted", "dynakv_actors_minted_total", "New identities for writes in a slot."},
-    {"actors_retired", "dynakv_actors_retired_total", "Identities given up."},
-    {"rollbacks_found", "dynakv_rollbacks_found_total", "Times this node had forgotten writes."},
-    {"rejoins", "dynakv_rejoins_total", "Takeovers of a lost node of this name."},
+    {"actors_minted", "dynakv_actors_minted_total", "Actors (per-slot writer identities) created."},
+    {"actors_retired", "dynakv_actors_retired_total", "Actors retired."},
+    {"rollbacks_found", "dynakv_rollbacks_found_total",
+     "Rollbacks detected: the node had lost writes that it once held."},
+    {"rejoins", "dynakv_rejoins_total",
+     "Times this node took over the identity of a lost node with the same name."},
     // Members and layouts.
-    {"gossip_rounds", "dynakv_gossip_rounds_total", "Rounds of gossip begun."},
-    {"suspicions", "dynakv_suspicions_total", "Times that a silent member was suspected."},
-    {"names_refused", "dynakv_names_refused_total", "Nodes not taken up in the membership."},
+    {"gossip_rounds", "dynakv_gossip_rounds_total", "Gossip rounds started."},
+    {"suspicions", "dynakv_suspicions_total", "Times an unresponsive member was marked suspect."},
+    {"names_refused", "dynakv_names_refused_total", "Nodes refused entry to the membership table."},
     {"layouts_proposed", "dynakv_layouts_proposed_total", "Layouts proposed by this node."},
-    {"layouts_chosen", "dynakv_layouts_chosen_total", "Those that a majority took."},
-    {"layouts_learned", "dynakv_layouts_learned_total", "Layouts learned from others."},
-    {"layout_conflicts", "dynakv_layout_conflicts_total", "Different layouts of one version."},
-    {"handed_over", "dynakv_handed_over_total", "Objects given to new owners."},
-    {"leftovers", "dynakv_leftovers", "1: copies may be left of slots that moved away."},
-    {"clock_skew_ms", "dynakv_clock_skew_seconds", "Of the member that is furthest off."},
+    {"layouts_chosen", "dynakv_layouts_chosen_total", "Proposed layouts accepted by a majority."},
+    {"layouts_learned", "dynakv_layouts_learned_total", "Layouts learned from other nodes."},
+    {"layout_conflicts", "dynakv_layout_conflicts_total",
+     "Times a peer reported a different layout with the same version."},
+    {"handed_over", "dynakv_handed_over_total", "Objects handed over to new owners."},
+    {"leftovers", "dynakv_leftovers",
+     "1 while data of slots that the node no longer owns may await cleanup."},
+    {"clock_skew_ms", "dynakv_clock_skew_seconds",
+     "Largest wall clock difference to another member, in seconds."},
     {"node.start_time", "dynakv_start_time_seconds", "Unix time at which the node started."},
     // The disk.
     {"node.disk_full", "dynakv_disk_full", "1 while puts are refused for lack of disk space."},
     {"node.disk_low", "dynakv_disk_low", "1 while less than 10 % of the file system is free."},
-    {"node.disk_free_bytes", "dynakv_disk_free_bytes", "Free space for the data directory."},
-    {"node.disk_total_bytes", "dynakv_disk_total_bytes", "Size of its file system."},
-    {"node.store_live_bytes", "dynakv_store_live_bytes", "Data that RocksDB needs, about."},
-    {"node.store_memtable_bytes", "dynakv_store_memtable_bytes", "Writes not in tables yet."},
-    {"node.store_table_reader_bytes", "dynakv_store_table_reader_bytes", "Filters and indexes."},
-    {"node.store_records_estimate", "dynakv_store_records", "Records, about."},
-    {"node.store_compaction_debt_bytes", "dynakv_store_compaction_debt_bytes", "To be rewritten."},
-    {"node.store_background_errors", "dynakv_store_background_errors", "RocksDB writes no more."},
-    {"node.store_block_cache_bytes", "dynakv_store_block_cache_bytes", "Blocks kept in memory."},
-    {"object_bytes", "dynakv_object_bytes", "About what the objects take on the disk."},
-    {"node.steps", "dynakv_steps_total", "Steps of the node's loop."},
-    {"node.batches", "dynakv_batches_total", "Write batches."},
-    {"node.syncs", "dynakv_syncs_total", "Syncs of the log."},
-    {"node.disk_full_retries", "dynakv_disk_full_retries_total", "Looks for room on a full disk."},
+    {"node.disk_free_bytes", "dynakv_disk_free_bytes",
+     "Free space on the file system of the data directory, in bytes."},
+    {"node.disk_total_bytes", "dynakv_disk_total_bytes",
+     "Size of the file system of the data directory, in bytes."},
+    {"node.store_live_bytes", "dynakv_store_live_bytes",
+     "Estimated size of the live data in RocksDB, in bytes."},
+    {"node.store_memtable_bytes", "dynakv_store_memtable_bytes",
+     "Size of the RocksDB memtables, in bytes."},
+    {"node.store_table_reader_bytes", "dynakv_store_table_reader_bytes",
+     "Memory used by SST file filters and indexes, in bytes."},
+    {"node.store_records_estimate", "dynakv_store_records", "Estimated number of records."},
+    {"node.store_compaction_debt_bytes", "dynakv_store_compaction_debt_bytes",
+     "Estimated bytes pending compaction."},
+    {"node.store_background_errors", "dynakv_store_background_errors",
+     "RocksDB background errors; they stop writes."},
+    {"node.store_block_cache_bytes", "dynakv_store_block_cache_bytes",
+     "Memory used by the RocksDB block cache, in bytes."},
+    {"object_bytes", "dynakv_object_bytes", "Estimated size of the objects on disk, in bytes."},
+    {"node.steps", "dynakv_steps_total", "Steps (batches of inputs) processed by the node."},
+    {"node.batches", "dynakv_batches_total", "Write batches applied to the store."},
+    {"node.syncs", "dynakv_syncs_total", "WAL syncs."},
+    {"node.disk_full_retries", "dynakv_disk_full_retries_total",
+     "Write retries while the disk was full."},
     // Connections.
-    {"node.turns", "dynakv_turns_total", "Turns of the event loop."},
+    {"node.turns", "dynakv_turns_total", "Event loop iterations."},
     {"node.connections", "dynakv_connections", "Open connections."},
     {"node.connections_accepted", "dynakv_connections_accepted_total", "Connections accepted."},
-    {"node.connections_refused_full", "dynakv_connections_refused_total", "Closed: too many."},
-    {"node.connections_closed_stalled", "dynakv_connections_stalled_total", "Closed: nobody read."},
-    {"node.requests_denied", "dynakv_requests_denied_total", "Asked for by users who may not."},
-    {"node.connections_closed_full", "dynakv_connections_evicted_total", "Closed: memory is full."},
+    {"node.connections_refused_full", "dynakv_connections_refused_total",
+     "Connections refused at the connection limit."},
+    {"node.connections_closed_stalled", "dynakv_connections_stalled_total",
+     "Connections closed because the peer stopped reading."},
+    {"node.requests_denied", "dynakv_requests_denied_total",
+     "Requests denied because the user lacks permission."},
+    {"node.connections_closed_full", "dynakv_connections_evicted_total",
+     "Connections closed to free memory."},
     {"node.certificate_expiry", "dynakv_certificate_expiry_seconds",
      "Unix time of the earliest expiry in the node's certificate chain; 0 without TLS."},
     {"node.handshakes_failed", "dynakv_handshakes_failed_total",
      "Handshakes that failed in TLS or were refused by either side; the log names the cause."},
     {"node.resource_shortages", "dynakv_resource_shortages_total",
      "Connections not accepted or opened: no file descriptors, or too many connections."},
-    {"node.dials", "dynakv_dials_total", "Connections begun."},
-    {"node.handshakes_refused", "dynakv_handshakes_refused_total", "Strangers not let in."},
-    {"node.handshakes_timed_out", "dynakv_handshakes_timed_out_total", "Silent strangers."},
-    {"node.protocol_errors", "dynakv_protocol_errors_total", "Connections that sent nonsense."},
+    {"node.dials", "dynakv_dials_total", "Outgoing connection attempts."},
+    {"node.handshakes_refused", "dynakv_handshakes_refused_total",
+     "Handshakes refused by this node."},
+    {"node.handshakes_timed_out", "dynakv_handshakes_timed_out_total",
+     "Handshakes that timed out."},
+    {"node.protocol_errors", "dynakv_protocol_errors_total",
+     "Connections closed because of a protocol error."},
     {"node.messages_received", "dynakv_messages_received_total", "Messages received."},
     {"node.reads", "dynakv_socket_reads_total", "Reads from sockets."},
     {"node.writes", "dynakv_socket_writes_total", "Writes to sockets."},
     {"node.bytes_read", "dynakv_received_bytes_total", "Bytes received."},
     {"node.bytes_written", "dynakv_sent_bytes_total", "Bytes sent."},
-    {"node.reads_held", "dynakv_reads_held_total", "Clients left unread until they read."},
-    {"node.reading_pauses", "dynakv_reading_pauses_total", "Turns that waited for syncs."},
-    {"node.requests_skipped", "dynakv_requests_skipped_total", "Dropped unread: no memory."},
+    {"node.reads_held", "dynakv_reads_held_total",
+     "Times reading from a client was paused until it read its replies."},
+    {"node.reading_pauses", "dynakv_reading_pauses_total",
+     "Event loop iterations in which input was paused to wait for WAL syncs."},
+    {"node.requests_skipped", "dynakv_requests_skipped_total",
+     "Requests dropped unread at the memory limit."},
     {"node.sends_dropped", "dynakv_sends_dropped_total", "Messages that could not be sent."},
-    {"node.frames_too_large", "dynakv_frames_too_large_total", "Messages larger than allowed."},
-    {"node.faults_lost", "dynakv_faults_lost_total", "Messages lost to faults made on purpose."},
+    {"node.frames_too_large", "dynakv_frames_too_large_total",
+     "Messages that exceeded the size limit."},
+    {"node.faults_lost", "dynakv_faults_lost_total", "Messages dropped by fault injection."},
 };
 // clang-format on
 
@@ -122,14 +157,14 @@ std::string number(double value) {
 
 void add_requests(std::string& text, const RequestMeter& requests) {
   const std::string total = "dynakv_requests_total";
-  describe(text, total, "counter", "Requests of clients, by what became of them.");
+  describe(text, total, "counter", "Client requests, by operation and outcome.");
   for (const auto& [which, count] : requests.outcomes()) {
     const auto& [verb, outcome] = which;
     text += total + "{verb=\"" + verb + "\",outcome=\"" + outcome + "\"} " + std::to_string(count) +
             "\n";
   }
   const std::string name = "dynakv_request_duration_seconds";
-  describe(text, name, "histogram", "How long requests of clients took at this node.");
+  describe(text, name, "histogram", "Latency of client requests at this node, in seconds.");
   for (const auto& [verb, histogram] : requests.durations()) {
     const std::string label = "verb=\"" + verb + "\"";
     std::uint64_t so_far = 0;
@@ -162,9 +197,11 @@ std::string metrics_text(const NodeStatus& status, const RequestMeter& requests)
     describe(text, name, "gauge", help);
     text += std::string(name) + " " + std::to_string(value) + "\n";
   };
-  gauge("dynakv_ready", "1: the node accepts writes.", accepts_writes(status) ? 1 : 0);
-  gauge("dynakv_recovering", "1: some of its copies do not count yet.", status.recovering ? 1 : 0);
-  gauge("dynakv_layout_version", "Of the layout that it has.", to_number(status.layout));
+  gauge("dynakv_ready", "1 while the node accepts writes.", accepts_writes(status) ? 1 : 0);
+  gauge("dynakv_recovering",
+        "1 while some replicas are being recovered and do not count towards read quorums.",
+        status.recovering ? 1 : 0);
+  gauge("dynakv_layout_version", "Version of the node's current layout.", to_number(status.layout));
   std::map<PeerState, std::uint64_t> members;
   std::uint64_t connected = 0;
   for (const PeerStatus& peer : status.peers) {
@@ -172,8 +209,8 @@ std::string metrics_text(const NodeStatus& status, const RequestMeter& requests)
     ++members[peer.state];
     connected += peer.connected ? 1 : 0;
   }
-  gauge("dynakv_members_connected", "Other members with a connection.", connected);
-  describe(text, "dynakv_members", "gauge", "Other members, by what this node thinks of them.");
+  gauge("dynakv_members_connected", "Other members connected to this node.", connected);
+  describe(text, "dynakv_members", "gauge", "Other members, by state as seen from this node.");
   for (const PeerState state : kPeerStates) {
     text += std::string("dynakv_members{state=\"") + name_of(state) + "\"} " +
             std::to_string(members[state]) + "\n";

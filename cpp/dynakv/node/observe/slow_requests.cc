@@ -18,16 +18,17 @@ std::string in_ms(double milliseconds) {
 std::string describe_slow(const EndedRequest& request, const ExplainRecord& record,
                           const Layout* layout) {
   const bool is_part = !request.coordinator.is_nil();
-  std::string line =
-      std::string(is_part ? "slow part of a " : "slow ") + request.verb + " in bucket " +
-      printable(request.bucket) + ", slot " + std::to_string(to_number(request.slot)) + ": " +
-      in_ms(static_cast<double>(request.took.nanoseconds) / 1e6) + ", " + request.outcome;
+  std::string line = std::string(is_part ? "slow replica request for a " : "slow ") + request.verb +
+                     " in bucket " + printable(request.bucket) + ", slot " +
+                     std::to_string(to_number(request.slot)) + ": " +
+                     in_ms(static_cast<double>(request.took.nanoseconds) / 1e6) + ", " +
+                     request.outcome;
   const auto number_of = [](RequestId id) { return std::to_string(to_number(id)); };
   if (is_part) {
     return line + "; request " + number_of(request.number) + " of " +
            name_in(layout, request.coordinator);
   }
-  if (record == nullptr) return line + "; no coordinator said why";
+  if (record == nullptr) return line + "; no trace from the coordinator";
   line += "; " + name_in(layout, record->coordinator) + " coordinated it as request " +
           number_of(record->request) + ":";
   const char* between = " ";

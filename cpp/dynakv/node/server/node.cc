@@ -73,7 +73,7 @@ struct Node::Parts {
   Status change(std::function<void(NodeLoop&)> task) {
     if (!options.development) {
       return fail(ErrorCode::invalid_argument,
-                  "only a node with the option development takes faults; LocalCluster sets it");
+                  "fault injection requires the option development; LocalCluster sets it");
     }
     const auto result = std::make_shared<std::promise<bool>>();
     std::future<bool> done = result->get_future();
@@ -166,8 +166,8 @@ Status Node::wait_ready(Duration timeout, std::size_t connected_peer_count) {
   return fail(
       ErrorCode::timeout,
       std::string("the node ") + (board.ready ? "is ready" : "is not ready") + " and has " +
-          std::to_string(board.connected_peer_count) + " peers connected of the " +
-          std::to_string(connected_peer_count) + " asked for" +
+          std::to_string(board.connected_peer_count) + " of the " +
+          std::to_string(connected_peer_count) + " required peers connected" +
           (board.refusal.empty() ? "" : "; a peer refused it: " + printable(board.refusal, 1024)) +
           (board.handshake_failure.empty() ? "" : "; " + board.handshake_failure) +
           (board.certificate_problem.empty() ? "" : "; " + board.certificate_problem));
@@ -182,7 +182,7 @@ Status Node::stop(Duration timeout) {
   parts_->loop.request_end(NodeLoop::End::graceful);
   const auto has_ended = [](const NodeBoard& board) { return board.ended; };
   if (parts_->loop.wait_for_board(timeout, has_ended)) return stop();
-  return fail(ErrorCode::timeout, "the node is still stopping; it waits for its disk");
+  return fail(ErrorCode::timeout, "the node is still stopping; it is waiting for disk I/O");
 }
 
 void Node::kill() { parts_->end(NodeLoop::End::kill); }

@@ -59,7 +59,7 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   if (Status started = runner_->start(link_now(), evidence); !started) return started;
   if (Status written = runner_->end_step(link_now()); !written) return written;
   if (runner_->has_held_batch()) {
-    return fail(ErrorCode::disk_full, "the disk is full; make room and start the node again");
+    return fail(ErrorCode::disk_full, "the disk is full; free some space and restart the node");
   }
   if (runner_->begin_sync()) {
     if (Status synced = runner_->end_sync(link_now(), store_->sync()); !synced) return synced;
@@ -129,7 +129,7 @@ void NodeLoop::run() {
   const SpareBlocks::Use use(spare);
   Status end_status;
   try {
-    log_.write(LogLevel::info, "listens on " + address_);
+    log_.write(LogLevel::info, "listening on " + address_);
     while (end_.load() == End::none) {
       turn();
       wait_while_paused();
@@ -138,7 +138,7 @@ void NodeLoop::run() {
   } catch (const StoppedForGood& stopped) {
     end_status = fail(stopped.error);
   } catch (const std::exception& error) {
-    end_status = fail(ErrorCode::internal, std::string("a check failed: ") + error.what());
+    end_status = fail(ErrorCode::internal, std::string("internal check failed: ") + error.what());
   }
   close(end_status);
 }
@@ -152,7 +152,7 @@ void NodeLoop::drain() {
 }
 
 Status NodeLoop::end_gracefully() {
-  log_.write(LogLevel::info, "stops");
+  log_.write(LogLevel::info, "stopping");
   drain();
   now_.reset();
   if (syncer_ != nullptr && syncer_->is_busy()) {
@@ -390,7 +390,7 @@ void NodeLoop::handle_refusal(const Refusal& refusal) {
   runner_->handle_refusal(link_now(), refusal);
   if (core().id() == before) return;
   log_.write(LogLevel::warning,
-             "takes over the identity of the lost node of its name, and recovers its data");
+             "taking over the identity of the lost node with this name, and recovering its data");
   links_.hang_up_all("the node has a new identity");
 }
 
@@ -414,8 +414,9 @@ void NodeLoop::post(Mailbox::Task task) {
 void NodeLoop::submit(LocalRequest request, LocalDone done) {
   const std::size_t bytes = bytes_of(request);
   if (!backpressure_.admit_local(bytes)) {
-    return done(refused(ErrorCode::overloaded,
-                        "this node has too many requests of its own process; slow down"));
+    return done(
+        refused(ErrorCode::overloaded,
+                "this node has too many local requests in flight; reduce the request rate"));
   }
   // A std::function is copied where it goes, and a request may be large.
   auto shared = std::make_shared<LocalRequest>(std::move(request));
@@ -425,7 +426,7 @@ void NodeLoop::submit(LocalRequest request, LocalDone done) {
   };
   post([this, shared, settled](bool running) {
     if (running) return local_.add(std::move(*shared), settled);
-    settled(refused(ErrorCode::closed, "the node has ended; nothing was changed"));
+    settled(refused(ErrorCode::closed, "the node has stopped; nothing was changed"));
   });
 }
 
@@ -509,7 +510,8 @@ void NodeLoop::close(const Status& end_status) {
   last.ready = false;
   Bytes layout = encoded_layout();
   const bool failed = !end_status && end_.load() == End::none;
-  if (failed) log_.write(LogLevel::error, "stopped for good: " + end_status.error().message);
+  if (failed)
+    log_.write(LogLevel::error, "stopped by a fatal error: " + end_status.error().message);
   const Status closed = failed ? end_status : fail(ErrorCode::closed, "the node was stopped");
   links_.transport().close_all();
   frontends_.close();

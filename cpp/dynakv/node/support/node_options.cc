@@ -11,7 +11,7 @@ Status validate(const NodeOptions& options) {
     return fail(ErrorCode::invalid_argument, text);
   };
   if (options.name.empty() || options.name.size() > kNameBytesMax) {
-    return invalid("a node's name has 1 to " + std::to_string(kNameBytesMax) + " bytes");
+    return invalid("a node name must have 1 to " + std::to_string(kNameBytesMax) + " bytes");
   }
   if (options.data_dir.empty() && options.storage == StorageKind::rocksdb) {
     return invalid("a node on RocksDB needs a data directory");
@@ -24,41 +24,41 @@ Status validate(const NodeOptions& options) {
     if (const Status valid = validate_advertised(options.advertise); !valid) return valid;
   }
   if (options.advertise.size() > kAddressBytesMax || options.listen.size() > kAddressBytesMax) {
-    return invalid("an address has at most " + std::to_string(kAddressBytesMax) + " bytes");
+    return invalid("an address must have at most " + std::to_string(kAddressBytesMax) + " bytes");
   }
   if (options.contact_points.size() > kMemberCountMax) {
-    return invalid("there are at most " + std::to_string(kMemberCountMax) + " contact points");
+    return invalid("the limit is " + std::to_string(kMemberCountMax) + " contact points");
   }
   for (const std::string& address : options.contact_points) {
     if (const Status valid = validate_dialled(address); !valid) return valid;
     if (address.size() > kAddressBytesMax) {
-      return invalid("an address has at most " + std::to_string(kAddressBytesMax) + " bytes");
+      return invalid("an address must have at most " + std::to_string(kAddressBytesMax) + " bytes");
     }
   }
   if (options.zone.empty() || options.zone.size() > kNameBytesMax) {
-    return invalid("a zone has 1 to " + std::to_string(kNameBytesMax) + " bytes");
+    return invalid("a zone must have 1 to " + std::to_string(kNameBytesMax) + " bytes");
   }
   if (options.capacity_percent == 0 || options.capacity_percent > kCapacityPercentMax) {
-    return invalid("a capacity is 1 to " + std::to_string(kCapacityPercentMax) + " percent");
+    return invalid("capacity must be 1 to " + std::to_string(kCapacityPercentMax) + " percent");
   }
-  if (options.memtable_bytes < (1u << 20)) return invalid("a memtable has at least 1 MiB");
+  if (options.memtable_bytes < (1u << 20)) return invalid("memtable_bytes must be at least 1 MiB");
   if (options.compaction_rate_max != 0 && options.compaction_rate_max < kCompactionRateMin) {
-    return invalid("compaction_rate_max is 0, for no bound, or at least " +
-                   std::to_string(kCompactionRateMin) + " bytes a second");
+    return invalid("compaction_rate_max must be 0 (unlimited) or at least " +
+                   std::to_string(kCompactionRateMin) + " bytes per second");
   }
-  if (options.connection_count_max == 0) return invalid("connection_count_max is at least 1");
-  if (options.handshake_timeout <= Duration{}) return invalid("handshake_timeout is positive");
+  if (options.connection_count_max == 0) return invalid("connection_count_max must be at least 1");
+  if (options.handshake_timeout <= Duration{}) return invalid("handshake_timeout must be positive");
   if (options.output_bytes_max < 2 * kFrameBodyBytesMax) {
-    return invalid("output_bytes_max is at least " + std::to_string(2 * kFrameBodyBytesMax) +
-                   " bytes: room for two large messages");
+    return invalid("output_bytes_max must be at least " + std::to_string(2 * kFrameBodyBytesMax) +
+                   " bytes, the size of two maximum-size frames");
   }
   if (options.output_stall_timeout <= Duration{})
-    return invalid("output_stall_timeout is positive");
+    return invalid("output_stall_timeout must be positive");
   if (options.unsynced_effect_count_max == 0 || options.unsynced_bytes_max == 0) {
-    return invalid("the bounds of unsynced effects are at least 1");
+    return invalid("unsynced_effect_count_max and unsynced_bytes_max must be at least 1");
   }
   if (!options.link_faults.empty() && !options.development) {
-    return invalid("link faults are only for nodes with the option development");
+    return invalid("link faults require the option development");
   }
   return validate(options.protocol);
 }

@@ -47,10 +47,10 @@ Status check_threads(int count) {
 
 Error missing_resource(const std::exception& thrown) {
   return {ErrorCode::overloaded,
-          std::string("the system gives this process no more threads, memory or open files (") +
+          std::string("the process cannot allocate more threads, memory or open files (") +
               thrown.what() +
-              "); end what is not needed, or raise the limit: ulimit -u, -v and -n, or "
-              "pids.max and memory.max of its container"};
+              "); release unused resources, or raise the limit: ulimit -u, -v and -n, or the "
+              "container's pids.max and memory.max"};
 }
 
 }  // namespace dynakv

@@ -26,12 +26,12 @@ constexpr Duration kTimeoutMin = microseconds(1);
 ErrorReply behind_its_flow() {
   sometimes(Sometimes::read_went_stale);
   return refused(ErrorCode::stale,
-                 "the owners that answered are behind what this session has seen; try again when "
-                 "more of them are up");
+                 "the owners that answered have older data than this session has seen; retry when "
+                 "more owners are up");
 }
 
 ErrorReply wrong_kind_of_reply() {
-  return refused(ErrorCode::protocol, "the node answered with another kind of reply");
+  return refused(ErrorCode::protocol, "the node sent an unexpected reply type");
 }
 
 RequestId as_request(OperationId id) { return static_cast<RequestId>(to_number(id)); }
@@ -216,16 +216,16 @@ void ClientSession::handle_timer(Now now, TimerId timer, Outbox& out) {
 Status ClientSession::check_new(const PendingOperation& pending, Duration timeout) const {
   if (timeout < kTimeoutMin) {
     return fail(ErrorCode::timeout,
-                "no node answers within a microsecond, so nothing was sent; give it more time");
+                "the timeout is below one microsecond, so nothing was sent; increase it");
   }
   if (pending.has_key()) {
     const KeyRef key = pending.key();
     if (Status valid = validate_key(key.bucket, key.key); !valid) return valid;
   }
   if (operations_.size() <= options_.in_flight_max) return {};
-  return fail(
-      ErrorCode::overloaded,
-      "the client has too many operations in flight; wait for some, or raise max_in_flight");
+  return fail(ErrorCode::overloaded,
+              "the client has too many operations in flight; wait for some to finish, or raise "
+              "max_in_flight");
 }
 
 void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {

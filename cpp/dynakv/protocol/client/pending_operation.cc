@@ -112,8 +112,8 @@ void PendingOperation::admit_doubt(ErrorReply& error) const {
   if (!maybe_applied || error.in_doubt) return;
   const std::string reason(error_name(error.error.code));
   error.error = {ErrorCode::quorum_timeout,
-                 "an earlier try lost its connection, so the write may have been applied; the last "
-                 "try was refused (" +
+                 "an earlier attempt lost its connection, so the write may have been applied; the "
+                 "last attempt was refused (" +
                      reason + ")"};
   error.in_doubt = true;
 }
@@ -128,8 +128,8 @@ ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_o
     admit_doubt(error);
   } else if (!is_out && attempts == 0 && waits_in_line) {
     error = refused(ErrorCode::timeout,
-                    "the client's earlier operations took all the time, and this one was never "
-                    "sent; give it a longer timeout, or ask for less at once");
+                    "the operation timed out in the client's queue and was never sent; increase "
+                    "the timeout, or send fewer operations at once");
   } else if (!is_out && attempts == 0) {
     error = refused(ErrorCode::no_nodes_available,
                     "no node could be reached before the deadline; nothing was applied");

@@ -18,7 +18,8 @@ Status validate(const AdmissionOptions& options) {
     return invalid("request_time_max must be above 0");
   }
   if (options.in_flight_bytes_max < 2 * kClientMessageBytesMax) {
-    return invalid("in_flight_bytes_max must be at least 35651584: two large requests");
+    return invalid(
+        "in_flight_bytes_max must be at least 35651584, the size of two maximum-size requests");
   }
   if (options.timeout_max <= Duration{}) return invalid("admission.timeout_max must be positive");
   return {};
@@ -41,7 +42,7 @@ Status validate(const PastCheckOptions& options) {
 Status validate(const HintOptions& options) {
   if (options.retry_pause <= Duration{} || options.patience_max <= Duration{} ||
       options.window == 0 || options.window_bytes == 0) {
-    return invalid("the pauses and windows of hints must be positive");
+    return invalid("the intervals and window sizes of hints must be positive");
   }
   return {};
 }
@@ -50,7 +51,7 @@ Status validate(const RecoveryOptions& options) {
   if (options.page_bytes == 0 || options.busy_page_bytes == 0 || options.scan_count == 0 ||
       options.merge_count == 0 || options.source_count == 0 || options.retry_pause <= Duration{} ||
       options.page_timeout <= Duration{}) {
-    return invalid("the bounds of a recovery must be positive");
+    return invalid("the limits and timeouts of recovery must be positive");
   }
   return {};
 }
@@ -61,7 +62,9 @@ Status validate(const AntiEntropyOptions& options) {
       options.scan_pause <= Duration{} || options.fetch_pause <= Duration{} ||
       options.leaf_count_max == 0 || options.object_count == 0 || options.page_bytes == 0 ||
       options.scan_count == 0) {
-    return invalid("the pauses and bounds of anti_entropy must be positive, its interval 1 ms");
+    return invalid(
+        "the intervals and limits of anti_entropy must be positive, and anti_entropy.interval at "
+        "least 1 ms");
   }
   return {};
 }
@@ -73,8 +76,8 @@ Status validate(const ReapOptions& options) {
       options.patience < options.retry_pause || options.key_count == 0 ||
       options.key_count > kReapKeyCountMax || options.scan_count == 0) {
     return invalid(
-        "reaping's pauses must be at least 1 ms and no longer than their bounds, and its counts 1 "
-        "or more; a round takes up to 4096 keys");
+        "the intervals of reaping must be at least 1 ms and within their maximums, and its counts "
+        "at least 1; a round covers at most 4096 keys");
   }
   return {};
 }
@@ -83,7 +86,7 @@ Status validate(const HandoverOptions& options) {
   if (options.window == 0 || options.scan_count == 0 || options.pause < milliseconds(1) ||
       options.busy_pause < options.pause || options.patience < options.busy_pause ||
       options.retry_pause < milliseconds(1) || options.retry_pause_max < options.retry_pause) {
-    return invalid("the pauses of handover must be at least 1 ms, and its counts 1 or more");
+    return invalid("the intervals of handover must be at least 1 ms, and its counts at least 1");
   }
   return {};
 }
@@ -97,8 +100,8 @@ Status validate(const GossipOptions& options) {
       detector.silence_max > seconds(3600) || detector.probe_timeout <= Duration{} ||
       detector.window == 0 || detector.window > kDetectorWindowMax) {
     return invalid(
-        "the failure detector's times must be positive, at most an hour, and in order, "
-        "and its window 1 to 16 intervals");
+        "the failure detector's timeouts must be positive, at most an hour, and in ascending "
+        "order, and its window 1 to 16 intervals");
   }
   return {};
 }
@@ -108,8 +111,7 @@ Status validate(const ElectionOptions& options) {
       std::min({options.retry_pause, options.turn, options.renewal_pause, options.step_pause});
   if (shortest < milliseconds(1) || options.patience < options.retry_pause ||
       options.renewal_pause_max < options.renewal_pause) {
-    return invalid(
-        "the pauses of elections must be at least 1 ms, and no longer than their bounds");
+    return invalid("the intervals of elections must be at least 1 ms and within their maximums");
   }
   return {};
 }
@@ -118,7 +120,7 @@ Status validate(const ScanOptions& options) {
   const std::size_t least = std::min(
       {options.in_flight_max, options.record_count, options.page_bytes, options.step_count});
   if (least == 0 || options.timeout_max <= Duration{} || options.patience <= Duration{}) {
-    return invalid("the bounds and times of scans must be positive");
+    return invalid("the limits and timeouts of scans must be positive");
   }
   return {};
 }
@@ -144,7 +146,7 @@ Status validate(const ClientOptions& options) {
   }
   if (options.silent_after <= Duration{} || options.retry_percent < 0 || options.retry_burst < 0) {
     return fail(ErrorCode::invalid_argument,
-                "silent_after must be positive, and the retry budget not negative");
+                "silent_after must be positive, and the retry budget must not be negative");
   }
   if (options.attempts_max < 1 || options.in_flight_max == 0 || options.window_bytes == 0) {
     return fail(ErrorCode::invalid_argument, "attempts and in-flight limits must be at least 1");

@@ -9,8 +9,8 @@ namespace {
 
 ErrorReply ended(bool is_in_doubt) {
   ErrorReply reply =
-      refused(ErrorCode::closed, is_in_doubt ? "the node ended; the write may have been applied"
-                                             : "the node ended; nothing was changed");
+      refused(ErrorCode::closed, is_in_doubt ? "the node stopped; the write may have been applied"
+                                             : "the node stopped; nothing was changed");
   reply.in_doubt = is_in_doubt;
   return reply;
 }

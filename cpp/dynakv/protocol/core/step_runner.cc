@@ -144,7 +144,7 @@ Status StepRunner::stop(Now now) {
   core_.stop(now, out_);
   if (const Status ended = end_step(now); !ended) return ended;
   if (batch_is_held_) {
-    return fail(ErrorCode::disk_full, "the last step found no room on the disk");
+    return fail(ErrorCode::disk_full, "the disk is full; the last batch could not be written");
   }
   if (Status synced = store_.sync(); !synced) return synced;
   synced_ = written_;

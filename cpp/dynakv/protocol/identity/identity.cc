@@ -31,7 +31,7 @@ Result<Progress> decode_progress(BytesView bytes) {
   ByteReader in(bytes);
   const Progress progress = read_progress(in);
   if (in.finished()) return progress;
-  return fail(ErrorCode::corruption, "a record of the node's state is malformed");
+  return fail(ErrorCode::corruption, "a node state record is malformed");
 }
 
 }  // namespace
@@ -221,26 +221,25 @@ bool Identity::become_amnesic() {
 }
 
 void Identity::note_superseded() {
-  failure_ =
-      Error{ErrorCode::auth, "the identity of '" + printable(name_) +
-                                 "' lives on in another data directory"
-                                 "; this one must not be used any more: start the node with that "
-                                 "one or, if it is lost, with an empty one"};
+  failure_ = Error{ErrorCode::auth,
+                   "the node ID of '" + printable(name_) +
+                       "' is in use by another data directory, so this one must no longer be used; "
+                       "start the node with that directory or, if it is lost, with an empty one"};
 }
 
 void Identity::note_left() {
   failure_ = Error{ErrorCode::closed,
-                   "this node has left the cluster, and others have its data; start it with an "
-                   "empty directory if it is to come back"};
+                   "this node has left the cluster and handed over its data; to join again, start "
+                   "it with an empty directory"};
 }
 
 void Identity::note_outdated() {
   is_outdated_ = true;
   failure_ = Error{ErrorCode::storage,
-                   "this data directory is a backup from before deletes that the cluster has "
-                   "finished since; start the node with an empty directory, and it gets its data "
-                   "from the others; or, when all nodes are restored from backups, start them with "
-                   "accept_backup: then deleted values may come back"};
+                   "this data directory is a backup that predates deletes whose tombstones the "
+                   "cluster has since reaped; start the node with an empty directory to recover "
+                   "its data from its peers; or, if all nodes are restored from backups, start "
+                   "them with accept_backup (deleted values may reappear)"};
 }
 
 bool Identity::counts(bool is_complete) const {

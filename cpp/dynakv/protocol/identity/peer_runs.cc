@@ -27,7 +27,7 @@ Status PeerRuns::load() {
     const std::size_t count = value.size() / kProgressBytes;
     if (key.size() != kPeerPrefix.size() + 16 || value.size() != count * kProgressBytes ||
         count == 0 || count > kPeerRunCountMax) {
-      return fail(ErrorCode::corruption, "the record of a peer's progress is malformed");
+      return fail(ErrorCode::corruption, "a peer progress record is malformed");
     }
     Runs& runs =
         runs_[{big_endian_at(key, kPeerPrefix.size()), big_endian_at(key, kPeerPrefix.size() + 8)}];

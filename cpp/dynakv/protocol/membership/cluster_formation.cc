@@ -12,7 +12,7 @@ Status ClusterFormation::begin(FirstCluster first) {
                                  [this](const Member& member) { return member.name == name_; });
   if (self == members.end()) {
     return fail(ErrorCode::invalid_argument,
-                "the list of first members does not name this node, '" + name_ + "'");
+                "the list of initial members does not include this node, '" + name_ + "'");
   }
   if (view_.has_layout()) {
     Layout asked;
@@ -25,11 +25,10 @@ Status ClusterFormation::begin(FirstCluster first) {
     if (to_number(view_.layout().move.begun_from) != 0) asked.members = view_.layout().members;
     const std::string differing = difference(view_.layout(), asked);
     if (differing.empty()) return {};
-    return fail(
-        ErrorCode::invalid_argument,
-        "the node '" + name_ + "' belongs to a cluster already: " + differing +
-            "; start it as it was, without the list of first members, or with an empty data "
-            "directory");
+    return fail(ErrorCode::invalid_argument,
+                "the node '" + name_ + "' already belongs to a cluster: " + differing +
+                    "; start it with its original configuration, without the list of initial "
+                    "members, or with an empty data directory");
   }
   self->id = identity_.id();
   std::vector<Member> trial = members;

@@ -76,7 +76,7 @@ Status LayoutElection::load() {
   said_.agreed = read_ballot(in);
   said_.layout = Bytes(in.string());
   if (in.finished()) return {};
-  return fail(ErrorCode::corruption, "the record of the node's votes is malformed");
+  return fail(ErrorCode::corruption, "the node's vote record is malformed");
 }
 
 void LayoutElection::save() {
@@ -125,13 +125,13 @@ Status LayoutElection::check_wish(const Layout& next) const {
     if (!has_left(member.id)) continue;
     return fail(ErrorCode::invalid_argument,
                 "'" + printable(member.name) +
-                    "' has left the cluster; start it with an empty directory, and it can join");
+                    "' has left the cluster; to join again, start it with an empty directory");
   }
   for (const NodeId& dead : missing_members(view_.layout(), next)) {
     if (dead != identity_.id() && !view_.is_usable(dead)) continue;
-    return fail(ErrorCode::invalid_argument,
-                "'" + printable(view_.layout().find(dead)->name) +
-                    "' is not dead, it answers; let it leave, and it hands over what it has");
+    return fail(ErrorCode::invalid_argument, "'" + printable(view_.layout().find(dead)->name) +
+                                                 "' is not dead: it still responds; let it leave "
+                                                 "instead, so that it hands over its data");
   }
   return check_next(view_.layout(), next, &view_.ring());
 }
@@ -232,21 +232,23 @@ void LayoutElection::handle_message(Now now, const Origin& from, const LayoutCha
     out.answer(from, refused(code, reason));
   };
   if (!view_.has_member(identity_.id())) {
-    return refuse(ErrorCode::not_ready, "only members change the layout; ask one of them");
+    return refuse(ErrorCode::not_ready,
+                  "only members can change the layout; send the request to a member");
   }
   const auto next = decode_layout(change.layout);
   if (!next || next->cluster != view_.layout().cluster) {
-    return refuse(ErrorCode::invalid_argument, "this is no layout of the node's cluster");
+    return refuse(ErrorCode::invalid_argument, "the layout does not belong to this node's cluster");
   }
   if (next->parent != view_.digest()) {
     if (to_number(next->version) <= to_number(view_.version()) + 1) return waiting_.push_back(from);
-    return refuse(ErrorCode::stale_layout, "this node has not heard of the present layout yet");
+    return refuse(ErrorCode::stale_layout, "this node has not received the current layout yet");
   }
   if (const Status valid = check_wish(*next); !valid) {
     return out.answer(from, refused(valid.error()));
   }
   if (proposal_) {
-    return refuse(ErrorCode::overloaded, "this node proposes another layout; try again");
+    return refuse(ErrorCode::overloaded,
+                  "this node is already proposing another layout; try again");
   }
   // The client is told before its own deadline.
   const Duration patience = std::min(change.time_left * 9 / 10, options_.patience);
@@ -415,8 +417,8 @@ void LayoutElection::give_up(Now now, Outbox& out) {
   const int majority = static_cast<int>(view_.layout().members.size()) / 2 + 1;
   if (proposal_->wish.client) {
     ErrorReply error = refused(ErrorCode::quorum_timeout,
-                               "a majority of the members must agree to a new layout, and too few "
-                               "answered; it may still come");
+                               "a majority of the members must accept a new layout, and too few "
+                               "answered; the change may still take effect");
     error.in_doubt = true;
     error.required = static_cast<std::uint16_t>(majority);
     error.received = static_cast<std::uint16_t>(proposal_->answered.size());

@@ -103,14 +103,14 @@ Status LayoutKeeper::adopt(const Layout& layout) {
     if (view_.layout().cluster == layout.cluster) return {};
     const std::string differing = difference(view_.layout(), layout);
     return fail(ErrorCode::invalid_argument,
-                "the node '" + options_.name + "' belongs to another cluster already" +
+                "the node '" + options_.name + "' already belongs to another cluster" +
                     (differing.empty() ? "" : ": " + differing) +
-                    "; start it as it was, or with an empty data directory");
+                    "; start it with its original configuration, or with an empty data directory");
   }
   const Member* self = layout.find(identity_.id());
   if (self == nullptr || self->name != options_.name) {
     return fail(ErrorCode::invalid_argument,
-                "the layout has no member '" + options_.name + "' with this node's id");
+                "the layout has no member '" + options_.name + "' with this node's ID");
   }
   keep(layout);
   return {};

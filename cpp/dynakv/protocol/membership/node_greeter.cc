@@ -29,7 +29,7 @@ Hello NodeGreeter::hello_for(const NodeId& peer) const {
 Status NodeGreeter::check(const Hello& hello) const {
   const ClusterView& view = known_.view;
   if (hello.role == Role::client && is_node(hello.sender)) {
-    return fail(ErrorCode::auth, "a client has the id of a node");
+    return fail(ErrorCode::auth, "a client is using the ID of a node");
   }
   if (!view.has_layout()) return check_first_member(hello);
   if (!hello.cluster.is_nil() && hello.cluster != view.layout().cluster) {
@@ -37,7 +37,7 @@ Status NodeGreeter::check(const Hello& hello) const {
   }
   if (hello.role == Role::client) return {};
   if (hello.sender == known_.identity.id()) {
-    return fail(ErrorCode::auth, "the sender has this node's own id");
+    return fail(ErrorCode::auth, "the sender is using this node's ID");
   }
   if (const Status life = check_life(hello); !life) return life;
   return check_name(hello);
@@ -66,28 +66,29 @@ Status NodeGreeter::check_first_member(const Hello& hello) const {
     return {};
   }
   return fail(ErrorCode::auth,
-              "'" + printable(hello.name) + "' is not among the first members of this cluster");
+              "'" + printable(hello.name) + "' is not among the initial members of this cluster");
 }
 
 Status NodeGreeter::check_life(const Hello& hello) const {
   const MemberState* known = known_.membership.find(hello.sender);
   if (known == nullptr) return {};
   if (known->has_left()) {
-    return fail(ErrorCode::auth,
-                "'" + printable(hello.name) +
-                    "' was removed from this cluster; it may come back with an empty directory");
+    return fail(
+        ErrorCode::auth,
+        "'" + printable(hello.name) +
+            "' was removed from this cluster; to join again, start it with an empty directory");
   }
   if (known->directory.is_nil() || hello.directory.is_nil() ||
       known->directory == hello.directory) {
     return {};
   }
   if (hello.progress.incarnation <= known->at.incarnation) {
-    return fail(ErrorCode::auth, "the identity of '" + printable(hello.name) +
-                                     "' lives on in another data directory");
+    return fail(ErrorCode::auth, "the node ID of '" + printable(hello.name) +
+                                     "' is in use by another data directory");
   }
   if (known_.view.is_usable(hello.sender)) {
-    return fail(ErrorCode::auth,
-                "the node '" + printable(hello.name) + "' is alive in another data directory");
+    return fail(ErrorCode::auth, "the node '" + printable(hello.name) +
+                                     "' is already running with another data directory");
   }
   return {};
 }
@@ -95,8 +96,9 @@ Status NodeGreeter::check_life(const Hello& hello) const {
 Status NodeGreeter::check_name(const Hello& hello) const {
   const Member* member = known_.view.layout().find(hello.sender);
   if (member != nullptr && member->name != hello.name) {
-    return fail(ErrorCode::auth, "the id of the member '" + printable(member->name) +
-                                     "' comes with the name '" + printable(hello.name) + "'");
+    return fail(ErrorCode::auth, "the ID of member '" + printable(member->name) +
+                                     "' was presented with the name '" + printable(hello.name) +
+                                     "'");
   }
   if (member != nullptr) return {};  // names of the layout's members belong to them
   const NodeId owner = known_.membership.owner_of(hello.name);
@@ -105,12 +107,10 @@ Status NodeGreeter::check_name(const Hello& hello) const {
   const bool is_gone =
       !known_.view.has_member(owner) && !known_.view.is_up(owner) && known_.view.is_suspect(owner);
   if (is_gone) return {};
-  return fail(
-      ErrorCode::auth,
-      "the name '" + printable(hello.name) +
-          "' belongs to a node with another id: its "
-          "data directory is not the one that the cluster knows; bring that back, or replace "
-          "the node under a new layout");
+  return fail(ErrorCode::auth, "the name '" + printable(hello.name) +
+                                   "' belongs to a node with another ID: this data directory is "
+                                   "not the one that the cluster knows; restore the original "
+                                   "directory, or replace the node with a layout change");
 }
 
 Refusal NodeGreeter::refusal_for(const Hello& hello, Error error) const {

@@ -21,10 +21,12 @@ Handshake::Outcome Handshake::handle_message(const Greeter& self, const Body& bo
   }
   const auto* hello = std::get_if<Hello>(&body);
   if (ready_ != (hello == nullptr)) {
-    return refuse({{ErrorCode::protocol, "the first message, and only that, must be a Hello"}, {}});
+    return refuse(
+        {{ErrorCode::protocol, "Hello must be the first message, and must be sent only once"}, {}});
   }
   if (ready_ && self.may_stay(peer_)) return {};
-  if (ready_) return refuse({{ErrorCode::auth, "this id belongs to a member of another name"}, {}});
+  if (ready_)
+    return refuse({{ErrorCode::auth, "this ID belongs to a member with another name"}, {}});
   if (const Status valid = check(self, *hello); !valid) {
     return refuse(self.refusal_for(*hello, valid.error()));
   }
@@ -36,14 +38,14 @@ Handshake::Outcome Handshake::handle_message(const Greeter& self, const Body& bo
 Status Handshake::check(const Greeter& self, const Hello& hello) const {
   if (const Status valid = self.check_hello(hello); !valid) return valid;
   if (hello.sender.is_nil() || hello.sender == self.own_id()) {
-    return fail(ErrorCode::auth, "a peer needs an id of its own");
+    return fail(ErrorCode::auth, "a peer must have a unique ID");
   }
   if (dialled_ && hello.role != Role::node) {
-    return fail(ErrorCode::auth, "a client cannot be dialled");
+    return fail(ErrorCode::auth, "the peer at this address is a client, not a node");
   }
   if (!peer().is_nil() && hello.sender != peer()) {
     return fail(ErrorCode::auth, "another node answers at this address: '" + printable(hello.name) +
-                                     "', whose id is not the expected one");
+                                     "', which has an unexpected ID");
   }
   return {};
 }

@@ -43,7 +43,7 @@ bool has_given_password(const Layout* layout, const ClientProof& proof) {
 
 std::string name_of(const ClientProof& proof) {
   if (!proof.user.empty()) return printable(proof.user);
-  return proof.names.empty() ? "who has no certificate" : printable(proof.names.front());
+  return proof.names.empty() ? "(anonymous)" : printable(proof.names.front());
 }
 
 /// A change from a client with an outdated layout does not count: that client retries it.
@@ -58,11 +58,13 @@ bool removes_last_user(const Layout* layout, const LayoutChange& change) {
 Status check_proof(const Layout* layout, const ClientProof& proof) {
   if (!proof.user.empty() && !has_given_password(layout, proof)) {
     // The same for all, or it would tell who the users are.
-    return fail(ErrorCode::auth,
-                "wrong user or password; an admin can make a new one: dynakv user passwd USER");
+    return fail(
+        ErrorCode::auth,
+        "wrong user or password; an admin can reset the password with: dynakv user passwd USER");
   }
   if (!proof.user.empty() || !proof.names.empty()) return {};
-  return fail(ErrorCode::auth, "this cluster wants a user's password, or a certificate");
+  return fail(ErrorCode::auth,
+              "this cluster requires a user name and password, or a client certificate");
 }
 
 NeededRight right_for(const Body& body) { return std::visit(RightsByMessage{}, body); }
@@ -93,9 +95,9 @@ Status check_right(const Layout* layout, const ClientProof& proof, const NeededR
 Status check_right(const Layout* layout, const ClientProof& proof, const Body& body) {
   const auto* change = std::get_if<LayoutChange>(&body);
   if (change != nullptr && proof.names.empty() && proof.user.empty() && has_users(change->layout)) {
-    return fail(ErrorCode::invalid_argument,
-                "this cluster is not behind TLS, and cannot tell who its users are; start its "
-                "nodes with tls");
+    return fail(
+        ErrorCode::invalid_argument,
+        "this cluster does not use TLS, so it cannot authenticate users; start its nodes with tls");
   }
   if (const Status allowed = check_right(layout, proof, right_for(body)); !allowed) return allowed;
   if (change == nullptr || !removes_last_user(layout, *change)) return {};

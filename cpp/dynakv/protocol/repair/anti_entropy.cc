@@ -175,14 +175,15 @@ void AntiEntropy::compare(Now now, Stage stage, const std::vector<TokenRange>& r
 void AntiEntropy::handle_message(Now now, const Origin& from, const TreeRequest& request,
                                  Outbox& out) {
   if (!may_take_part(now)) {
-    return out.answer(from, ReplicaError{{ErrorCode::not_ready, "the trees are not read yet"}});
+    return out.answer(from,
+                      ReplicaError{{ErrorCode::not_ready, "the Merkle trees are not loaded yet"}});
   }
   const SharedObjects shared = shared_with(from.node);
   TreeReply reply;
   bool is_whole_ring = false;
   for (const RangeParts& parts : request.ranges) {
     if (!is_sound(parts)) {
-      return out.answer(from, ReplicaError{{ErrorCode::protocol, "no such range of tokens"}});
+      return out.answer(from, ReplicaError{{ErrorCode::protocol, "invalid token range"}});
     }
     is_whole_ring = is_whole_ring || parts.range == kWholeRing;
     add_differing(parts, shared, reply);
@@ -222,18 +223,20 @@ void AntiEntropy::handle_message(Now, const Origin& from, const RangeRequest& re
 Result<RangeReply> AntiEntropy::look_up(const RangeRequest& request) const {
   const TokenRange range = request.range;
   if (!options_.is_on) {
-    return fail(ErrorCode::invalid_argument, "anti-entropy is off, so nodes have no Merkle trees");
+    return fail(ErrorCode::invalid_argument,
+                "anti-entropy is disabled, so nodes have no Merkle trees");
   }
   if (!trees_.is_read()) {
-    return fail(ErrorCode::not_ready, "the node still reads its Merkle trees; try again soon");
+    return fail(ErrorCode::not_ready,
+                "the node is still loading its Merkle trees; try again shortly");
   }
-  if (range.number == 0) return fail(ErrorCode::protocol, "no such range of tokens");
+  if (range.number == 0) return fail(ErrorCode::protocol, "invalid token range");
   const SharedObjects shared = shared_with(request.other);
   if (request.wants_objects) return objects_in(range, shared);
   const bool is_in_slot = range.depth() >= kSlotBits;
   const int leaf_bits = is_in_slot ? trees_.leaf_bits(slot_of(range.first()), shared) : 0;
   const int bits_left = kSlotBits + leaf_bits - range.depth();
-  if (bits_left < 0) return fail(ErrorCode::protocol, "the range is a part of a leaf");
+  if (bits_left < 0) return fail(ErrorCode::protocol, "the range is smaller than a leaf");
   const int bits = std::min({int{request.bits}, bits_left, kShownBitsMax});
   RangeReply reply;
   for (std::uint32_t i = 0; i < std::uint32_t{1} << bits; ++i) {
@@ -243,7 +246,8 @@ Result<RangeReply> AntiEntropy::look_up(const RangeRequest& request) const {
 }
 
 Result<RangeReply> AntiEntropy::objects_in(TokenRange range, const SharedObjects& shared) const {
-  if (range.depth() < kSlotBits) return fail(ErrorCode::protocol, "the range is more than a slot");
+  if (range.depth() < kSlotBits)
+    return fail(ErrorCode::protocol, "the range is larger than a slot");
   RangeReply reply;
   std::size_t bytes = 0;
   const Status read = trees_.visit(range, shared, [&](const MerkleTrees::Visited& object) {
@@ -368,7 +372,7 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const LeafRequest&
   std::size_t bytes = 0;
   for (const TokenRange range : request.ranges) {
     if (range.depth() < kSlotBits) {
-      return out.answer(from, ReplicaError{{ErrorCode::protocol, "no such range of tokens"}});
+      return out.answer(from, ReplicaError{{ErrorCode::protocol, "invalid token range"}});
     }
     if (page.is_cut) break;
     const Status read = trees_.visit(range, shared, [&](const MerkleTrees::Visited& object) {

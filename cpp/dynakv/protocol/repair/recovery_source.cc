@@ -52,14 +52,14 @@ Result<SlotSet> RecoverySource::slots_to_send(const NodeId& requester,
   const auto asked = set_of(request.slots);
   if (!asked) return fail(asked.error());
   if (request.slots.empty() || request.from.slot >= request.slots.back().end) {
-    return fail(ErrorCode::invalid_argument, "nothing is asked for");
+    return fail(ErrorCode::invalid_argument, "the request names no slots");
   }
   SlotSet wanted = request.only_whole ? *asked & ~incomplete_here() : *asked;
   const SharedObjects shared(view_, identity_.id(), requester);
   // Skip slots known to be empty: requests for them repeat while other owners are down.
   SlotSet maybe_empty = wanted & trees_.sure_slots();
   for (const auto& [slot, digest] : request.known) {
-    if (slot >= kSlotCount) return fail(ErrorCode::invalid_argument, "no such slot");
+    if (slot >= kSlotCount) return fail(ErrorCode::invalid_argument, "slot number out of range");
     const auto own = trees_.sure_digest_of(static_cast<Slot>(slot), shared);
     if (own == digest || own == 0) wanted.reset(slot);
     maybe_empty.reset(slot);

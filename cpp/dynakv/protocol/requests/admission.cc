@@ -23,10 +23,11 @@ Status validate_write(const WriteRequest& request, const KeyRef& key,
                     " are allowed; split it, or raise value_bytes_max (hard limit 16 MiB)");
   }
   if (request.content_type.size() > kContentTypeBytesMax) {
-    return fail(ErrorCode::invalid_argument, "a content type has at most 255 bytes");
+    return fail(ErrorCode::invalid_argument, "a content type must have at most 255 bytes");
   }
   if (request.ttl < Duration{}) {
-    return fail(ErrorCode::invalid_argument, "ttl is negative; give seconds above 0, or none");
+    return fail(ErrorCode::invalid_argument,
+                "ttl is negative; give a positive number of seconds, or none");
   }
   if (request.context.empty() || canary(Canary::foreign_context_accepted)) return {};
   return check_scope(request.context_scope, context_scope(key));
@@ -34,8 +35,8 @@ Status validate_write(const WriteRequest& request, const KeyRef& key,
 
 Error no_room_error() {
   return {ErrorCode::overloaded,
-          "this node holds as many bytes of requests and answers as it may; ask for less at once, "
-          "or try another node"};
+          "this node reached in_flight_bytes_max, its memory limit for requests and replies; send "
+          "fewer requests at once, or try another node"};
 }
 
 bool Admission::is_repeated(const NodeId& from, RequestId id) {
@@ -93,7 +94,7 @@ Result<Verdict> Admission::judge(const RequestHead& head, const Route& route, bo
   if (!is_proven) {
     sometimes(Sometimes::not_ready_refused);
     return fail(ErrorCode::not_ready,
-                "this node was just restarted and still checks its past; try another owner");
+                "this node is verifying its state after a restart; try another owner");
   }
   ++write_count_;
   return Verdict::coordinate;
@@ -107,7 +108,7 @@ Status Admission::check_open() const {
     return fail(ErrorCode::not_ready, "this node has no layout yet; try another node");
   }
   if (store_.condition() == StoreCondition::failed) {
-    return fail(ErrorCode::storage, "this node's storage failed; it serves no more");
+    return fail(ErrorCode::storage, "this node's storage failed; it no longer serves requests");
   }
   return {};
 }
@@ -116,14 +117,15 @@ Status Admission::check_head(RequestHead& head, const InFlight& in_flight) {
   if (const Status open = check_open(); !open) return open;
   if (head.layout != view_.version()) {
     return fail(ErrorCode::stale_layout,
-                "client and node know different layouts of the cluster; nothing was applied");
+                "the client and the node have different layout versions; nothing was applied");
   }
   if (head.time_left <= Duration{}) {
-    return fail(ErrorCode::timeout, "the deadline had passed on arrival");
+    return fail(ErrorCode::timeout, "the deadline had already passed when the request arrived");
   }
   if (!load_.has_room(in_flight.at, in_flight.requests)) {
     sometimes(Sometimes::overload_refused);
-    return fail(ErrorCode::overloaded, "this node has more requests than it can do; slow down");
+    return fail(ErrorCode::overloaded,
+                "this node has too many requests in flight; reduce the request rate");
   }
   if (in_flight.bytes >= options_.in_flight_bytes_max) return fail(no_room_error());
   head.time_left = std::min(head.time_left, options_.timeout_max);

@@ -32,8 +32,8 @@ void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
   if (owner.is_nil()) {
     return out.answer(request.origin(),
                       refused(ErrorCode::quorum_unavailable,
-                              "this node owns no copy of the key and can reach no owner; "
-                              "nothing was applied; try another node"));
+                              "this node is not an owner of the key and cannot reach one; nothing "
+                              "was applied; try another node"));
   }
   RequestHead& head = *data_head_of(message.body);
   head.forwarded = true;

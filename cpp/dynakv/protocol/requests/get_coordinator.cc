@@ -417,10 +417,10 @@ void GetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
 void GetCoordinator::fail_flight(Now now, Flights::iterator at, bool timed_out, Outbox& out) {
   Flight& flight = at->second;
   flight.explain.note(now.steady, ExplainKind::replied, identity_.id());
-  ErrorReply error =
-      flight.stage == Stage::repairing
-          ? refused(ErrorCode::quorum_timeout, "too few owners took the read's repair in time")
-          : quorum_not_met(flight.phase.tally(), timed_out, flight.phase.errors());
+  ErrorReply error = flight.stage == Stage::repairing
+                         ? refused(ErrorCode::quorum_timeout,
+                                   "too few owners acknowledged the read repair in time")
+                         : quorum_not_met(flight.phase.tally(), timed_out, flight.phase.errors());
   error.alive =
       static_cast<std::uint16_t>(peers_.usable_count(flight.route.owners, identity_.id()));
   error.explain = flight.explain.record();

@@ -147,7 +147,7 @@ Result<Bytes> LocalWrite::current_object(const KeyRef& key, const Route& route) 
     auto own = needs_->objects.load_encoded(key);
     if (own && own->empty()) own = encode_object(Object(written_kind_));
     if (own && !is_contained_in(*own)) {
-      return fail(ErrorCode::corruption, "this node's copy was damaged, and the write is gone");
+      return fail(ErrorCode::corruption, "this node's replica was corrupt, and the write is lost");
     }
     return own;
   }

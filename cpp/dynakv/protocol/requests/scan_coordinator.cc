@@ -38,13 +38,14 @@ Status ScanCoordinator::check(const ScanQuestion& question) const {
   }
   if (question.prefix.size() > kKeyBytesMax || question.count_max == 0) {
     return fail(ErrorCode::invalid_argument,
-                "a scan needs a prefix of at most 4096 bytes, and room for one key");
+                "a scan requires a prefix of at most 4096 bytes and a page size of at least 1");
   }
   if (!question.from.empty() && slot_of_place(question.from) >= kSlotCount) {
-    return fail(ErrorCode::invalid_argument, "no page of a scan begins there");
+    return fail(ErrorCode::invalid_argument, "invalid scan cursor");
   }
   if (in_flight_.size() >= options_.in_flight_max) {
-    return fail(ErrorCode::overloaded, "this node has more scans than it can do; slow down");
+    return fail(ErrorCode::overloaded,
+                "this node has too many scans in flight; run fewer scans at once");
   }
   return {};
 }
@@ -259,11 +260,11 @@ void ScanCoordinator::advance(Flights::iterator at, bool has_waited, Outbox& out
   if (has_waited && is_waiting) return;
   sometimes(Sometimes::scan_refused);
   const BucketProperties& bucket = view_.layout().properties_of(flight.question.bucket);
-  ErrorReply error = refused(
-      ErrorCode::quorum_unavailable,
-      "a scan needs " + bucket.r.text() + " of " + std::to_string(bucket.n) +
-          " owners of each key, and fewer can answer for some of them; start the missing nodes, or "
-          "wait until they have recovered; then go on behind the last key");
+  ErrorReply error =
+      refused(ErrorCode::quorum_unavailable,
+              "a scan needs " + bucket.r.text() + " of " + std::to_string(bucket.n) +
+                  " owners of each key, and too few are available for some keys; start the missing "
+                  "nodes, or wait until they have recovered; then resume after the last key");
   error.required = static_cast<std::uint16_t>(bucket.r.resolve(bucket.n).value_or(bucket.n));
   end(at, std::move(error), out);
 }

@@ -164,7 +164,7 @@ class Lister {
   Result<Shown> look_at(const ScanLimit::Record& record) {
     looked_at_ = slot_of_place(record.first);
     const auto parts = parse_object_key(record.first);
-    if (!parts) return fail(ErrorCode::corruption, "a record of an object has a malformed key");
+    if (!parts) return fail(ErrorCode::corruption, "an object record has a malformed key");
     const auto is_shown = shows_value(record.second, wall_);
     if (!is_shown) return fail(is_shown.error());
     return Shown{*parts, *is_shown};
@@ -196,7 +196,7 @@ bool has_slots(const ReplicaScan& request) {
 Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& request) {
   const std::uint32_t first = slot_of_place(request.question.from);
   if (!has_slots(request)) {
-    return fail(ErrorCode::invalid_argument, "there are no such slots to scan");
+    return fail(ErrorCode::invalid_argument, "invalid slot range for a scan");
   }
   Lister lister(store_, request, options_, now.wall);
   SlotSet incomplete;

@@ -75,12 +75,12 @@ Result<Context> check_precondition(const WriteRequest& request, const Object& fo
   };
   if (request.precondition == Precondition::if_absent &&
       any_visible([](const Sibling&) { return true; })) {
-    return fail(ErrorCode::condition_failed, "the key has a value; if_absent asked for none");
+    return fail(ErrorCode::condition_failed, "the key already has a value, and if_absent was set");
   }
   if (request.precondition == Precondition::if_context &&
       any_visible([&](const Sibling& each) { return !request.context.covers(each.dot); })) {
     return fail(ErrorCode::condition_failed,
-                "the key has a value that the context has not seen; read it and try again");
+                "the key has a value that the context does not cover; read it and try again");
   }
   Context seen = request.context;
   seen.join(found.context());
@@ -111,8 +111,8 @@ Status EventMaker::check_siblings(const WriteEvent& event, const Object& object)
   if (surviving_bytes > 0 &&
       surviving_bytes + event.request.value.size() > options_.object_bytes_max) {
     return fail(ErrorCode::too_many_siblings,
-                "the siblings that this write has not seen are too large together with it; read "
-                "the key, reconcile, and put with the context");
+                "this write and the siblings that it has not seen together exceed the object size "
+                "limit; read the key, reconcile, and put with the context");
   }
   return {};
 }
@@ -123,8 +123,8 @@ Result<AddedEvent> EventMaker::add(Now now, const WriteEvent& event, Object& obj
     const auto given = decode_object(request.value);
     if (!given || given->kind() != object.kind()) {
       return fail(ErrorCode::invalid_argument,
-                  "this is no object of a bucket with this conflict policy; give the bucket the "
-                  "properties that it had");
+                  "the object is invalid for the bucket's conflict policy; give the bucket its "
+                  "original properties");
     }
     object.join(*given);
     return AddedEvent{{}, event.seen};

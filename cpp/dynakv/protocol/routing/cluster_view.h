@@ -41,7 +41,7 @@ class ClusterView : public Reachability {
   /// Errors: stale_layout, when the sender of a message knows other layouts than this node.
   Status check(const LayoutStamp& of_sender) const {
     if (of_sender.version == version()) return {};
-    return fail(ErrorCode::stale_layout, "the sender's layout is not this node's");
+    return fail(ErrorCode::stale_layout, "the sender's layout version differs from this node's");
   }
 
   /// Returns whether slots may have other owners than before.

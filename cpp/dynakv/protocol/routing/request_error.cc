@@ -18,23 +18,22 @@ ErrorReply refused(ErrorCode code, std::string message) {
 
 Error too_old_error() {
   return {ErrorCode::version_mismatch,
-          "a node runs an older release, which does not know this request; upgrade it first"};
+          "a node runs an older release that does not support this request; upgrade it first"};
 }
 
 ErrorReply moved_away() {
-  return refused(
-      ErrorCode::stale_layout,
-      "the layout changed, and other nodes coordinate the key now; nothing was applied; ask "
-      "one of its owners");
+  return refused(ErrorCode::stale_layout,
+                 "the layout changed, and other nodes now coordinate the key; nothing was applied; "
+                 "send the request to one of its owners");
 }
 
 ErrorReply quorum_unavailable(const QuorumReach& reach, bool is_sloppy) {
-  ErrorReply reply =
-      refused(ErrorCode::quorum_unavailable,
-              "the quorum needs " + std::to_string(reach.required) +
-                  (is_sloppy ? " nodes and " : " owners and ") + std::to_string(reach.alive) +
-                  " can be reached" + (reach.is_of_one ? " in one of the datacenters" : "") +
-                  "; nothing was applied; start the missing nodes or ask for a smaller quorum");
+  ErrorReply reply = refused(
+      ErrorCode::quorum_unavailable,
+      "the quorum needs " + std::to_string(reach.required) +
+          (is_sloppy ? " nodes, but only " : " owners, but only ") + std::to_string(reach.alive) +
+          " can be reached" + (reach.is_of_one ? " in one of the datacenters" : "") +
+          "; nothing was applied; start the missing nodes or use a smaller quorum");
   reply.required = static_cast<std::uint16_t>(reach.required);
   reply.received = 0;
   reply.alive = static_cast<std::uint16_t>(reach.alive);
@@ -47,7 +46,7 @@ namespace {
 ErrorReply not_met(ErrorReply reply, bool timed_out) {
   std::string message =
       std::to_string(reply.received) + " of " + std::to_string(reply.required) + " nodes answered ";
-  message += timed_out ? "before the deadline" : "and too few are left";
+  message += timed_out ? "before the deadline" : "and too few remain to reach the quorum";
   message += reply.in_doubt ? "; the write may have been applied" : "; nothing was changed";
   reply.error = {ErrorCode::quorum_timeout, std::move(message)};
   if (canary(Canary::failure_called_definite)) reply.in_doubt = false;
@@ -100,8 +99,8 @@ std::optional<UnsentAnswer> answer_to_too_large(const Body& body) {
       std::holds_alternative<WriteRequest>(body) || std::holds_alternative<GetRequest>(body);
   return answer_to_unsent(
       body, {ErrorCode::value_too_large,
-             is_request ? "the value and its context are larger than a message may be"
-                        : "the siblings of this key together are larger than a message may be"});
+             is_request ? "the value and its context exceed the maximum message size"
+                        : "the siblings of this key together exceed the maximum message size"});
 }
 
 }  // namespace dynakv

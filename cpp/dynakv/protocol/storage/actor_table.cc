@@ -43,7 +43,7 @@ Status ActorTable::load_record(BytesView value) {
     if (row.sequence < sequence) row = {actor, counter, sequence, false};
   }
   if (in.finished() && sequence != 0) return {};
-  return fail(ErrorCode::corruption, "a record of the slots' actors is malformed");
+  return fail(ErrorCode::corruption, "an actor record is malformed");
 }
 
 Dot ActorTable::next_dot(Slot slot) {

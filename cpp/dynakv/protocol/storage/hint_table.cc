@@ -84,7 +84,7 @@ Status HintTable::load(Now now, std::uint64_t run, bool past_is_proven) {
   if (clock->has_value()) {
     ByteReader in(**clock);
     clock_saved_ = read_duration(in);
-    if (!in.finished()) return fail(ErrorCode::corruption, "the clock of the hints is malformed");
+    if (!in.finished()) return fail(ErrorCode::corruption, "the stored hint clock is malformed");
   }
   Duration run_before = clock_saved_;
   Bytes first;
@@ -140,8 +140,8 @@ Status HintTable::may_accept(Now now, const NodeId& owner) {
     sometimes(Sometimes::hint_refused);
     ++refused_count_;
     return fail(ErrorCode::overloaded,
-                too_old ? "the owner has been away for longer than hints are accepted"
-                        : "this node keeps as many hints as it may");
+                too_old ? "the owner has been down for longer than the maximum hint age"
+                        : "this node reached its hint storage limit");
   }
   return {};
 }

@@ -42,7 +42,7 @@ Result<SlotSet> set_of(const std::vector<SlotRange>& ranges) {
   std::uint32_t behind = 0;
   for (const auto& [first, end] : ranges) {
     if (first < std::exchange(behind, end) || first >= end || end > kSlotCount) {
-      return fail(ErrorCode::invalid_argument, "no ranges of slots in their order");
+      return fail(ErrorCode::invalid_argument, "the slot ranges are invalid or out of order");
     }
     for (std::uint32_t slot = first; slot < end; ++slot) slots.set(slot);
   }

@@ -275,7 +275,7 @@ Status MerkleTrees::visit(TokenRange range, const SharedObjects& shared,
     next = has_more ? records->back().first + '\0' : Bytes{};
     for (const auto& [store_key, object] : *records) {
       const auto parts = parse_object_key(store_key);
-      if (!parts) return fail(ErrorCode::corruption, "a record of an object has a malformed key");
+      if (!parts) return fail(ErrorCode::corruption, "an object record has a malformed key");
       const KeyRef key(parts->bucket, parts->key);
       if (!range.contains(key.token)) {
         // A bucket's objects lie in the order of their tokens: goes straight to the range, or

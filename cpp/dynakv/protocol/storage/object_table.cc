@@ -189,7 +189,8 @@ Result<Object> ObjectTable::decode(const KeyRef& key, ObjectKind kind,
     return Object(kind);
   }
   if (canary(Canary::other_kind_is_refused) && object->kind() != kind) {
-    return fail(ErrorCode::corruption, "this node's copy is not of its bucket's conflict policy");
+    return fail(ErrorCode::corruption,
+                "this node's replica does not match the bucket's conflict policy");
   }
   return object;
 }

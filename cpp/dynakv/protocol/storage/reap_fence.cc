@@ -42,8 +42,7 @@ Status ReapFence::load() {
     ByteReader in(**record);
     view_.set_reap_epoch(in.fixed<std::uint64_t>());
     sealed_ = in.fixed<std::uint64_t>();
-    if (!in.finished())
-      return fail(ErrorCode::corruption, "the record of the reap epoch is malformed");
+    if (!in.finished()) return fail(ErrorCode::corruption, "the reap epoch record is malformed");
   }
   unknown_until_ = epoch();
   auto cells = store_.scan(Space::node_state, kForgottenPrefix, end_of_prefix(kForgottenPrefix),

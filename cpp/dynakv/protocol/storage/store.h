@@ -143,7 +143,7 @@ class DurableStore : public Store {
   /// storage, disk_full; what was begun is gone then, and the store goes on.
   virtual Status save_copy(const std::string& directory) {
     (void)directory;
-    return fail(ErrorCode::internal, "this store is not on a disk");
+    return fail(ErrorCode::internal, "this store is not on disk");
   }
 
   /// How many bytes the objects take, about; 0 where nobody knows.

@@ -80,7 +80,7 @@ Result<bool> has_objects_of(Scanner& store, BytesView bucket) {
     if (!next) return fail(next.error());
     if (next->empty()) return false;
     const auto parts = parse_object_key(next->front().first);
-    if (!parts) return fail(ErrorCode::corruption, "a record of an object has a malformed key");
+    if (!parts) return fail(ErrorCode::corruption, "an object record has a malformed key");
     if (parts->bucket == bucket) return true;
     // The slots between the two have no objects at all.
     const bool is_past = next->front().first >= end_of_bucket(bucket, parts->slot);

@@ -68,10 +68,11 @@ TEST(BucketProperties, MustFitTheClusterAndEachOther) {
   BucketProperties properties;
   expect_advice(validate(properties, 2).error(), "add nodes or lower n");
   properties.r = QuorumSize::count(4);
-  expect_advice(validate(properties, 5).error(), "r: a quorum of 4 does not fit N=3; use 1 to 3");
+  expect_advice(validate(properties, 5).error(),
+                "r: a quorum of 4 is out of range for N=3; use 1 to 3");
   properties.r = QuorumSize::all();
   properties.w = QuorumSize::from_number(-9);
-  expect_advice(validate(properties, 5).error(), "w: a quorum of -9 does not fit N=3");
+  expect_advice(validate(properties, 5).error(), "w: a quorum of -9 is out of range for N=3");
 }
 
 TEST(BucketProperties, NumbersOutOfRangeAreRefusedWhereverTheyComeFrom) {
@@ -95,7 +96,7 @@ TEST(BucketProperties, NumbersOutOfRangeAreRefusedWhereverTheyComeFrom) {
 TEST(BucketName, Bounds) {
   EXPECT_TRUE(validate_bucket_name("b"));
   EXPECT_TRUE(validate_bucket_name(Bytes(255, '\xff')));
-  expect_advice(validate_bucket_name("").error(), "has 1 to 255 bytes; this one has 0");
+  expect_advice(validate_bucket_name("").error(), "must have 1 to 255 bytes; this one has 0");
   expect_advice(validate_bucket_name(Bytes(256, 'b')).error(), "this one has 256");
 }
 

@@ -91,12 +91,13 @@ TEST(BucketCopies, TheDefaultsAreThoseOfAllOtherBuckets) {
   EXPECT_EQ(after.defaults(), properties_with(5));
   EXPECT_EQ(after.properties_of("carts"), named.properties_of("carts"));
   // A new bucket may have keys already, which are on their way.
-  EXPECT_NE(error_of(with_bucket(moving, "new", properties_with(3))).find("about to change"),
-            std::string::npos);
+  EXPECT_NE(
+      error_of(with_bucket(moving, "new", properties_with(3))).find("a change of n is in progress"),
+      std::string::npos);
   BucketProperties registers = properties_with(3);
   registers.kind = ObjectKind::last_write_wins;
   EXPECT_NE(error_of(with_bucket(named, Bytes(kOtherBuckets), registers))
-                .find("the defaults: conflict cannot change"),
+                .find("the defaults: the conflict policy can no longer be changed"),
             std::string::npos);
 }
 
@@ -142,11 +143,12 @@ TEST(BucketCopies, WhatWouldHarmDataIsRefused) {
   blocking.w = QuorumSize::all();
   const Layout patient = with_bucket(first, "carts", blocking).value();
   EXPECT_NE(error_of(with_copies(patient, "carts", properties_with(4, count(2), count(3))))
-                .find("go back in time"),
+                .find("no longer be monotonic"),
             std::string::npos);
   BucketProperties register_of = properties_with(4);
   register_of.kind = ObjectKind::last_write_wins;
-  EXPECT_NE(refusal(register_of).find("conflict cannot change"), std::string::npos);
+  EXPECT_NE(refusal(register_of).find("the conflict policy can no longer be changed"),
+            std::string::npos);
 
   const Layout moving = with_copies(first, "carts", properties_with(4)).value();
   EXPECT_FALSE(with_copies(moving, "others", properties_with(4)));

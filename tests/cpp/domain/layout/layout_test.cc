@@ -59,8 +59,8 @@ TEST(LayoutDifference, NamesEachOption) {
   asked.buckets["votes"] = {};
   const std::string text = difference(kept, asked);
   for (const char* part :
-       {"members are n1, n2, n3, n4, not ", "w is 2, not 3", "of bucket 'carts', r is all, not 1",
-        "a bucket '\\x00' of its own", "no bucket 'votes'"}) {
+       {"members are n1, n2, n3, n4, not ", "w is 2, not 3", "for bucket 'carts', r is all, not 1",
+        "separate properties for bucket '\\x00'", "no bucket 'votes'"}) {
     EXPECT_NE(text.find(part), std::string::npos) << part << " in: " << text;
   }
 }
@@ -80,11 +80,11 @@ TEST(FirstLayout, EachRefusalSaysWhatToDo) {
   }
   wrong = members(3);
   wrong[2].name = wrong[0].name;
-  expect_refused(first_layout(wrong, {}, {}), "give each its own");
+  expect_refused(first_layout(wrong, {}, {}), "names and IDs must be unique");
   wrong = members(3);
   wrong[2].id = wrong[0].id;
-  expect_refused(first_layout(wrong, {}, {}), "give each its own");
-  expect_refused(first_layout(members(3), {}, {{"", {}}}), "has 1 to 255 bytes");
+  expect_refused(first_layout(wrong, {}, {}), "names and IDs must be unique");
+  expect_refused(first_layout(members(3), {}, {{"", {}}}), "must have 1 to 255 bytes");
   BucketProperties five;
   five.n = 5;
   expect_refused(first_layout(members(3), {}, {{"b\n", five}}), "bucket 'b\\x0a': N=5 needs");

@@ -195,7 +195,7 @@ TEST_F(SlotMoves, WhoCannotComeIsToldWhy) {
   members.push_back(namesake);
   const auto refused = with_move(first_, next_layout(first_, members).value());
   ASSERT_FALSE(refused);
-  EXPECT_NE(refused.error().message.find("needs another name"), std::string::npos);
+  EXPECT_NE(refused.error().message.find("give the joining node another name"), std::string::npos);
 }
 
 TEST_F(SlotMoves, QuorumsStayWhileSlotsMove) {
@@ -278,7 +278,7 @@ TEST_F(SlotMoves, ANewNodeTakesThePlaceOfADeadOne) {
   EXPECT_TRUE(check_next(parent, next).has_value());
   const auto nobody = without_dead(parent, dead, parent);
   ASSERT_FALSE(nobody);
-  EXPECT_NE(nobody.error().message.find("too few nodes are left"), std::string::npos);
+  EXPECT_NE(nobody.error().message.find("too few nodes remain"), std::string::npos);
 }
 
 // The layout may have been agreed to so late that its newcomer had gone for ever.

@@ -28,7 +28,7 @@ TEST(Client, SaysWhyEachContactPointGaveNothing) {
   EXPECT_EQ(client.error().code, ErrorCode::no_nodes_available);
   EXPECT_NE(client.error().message.find("127.0.0.1:1: Connection refused"), std::string::npos)
       << client.error().message;
-  EXPECT_NE(client.error().message.find("in no cluster yet"), std::string::npos);
+  EXPECT_NE(client.error().message.find("has not joined a cluster yet"), std::string::npos);
   EXPECT_EQ(Client::connect({}, {}, seconds(1)).error().code, ErrorCode::invalid_argument);
   EXPECT_EQ(Client::connect({"nowhere"}, {}, seconds(1)).error().code, ErrorCode::invalid_argument);
 }

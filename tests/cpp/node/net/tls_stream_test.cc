@@ -101,8 +101,8 @@ TEST_F(TlsStreamTest, WhoHasNoGoodCertificateIsRefusedWithTheReason) {
   const Filters node = load(authority_.certify("n1"));
   const Filters client = load(authority_.certify("alice", false));
   const Filters stranger = load(foreign.certify("n1"));
-  EXPECT_NE(refusal_of(*stranger, *node).find("not accepted"), std::string::npos);
-  EXPECT_NE(refusal_of(*client, *stranger).find("not accepted"), std::string::npos);
+  EXPECT_NE(refusal_of(*stranger, *node).find("certificate was rejected"), std::string::npos);
+  EXPECT_NE(refusal_of(*client, *stranger).find("certificate was rejected"), std::string::npos);
   // A client's certificate is no good for a server.
   EXPECT_NE(refusal_of(*node, *client).find("purpose"), std::string::npos);
 }

@@ -49,7 +49,7 @@ TEST_F(TlsTest, ThreeNodesServeAClient) {
 TEST_F(TlsTest, OthersAreToldWhyTheyAreNotLetIn) {
   ASSERT_NO_FATAL_FAILURE(cluster_.start());
   const TestAuthority foreign(directory_.path() + "/foreign");
-  EXPECT_NE(connect_error("").find("speaks TLS only"), std::string::npos) << connect_error("");
+  EXPECT_NE(connect_error("").find("requires TLS"), std::string::npos) << connect_error("");
   const std::string of_foreign = connect_error(foreign.certify("alice", false));
   EXPECT_NE(of_foreign.find("certificate"), std::string::npos) << of_foreign;
   EXPECT_EQ(connect_error(authority_.certify("bob", false)), "no error");
@@ -104,7 +104,7 @@ TEST_F(TlsTest, AClientWithTlsIsToldThatTheNodeHasNone) {
   for (NodeOptions& node : cluster_.options) node.tls.clear();
   ASSERT_NO_FATAL_FAILURE(cluster_.start());
   const std::string error = connect_error(authority_.certify("alice", false));
-  EXPECT_NE(error.find("speaks without TLS"), std::string::npos) << error;
+  EXPECT_NE(error.find("does not use TLS"), std::string::npos) << error;
 }
 
 }  // namespace

@@ -238,7 +238,7 @@ TEST(Gossip, AKnownNameWithAnotherIdIsRefusedAndARemovedIdStaysRemoved) {
   const Status refused = cluster.core(0).check_hello(cluster.core(thief).hello_for({}));
   ASSERT_FALSE(refused.has_value());
   EXPECT_EQ(refused.error().code, ErrorCode::auth);
-  EXPECT_NE(refused.error().message.find("belongs to a node with another id"), std::string::npos);
+  EXPECT_NE(refused.error().message.find("belongs to a node with another ID"), std::string::npos);
   // A non-member's name is its own, too.
   const int first = add_joiner(cluster, "n8");
   cluster.greet(first, 0);
