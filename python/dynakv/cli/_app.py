@@ -48,8 +48,9 @@ __all__ = ["app", "run"]
 app = typer.Typer(
     name="dynakv",
     cls=RootGroup,
-    help="An always-writable key-value store, from the command line.",
-    epilog="Exit codes: 0 done, 1 failed, 2 used wrongly, 3 no quorum, 4 conflict.",
+    help="Run, inspect and use DynaKV, a leaderless, replicated key-value store.",
+    epilog="Exit codes: 0 success, 1 failure or key not found, 2 usage error, 3 quorum not "
+    "reached, 4 conflict.",
     no_args_is_help=True,
     pretty_exceptions_enable=False,
 )
@@ -68,7 +69,9 @@ def _options(
     user: User = None,
     version: Annotated[
         bool,
-        typer.Option("--version", callback=_print_version, is_eager=True, help="Print it."),
+        typer.Option(
+            "--version", callback=_print_version, is_eager=True, help="Print the version and exit."
+        ),
     ] = False,
 ) -> None:
     del version
@@ -78,10 +81,10 @@ def _options(
 
 _RUN, _LOOK, _USE, _KEEP, _TEST = (
     "Running nodes",
-    "Looking at a cluster",
+    "Cluster administration",
     "Data",
-    "Keeping data",
-    "Trying it out",
+    "Backup, import and export",
+    "Testing and benchmarking",
 )
 app.command(rich_help_panel=_RUN)(_serve.serve)
 app.command(rich_help_panel=_RUN)(_serve.up)

@@ -102,20 +102,41 @@ async def _run(
 
 @reports_errors
 def bench(
-    workloads: Annotated[str, typer.Argument(metavar="[abcdf]")] = "abcdf",
+    workloads: Annotated[
+        str,
+        typer.Argument(
+            metavar="[abcdf]",
+            help="YCSB workloads to run, one letter each: a (50% updates), b (5% updates), c (read "
+            "only), d (5% inserts), f (50% read-modify-write).",
+        ),
+    ] = "abcdf",
     *,
     at: At = "127.0.0.1:7400",
-    seconds: Annotated[float, typer.Option(metavar="S", min=0.1, help="For each.")] = 10.0,
-    in_flight: Annotated[int, typer.Option(metavar="N", min=1, max=4096)] = 64,
-    keys: Annotated[int, typer.Option(metavar="N", min=2, max=10_000_000)] = 10_000,
+    seconds: Annotated[
+        float, typer.Option(metavar="S", min=0.1, help="Duration of each workload in seconds.")
+    ] = 10.0,
+    in_flight: Annotated[
+        int, typer.Option(metavar="N", min=1, max=4096, help="Number of concurrent requests.")
+    ] = 64,
+    keys: Annotated[
+        int,
+        typer.Option(
+            metavar="N",
+            min=2,
+            max=10_000_000,
+            help="Number of keys to load before the first workload.",
+        ),
+    ] = 10_000,
     as_json: Json = False,
 ) -> None:
-    """Measure a cluster with the workloads of YCSB, as one Python client sees it.
+    """Measure throughput and latency with YCSB workloads from one Python client.
 
-    What it writes is in a bucket of its own, and goes by itself after an hour.
+    The benchmark writes only to the bucket dynakv-bench, with a TTL of one hour.
     """
     if unknown := set(workloads) - set(MIXES):
-        raise typer.BadParameter(f"no workload {', '.join(sorted(unknown))}; use a, b, c, d and f")
+        raise typer.BadParameter(
+            f"unknown workload {', '.join(sorted(unknown))}; use a, b, c, d and f"
+        )
     rows = []
     for name, tally in asyncio.run(_run(at, workloads, seconds, in_flight, keys)).items():
         for verb, times in tally.times.items():
@@ -133,11 +154,11 @@ def bench(
         print_data({"rows": rows})
     else:
         print_table(
-            ["workload", "", "a second", "half within", "99 % within", "failed"],
+            ["workload", "operation", "ops/s", "p50", "p99", "failed"],
             [
                 [
                     str(row["workload"]),
-                    str(row["verb"]),
+                    "read-modify-write" if row["verb"] == "change" else str(row["verb"]),
                     f"{row['per_second']:,}",
                     f"{row['median_ms']} ms",
                     f"{row['p99_ms']} ms",

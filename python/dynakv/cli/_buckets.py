@@ -23,20 +23,41 @@ from dynakv.cli._output import (
 
 __all__ = ["app"]
 
-app = typer.Typer(help="Look at buckets, and change their properties.", no_args_is_help=True)
+app = typer.Typer(help="View and change bucket properties.", no_args_is_help=True)
 
 _LOOK_EVERY_S = 0.05
 
-_Name = Annotated[str, typer.Argument(metavar="BUCKET")]
-_N = Annotated[int | None, typer.Option("--n", help="Copies of each key.")]
-_R = Annotated[str | None, typer.Option("--r", help='Owners that a read needs, "quorum" or "all".')]
-_W = Annotated[str | None, typer.Option("--w", help="Owners that a write needs.")]
-_Conflict = Annotated[str | None, typer.Option("--conflict", help='"siblings" or "lww".')]
+_Name = Annotated[str, typer.Argument(metavar="BUCKET", help="Bucket name.")]
+_N = Annotated[
+    int | None, typer.Option("--n", help="Replication factor: the number of replicas of each key.")
+]
+_R = Annotated[
+    str | None, typer.Option("--r", help="Read quorum: a number of replicas, quorum or all.")
+]
+_W = Annotated[
+    str | None, typer.Option("--w", help="Write quorum: a number of replicas, quorum or all.")
+]
+_Conflict = Annotated[
+    str | None,
+    typer.Option(
+        "--conflict",
+        help="Conflict handling: siblings keeps all concurrent values; lww (last write wins) keeps "
+        "the one with the latest timestamp.",
+    ),
+]
 _Sloppy = Annotated[
-    bool | None, typer.Option("--sloppy/--strict", help="Whether nodes that stand in count.")
+    bool | None,
+    typer.Option(
+        "--sloppy/--strict",
+        help="Count fallback nodes towards quorums (sloppy), or only owners (strict).",
+    ),
 ]
 _Repair = Annotated[
-    str | None, typer.Option("--read-repair", help='"off", "background" or "blocking".')
+    str | None,
+    typer.Option(
+        "--read-repair",
+        help="Read repair mode: off, background (after the reply) or blocking (before the reply).",
+    ),
 ]
 
 
@@ -47,7 +68,7 @@ def _given(**options: str | int | None) -> dict[str, str | int]:
 @app.command("list")
 @reports_errors
 def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = False) -> None:
-    """Show the buckets that have properties of their own, and what all others have."""
+    """List the buckets that have their own properties, and the defaults for all others."""
     with connect(at, timeout) as client:
         _print(client.layout, as_json=as_json)
 
@@ -67,7 +88,11 @@ def create(
     timeout: Timeout = 10.0,
     as_json: Json = False,
 ) -> None:
-    """Give a bucket properties of its own. Its conflict can be chosen only now."""
+    """Create a bucket with its own properties.
+
+    Omitted properties take the cluster's defaults. The conflict mode can be chosen only now, while
+    the bucket has no keys.
+    """
     changes = _given(n=n, r=r, w=w, conflict=conflict, sloppy=sloppy, read_repair=read_repair)
     with connect(at, timeout) as client:
         layout = client.admin.create_bucket(bucket, timeout=timeout, **changes)
@@ -88,9 +113,9 @@ def change(
     timeout: Timeout = 10.0,
     as_json: Json = False,
 ) -> None:
-    """Change properties of a bucket. Requests that are under way go on.
+    """Change a bucket's properties while the cluster serves requests.
 
-    Another n takes a while: "dynakv cluster wait" shows how far it is.
+    A change of --n moves data in the background; follow its progress with dynakv cluster wait.
     """
     changes = _given(n=n, r=r, w=w, sloppy=sloppy, read_repair=read_repair)
     with connect(at, timeout) as client:
@@ -111,7 +136,10 @@ def defaults(
     timeout: Timeout = 10.0,
     as_json: Json = False,
 ) -> None:
-    """Change the properties of all buckets that have none of their own; see "bucket set"."""
+    """Change the default properties, used by all buckets that have none of their own.
+
+    The change is applied online, as with dynakv bucket set.
+    """
     changes = _given(n=n, r=r, w=w, sloppy=sloppy, read_repair=read_repair)
     with connect(at, timeout) as client:
         layout = client.admin.set_defaults(timeout=timeout, **changes)
@@ -119,7 +147,7 @@ def defaults(
 
 
 def _now_and_then(now: int, then: int) -> str:
-    return str(now) if now == then else f"{now}, soon {then}"
+    return str(now) if now == then else f"{now}, changing to {then}"
 
 
 def _print(layout: dynakv.Layout, *, as_json: bool, without: list[str] | None = None) -> None:
@@ -160,6 +188,6 @@ def _report(client: dynakv.Client, layout: dynakv.Layout, timeout: float, *, as_
     without = sorted((node.name for node in behind), key=by_name)
     _print(client.layout, as_json=as_json, without=without)
     if without and not as_json:
-        say(f"{', '.join(without)} will hear of it when they are back", stderr=True)
+        say(f"{', '.join(without)} will receive the change after reconnecting", stderr=True)
     if without and not as_json and layout.stage == "moving":
         say("; ".join(["n cannot change until then", *obstacles(layout, nodes)]), stderr=True)

@@ -15,18 +15,25 @@ from dynakv.cli._output import Json, print_data, reports_errors, say
 
 __all__ = ["app"]
 
-app = typer.Typer(help="Certificates, for a cluster behind TLS.", no_args_is_help=True)
+app = typer.Typer(
+    help="Create a certificate authority (CA) and TLS certificates.", no_args_is_help=True
+)
 
-Authority = Annotated[Path, typer.Argument(metavar="DIR", help="Keeps the authority.")]
-Names = Annotated[list[str], typer.Argument(metavar="NAME...")]
-Days = Annotated[int, typer.Option(metavar="N", min=1, max=36500, help="How long it is valid.")]
+Authority = Annotated[Path, typer.Argument(metavar="DIR", help="Directory of the CA.")]
+Names = Annotated[
+    list[str],
+    typer.Argument(
+        metavar="NAME...", help="Node or user names. Each certificate is written to DIR/NAME."
+    ),
+]
+Days = Annotated[int, typer.Option(metavar="N", min=1, max=36500, help="Validity period in days.")]
 Hosts = Annotated[
     list[str] | None,
     typer.Option(
         "--host",
         metavar="HOST",
         help="Add a host name or IP address, so that curl and Prometheus can verify the node. "
-        "Repeat it for several. Without it, a renewal keeps the earlier ones.",
+        "Repeatable. Without this option, a renewal keeps the existing hosts.",
     ),
 ]
 
@@ -34,11 +41,11 @@ Hosts = Annotated[
 @app.command()
 @reports_errors
 def init(directory: Authority, *, days: Days = AUTHORITY_DAYS, as_json: Json = False) -> None:
-    """Make the authority, once for each cluster."""
+    """Create the cluster's CA. Run this once per cluster."""
     path = make_authority(directory, days=days)
     if as_json:
         return print_data({"authority": str(path)})
-    say(f"{path}/ca.key signs certificates: keep it where no node runs")
+    say(f"{path}/ca.key signs certificates; do not store it on a machine that runs a node")
     say(f"next     dynakv certs node {directory} n1 n2 n3")
     return None
 
@@ -68,7 +75,10 @@ def node(
     as_json: Json = False,
     hosts: Hosts = None,
 ) -> None:
-    """Make or renew certificates for nodes of these names: dynakv serve --tls DIR/NAME."""
+    """Create or renew node certificates.
+
+    Start a node with its certificate: dynakv serve --tls DIR/NAME.
+    """
     paths = [
         certify(directory, name, is_node=True, days=days, hosts=hosts or None) for name in names
     ]
@@ -78,6 +88,9 @@ def node(
 @app.command()
 @reports_errors
 def client(directory: Authority, names: Names, *, days: Days = DAYS, as_json: Json = False) -> None:
-    """Make or renew certificates for clients: dynakv --tls DIR/NAME status."""
+    """Create or renew client certificates.
+
+    Pass a certificate before the command: dynakv --tls DIR/NAME status.
+    """
     paths = [certify(directory, name, is_node=False, days=days) for name in names]
     _report(paths, days, as_json=as_json)

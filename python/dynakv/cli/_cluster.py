@@ -14,7 +14,7 @@ from rich.filesize import decimal
 import dynakv
 from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.ownership import Ownership, fair_shares, ownership
-from dynakv._common.reading import by_name
+from dynakv._common.reading import by_name, counted
 from dynakv.cli._doctor import examine
 from dynakv.cli._output import (
     FAILED,
@@ -35,6 +35,8 @@ from dynakv.cli._output import (
 __all__ = ["doctor", "ring", "status", "where"]
 
 _BAR_COLUMNS = 30
+# The keys are stable values of the JSON output.
+_ROLE_LABELS = {"coming": "pending owner", "going": "previous owner"}
 
 
 def _health(node: dynakv.NodeStatus, nodes: Sequence[dynakv.NodeStatus] = ()) -> str:
@@ -73,7 +75,7 @@ def _seen(nodes: list[dynakv.NodeStatus], node_id: str) -> str:
                 states.setdefault(peer.state, []).append(node.name)
     if len(states) == 1:
         return next(iter(states))
-    return "; ".join(f"{state} to {', '.join(names)}" for state, names in sorted(states.items()))
+    return "; ".join(f"{state} by {', '.join(names)}" for state, names in sorted(states.items()))
 
 
 def _others(nodes: list[dynakv.NodeStatus]) -> list[dynakv.PeerStatus]:
@@ -110,8 +112,8 @@ def _print_summary(
     full = sum(bool(node.counters.get("node.disk_full")) for node in nodes)
     hints = sum(node.hints_pending for node in nodes)
     disks = f", {full} with a full disk" if full else ""
-    away = f"; {hints:,} hints wait for their owners" if hints else ""
-    say(f"{up} of {len(nodes)} are up{disks}; layout {layout.version}{away}")
+    away = f"; {counted(hints, 'hint')} pending" if hints else ""
+    say(f"{up} of {len(nodes)} nodes are up{disks}; layout {layout.version}{away}")
     for warning in filter(None, map(_disk_warning, nodes)):
         say(warning)
     if pending:
@@ -131,7 +133,11 @@ def _copies_left(
 
 @reports_errors
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
-    """Show the members of the cluster and how they are."""
+    """Show the state of each node.
+
+    The output also reports pending hints, low disk space, membership changes in progress and
+    under-replicated slots.
+    """
     with connect(at, timeout) as client:
         nodes = sorted(client.admin.status(timeout=timeout), key=lambda node: by_name(node.name))
         layout = client.layout
@@ -179,7 +185,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
             for node in nodes
         ]
         + [
-            [peer.name, peer.address, "", "no member", _seen(nodes, peer.id), "", "", "", ""]
+            [peer.name, peer.address, "", "non-member", _seen(nodes, peer.id), "", "", "", ""]
             for peer in _shown_others(nodes)
         ],
     )
@@ -187,13 +193,16 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     for n, slots in copies.items():
         for left, count in slots.items():
             if left < n:
-                copy = "copy" if left == 1 else "copies"
-                say(f"at risk, where n={n}: {count:,} slots have {left} whole {copy} left")
+                replicas = counted(left, "complete replica")
+                say(f"at risk (n={n}): {count:,} slots have {replicas} left")
 
 
 @reports_errors
 def ring(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = False) -> None:
-    """Show who owns how much, and how even that is; while slots move, before and after it."""
+    """Show how many slots each node owns, and how balanced the ring is.
+
+    During a membership change, the table also shows the slot counts before and after the change.
+    """
     with connect(at, timeout) as client:
         layout = client.layout
     owned = ownership(layout)
@@ -203,7 +212,15 @@ def ring(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = F
         return
     both = ["before", "after"] if owned.is_moving else []
     print_table(
-        ["node", ">capacity", ">slots", *(f">{time}" for time in both), ">share", ">of fair", ""],
+        [
+            "node",
+            ">capacity",
+            ">slots",
+            *(f">{time}" for time in both),
+            ">share",
+            ">vs fair share",
+            "",
+        ],
         [
             [
                 member["name"],
@@ -220,11 +237,12 @@ def ring(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = F
     if owned.is_moving:
         say(owned.words)
     say(
-        f"{data['slots']:,} slots, {data['n']} copies of each; the heaviest node holds "
+        f"{data['slots']:,} slots, replication factor {data['n']}; the most loaded node holds "
         f"{data['heaviest_of_fair']:.3f} of its fair share"
     )
     say(
-        "strict quorums; with R + W > N a read meets the last acknowledged write; no more than that"
+        "with strict quorums and R + W > N, a read sees the last acknowledged write; operations "
+        "are not linearizable"
     )
 
 
@@ -270,14 +288,16 @@ def ring_as_data(layout: dynakv.Layout, owned: Ownership) -> dict[str, Any]:
 
 @reports_errors
 def where(
-    key: Annotated[str, typer.Argument(metavar="KEY")],
+    key: Annotated[str, typer.Argument(metavar="KEY", help="The key to locate.")],
     *,
-    bucket: Annotated[str, typer.Option("--bucket", metavar="NAME")] = "default",
+    bucket: Annotated[
+        str, typer.Option("--bucket", metavar="NAME", help="Bucket that contains the key.")
+    ] = "default",
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 1.0,
     as_json: Json = False,
 ) -> None:
-    """Show a key's preference list, and how the nodes on it are."""
+    """Show a key's preference list (owners and fallbacks) and the state of each node on it."""
     with connect(at, timeout) as client:
         place = client.admin.where(text_as_bytes(key), bucket=bucket, timeout=timeout)
         stage = client.layout.stage
@@ -294,23 +314,33 @@ def where(
         return
     say(f"slot {place.slot:,} of bucket {place.bucket}")
     print_table(
-        ["", "node", "address", "state"],
-        [[role, node.name, node.address, _health(node)] for role, node in roles],
+        ["role", "node", "address", "state"],
+        [[_ROLE_LABELS.get(role, role), n.name, n.address, _health(n)] for role, n in roles],
     )
 
 
 @reports_errors
 def doctor(
     directory: Annotated[
-        Path | None, typer.Option("--dir", metavar="D", help="Where a node would keep its data.")
+        Path | None,
+        typer.Option(
+            "--dir",
+            metavar="D",
+            help="Data directory to check. Default: the system's temporary directory.",
+        ),
     ] = None,
     listen: Annotated[
-        str, typer.Option("--listen", metavar="HOST:PORT", help="Where it would listen.")
+        str, typer.Option("--listen", metavar="HOST:PORT", help="Listen address to check.")
     ] = "127.0.0.1:7400",
     *,
     as_json: Json = False,
 ) -> None:
-    """Check whether this machine is fit to run a node."""
+    """Check whether this machine can run a node.
+
+    Checks the installation, free disk space, fsync latency, the open file limit, the port and clock
+    synchronisation. With dynakv --tls DIR doctor, it also checks the certificate. The exit code is
+    1 if a check fails.
+    """
     directory = directory or Path(tempfile.gettempdir())
     findings = examine(directory, listen, certificate_in_use())
     if as_json:

@@ -13,7 +13,7 @@ from dynakv.cli._serve import node_config
 
 __all__ = ["app"]
 
-app = typer.Typer(help="Configuration files of nodes.", no_args_is_help=True)
+app = typer.Typer(help="Validate and inspect node configuration files.", no_args_is_help=True)
 
 
 @app.callback()
@@ -24,14 +24,22 @@ def _group() -> None:
 @app.command()
 @reports_errors
 def show(
-    path: Annotated[Path, typer.Argument(metavar="FILE", help="A node.toml.")],
+    path: Annotated[
+        Path, typer.Argument(metavar="FILE", help="TOML configuration file of a node.")
+    ],
     *,
     effective: Annotated[
-        bool, typer.Option("--effective", help="Also what the file does not name.")
+        bool,
+        typer.Option(
+            "--effective", help="Also show the default and derived settings that the file omits."
+        ),
     ] = False,
     as_json: Json = False,
 ) -> None:
-    """Check a file as `dynakv serve -c FILE` does, and show each value and where it is from."""
+    """Validate a configuration file and show each setting with its source.
+
+    The checks are the same as those of dynakv serve -c FILE.
+    """
     named = dynakv.NodeConfig.read_toml(path)
     config = node_config(path, {})
     if config.shards is not None:
@@ -45,5 +53,5 @@ def show(
     shown = [name for name in fields if effective or name in named]
     if as_json:
         return print_data({name: {"value": fields[name], "from": origins[name]} for name in shown})
-    print_table(["option", "value", "from"], [[n, repr(fields[n]), origins[n]] for n in shown])
+    print_table(["option", "value", "source"], [[n, repr(fields[n]), origins[n]] for n in shown])
     return None

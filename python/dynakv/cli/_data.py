@@ -36,11 +36,18 @@ from dynakv.cli._scan import delete_all
 
 __all__ = ["BucketOption", "KeyArgument", "delete", "get", "put", "show_siblings"]
 
-KeyArgument = Annotated[str, typer.Argument(metavar="KEY")]
-BucketOption = Annotated[str, typer.Option("--bucket", metavar="NAME")]
+KeyArgument = Annotated[str, typer.Argument(metavar="KEY", help="The key.")]
+BucketOption = Annotated[
+    str, typer.Option("--bucket", metavar="NAME", help="Bucket that contains the key.")
+]
 ContextOption = Annotated[
     str | None,
-    typer.Option("--context", metavar="TOKEN", help="What this is based on, from get or put."),
+    typer.Option(
+        "--context",
+        metavar="TOKEN",
+        help="Causal context printed by an earlier get or put. Only the values that it covers are "
+        "replaced or deleted.",
+    ),
 ]
 
 
@@ -50,22 +57,35 @@ def as_quorum(text: str | None) -> Quorum | None:
         return None if text is None else int(text)
     if text in ("quorum", "all", "local_quorum", "each_quorum"):
         return cast(Quorum, text)
-    raise typer.BadParameter(f"{text!r}; use a number, quorum, all, local_quorum or each_quorum")
+    raise typer.BadParameter(
+        f"invalid quorum {text!r}; use a number, quorum, all, local_quorum or each_quorum"
+    )
 
 
 ReadQuorum = Annotated[
     str | None,
-    typer.Option("-r", metavar="R", help="Owners that must answer: 2, quorum, local_quorum, …"),
+    typer.Option(
+        "-r",
+        metavar="R",
+        help="Read quorum: a number of replicas, quorum, all, local_quorum or each_quorum. "
+        "Default: the bucket's r.",
+    ),
 ]
 WriteQuorum = Annotated[
     str | None,
-    typer.Option("-w", metavar="W", help="Owners that must hold it: 2, quorum, local_quorum, …"),
+    typer.Option(
+        "-w",
+        metavar="W",
+        help="Write quorum: a number of replicas, quorum, all, local_quorum or each_quorum. "
+        "Default: the bucket's w.",
+    ),
 ]
 Mode = Annotated[
     bool | None,
     typer.Option(
         "--sloppy/--strict",
-        help="Nodes that stand in for owners count, or not; default: as the bucket says.",
+        help="Count fallback nodes towards the quorum (sloppy), or only the key's owners (strict). "
+        "Default: the bucket's setting.",
         show_default=False,
     ),
 ]
@@ -110,7 +130,7 @@ def show_siblings(result: dynakv.GetResult[bytes]) -> None:
     """Print them, a line each; with their expiry times if any has one."""
     expiring = any(sibling.expires_at for sibling in result.siblings)
     print_table(
-        ["written at", *(["expires at"] if expiring else []), "by actor and count", "value"],
+        ["written at", *(["expires at"] if expiring else []), "dot", "value"],
         [
             [
                 _shown_time(sibling.written_at),
@@ -150,7 +170,11 @@ def get(
     key: KeyArgument,
     *,
     siblings: Annotated[
-        bool, typer.Option("--siblings", help="Print all siblings and the context.")
+        bool,
+        typer.Option(
+            "--siblings",
+            help="Print the siblings as a table with the context, even if there is only one value.",
+        ),
     ] = False,
     bucket: BucketOption = "default",
     r: ReadQuorum = None,
@@ -159,7 +183,11 @@ def get(
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Print a value; several values that were not reconciled are all printed, with exit code 4."""
+    """Read a key and print its value.
+
+    If the key has several siblings, all of them are printed and the exit code is 4. If the key has
+    no value, the exit code is 1.
+    """
     with connect(at, timeout) as client:
         values: dynakv.Bucket[bytes] = client.bucket(bucket)
         found = values.get(text_as_bytes(key), r=as_quorum(r), sloppy=sloppy, timeout=timeout)
@@ -186,18 +214,28 @@ def get(
 @reports_errors
 def put(
     key: KeyArgument,
-    value: Annotated[str, typer.Argument(metavar="VALUE", help="- reads standard input.")],
+    value: Annotated[
+        str, typer.Argument(metavar="VALUE", help="The value, or - to read it from standard input.")
+    ],
     *,
     context: ContextOption = None,
     overwrite: Annotated[
-        bool, typer.Option("--overwrite", help="Replace whatever a quorum read sees.")
+        bool, typer.Option("--overwrite", help="Replace all values that a quorum read returns.")
     ] = False,
     if_absent: Annotated[
-        bool, typer.Option("--if-absent", help="Only if a quorum read sees no value.")
+        bool,
+        typer.Option(
+            "--if-absent",
+            help="Write only if a quorum read finds no value; otherwise exit with code 4.",
+        ),
     ] = False,
     ttl: Annotated[
         float | None,
-        typer.Option("--ttl", metavar="SECONDS", help="Expire after this time; default: never."),
+        typer.Option(
+            "--ttl",
+            metavar="SECONDS",
+            help="Expire the value after this many seconds. Default: no expiry.",
+        ),
     ] = None,
     bucket: BucketOption = "default",
     w: WriteQuorum = None,
@@ -206,10 +244,10 @@ def put(
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Write a value.
+    """Write a value to a key.
 
-    Without --context or --overwrite it stands beside what is there, as a sibling: each run of this
-    command is a session of its own and has seen nothing.
+    Each run of dynakv is a new session with no causal context. Without --context or --overwrite,
+    the new value therefore becomes a sibling of any existing values.
     """
     raw = _standard_input() if value == "-" else text_as_bytes(value)
     with connect(at, timeout) as client, sibling_advice():
@@ -230,15 +268,24 @@ def put(
 
 @reports_errors
 def delete(
-    key: Annotated[str | None, typer.Argument(metavar="KEY", show_default=False)] = None,
+    key: Annotated[
+        str | None,
+        typer.Argument(
+            metavar="KEY", show_default=False, help="The key to delete. Omit it with --prefix."
+        ),
+    ] = None,
     *,
     prefix: Annotated[
         str | None,
         typer.Option(
-            "--prefix", metavar="PREFIX", help="All keys that begin so; shows them without --yes."
+            "--prefix",
+            metavar="PREFIX",
+            help="Delete all keys with this prefix. Without --yes, the keys are only listed.",
         ),
     ] = None,
-    yes: Annotated[bool, typer.Option("--yes", help="With --prefix: really delete them.")] = False,
+    yes: Annotated[
+        bool, typer.Option("--yes", help="Confirm the deletion of the keys that match --prefix.")
+    ] = False,
     null: Null = False,
     context: ContextOption = None,
     bucket: BucketOption = "default",
@@ -248,11 +295,15 @@ def delete(
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Delete what --context covers; without it, what a quorum read sees."""
+    """Delete a key, or all keys with a prefix.
+
+    With --context, only the values that the context covers are deleted. Otherwise the values that a
+    quorum read returns are deleted.
+    """
     if (key is None) == (prefix is None):
-        raise typer.BadParameter("give a KEY, or --prefix with the beginning of several")
+        raise typer.BadParameter("specify either a KEY or --prefix")
     if null and (as_json or prefix is None):
-        raise typer.BadParameter("-0 is for the keys that --prefix lists, without --json")
+        raise typer.BadParameter("-0 requires --prefix and cannot be combined with --json")
     with connect(at, timeout) as client:
         values: dynakv.Bucket[bytes] = client.bucket(
             bucket, w=as_quorum(w), sloppy=sloppy, timeout=timeout
@@ -292,6 +343,6 @@ def _show_write(what: str, key: str, wrote: dynakv.PutResult, *, as_json: bool) 
             }
         )
     else:
-        hints = "".join(f"; {each.node} keeps it for {each.owner}" for each in wrote.hinted)
-        say(f"{what}; held by {', '.join(wrote.acked) or 'no owner'}{hints}")
+        hints = "".join(f"; {each.node} stores a hint for {each.owner}" for each in wrote.hinted)
+        say(f"{what}; acknowledged by {', '.join(wrote.acked) or 'no owner'}{hints}")
         say(f"context {token}")

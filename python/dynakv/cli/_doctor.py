@@ -80,7 +80,9 @@ def examine(directory: Path, listen: str, certificate: str | None = None) -> lis
         try:
             findings += check()
         except Exception as error:
-            findings.append(Finding(name, "fail", f"the check broke: {error!r}", "report it"))
+            findings.append(
+                Finding(name, "fail", f"internal error: {error!r}", "report this as a bug")
+            )
     return findings
 
 
@@ -96,7 +98,7 @@ def check_python() -> Iterator[Finding]:
 
 def check_extension() -> Iterator[Finding]:
     """The native module loads and is of this version."""
-    remedy = "install the package again: pip install --force-reinstall dynakv"
+    remedy = "reinstall DynaKV: pip install --force-reinstall with its source directory or wheel"
     try:
         from dynakv import _core
     except ImportError as error:
@@ -118,7 +120,7 @@ def check_rocksdb() -> Iterator[Finding]:
     try:
         maps = Path("/proc/self/maps").read_text()
     except OSError:
-        yield Finding("rocksdb", "warn", "cannot tell on this system")
+        yield Finding("rocksdb", "warn", "version cannot be determined on this system")
         return
     found = re.search(r"\S*/librocksdb\S*", maps)
     if found:
@@ -127,8 +129,8 @@ def check_rocksdb() -> Iterator[Finding]:
         yield Finding(
             "rocksdb",
             "warn",
-            "no shared library is loaded; it is inside the extension, or missing",
-            "if nodes do not start: apt-get install librocksdb-dev, then install dynakv again",
+            "no shared library is loaded; RocksDB is statically linked or missing",
+            "if nodes do not start: apt-get install librocksdb-dev, then reinstall DynaKV",
         )
 
 
@@ -139,7 +141,7 @@ def check_extras() -> Iterator[Finding]:
             yield Finding("extras", "ok", f"{name} {metadata.version(name)}")
         else:
             remedy = f"for {purpose}: pip install 'dynakv[{extra}]'"
-            yield Finding("extras", "warn", f"no {name}", remedy)
+            yield Finding("extras", "warn", f"{name} is not installed", remedy)
 
 
 def check_space(directory: Path) -> Iterator[Finding]:
@@ -147,11 +149,13 @@ def check_space(directory: Path) -> Iterator[Finding]:
     try:
         usage = shutil.disk_usage(_existing(directory))
     except OSError as error:
-        yield Finding("disk", "fail", str(error), "name a directory that can be used: --dir")
+        yield Finding("disk", "fail", str(error), "choose an accessible directory with --dir")
         return
-    detail = f"{usage.free / 1e9:.1f} GB free of {usage.total / 1e9:.1f}"
+    detail = f"{usage.free / 1e9:.1f} GB free of {usage.total / 1e9:.1f} GB"
     tight = usage.free < FREE_BYTES_MIN or usage.free < FREE_PARTS_MIN * usage.total
-    remedy = "make room, or name another directory: --dir; nodes refuse puts on a full disk"
+    remedy = (
+        "free up space or choose another directory with --dir; nodes refuse puts on a full disk"
+    )
     yield Finding("disk", "warn" if tight else "ok", detail, remedy if tight else "")
 
 
@@ -172,18 +176,23 @@ def check_sync(directory: Path) -> Iterator[Finding]:
                 os.fsync(file.fileno())
                 seconds.append(time.perf_counter() - started)
     except OSError as error:
-        yield Finding("fsync", "fail", str(error), "name a directory that can be written: --dir")
+        yield Finding("fsync", "fail", str(error), "choose a writable directory with --dir")
         return
     median = statistics.median(seconds)
     detail = f"{median * 1e3:.2f} ms (median of {SYNC_COUNT}, slowest {max(seconds) * 1e3:.2f} ms)"
     if _file_system(directory) in ("tmpfs", "ramfs"):
-        yield Finding("fsync", "warn", f"{detail}, in memory", "use a disk: nothing lasts here")
+        yield Finding(
+            "fsync",
+            "warn",
+            f"{detail}, in-memory file system",
+            "use persistent storage; data here is lost on reboot",
+        )
     elif median > SYNC_SECONDS_MAX:
         yield Finding(
             "fsync",
             "warn",
             detail,
-            "use a faster disk, or durability = 'os', which does not survive a loss of power",
+            "use a faster disk, or durability = 'os', which does not survive a power loss",
         )
     else:
         yield Finding("fsync", "ok", detail)
@@ -207,7 +216,7 @@ def check_open_files() -> Iterator[Finding]:
     can_raise = hard == resource.RLIM_INFINITY or hard >= OPEN_FILES_MIN
     remedy = f"ulimit -n {OPEN_FILES_MIN}"
     if not can_raise:
-        remedy = f"raise the hard limit to {OPEN_FILES_MIN}: LimitNOFILE= or limits.conf"
+        remedy = f"raise the hard limit to {OPEN_FILES_MIN} with LimitNOFILE= or in limits.conf"
     detail = "unlimited" if soft == resource.RLIM_INFINITY else str(soft)
     yield Finding("open files", "ok" if enough else "warn", detail, "" if enough else remedy)
 
@@ -224,10 +233,17 @@ def check_port(listen: str) -> Iterator[Finding]:
             probe.bind(address)
     except OSError as error:
         if error.errno == errno.EADDRINUSE:
-            remedy = "a node may run there already; else choose another: --listen"
+            remedy = (
+                "a node may already be running there; otherwise choose another port with --listen"
+            )
             yield Finding("port", "warn", f"{listen} is in use", remedy)
         else:
-            yield Finding("port", "fail", f"{listen}: {error.strerror}", "choose one: --listen")
+            yield Finding(
+                "port",
+                "fail",
+                f"{listen}: {error.strerror}",
+                "choose another address with --listen",
+            )
         return
     yield Finding("port", "ok", f"{listen} is free")
 
@@ -235,7 +251,7 @@ def check_port(listen: str) -> Iterator[Finding]:
 def check_clock() -> Iterator[Finding]:
     """The calendar clock is kept right; only ``lww`` buckets and lifetimes depend on it."""
     now = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
-    remedy = "run a time service, such as chrony; lww buckets and lifetimes need it"
+    remedy = "run an NTP client such as chrony; lww buckets and TTLs depend on the clock"
     unsynchronised = 5  # TIME_ERROR of adjtimex(2)
     try:
         state = ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512))
@@ -244,7 +260,7 @@ def check_clock() -> Iterator[Finding]:
     if state == unsynchronised:
         yield Finding("clock", "warn", f"{now}, not synchronised", remedy)
     elif state < 0:
-        yield Finding("clock", "ok", f"{now}; whether it is synchronised cannot be told here")
+        yield Finding("clock", "ok", f"{now}; synchronisation status unavailable")
     else:
         yield Finding("clock", "ok", f"{now}, synchronised")
 
@@ -258,13 +274,15 @@ def check_certificate(directory: str) -> Iterator[Finding]:
         days = (_core.certificate_expiry(path) - time.time()) / 86400
         first = _core.first_certificate_to_expire(path)
     except ConfigError as error:
-        yield Finding("certificate", "fail", str(error), "dynakv certs makes new ones")
+        yield Finding(
+            "certificate", "fail", str(error), "create new certificates with dynakv certs"
+        )
         return
     detail = f"{first} is valid for {days:.0f} days"
     if days < CERTIFICATE_DAYS_MIN:
         remedy = (
-            "renew it (dynakv certs node or client; a CA certificate on every machine); "
-            "nodes load the new files without a restart"
+            "renew it with dynakv certs node or client, or replace a CA certificate on every "
+            "machine; nodes load the new files without a restart"
         )
         yield Finding("certificate", "warn", detail, remedy)
     else:

@@ -23,7 +23,7 @@ from dynakv.cli._output import (
 __all__ = ["app"]
 
 app = typer.Typer(
-    help="Make a request and show who answered what and when; or say why a tombstone stays.",
+    help="Trace a request, or show why a tombstone has not been removed.",
     no_args_is_help=True,
 )
 
@@ -35,10 +35,10 @@ def _show(record: dynakv.Explain | None, outcome: str, *, as_json: bool) -> None
     if record is not None:
         mode = "strict" if record.strict else "sloppy"
         say(f"{record.operation} coordinated by {record.coordinator}, layout {record.layout}")
-        say(f"owners {', '.join(record.owners)}; then {', '.join(record.fallbacks) or 'nobody'}")
+        say(f"owners {', '.join(record.owners)}; fallbacks {', '.join(record.fallbacks) or 'none'}")
         say(f"{mode} quorum of {record.required}")
         print_table(
-            [">µs", "node", "event", "for", "that is"],
+            [">µs", "node", "event", "hint for", "detail"],
             [
                 [f"{event.at_us:,}", event.node, event.event, event.target or "", event.detail]
                 for event in record.events
@@ -50,13 +50,13 @@ def _show(record: dynakv.Explain | None, outcome: str, *, as_json: bool) -> None
 def _show_failure(error: dynakv.QuorumError, *, as_json: bool) -> None:
     """Print the record of a request that failed; the caller prints the error."""
     if error.explain is not None and not as_json:
-        _show(error.explain, "no quorum", as_json=False)
+        _show(error.explain, "quorum not reached", as_json=False)
 
 
 def _guarantee(*, strict: bool) -> str:
     if strict:
-        return "strict: owners alone met it"
-    return "sloppy: nodes that stand in for owners were needed to meet it"
+        return "strict: quorum reached with owners only"
+    return "sloppy: quorum reached with fallback nodes"
 
 
 @app.command()
@@ -71,7 +71,7 @@ def get(
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Read a key and show who answered what and when."""
+    """Read a key and show a timeline of the replicas' responses."""
     with connect(at, timeout) as client:
         values: dynakv.Bucket[bytes] = client.bucket(bucket)
         try:
@@ -90,7 +90,7 @@ def get(
 @reports_errors
 def put(
     key: KeyArgument,
-    value: Annotated[str, typer.Argument(metavar="VALUE")],
+    value: Annotated[str, typer.Argument(metavar="VALUE", help="The value to write.")],
     *,
     bucket: BucketOption = "default",
     w: WriteQuorum = None,
@@ -99,7 +99,11 @@ def put(
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Write a value over what a quorum read sees, and show who held it when."""
+    """Write a value and show a timeline of the replicas' acknowledgements.
+
+    This is a real write. Like dynakv put --overwrite, it replaces all values that a quorum read
+    returns.
+    """
     with connect(at, timeout) as client:
         values: dynakv.Bucket[bytes] = client.bucket(bucket)
         try:
@@ -116,7 +120,7 @@ def put(
             _show_failure(error, as_json=as_json)
             raise
     hints = "".join(f", {each}" for each in wrote.hinted)
-    held = f"held by {', '.join(wrote.acked) or 'no owner'}{hints}"
+    held = f"acknowledged by {', '.join(wrote.acked) or 'no owner'}{hints}"
     _show(wrote.explain, f"{held}; {_guarantee(strict=wrote.strict)}", as_json=as_json)
 
 
@@ -130,16 +134,16 @@ def tombstone(
     timeout: Timeout = 1.0,
     as_json: Json = False,
 ) -> None:
-    """Say who keeps the tombstone of a deleted key from going, and why."""
+    """Show what blocks removal of a deleted key's tombstone."""
     with connect(at, max(timeout, 5.0)) as client:
         report = client.admin.explain_tombstone(text_as_bytes(key), bucket=bucket, timeout=timeout)
     if as_json:
         print_data({"holders": report.holders, "reasons": [list(each) for each in report.reasons]})
         return
     if not report.holders:
-        say("no node has a tombstone of this key")
+        say("no node has a tombstone for this key")
         return
-    say(f"kept by {', '.join(report.holders)}")
-    print_table(["node", "why it stays"], [list(each) for each in report.reasons])
+    say(f"tombstone stored on {', '.join(report.holders)}")
+    print_table(["node", "reason"], [list(each) for each in report.reasons])
     if not report.reasons:
-        say("nobody needs it any more: it goes within a minute")
+        say("nothing blocks its removal; it will be reaped within a minute")

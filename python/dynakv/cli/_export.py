@@ -61,7 +61,7 @@ def _place_in(number: int, text: bytes) -> _Place | None:
         key = data["key"].encode() if "key" in data else base64.b64decode(data["key_base64"])
         return str(data["bucket"]), key
     except (KeyError, TypeError, AttributeError, ValueError, RecursionError):
-        raise ConfigError(f"cannot continue: line {number} is not a line of an export") from None
+        raise ConfigError(f"cannot continue: line {number} is not an export record") from None
 
 
 def _cut_last_key(stream: IO[bytes]) -> _Place | None:
@@ -119,11 +119,17 @@ def _output(file: str, *, resume: bool) -> Iterator[IO[bytes]]:
 
 @reports_errors
 def export(
-    file: Annotated[str, typer.Argument(metavar="FILE", help="- is standard output.")] = "-",
+    file: Annotated[
+        str, typer.Argument(metavar="FILE", help="Output file, or - for standard output.")
+    ] = "-",
     *,
     buckets: Annotated[
         list[str] | None,
-        typer.Option("--bucket", metavar="NAME", help="Only these; default: all."),
+        typer.Option(
+            "--bucket",
+            metavar="NAME",
+            help="Export only this bucket. Repeatable. Default: all buckets.",
+        ),
     ] = None,
     resume: Annotated[
         bool, typer.Option("--continue", help="Resume an export that was interrupted.")
@@ -131,14 +137,14 @@ def export(
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
 ) -> None:
-    """Write all values as JSON Lines, one line for each sibling.
+    """Export all values as JSON Lines, one line for each sibling.
 
-    The output goes to FILE.partial, which replaces FILE when the export is complete.
+    The output is written to FILE.partial, which replaces FILE when the export is complete.
     """
     if not file or "\0" in file:
         raise typer.BadParameter(f"{file!r} is not a file name")
     if resume and (file == "-" or is_stream(file)):
-        raise typer.BadParameter("--continue needs the file that was interrupted")
+        raise typer.BadParameter("--continue needs the file of the interrupted export")
     progress = Progress("exported")
     count = 0
     with connect(at, timeout, sessions=False) as connected:

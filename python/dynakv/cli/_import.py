@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["load"]
 
-_INPUT = "Reading the file"
+_INPUT = "Input format"
 
 
 class _Format(StrEnum):
@@ -48,7 +48,9 @@ def _as_delimiter(text: str | None) -> str | None:
     if text in ("tab", "\\t"):
         return "\t"
     if text is not None and (len(text) != 1 or text in '"\r\n\0'):
-        raise typer.BadParameter(f"{text!r}; use one character, or tab", param_hint="--delimiter")
+        raise typer.BadParameter(
+            f"invalid delimiter {text!r}; use one character, or tab", param_hint="--delimiter"
+        )
     return text
 
 
@@ -63,7 +65,7 @@ def _reading(name: str) -> Iterator[None]:
 def _refuse_repetition(staging: Staging) -> None:
     if repetition := staging.first_repetition():
         key, first, last = repetition
-        raise LineError(last, f"the key {quoted(key)} appears already in line {first}")
+        raise LineError(last, f"the key {quoted(key)} already appears in line {first}")
 
 
 def _write(staging: Staging, importer: Importer, name: str) -> None:
@@ -98,8 +100,8 @@ def _report(counts: Counts, *, as_json: bool) -> None:
         print_data(always | {name: count for name, count in occasional.items() if count})
         return
     say(
-        f"wrote {counted(counts.written, 'key')}; {counts.there_already:,} were there already; "
-        f"{counts.left_alone:,} have other values, which were left alone"
+        f"wrote {counted(counts.written, 'key')}; {counts.there_already:,} were already present; "
+        f"{counts.left_alone:,} have different values and were not changed"
     )
     if counts.expired:
         say(f"skipped {counted(counts.expired, 'key')} that had expired")
@@ -114,10 +116,15 @@ def _report(counts: Counts, *, as_json: bool) -> None:
 
 @reports_errors
 def load(
-    file: Annotated[str, typer.Argument(metavar="FILE", help="- is standard input.")] = "-",
+    file: Annotated[
+        str, typer.Argument(metavar="FILE", help="File to import, or - for standard input.")
+    ] = "-",
     *,
     bucket: Annotated[
-        str | None, typer.Option("--bucket", metavar="NAME", help="For records without a bucket.")
+        str | None,
+        typer.Option(
+            "--bucket", metavar="NAME", help="Bucket for records that do not specify one."
+        ),
     ] = None,
     overwrite: Annotated[
         bool, typer.Option("--overwrite", help="Replace the values of existing keys.")
@@ -127,67 +134,89 @@ def load(
         typer.Option(
             "--repeated",
             metavar="RULE",
-            help="For a key that appears several times: siblings keeps all its values, first and "
-            "last keep one, error refuses the file.",
+            help="How to handle a key that appears several times: siblings keeps all its values, "
+            "first and last keep one, error rejects the file.",
         ),
     ] = _Repeated.SIBLINGS,
     ttl: Annotated[
         float | None,
-        typer.Option("--ttl", metavar="SECONDS", help="For records without an expiry."),
+        typer.Option(
+            "--ttl", metavar="SECONDS", help="TTL in seconds for records that have no expiry."
+        ),
     ] = None,
     kind: Annotated[
         _Format,
         typer.Option(
-            "--format", metavar="FORMAT", help="json, jsonl, csv or tsv.", rich_help_panel=_INPUT
+            "--format",
+            metavar="FORMAT",
+            help="Input format: auto, json, jsonl, csv or tsv.",
+            rich_help_panel=_INPUT,
         ),
     ] = _Format.AUTO,
     key_column: Annotated[
         str,
-        typer.Option(metavar="NAME", help="Column or field of the key.", rich_help_panel=_INPUT),
+        typer.Option(
+            metavar="NAME", help="Column or field that contains the key.", rich_help_panel=_INPUT
+        ),
     ] = "key",
     value_column: Annotated[
         str,
-        typer.Option(metavar="NAME", help="Column or field of the value.", rich_help_panel=_INPUT),
+        typer.Option(
+            metavar="NAME", help="Column or field that contains the value.", rich_help_panel=_INPUT
+        ),
     ] = "value",
     whole_record: Annotated[
         bool,
         typer.Option(
-            "--whole-record", help="Store each object or row as JSON.", rich_help_panel=_INPUT
+            "--whole-record",
+            help="Store the whole object or row as a JSON value.",
+            rich_help_panel=_INPUT,
         ),
     ] = False,
     json_strings: Annotated[
         bool,
         typer.Option(
-            "--json-strings", help="Store strings as JSON, with quotes.", rich_help_panel=_INPUT
+            "--json-strings",
+            help="Store strings as quoted JSON instead of plain text.",
+            rich_help_panel=_INPUT,
         ),
     ] = False,
     encoding: Annotated[
         str | None,
-        typer.Option(metavar="NAME", help="Default: UTF-8, -16 or -32.", rich_help_panel=_INPUT),
+        typer.Option(
+            metavar="NAME",
+            help="Text encoding of the file. Default: detect UTF-8, UTF-16 or UTF-32.",
+            rich_help_panel=_INPUT,
+        ),
     ] = None,
     delimiter: Annotated[
         str | None,
-        typer.Option(metavar="CHAR", help="Default: tab or one of , ; |", rich_help_panel=_INPUT),
+        typer.Option(
+            metavar="CHAR",
+            help="Column separator: one character, or tab. Default: detect a tab, comma, semicolon "
+            "or vertical bar.",
+            rich_help_panel=_INPUT,
+        ),
     ] = None,
     no_quotes: Annotated[
         bool,
         typer.Option(
-            "--no-quotes", help="Quotes in cells are ordinary text.", rich_help_panel=_INPUT
+            "--no-quotes", help="Treat quotes in cells as ordinary text.", rich_help_panel=_INPUT
         ),
     ] = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Load keys from JSON Lines, JSON, CSV or TSV, which may be compressed.
+    """Import keys from JSON Lines, JSON, CSV or TSV, optionally compressed.
 
-    The whole file is checked before the first write. Existing keys keep their values, so it is safe
-    to run an import again, for example after an interruption.
+    The whole file is validated before the first write. Existing keys keep their values unless
+    --overwrite is given, so it is safe to run an import again, for example after an interruption.
     """
     from dynakv.cli._staging import staged  # the other commands work without sqlite3
 
     if whole_record and value_column != "value":
-        raise typer.BadParameter("--whole-record and --value-column exclude each other")
+        raise typer.BadParameter("--whole-record and --value-column are mutually exclusive")
     if bucket is not None:
         bucket_name(bucket)
     value = None if whole_record else value_column

@@ -62,7 +62,8 @@ def _about(record: Record) -> Iterator[None]:
         cause = error.message
         if isinstance(error, TooManySiblings):
             cause = (
-                "the file has more values for this key than it may have siblings; import it with "
+                "the file has more values for this key than the sibling limit allows; import it "
+                "with "
                 "--overwrite and --repeated last or first"
             )
         raise reworded(error, f"line {record.line}, key {quoted(record.key)}: {cause}") from None

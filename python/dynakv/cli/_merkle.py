@@ -9,7 +9,6 @@ import typer
 
 import dynakv
 from dynakv._common.reading import by_name
-from dynakv.cli._data import BucketOption
 from dynakv.cli._output import (
     FAILED,
     At,
@@ -33,29 +32,44 @@ _SHOWN = 8
 def merkle(
     slot: Annotated[
         int | None,
-        typer.Argument(metavar="SLOT", help="Without it, shows which slots differ.", min=0),
+        typer.Argument(
+            metavar="SLOT",
+            help="Slot to compare. Without SLOT or --key, list the slots that differ.",
+            min=0,
+        ),
     ] = None,
     *,
     key: Annotated[
-        str | None, typer.Option("--key", metavar="KEY", help="The slot of this key.")
+        str | None,
+        typer.Option("--key", metavar="KEY", help="Compare the slot that contains this key."),
     ] = None,
-    bucket: BucketOption = "default",
+    bucket: Annotated[
+        str,
+        typer.Option(
+            "--bucket",
+            metavar="NAME",
+            help="Bucket whose replication factor determines the slot's owners.",
+        ),
+    ] = "default",
     diff: Annotated[
         list[str] | None,
         typer.Option(
             "--diff",
             metavar="NODE",
-            help="Compare only this node with the slot's first other owner, or give it twice to "
-            "choose both. Default: all owners.",
+            help="Compare only this node with the slot's first other owner. Use the option twice "
+            "to choose both nodes. Default: all owners.",
         ),
     ] = None,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 1.0,
     as_json: Json = False,
 ) -> None:
-    """Compare the Merkle trees of a slot's owners, and name the keys that differ."""
+    """Compare the Merkle trees of a slot's owners and list the divergent keys.
+
+    The exit code is 1 if the replicas differ.
+    """
     if slot is not None and key is not None:
-        raise typer.BadParameter("a slot and a key: use one of them")
+        raise typer.BadParameter("SLOT and --key are mutually exclusive")
     chosen = list(diff or [])
     with connect(at, max(timeout, 5.0)) as client:
         if key is not None:
@@ -89,10 +103,10 @@ def _show_keys(found: dynakv.SlotComparison, *, as_json: bool) -> None:
         )
     else:
         print_uneven(found.keys)
-        leaves = f"uneven leaves: {len(found.uneven):,} of {len(found.trees[0].leaves):,}"
+        leaves = f"divergent leaves: {len(found.uneven):,} of {len(found.trees[0].leaves):,}"
         count = f"{len(found.keys):,}{'' if found.complete else ' or more'}"
-        said = "all hold the same" if found.equal else f"{leaves}, uneven keys: {count}"
-        say(f"slot {found.slot:,} of {', '.join(found.nodes)}: {said}")
+        said = "in sync" if found.equal else f"{leaves}, divergent keys: {count}"
+        say(f"slot {found.slot:,} on {', '.join(found.nodes)}: {said}")
     if not found.equal:
         raise typer.Exit(FAILED)
 
@@ -114,6 +128,6 @@ def _show_slots(client: dynakv.Client, chosen: list[str], timeout: float, *, as_
             ]
             for pair, slots in uneven.items()
         ]
-        print_table(["nodes", ">slots that differ", "which"], rows)
+        print_table(["nodes", ">divergent slots", "slot numbers"], rows)
     if any(uneven.values()):
         raise typer.Exit(FAILED)

@@ -83,7 +83,7 @@ At = Annotated[
         "--at",
         metavar="HOST:PORT",
         envvar="DYNAKV_AT",
-        help="A node of the cluster, or several with commas between.",
+        help="Address of a cluster node, or a comma-separated list of addresses.",
     ),
 ]
 Certificate = Annotated[
@@ -92,7 +92,8 @@ Certificate = Annotated[
         "--tls",
         metavar="DIR",
         envvar="DYNAKV_TLS",
-        help="Certificate for a cluster behind TLS; see dynakv certs.",
+        help="TLS directory with ca.crt, tls.crt and tls.key; see dynakv certs. A client that logs "
+        "in with a password needs only ca.crt.",
     ),
 ]
 User = Annotated[
@@ -101,16 +102,23 @@ User = Annotated[
         "--user",
         metavar="NAME",
         envvar="DYNAKV_USER",
-        help="Of a user with a password, which DYNAKV_PASSWORD holds; else it is asked for.",
+        help="Log in as this user. The password is read from DYNAKV_PASSWORD, or prompted for if "
+        "that is not set.",
     ),
 ]
-Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
+Json = Annotated[bool, typer.Option("--json", help="Print the output as JSON.")]
 Null = Annotated[
     bool,
     typer.Option("-0", "--null", help="Print raw bytes, each item followed by NUL, for xargs -0."),
 ]
 Timeout = Annotated[
-    float, typer.Option("--timeout", metavar="SECONDS", min=0.001, help="Time for a request.")
+    float,
+    typer.Option(
+        "--timeout",
+        metavar="SECONDS",
+        min=0.001,
+        help="Seconds to wait for the cluster to respond.",
+    ),
 ]
 
 Parameters = ParamSpec("Parameters")
@@ -378,6 +386,6 @@ def context_from_token(token: str | None) -> Context | None:
         raw = base64.b64decode(text + "=" * (-len(text) % 4), altchars=b"-_", validate=True)
     except (binascii.Error, ValueError):
         raise ContextError(
-            f"{token!r} is no context; take it from the output of get or put"
+            f"{token!r} is not a valid context; copy it from the output of get or put"
         ) from None
     return Context.from_bytes(raw)

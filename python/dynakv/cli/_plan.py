@@ -33,29 +33,54 @@ from dynakv.cli._repair_progress import Estimate
 
 __all__ = ["app"]
 
-app = typer.Typer(help="Plan and make changes of the cluster's members.", no_args_is_help=True)
+app = typer.Typer(help="Plan, apply and monitor membership changes.", no_args_is_help=True)
 
 Value = TypeVar("Value", str, float)
 
 
-_Join = Annotated[list[str] | None, typer.Option("--join", metavar="NODE", help="A new node.")]
+_Join = Annotated[
+    list[str] | None,
+    typer.Option("--join", metavar="NODE", help="Add this node to the cluster. Repeatable."),
+]
 _Leave = Annotated[
-    list[str] | None, typer.Option("--leave", metavar="NODE", help="A node that goes.")
+    list[str] | None,
+    typer.Option(
+        "--leave",
+        metavar="NODE",
+        help="Decommission this node after it has handed over its data. Repeatable.",
+    ),
 ]
 _Replace = Annotated[
     list[str] | None,
-    typer.Option("--replace", metavar="OLD=NEW", help="A node whose place another takes."),
+    typer.Option(
+        "--replace",
+        metavar="OLD=NEW",
+        help="Replace member OLD with node NEW, which takes over its slots. Repeatable.",
+    ),
 ]
 _Capacity = Annotated[
     list[str] | None,
-    typer.Option("--capacity", metavar="NODE=SHARE", help="1 is an ordinary node."),
+    typer.Option(
+        "--capacity",
+        metavar="NODE=SHARE",
+        help="Set a node's relative share of the data; 1 is the standard share. Repeatable.",
+    ),
 ]
 _Zone = Annotated[
-    list[str] | None, typer.Option("--zone", metavar="NODE=ZONE", help="datacenter/rack")
+    list[str] | None,
+    typer.Option(
+        "--zone",
+        metavar="NODE=ZONE",
+        help="Set a node's zone, as DC/RACK or DC/RACK/HOST. Repeatable.",
+    ),
 ]
 _Dead = Annotated[
     list[str] | None,
-    typer.Option("--dead", metavar="NODE", help="A node that is gone for ever."),
+    typer.Option(
+        "--dead",
+        metavar="NODE",
+        help="Remove a permanently lost node without a handover of its data. Repeatable.",
+    ),
 ]
 
 _StallTimeout = Annotated[
@@ -86,7 +111,7 @@ def _pairs(
         except ValueError:
             value = ""
         if not name or not value:
-            raise typer.BadParameter(f"{text!r}: write it as {option}")
+            raise typer.BadParameter(f"invalid argument {text!r}; use {option}")
     return pairs
 
 
@@ -104,9 +129,10 @@ def plan(
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Show what a change of members would move, and what the cluster would survive then.
+    """Preview a membership change without applying it.
 
-    Nothing is changed. Each option can be given several times.
+    Shows how much data would move, how balanced the result would be, and which failures the cluster
+    would then tolerate.
     """
     with connect(at, timeout) as client:
         statuses = client.admin.status()
@@ -138,21 +164,27 @@ def change(
     dead: _Dead = None,
     *,
     wait: Annotated[
-        bool, typer.Option("--wait/--no-wait", help="Until all slots are where they belong.")
+        bool, typer.Option("--wait/--no-wait", help="Wait until rebalancing is complete.")
     ] = True,
     force: Annotated[
-        bool, typer.Option("--force", help="Also when half of the members or more are dead.")
+        bool,
+        typer.Option(
+            "--force",
+            help="Allow half or more of the members to be declared dead. If any of them is still "
+            "running, the cluster splits permanently.",
+        ),
     ] = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
     stall_timeout: _StallTimeout = _STALL_TIMEOUT_S,
     as_json: Json = False,
 ) -> None:
-    """Change the members: copies of slots begin to move, while requests go on.
+    """Apply a membership change and rebalance the data while the cluster serves requests.
 
-    A new node must run and know the cluster (dynakv serve --contact). A node that leaves ends by
-    itself when it holds nothing any more. The places of dead nodes go to others at once, which copy
-    what is missing; --dead also works during another change. Ctrl-C ends only the waiting.
+    A joining node must already be running and connected to the cluster (dynakv serve --contact). A
+    leaving node exits once it has handed over all its data. The slots of dead nodes are reassigned
+    immediately, and their new owners copy the data from the surviving replicas; --dead also works
+    during another change. Ctrl-C stops the waiting, but the change continues.
     """
     with connect(at, timeout) as client:
         planned = client.admin.plan(
@@ -174,7 +206,7 @@ def change(
         for line in _consequences(planned):
             say(line, stderr=as_json)
         if not as_json:
-            say(f"{_amount(planned)} are on the move")
+            say(f"{_amount(planned)} are being moved")
         if wait:
             _wait(client, stall_timeout, tells=not as_json)
         else:
@@ -185,7 +217,7 @@ def change(
             state = {"moved": planned.moved, "stage": layout.stage, "version": layout.version}
             print_data(state | _consequences_as_data(planned))
         elif wait:
-            say("all slots are where they belong")
+            say("rebalancing is complete")
 
 
 def _down_and_not_dead(planned: dynakv.Plan, statuses: Sequence[dynakv.NodeStatus]) -> list[str]:
@@ -209,13 +241,17 @@ def _check_handover(planned: dynakv.Plan, statuses: Sequence[dynakv.NodeStatus])
 @app.command("give-up")
 @reports_errors
 def give_up(*, at: At = "127.0.0.1:7400", timeout: Timeout = 10.0, as_json: Json = False) -> None:
-    """Give up the change that is under way, while its slots are still copied."""
+    """Cancel the change in progress and keep the previous owners.
+
+    A change can be cancelled only while data is being copied, before reads switch to the new
+    owners.
+    """
     with connect(at, timeout) as client:
         layout = client.admin.give_up(timeout=timeout)
     if as_json:
         print_data({"stage": layout.stage, "version": layout.version})
     else:
-        say("the owners stay who they were")
+        say("the change was cancelled; slot ownership is unchanged")
 
 
 @app.command("wait")
@@ -226,10 +262,10 @@ def wait_for_moves(
     timeout: Timeout = 5.0,
     stall_timeout: _StallTimeout = _STALL_TIMEOUT_S,
 ) -> None:
-    """Wait until all slots are where they belong, and tell what is missing meanwhile."""
+    """Wait until rebalancing is complete, and report its progress."""
     with connect(at, timeout) as client:
         _wait(client, stall_timeout, tells=True)
-    say("all slots are where they belong")
+    say("rebalancing is complete")
 
 
 def _wait(client: dynakv.Client, stall_timeout: float, *, tells: bool) -> None:
@@ -295,7 +331,7 @@ def _consequences_as_data(planned: dynakv.Plan) -> dict[str, object]:
 
 def _amount(planned: dynakv.Plan) -> str:
     size = f", about {decimal(planned.moved_bytes)}," if planned.moved_bytes else ""
-    return f"{planned.moved:,} copies of slots{size}"
+    return f"{planned.moved:,} slot replicas{size}"
 
 
 def _print_as_data(planned: dynakv.Plan) -> None:
@@ -328,15 +364,15 @@ def _print(planned: dynakv.Plan) -> None:
         for name in sorted({**gives, **gets}, key=by_name)
     ]
     if rows:
-        print_table(["node", ">slots before", ">after", ">gives", ">gets"], rows)
-    say(f"{_amount(planned)} would move; the least possible is {planned.least:,}")
+        print_table(["node", ">slots before", ">after", ">outgoing", ">incoming"], rows)
+    say(f"{_amount(planned)} would move; the theoretical minimum is {planned.least:,}")
     name, excess = planned.heaviest, planned.excess
-    say(f"the heaviest node is then {name}, {excess:.1f} slots above its fair share")
+    say(f"the most loaded node would be {name}, {excess:.1f} slots above its fair share")
     if planned.sharing_zone and len({member.zone for member in planned.after.members}) > 1:
-        say(f"{planned.sharing_zone:,} slots would have two copies in one zone: add zones")
+        say(f"{planned.sharing_zone:,} slots would have two replicas in one zone; add zones")
     yes_no = {True: "yes", False: "no"}
     print_table(
-        ["if this fails", ">copies left", "strict reads", "strict writes"],
+        ["failure of", ">replicas left", "strict reads", "strict writes"],
         [
             [loss.lost, str(loss.copies), yes_no[loss.reads], yes_no[loss.writes]]
             for loss in planned.survival()

@@ -83,7 +83,7 @@ class _Fields:
         if not self.has(name):
             present = ", ".join(repr(each[:40]) for each in list(self._fields)[:20]) or "none"
             raise ConfigError(
-                f"there is no field {name!r} (the fields are: {present}); name another one with "
+                f"there is no field {name!r} (the fields are: {present}); choose another one with "
                 + option
             )
 
@@ -169,7 +169,7 @@ class Schema:
         is_data = "bucket" in (_folded(self.key), _folded(self.value or ""))
         name = ("" if is_data else fields.text("bucket")) or self.bucket
         if not name:
-            raise ConfigError("the record has no bucket; name one with --bucket")
+            raise ConfigError("the record has no bucket; specify one with --bucket")
         bucket_name(name)
         return name
 

@@ -44,23 +44,37 @@ class _Finding:
 def repair(
     hosts: Annotated[
         list[str] | None,
-        typer.Argument(metavar="[HOST:PORT]...", help="Nodes of the cluster, instead of --at."),
+        typer.Argument(
+            metavar="[HOST:PORT]...", help="Addresses of cluster nodes; an alternative to --at."
+        ),
     ] = None,
     *,
     at: At = "127.0.0.1:7400",
     slot: Annotated[
         int | None,
-        typer.Option("--slot", metavar="SLOT", help="Compare the owners of this slot, now."),
+        typer.Option("--slot", metavar="SLOT", help="Compare the owners of this slot now."),
     ] = None,
     wait: Annotated[
-        bool, typer.Option("--wait", help="Wait until all were found equal once more.")
+        bool,
+        typer.Option(
+            "--wait",
+            help="Wait until all replicas have been verified to be in sync since the command "
+            "started.",
+        ),
     ] = False,
     timeout: Annotated[
-        float, typer.Option("--timeout", metavar="SECONDS", min=0.001, help="For --wait.")
+        float,
+        typer.Option(
+            "--timeout", metavar="SECONDS", min=0.001, help="Time limit for --wait, in seconds."
+        ),
     ] = 60.0,
     as_json: Json = False,
 ) -> None:
-    """Show when nodes were last found to hold the same; what differs, they repair by themselves."""
+    """Show when anti-entropy last found each pair of nodes in sync.
+
+    Nodes repair divergent replicas automatically in the background; this command only reports the
+    progress.
+    """
     with connect(hosts or at) as client:
         look = _pairs_of(client, Progress(client) if wait else None)
         if slot is not None:
@@ -69,7 +83,7 @@ def repair(
     if as_json:
         print_data(found.data)
     elif found.rows:
-        print_table(["nodes", "found equal"], found.rows)
+        print_table(["nodes", "last in sync"], found.rows)
     else:
         say(found.summary)
 
@@ -89,16 +103,16 @@ def _wait(look: Callable[[], _Finding], timeout: float, *, tells: bool) -> _Find
         if not found.left:
             return found
         if monotonic() - began > timeout:
-            raise dynakv.RequestTimeout(f"not found equal within {timeout:g} s: {found.left}")
+            raise dynakv.RequestTimeout(f"not in sync within {timeout:g} s: {found.left}")
         time.sleep(_LOOK_EVERY_S)
 
 
 def _owners_of(client: dynakv.Client, slot: int) -> Callable[[], _Finding]:
     def look() -> _Finding:
         found = client.admin.merkle(slot, limit=_NAMED_KEYS_MAX)
-        summary = f"slot {slot:,} of {', '.join(found.nodes)}: "
+        summary = f"slot {slot:,} on {', '.join(found.nodes)}: "
         count = f"{len(found.keys):,}{'' if found.complete else ' or more'}"
-        summary += "equal" if found.equal else f"differing keys: {count}"
+        summary += "in sync" if found.equal else f"divergent keys: {count}"
         data = {
             "slot": slot,
             "nodes": found.nodes,
@@ -120,7 +134,7 @@ def _pairs_of(client: dynakv.Client, progress: Progress | None) -> Callable[[], 
         statuses = sorted(client.admin.status(), key=lambda node: by_name(node.name))
         pairs = equal_ago_of_pairs(statuses)
         left = [pair for pair, ago in pairs.items() if ago is None or ago > since]
-        summary = f"{len(pairs) - len(left)} of {len(pairs)} pairs are equal"
+        summary = f"{len(pairs) - len(left)} of {len(pairs)} pairs are in sync"
         if progress is not None:
             summary = "; ".join([summary, *progress.details(statuses, left)])
         return _Finding(

@@ -74,5 +74,5 @@ class Progress:
             return []
         seconds = self._estimate.seconds_left(monotonic(), sum(map(len, uneven)))
         slots = set().union(*uneven)
-        said = [f"slots that differ: {len(slots):,}"] if slots else []
+        said = [f"divergent slots: {len(slots):,}"] if slots else []
         return said if seconds is None or not slots else [*said, f"about {seconds:.0f} s left"]

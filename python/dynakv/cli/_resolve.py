@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from dynakv._common.reading import counted
 from dynakv.cli._data import BucketOption, KeyArgument, show_siblings
 from dynakv.cli._output import (
     CONFLICT,
@@ -30,27 +31,36 @@ def resolve(
     key: KeyArgument,
     *,
     pick: Annotated[
-        int | None, typer.Option("--pick", metavar="N", help="Keep the Nth value that is shown.")
+        int | None,
+        typer.Option(
+            "--pick", metavar="N", help="Keep the Nth sibling in the listing, counting from 1."
+        ),
     ] = None,
     value: Annotated[
-        str | None, typer.Option("--value", metavar="TEXT", help="Put this in place of all.")
+        str | None,
+        typer.Option("--value", metavar="TEXT", help="Replace all siblings with this value."),
     ] = None,
     ttl: Annotated[
         float | None,
-        typer.Option("--ttl", metavar="SECONDS", help="A new TTL; default: keep the expiry."),
+        typer.Option(
+            "--ttl",
+            metavar="SECONDS",
+            help="Set a new TTL in seconds. Default: keep the existing expiry.",
+        ),
     ] = None,
     bucket: BucketOption = "default",
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Make one value of the siblings of a key: one of them, or another one.
+    """Resolve a conflict by replacing a key's siblings with one value.
 
-    With --pick the value keeps its own expiry. With --value it expires when the last sibling would
-    have, and is permanent if one of them is.
+    Without --pick or --value, the siblings are listed and the exit code is 4. With --pick, the
+    value keeps its own expiry. With --value, it expires when the last sibling would have, or never
+    if any sibling is permanent.
     """
     if pick is not None and value is not None:
-        raise typer.BadParameter("--pick and --value exclude each other")
+        raise typer.BadParameter("--pick and --value are mutually exclusive")
     with connect(at, timeout) as client:
         entries = client.bucket(bucket, timeout=timeout)
         found = entries.get(text_as_bytes(key))
@@ -60,12 +70,18 @@ def resolve(
             content_type = types.pop() if len(types) == 1 else ""
         elif pick is not None:
             if not 1 <= pick <= len(found.siblings):
-                raise typer.BadParameter(f"--pick {pick}: there are {len(found.siblings)} values")
+                raise typer.BadParameter(
+                    f"--pick {pick} is out of range: the key has "
+                    f"{counted(len(found.siblings), 'value')}"
+                )
             picked = found.siblings[pick - 1]
             chosen, expires_at, content_type = picked.raw, picked.expires_at, picked.content_type
         elif found.in_conflict:
             show_siblings(found)
-            say("Choose one with --pick N, from 1 on, or another one with --value.", stderr=True)
+            say(
+                "Keep one with --pick N (counting from 1), or set a new value with --value.",
+                stderr=True,
+            )
             raise typer.Exit(CONFLICT)
         else:
             say("The key has no conflict.", stderr=True)
@@ -83,5 +99,5 @@ def resolve(
     if as_json:
         print_data({**bytes_as_data("value", chosen), "siblings": left})
     elif left > 1:
-        say("Somebody has written meanwhile; look again.", stderr=True)
+        say("A concurrent write added a sibling; run dynakv resolve again.", stderr=True)
         raise typer.Exit(CONFLICT)

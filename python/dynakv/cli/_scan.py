@@ -39,11 +39,11 @@ def _start_key(after: str | None, after_base64: str | None) -> bytes | None:
     if after_base64 is None:
         return None if after is None else text_as_bytes(after)
     if after is not None:
-        raise typer.BadParameter("--after and --after-base64 exclude each other")
+        raise typer.BadParameter("--after and --after-base64 are mutually exclusive")
     try:
         return base64.b64decode(after_base64, validate=True)
     except ValueError:
-        raise typer.BadParameter(f"--after-base64 {after_base64!r} is not Base64") from None
+        raise typer.BadParameter(f"--after-base64 {after_base64!r} is not valid Base64") from None
 
 
 def _after_option(key: bytes) -> str:
@@ -64,26 +64,43 @@ def _print_key(found: dynakv.GetResult[bytes], *, values: bool, null: bool) -> N
 
 @reports_errors
 def scan(
-    prefix: Annotated[str, typer.Argument(metavar="PREFIX", help="Default: all keys.")] = "",
+    prefix: Annotated[
+        str,
+        typer.Argument(
+            metavar="PREFIX", help="List only keys with this prefix. Default: all keys."
+        ),
+    ] = "",
     *,
-    bucket: Annotated[str, typer.Option("--bucket", metavar="NAME")] = "default",
+    bucket: Annotated[
+        str, typer.Option("--bucket", metavar="NAME", help="Bucket to scan.")
+    ] = "default",
     after: Annotated[
         str | None, typer.Option("--after", metavar="KEY", help="Continue after this key.")
     ] = None,
     after_base64: Annotated[
         str | None,
-        typer.Option("--after-base64", metavar="BASE64", help="The same, for a binary key."),
+        typer.Option(
+            "--after-base64",
+            metavar="BASE64",
+            help="Continue after this Base64-encoded key; for binary keys.",
+        ),
     ] = None,
-    limit: Annotated[int, typer.Option("--limit", min=1, help="The most keys to show.")] = 1000,
-    values: Annotated[bool, typer.Option("--values", help="Show the values, too.")] = False,
+    limit: Annotated[
+        int, typer.Option("--limit", min=1, help="Maximum number of keys to list.")
+    ] = 1000,
+    values: Annotated[bool, typer.Option("--values", help="Also print the values.")] = False,
     null: Null = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Show the keys of a bucket, in the order of their hashes."""
+    """List the keys of a bucket in hash order.
+
+    If more than --limit keys match, the option that continues the scan is printed on standard
+    error.
+    """
     if null and as_json:
-        raise typer.BadParameter("-0 and --json exclude each other")
+        raise typer.BadParameter("-0 and --json are mutually exclusive")
     behind = _start_key(after, after_base64)
     with connect(at, timeout) as client:
         found = client.bucket(bucket).scan(text_as_bytes(prefix), after=behind, timeout=timeout)
@@ -100,7 +117,7 @@ def scan(
         more = bytes_as_data("after", last) if has_more else {}
         print_data({"bucket": bucket, "keys": shown, **more})
     elif has_more:
-        say(f"There are more; go on with {_after_option(last)}", stderr=True)
+        say(f"More keys remain; go on with {_after_option(last)}", stderr=True)
 
 
 def delete_all(

@@ -64,9 +64,11 @@ def parse_members(texts: list[str]) -> dict[str, str]:
         name, equals, address = text.partition("=")
         host, colon, port = address.rpartition(":")
         if not (name and equals and host and colon and port.isdecimal()):
-            raise typer.BadParameter(f"{text!r}; use NAME=HOST:PORT", param_hint="--member")
+            raise typer.BadParameter(
+                f"invalid member {text!r}; use NAME=HOST:PORT", param_hint="--member"
+            )
         if name in members:
-            raise typer.BadParameter(f"{name!r} comes twice", param_hint="--member")
+            raise typer.BadParameter(f"duplicate member name {name!r}", param_hint="--member")
         members[name] = address
     return members
 
@@ -115,67 +117,156 @@ def node_config(path: Path | None, given: Mapping[str, Any]) -> dynakv.NodeConfi
 @reports_errors
 def serve(
     config: Annotated[
-        Path | None, typer.Option("-c", "--config", metavar="FILE", help="A node.toml.")
+        Path | None,
+        typer.Option(
+            "-c",
+            "--config",
+            metavar="FILE",
+            help="TOML configuration file. Command-line options override its settings.",
+        ),
     ] = None,
-    name: Annotated[str | None, typer.Option(help="Unique in the cluster.")] = None,
-    data_dir: Annotated[str | None, typer.Option(metavar="D", help="Keeps the data.")] = None,
+    name: Annotated[
+        str | None, typer.Option(help="Node name, unique in the cluster. Default: n0.")
+    ] = None,
+    data_dir: Annotated[
+        str | None,
+        typer.Option(
+            metavar="D",
+            help="Data directory; created if it does not exist. Required unless --storage is "
+            "memory.",
+        ),
+    ] = None,
     listen: Annotated[
-        str | None, typer.Option(metavar="HOST:PORT", help="Default: its address as a member.")
+        str | None,
+        typer.Option(
+            metavar="HOST:PORT",
+            help="Address to listen on. Default: this node's --member address, or else a free port "
+            "on 127.0.0.1.",
+        ),
     ] = None,
     advertise: Annotated[
         str | None,
-        typer.Option(metavar="HOST:PORT", help="What others are told, if they reach it elsewhere."),
+        typer.Option(
+            metavar="HOST:PORT",
+            help="Address that peers and clients use to reach this node, if it differs from the "
+            "listen address.",
+        ),
     ] = None,
     http: Annotated[
         str | None,
-        typer.Option(metavar="HOST:PORT", help="Metrics and health, for those who look after it."),
+        typer.Option(
+            metavar="HOST:PORT",
+            help="Address of the HTTP endpoint for metrics, health checks and status. Default: "
+            "disabled.",
+        ),
     ] = None,
     tls: Certificate = None,
     member: Annotated[
         list[str] | None,
-        typer.Option(metavar="NAME=HOST:PORT", help="Each first member, this node included."),
+        typer.Option(
+            metavar="NAME=HOST:PORT",
+            help="An initial member of a new cluster. Repeat it for every initial member, "
+            "including this node.",
+        ),
     ] = None,
     contact: Annotated[
         list[str] | None,
-        typer.Option(metavar="HOST:PORT", help="A node of a running cluster to join."),
+        typer.Option(
+            metavar="HOST:PORT",
+            help="Address of a node in an existing cluster. This node owns no data until it is "
+            "added with dynakv cluster change --join. Repeatable.",
+        ),
     ] = None,
-    n: Annotated[int | None, typer.Option("-n", help="Copies of each key; 3.")] = None,
+    n: Annotated[
+        int | None,
+        typer.Option("-n", help="Default replication factor of a new cluster. Default: 3."),
+    ] = None,
     shards: Annotated[
         int | None,
         typer.Option(
-            metavar="N", help="Run N nodes side by side, NAME/0 and so on; one for two cores."
+            metavar="N",
+            help="Run N nodes on this machine, named NAME/0, NAME/1 and so on, on consecutive "
+            "ports. Use one shard per two CPU cores.",
         ),
     ] = None,
-    zone: Annotated[str | None, typer.Option(metavar="DC/RACK[/HOST]")] = None,
+    zone: Annotated[
+        str | None,
+        typer.Option(
+            metavar="DC/RACK[/HOST]",
+            help="Location of the node, used to spread replicas over failure domains. Default: "
+            "dc1/r1.",
+        ),
+    ] = None,
     capacity: Annotated[
-        float | None, typer.Option(metavar="X", help="Share of the data, against others; 1.")
+        float | None,
+        typer.Option(
+            metavar="X", help="This node's share of the data, relative to other nodes. Default: 1."
+        ),
     ] = None,
     durability: Annotated[
-        str | None, typer.Option(metavar="group|os", help="When a write is acknowledged.")
+        str | None,
+        typer.Option(
+            metavar="group|os",
+            help="Acknowledge a write after fsync (group, the default), or once the operating "
+            "system has it (os), which does not survive a power loss.",
+        ),
     ] = None,
-    storage: Annotated[str | None, typer.Option(metavar="rocksdb|memory")] = None,
-    log_level: Annotated[str | None, typer.Option(metavar="LEVEL")] = None,
-    log_format: Annotated[str | None, typer.Option(metavar="text|json")] = None,
+    storage: Annotated[
+        str | None,
+        typer.Option(
+            metavar="rocksdb|memory",
+            help="Storage engine; memory keeps no data across restarts. Default: rocksdb.",
+        ),
+    ] = None,
+    log_level: Annotated[
+        str | None,
+        typer.Option(
+            metavar="LEVEL", help="Log level: debug, info, warning, error or off. Default: info."
+        ),
+    ] = None,
+    log_format: Annotated[
+        str | None, typer.Option(metavar="text|json", help="Format of log lines. Default: text.")
+    ] = None,
     slow_request: Annotated[
         float | None,
-        typer.Option(metavar="SECONDS", help="Log what takes longer, and what it waited for."),
+        typer.Option(
+            metavar="SECONDS",
+            help="Log requests that take longer than this, and what they waited for. Default: 0 "
+            "(disabled).",
+        ),
     ] = None,
     *,
     insecure: Annotated[
-        bool, typer.Option("--insecure", help="Allow other addresses without --tls.")
+        bool,
+        typer.Option(
+            "--insecure",
+            help="Allow non-loopback addresses without --tls. Anyone who can connect has full "
+            "access.",
+        ),
     ] = False,
     no_anti_entropy: Annotated[
-        bool, typer.Option("--no-anti-entropy", help="Only hints and reads repair; for lessons.")
+        bool,
+        typer.Option(
+            "--no-anti-entropy",
+            help="Disable anti-entropy and tombstone reaping, so that only hinted handoff and read "
+            "repair update replicas. For tests and teaching.",
+        ),
     ] = False,
     accept_backup: Annotated[
         bool,
         typer.Option(
-            "--accept-backup", help="Use an old backup; values deleted since may come back."
+            "--accept-backup",
+            help="Start from an outdated backup of the data directory. Values deleted since the "
+            "backup may reappear.",
         ),
     ] = False,
     as_json: Json = False,
 ) -> None:
-    """Run a node until Ctrl-C or SIGTERM."""
+    """Run a node until Ctrl-C or SIGTERM.
+
+    To form a new cluster, start every node with the same --member list. To connect to an existing
+    cluster, use --contact. To run a single node, use -n 1.
+    """
     given = {
         "name": name,
         "data_dir": data_dir,
@@ -206,24 +297,27 @@ def serve(
         if nodes[0].layout is None and not settings.members and not settings.contact_points:
             if settings.n != 1:
                 raise dynakv.ConfigError(
-                    "this node knows no cluster: name its first members, --member NAME=HOST:PORT "
-                    "for each, itself included; or a node of a running one, --contact HOST:PORT; "
-                    "or -n 1 for a node alone"
+                    "no cluster is configured: pass --member NAME=HOST:PORT for each initial "
+                    "member, including this node; or --contact HOST:PORT to connect to an existing "
+                    "cluster; or -n 1 to run a single node"
                 )
             for node in nodes:
                 node.bootstrap([each.member for each in nodes])
         # It may wait for the other members for as long as they take, which is no failed start.
-        tell_service_manager("READY=1\nSTATUS=waits for its cluster")
+        tell_service_manager("READY=1\nSTATUS=waiting for the cluster")
         with unheard_is_fine():
             for node in nodes:
                 if as_json:
                     own = {"name": node.name, "address": node.address, "http": node.http_address}
                     print_data({**own, "pid": os.getpid()})
                 else:
-                    say(f"{node.name} listens on {node.address}, durability {settings.durability}")
+                    say(
+                        f"{node.name} is listening on {node.address}, durability "
+                        f"{settings.durability}"
+                    )
                     if node.http_address:
                         scheme = "https" if settings.tls else "http"
-                        say(f"{node.name} shows {scheme}://{node.http_address}/metrics")
+                        say(f"{node.name} serves metrics at {scheme}://{node.http_address}/metrics")
 
         def announce() -> None:
             tell_service_manager("STATUS=ready")
@@ -231,7 +325,7 @@ def serve(
                 for warning in _overridden_settings(explicit, layout):
                     say(warning, stderr=True)
             if not as_json:
-                say(f"{settings.name} is ready; Ctrl-C stops it")
+                say(f"{settings.name} is ready; press Ctrl-C to stop it")
 
         _watch(nodes, stop, announce)
         tell_service_manager("STOPPING=1")
@@ -239,7 +333,7 @@ def serve(
             if isinstance(node.failure, dynakv.ClosedError):
                 with unheard_is_fine():
                     say(
-                        f"{node.name} has left the cluster, and others have its data",
+                        f"{node.name} has left the cluster after handing over its data",
                         stderr=as_json,
                     )
             elif node.failure is not None:
@@ -276,26 +370,40 @@ def _watch(
 
 @reports_errors
 def up(
-    nodes: Annotated[int, typer.Argument(metavar="N", min=1, max=64)] = 3,
+    nodes: Annotated[int, typer.Argument(metavar="N", min=1, max=64, help="Number of nodes.")] = 3,
     *,
     process: Annotated[
-        bool, typer.Option("--process", help="A process for each node, not a thread.")
+        bool,
+        typer.Option("--process", help="Run each node in its own process instead of a thread."),
     ] = False,
     directory: Annotated[
         Path | None,
-        typer.Option("--dir", metavar="D", help="Keeps the data; default: a temporary one."),
+        typer.Option(
+            "--dir",
+            metavar="D",
+            help="Data directory. Default: a temporary directory that is removed on exit.",
+        ),
     ] = None,
     durability: Annotated[
-        str, typer.Option(metavar="group|os", help="When a write is acknowledged.")
+        str,
+        typer.Option(
+            metavar="group|os",
+            help="Acknowledge a write after fsync (group), or once the operating system has it "
+            "(os), which does not survive a power loss.",
+        ),
     ] = "group",
     dashboard: Annotated[
-        bool, typer.Option("--dashboard", help="A page at each node that shows what goes on.")
+        bool,
+        typer.Option(
+            "--dashboard",
+            help="Serve a live status page from each node. Cannot be combined with --process.",
+        ),
     ] = False,
     as_json: Json = False,
 ) -> None:
-    """Run a cluster on this machine until Ctrl-C."""
+    """Run a local development cluster until Ctrl-C."""
     if dashboard and process:
-        raise typer.BadParameter("--dashboard is for nodes in one process; leave out --process")
+        raise typer.BadParameter("--dashboard cannot be combined with --process")
     mode: Literal["thread", "process"] = "process" if process else "thread"
     http = "127.0.0.1:0" if dashboard else ""
     with (
@@ -317,11 +425,11 @@ def up(
                 continue
             names = ", ".join(sorted(ended))
             if not _have_left(cluster, ended, stop):
-                say(f"dynakv: {names} ended by itself", stderr=True)
+                say(f"dynakv: {names} stopped unexpectedly", stderr=True)
                 raise typer.Exit(FAILED)
             gone |= ended
             with unheard_is_fine():
-                say(f"{names} left the cluster, and others have the data", stderr=as_json)
+                say(f"{names} left the cluster; data handover is complete", stderr=as_json)
     if not as_json:
         say("all nodes stopped")
 
@@ -348,6 +456,6 @@ def _introduce(cluster: dynakv.LocalCluster, *, temporary: bool) -> None:
     say(f'Python   dynakv.connect("{at}")')
     pages = [each.http_address for each in cluster.nodes if isinstance(each, dynakv.Node)]
     if any(pages):
-        say("look at  " + " ".join(f"http://{page}/" for page in pages))
-    say(f"data     {cluster.data_dir}" + (", removed at the end" if temporary else ""))
-    say("Ctrl-C stops all nodes.")
+        say("web      " + " ".join(f"http://{page}/" for page in pages))
+    say(f"data     {cluster.data_dir}" + (" (removed on exit)" if temporary else ""))
+    say("Press Ctrl-C to stop all nodes.")

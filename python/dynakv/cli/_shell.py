@@ -50,7 +50,11 @@ def _run_script(source: bytes, names: dict[str, Any]) -> None:
 
 @reports_errors
 def shell(*, at: At = "127.0.0.1:7400", timeout: Timeout = 5.0) -> None:
-    """Open Python with `kv`, a client of the cluster; or run a script from standard input."""
+    """Start a Python shell that is connected to the cluster.
+
+    The shell defines the names kv (a client), admin and dynakv. If standard input is not a
+    terminal, it is run as a script.
+    """
     with (
         connect(at, timeout) as client,
         _main_module({"dynakv": dynakv, "kv": client, "admin": client.admin}) as names,
@@ -58,5 +62,5 @@ def shell(*, at: At = "127.0.0.1:7400", timeout: Timeout = 5.0) -> None:
         if not sys.stdin.isatty():
             _run_script(sys.stdin.buffer.read(), names)
             return
-        banner = f"{client!r}: kv.put(KEY, VALUE), kv.get(KEY), admin.status(). Ctrl-D ends it."
+        banner = f"{client!r}: kv.put(KEY, VALUE), kv.get(KEY), admin.status(). Ctrl-D exits."
         code.interact(banner, local=names, exitmsg="")

@@ -14,18 +14,31 @@ from dynakv.cli._output import FAILED, Json, print_data, reports_errors, say
 __all__ = ["app"]
 
 app = typer.Typer(
-    help="Run simulated clusters with faults, under the eyes of an oracle.", no_args_is_help=True
+    help="Run deterministic cluster simulations with fault injection and invariant checks.",
+    no_args_is_help=True,
 )
 
 _SHOWN_MAX = 5  # failing seeds, and violations of each, that are printed in words
 
-Seed = Annotated[int, typer.Option("--seed", metavar="S", help="Decides everything.")]
+Seed = Annotated[
+    int,
+    typer.Option(
+        "--seed",
+        metavar="S",
+        help="Random seed. The same seed and options always reproduce the same run.",
+    ),
+]
 Operations = Annotated[
-    int, typer.Option("--operations", metavar="N", help="Of all clients together.")
+    int,
+    typer.Option("--operations", metavar="N", help="Total number of client operations in a run."),
 ]
 Length = Annotated[
     float,
-    typer.Option("--length", metavar="SECONDS", help="Virtual time of operations and faults."),
+    typer.Option(
+        "--length",
+        metavar="SECONDS",
+        help="Simulated time during which operations and faults occur, in seconds.",
+    ),
 ]
 
 
@@ -56,14 +69,22 @@ def _counts(result: sim.SeedResult) -> str:
 @reports_errors
 def run(
     seed: Seed,
-    seeds: Annotated[int, typer.Option("--seeds", metavar="N", help="This one and the next.")] = 1,
+    seeds: Annotated[
+        int,
+        typer.Option(
+            "--seeds", metavar="N", help="Number of consecutive seeds to run, starting at --seed."
+        ),
+    ] = 1,
     operations: Operations = 1500,
     length: Length = 120.0,
     *,
-    verbose: Annotated[bool, typer.Option("--verbose", help="A line for each seed.")] = False,
+    verbose: Annotated[bool, typer.Option("--verbose", help="Print a line for each seed.")] = False,
     as_json: Json = False,
 ) -> None:
-    """Run a seed, or several; exit code 1 when one violates an invariant."""
+    """Run one simulation per seed.
+
+    The exit code is 1 if any run violates an invariant.
+    """
     start = time.monotonic()
     results: list[sim.SeedResult] = []
     failed = []
@@ -107,11 +128,19 @@ def shrink(
     seed: Seed,
     operations: Operations = 1500,
     length: Length = 120.0,
-    runs: Annotated[int, typer.Option("--runs", metavar="N", help="It may take so many.")] = 400,
+    runs: Annotated[
+        int,
+        typer.Option(
+            "--runs", metavar="N", help="Maximum number of simulation runs to spend on shrinking."
+        ),
+    ] = 400,
     *,
     as_json: Json = False,
 ) -> None:
-    """Reduce a failing seed to what it takes to fail; exit code 2 when it does not fail."""
+    """Reduce a failing seed to the operations and faults needed to reproduce the failure.
+
+    The exit code is 1 after the reduced run is printed, or 2 if the seed does not fail.
+    """
     shrunk = sim.shrink(seed, operations=operations, length=length, runs=runs)
     if as_json:
         print_data(asdict(shrunk) | {"original": _as_data(shrunk.original, shrunk.replay)})

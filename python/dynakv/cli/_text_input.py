@@ -97,7 +97,7 @@ def _pieces(text: io.TextIOWrapper) -> Iterator[str]:
             raise LineError(
                 line,
                 f"byte 0x{ord(bad[0]) & 0xFF:02x} is not valid {text.encoding.removesuffix('-sig')}"
-                "; name the file's encoding, for example --encoding cp1252",
+                "; specify the file's encoding, for example --encoding cp1252",
             )
         line += piece.endswith(("\n", "\r"))
         yield piece

@@ -21,10 +21,23 @@ from dynakv.cli._output import (
 
 __all__ = ["app"]
 
-app = typer.Typer(help="Say who may read, write and administer.", no_args_is_help=True)
+app = typer.Typer(help="Manage users, their rights and their passwords.", no_args_is_help=True)
 
-_Name = Annotated[str, typer.Argument(metavar="USER", help="As in dynakv certs client DIR USER.")]
-_RightName = Annotated[str, typer.Argument(metavar="read|write|admin")]
+_Name = Annotated[
+    str,
+    typer.Argument(
+        metavar="USER",
+        help="User name, as in the client certificate (dynakv certs client DIR USER).",
+    ),
+]
+_RightName = Annotated[
+    str,
+    typer.Argument(
+        metavar="read|write|admin",
+        help="read allows gets and scans; write also allows puts and deletes; admin allows "
+        "everything.",
+    ),
+]
 _Buckets = Annotated[
     str,
     typer.Option("--buckets", metavar="NAME", help="A bucket name; a trailing * matches a prefix."),
@@ -40,13 +53,13 @@ def _print_grants(user: str, changed: Grant, grants: tuple[Grant, ...], *, as_js
     elif grants:
         say(f"{user} has: {describe_grants(grants)}")
     else:
-        say(f"{user} has no grant left, and was removed together with any password")
+        say(f"{user} has no grants left and was removed, together with any password")
 
 
 @app.command("list")
 @reports_errors
 def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = False) -> None:
-    """Show who may do what."""
+    """List the users and their grants."""
     with connect(at, timeout) as client:
         users = client.admin.users()
         with_password = {readable(user) for user in client.layout.password_digests()}
@@ -58,9 +71,9 @@ def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = F
             for user, grants in users.items()
             for each in grants
         ]
-        print_table(["user", "may", "buckets", "has a password"], rows)
+        print_table(["user", "right", "buckets", "password"], rows)
     else:
-        say("There are no users: everybody who is let in may do everything.")
+        say("There are no users: every client that can connect has all rights.")
 
 
 @app.command()
@@ -74,7 +87,11 @@ def grant(
     timeout: Timeout = 10.0,
     as_json: Json = False,
 ) -> None:
-    """Add a right to those a user has. From the first user on, all else is forbidden."""
+    """Grant a right to a user, creating the user if necessary.
+
+    Grants are additive. Once the first user exists, clients have only the rights granted to them.
+    The first user must be an admin.
+    """
     granted = Grant(cast(Right, right), buckets)
     with connect(at, timeout) as client:
         was_open = not client.admin.users()
@@ -86,7 +103,7 @@ def grant(
     if was_open:
         say("All other clients are now refused; grant them what they need.", stderr=True)
     elif any(each.right not in (right, "read") for each in grants) and right != "admin":
-        say("Earlier grants stay in force; dynakv user revoke removes one.", stderr=True)
+        say("Earlier grants remain in effect; remove one with dynakv user revoke.", stderr=True)
 
 
 @app.command()
@@ -100,7 +117,11 @@ def revoke(
     timeout: Timeout = 10.0,
     as_json: Json = False,
 ) -> None:
-    """Remove a user's grants of one right; without --buckets, all of them."""
+    """Revoke a right from a user.
+
+    With --buckets, only the grants within that name or pattern are revoked; otherwise all grants of
+    the right are. Revoking the last grant removes the user and its password.
+    """
     revoked = Grant(cast(Right, right), buckets)
     with connect(at, timeout) as client:
         layout = client.admin.revoke(user, revoked.right, buckets=buckets, timeout=timeout)
@@ -112,14 +133,17 @@ def revoke(
 def passwd(
     user: _Name, at: At = "127.0.0.1:7400", timeout: Timeout = 10.0, *, as_json: Json = False
 ) -> None:
-    """Make a new password for a user, and print it. The one before ends."""
+    """Generate and print a new password for a user. The old password stops working."""
     with connect(at, timeout) as client:
         password = client.admin.new_password(user, timeout=timeout)
     if as_json:
         print_data({"user": user, "password": password})
         return
     say(password)
-    say("It is not kept anywhere: store it now. dynakv --user NAME takes it.", stderr=True)
+    say(
+        "Store this password now; it cannot be shown again. Log in with dynakv --user NAME.",
+        stderr=True,
+    )
 
 
 @app.command()
@@ -134,8 +158,11 @@ def remove(
     if as_json:
         print_data({"user": user, "removed": user in before})
     elif user in before:
-        say(f"{user} may do nothing any more")
+        say(f"removed user {user}")
     elif after:
         say(f"there is no user {user}; nothing was changed")
     else:
-        say(f"there are no users, so every client that can connect, {user} too, has all rights")
+        say(
+            f"there are no users, so every client that can connect, including {user}, has all "
+            "rights"
+        )

@@ -40,7 +40,7 @@ def print_uneven(uneven: Sequence[dynakv.UnevenKey]) -> None:
     if not uneven:
         return
     print_table(
-        ["bucket", "key", "lacking", "others"],
+        ["bucket", "key", "missing on", "other replicas"],
         [
             [
                 readable(each.bucket),
@@ -57,12 +57,18 @@ def print_uneven(uneven: Sequence[dynakv.UnevenKey]) -> None:
 def verify(
     data_dirs: Annotated[
         list[Path],
-        typer.Argument(metavar="DATA_DIR...", help="Of stopped nodes, or of a whole cluster."),
+        typer.Argument(
+            metavar="DATA_DIR...",
+            help="Data directories of stopped nodes, or the directory of a whole local cluster.",
+        ),
     ],
     *,
     as_json: Json = False,
 ) -> None:
-    """Compare the copies on the disks of stopped nodes; nothing is changed or repaired."""
+    """Compare the replicas in the data directories of stopped nodes.
+
+    Nothing is modified or repaired. The exit code is 1 if any key is divergent.
+    """
     found = dynakv.verify(data_dirs)
     uneven = found.uneven
     if as_json:
@@ -78,8 +84,8 @@ def verify(
         print_uneven(uneven)
     more = f" (the first {_SHOWN} are shown)" if len(uneven) > _SHOWN and not as_json else ""
     say(
-        f"nodes: {len(found.nodes)}, keys: {found.keys:,}, copies: {found.copies:,}; "
-        + (f"uneven keys: {len(uneven):,}{more}" if uneven else "every owner holds the same")
+        f"nodes: {len(found.nodes)}, keys: {found.keys:,}, replicas: {found.copies:,}; "
+        + (f"divergent keys: {len(uneven):,}{more}" if uneven else "all replicas are in sync")
     )
     if uneven:
         raise typer.Exit(FAILED)

@@ -41,11 +41,29 @@ _RATES = {
 }
 # What is so now.
 _GAUGES = {"in flight": "in_flight", "hints": "hints_pending"}
+# Text output for events. The keys are stable values of the JSON output, which programs match on.
+_EVENT_LABELS = {
+    "is a member now": "has joined the cluster",
+    "does not answer": "is down",
+    "was started again": "has restarted",
+    "lacks data, and copies it": "is recovering missing data",
+    "has all its data again": "has finished recovery",
+    "keeps writes for nodes that are away": "is storing hints for unavailable nodes",
+    "has brought all hints home": "has delivered all hints",
+    "slots are copied to other owners": "copying slots to their new owners",
+    "the new owners are read": "reads have switched to the new owners",
+    "members that own nothing any more are about to go": "removing members that own no slots",
+    "all slots are where they belong": "rebalancing is complete",
+}
 
-_Every = Annotated[float, typer.Option("--every", metavar="SECONDS", min=0.05)]
+_Every = Annotated[
+    float, typer.Option("--every", metavar="SECONDS", min=0.05, help="Polling interval in seconds.")
+]
 _Count = Annotated[
     int | None,
-    typer.Option("--count", metavar="N", min=1, help="Look so often; default: on and on."),
+    typer.Option(
+        "--count", metavar="N", min=1, help="Exit after N polls. Default: run until Ctrl-C."
+    ),
 ]
 
 
@@ -102,8 +120,11 @@ def top(
     timeout: Timeout = 1.0,
     as_json: Json = False,
 ) -> None:
-    """Show what each node does, second by second, until Ctrl-C."""
-    columns = ["node", "", *(f">{name}" for name in (*_RATES, *_GAUGES))]
+    """Show live request rates, in-flight requests and pending hints for each node.
+
+    With --json, each poll prints one JSON object on its own line.
+    """
+    columns = ["node", "state", *(f">{name}" for name in (*_RATES, *_GAUGES))]
     screen = console()
     live = Live(console=screen, auto_refresh=False) if screen.is_terminal and not as_json else None
     with connect(at) as client, live or nullcontext():
@@ -158,6 +179,11 @@ def changes(before: Statuses, after: Statuses) -> list[tuple[str, str]]:
     return found
 
 
+def _event_label(event: str) -> str:
+    layout, colon, what = event.rpartition(": ")
+    return layout + colon + _EVENT_LABELS.get(what, what)
+
+
 @reports_errors
 def events(
     every: _Every = 1.0,
@@ -167,7 +193,11 @@ def events(
     timeout: Timeout = 1.0,
     as_json: Json = False,
 ) -> None:
-    """Tell what happens to the cluster from now on, a line each, until Ctrl-C."""
+    """Print cluster events as they happen, one per line.
+
+    Reports nodes that go down, come up, restart, recover, join or leave, hinted handoff, and layout
+    changes. With --json, each line is a JSON object.
+    """
     with connect(at) as client:
         before, layout = client.admin.status(timeout=timeout), client.layout
         for _ in _pauses(every, count):
@@ -179,5 +209,5 @@ def events(
                         json.dumps({"at": now.isoformat(), "node": node, "event": what}), flush=True
                     )
                 else:
-                    say(f"{now:%H:%M:%S}  {node + ' ' if node else ''}{what}")
+                    say(f"{now:%H:%M:%S}  {node + ' ' if node else ''}{_event_label(what)}")
             before, layout = after, newer

@@ -139,7 +139,7 @@ def run(at: str, *arguments: str, exits: int = 0) -> Any:
 def test_repair_waits_until_all_pairs_are_equal(cluster: dynakv.LocalCluster) -> None:
     at = cluster.addresses[0]
     waited = run(at, "repair", "--wait")
-    assert waited.stderr.splitlines()[-1] == "3 of 3 pairs are equal"
+    assert waited.stderr.splitlines()[-1] == "3 of 3 pairs are in sync"
     assert "n0 and n1" in waited.stdout
     assert waited.stdout.count(" s ago") == 3
     found = json.loads(run("", "repair", *cluster.addresses[:2], "--json").stdout)["pairs"]
@@ -157,7 +157,7 @@ def uncompared() -> Iterator[str]:
 def test_repair_names_the_pairs_that_are_left(uncompared: str) -> None:
     assert run(uncompared, "repair").stdout.count("not yet") == 3
     late = run(uncompared, "repair", "--wait", "--timeout", "0.1", exits=FAILED)
-    assert "0 of 3 pairs are equal" in late.stderr
+    assert "0 of 3 pairs are in sync" in late.stderr
     assert "within 0.1 s: n0 and n1, n0 and n2, n1 and n2" in late.stderr
     quiet = run(uncompared, "repair", "--wait", "--timeout", "0.1", "--json", exits=FAILED)
     assert "n1 and n2" in json.loads(quiet.stdout)["error"]["message"]

@@ -89,7 +89,7 @@ def test_a_member_dies_during_a_join_and_the_joining_node_replaces_it():
         assert present(cluster) == len(KEYS)
 
         table = run(cluster, "status").stdout
-        assert re.search(r"^n1 .*no member +left", table, re.MULTILINE)
+        assert re.search(r"^n1 .*non-member +left", table, re.MULTILINE)
         assert not re.search("[0-9a-f]{32}", table)
 
 

@@ -227,7 +227,7 @@ def test_merkle_names_keys(cut_off: CutOff) -> None:
     first, second, alone = cut_off.owners
     shown = run(cut_off.at, "merkle", cut_off.slot, exits=FAILED).stdout
     assert f"default  k    {alone}" in shown
-    assert "uneven leaves: 1 of 1, uneven keys: 1" in shown
+    assert "divergent leaves: 1 of 1, divergent keys: 1" in shown
     run(cut_off.at, "merkle", cut_off.slot, "--diff", second)  # with the first owner: equal
     by_key = run(cut_off.at, "merkle", "--key", "k", "--diff", alone, "--json", exits=FAILED)
     data = json.loads(by_key.stdout)
@@ -248,15 +248,15 @@ def test_merkle_finds_the_slots(cut_off: CutOff) -> None:
 
 def test_repair_tells_what_is_left_and_waits(cut_off: CutOff) -> None:
     slot = ("repair", "--slot", cut_off.slot)
-    assert "differing keys: 1" in run(cut_off.at, *slot).stdout
+    assert "divergent keys: 1" in run(cut_off.at, *slot).stdout
     assert json.loads(run(cut_off.at, *slot, "--json").stdout)["differing"] == 1
     late = run(cut_off.at, *slot, "--wait", "--timeout", "0.1", exits=FAILED)
-    assert "not found equal within 0.1 s" in late.stderr
+    assert "not in sync within 0.1 s" in late.stderr
     late = run(cut_off.at, "repair", "--wait", "--timeout", "0.1", exits=FAILED)
-    assert "pairs are equal; slots that differ: 1" in late.stderr
+    assert "pairs are in sync; divergent slots: 1" in late.stderr
 
     cut_off.cluster.heal()
-    assert run(cut_off.at, *slot, "--wait").stdout.endswith(": equal\n")
+    assert run(cut_off.at, *slot, "--wait").stdout.endswith(": in sync\n")
 
 
 def test_an_estimate_needs_a_trend() -> None:

@@ -46,7 +46,7 @@ def test_a_member_that_is_away_is_named_and_then_nothing_is_left(
 
         cluster.restart(stranger)
         wait_until(lambda: not kv.admin.explain_tombstone("k").holders, timeout_s=60)
-        assert explain(at, "k") == "no node has a tombstone of this key\n"
+        assert explain(at, "k") == "no node has a tombstone for this key\n"
         found = dynakv.verify(node.config.data_dir for node in cluster.nodes)
         assert found.keys == 0
 

@@ -66,7 +66,7 @@ def test_the_command_says_it_and_fails(tmp_path: Path, capfd: pytest.CaptureFixt
     assert main(["verify", *map(str, directories(tmp_path))]) == 1
     shown = capfd.readouterr()
     assert "odd" in shown.out
-    assert "uneven keys: 1" in shown.out
+    assert "divergent keys: 1" in shown.out
     assert main(["verify", *map(str, directories(tmp_path, 2))]) == 0
 
 

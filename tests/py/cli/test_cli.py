@@ -68,7 +68,7 @@ def key(request: pytest.FixtureRequest) -> str:
 def test_put_then_get(cli: Cli, key: str) -> None:
     written = cli.run("put", key, "welt")
     assert written.exit_code == 0
-    assert "held by" in written.stdout
+    assert "acknowledged by" in written.stdout
     got = cli.run("get", key)
     assert (got.exit_code, got.stdout) == (0, "welt")
 
@@ -188,8 +188,8 @@ def test_status_lists_a_node_that_is_no_member(cli: Cli, wait_until: WaitUntil) 
         assert (found["state"], found["in_layout"]) == ("alive", False)
         text = cli.run("status").stdout
         assert "guest" in text
-        assert "no member" in text
-        assert "3 of 3 are up" in text
+        assert "non-member" in text
+        assert "3 of 3 nodes are up" in text
 
 
 def test_status_names_every_member(cli: Cli) -> None:
@@ -197,7 +197,7 @@ def test_status_names_every_member(cli: Cli) -> None:
     assert data["up"] == 3
     assert [member["name"] for member in data["members"]] == ["n0", "n1", "n2"]
     text = cli.run("status")
-    assert "3 of 3 are up" in text.stdout
+    assert "3 of 3 nodes are up" in text.stdout
     assert all(address in text.stdout for address in [cli.at])
 
 
@@ -234,7 +234,7 @@ def test_cluster_plan_moves_nothing_but_says_what_would(cli: Cli) -> None:
     assert {move["to"] for move in data["moves"]} == {"new"}
     assert data["moved"] == data["least"] == sum(move["slots"] for move in data["moves"])
     text = cli.run("cluster", "plan", "--replace", "n0=n9").stdout
-    assert re.search(rf"{2**14:,} copies of slots, about .*, would move", text)
+    assert re.search(rf"{2**14:,} slot replicas, about .*, would move", text)
     assert "any 2 nodes" in text
     assert len(cli.data("ring")["members"]) == 3
     for wrong in ("n0", "n0=", "=2", "n0=much"):
@@ -249,9 +249,9 @@ def test_members_change_and_the_command_waits_for_their_slots(wait_until: WaitUn
         cli = Cli(cluster.addresses[0])
         joined = cli.run("cluster", "change", "--join", "n3")
         assert joined.exit_code == 0, joined.output
-        assert "all slots are where they belong" in joined.stdout
+        assert "rebalancing is complete" in joined.stdout
         cluster.kill(2)
-        assert "at risk, where n=3" in cli.run("status").stdout
+        assert "at risk (n=3)" in cli.run("status").stdout
         wait_until(lambda: re.search(r"down\s+for \d+ s", cli.run("status").stdout))
         assert cli.data("cluster", "change", "--dead", "n2")["stage"] == "settled"
         assert "at risk" not in cli.run("status").stdout
@@ -345,6 +345,19 @@ def test_without_the_extra_one_line_says_what_to_install(
     said = capsys.readouterr().err
     assert said.count("\n") == 1
     assert "pip install 'dynakv[cli]'" in said
+
+
+def test_every_command_and_parameter_has_help() -> None:
+    from typer.main import get_command
+
+    def undocumented(command: Any, name: str) -> Iterator[str]:
+        if not command.help:
+            yield name
+        yield from (f"{name} {each.name}" for each in command.params if not each.help)
+        for word, child in getattr(command, "commands", {}).items():
+            yield from undocumented(child, f"{name} {word}")
+
+    assert list(undocumented(get_command(app), "dynakv")) == []
 
 
 def test_help_and_version(capsys: pytest.CaptureFixture[str]) -> None:

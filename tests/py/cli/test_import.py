@@ -179,7 +179,7 @@ def test_repeated_keys(rule, values, load, stored):
 
 def test_repeated_keys_can_be_refused(load, stored):
     refused = load(REPEATED, "--repeated", "error", exits=2)
-    assert "line 6: the key k appears already in line 2" in refused.stderr
+    assert "line 6: the key k already appears in line 2" in refused.stderr
     assert stored() == {}
 
 

@@ -11,6 +11,7 @@ import pytest
 
 typer_testing = pytest.importorskip("typer.testing")
 
+from dynakv.cli import _watch  # noqa: E402
 from dynakv.cli._app import app  # noqa: E402
 from dynakv.cli._watch import changes, rates  # noqa: E402
 
@@ -48,6 +49,16 @@ def test_changes_name_what_befell_each_node(
         wait_until(lambda: ("n1", "is up") in changes(away, kv.admin.status()))
         back = kv.admin.status()
     assert ("n1", "was started again") in changes(before, back)
+
+
+def test_events_keep_their_json_values_and_have_labels_in_text(run_cli, monkeypatch):
+    events = [("n1", "does not answer"), ("", "layout 3: all slots are where they belong")]
+    monkeypatch.setattr(_watch, "changes", lambda before, after: events)
+    command = ("events", "--count", "1", "--every", "0.05")
+    rows = map(json.loads, run_cli(*command, "--json").stdout.splitlines())
+    assert [(row["node"], row["event"]) for row in rows] == events
+    lines = [line.split(maxsplit=1)[1] for line in run_cli(*command).stdout.splitlines()]
+    assert lines == ["n1 is down", "layout 3: rebalancing is complete"]
 
 
 def test_commands_watch_as_long_as_they_are_told(own: dynakv.LocalCluster) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 from collections.abc import Callable, Iterator
 
 import dynakv
@@ -199,7 +200,7 @@ def test_explain_and_status_on_the_command_line(
     assert "sloppy quorum of 3" in shown
     assert "hint_stored" in shown
     assert "quorum_met" in shown
-    assert "nodes that stand in for owners were needed" in shown
+    assert "quorum reached with fallback nodes" in shown
     record = json.loads(run("explain", "get", "k", "--json"))["explain"]
     assert record["operation"] == "get"
     assert set(record) == set(dynakv.Explain.__dataclass_fields__)
@@ -213,5 +214,5 @@ def test_explain_and_status_on_the_command_line(
     assert set(left) == {"2", "3"}
     assert sum(left.values()) == 16_384
     shown = run("status")
-    assert "wait for their owners" in shown
-    assert f"{left['2']:,} slots have 2 whole copies left" in shown
+    assert re.search(r"\d hints? pending", shown)
+    assert f"{left['2']:,} slots have 2 complete replicas left" in shown

@@ -85,7 +85,7 @@ def test_another_number_of_shards_is_refused(
 
 def test_shards_can_change_before_the_node_was_in_a_cluster(tmp_path, serve):
     words = ("--name", "a", "--data-dir", tmp_path)
-    assert "knows no cluster" in serve(*words).stderr
+    assert "no cluster is configured" in serve(*words).stderr
     assert "a is ready" in serve(*words, "-n", 1, "--shards", 1).stdout
 
 
