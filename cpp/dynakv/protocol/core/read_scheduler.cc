@@ -4,34 +4,10 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/machine/effect_queue.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
-namespace {
-
-/// Looks for the objects of one message. To ask the store whether it would wait for the disk costs
-/// half as much as the read. So where the first ones are on the disk, the others that are not in
-/// memory are taken to be there too.
-class ObjectSearch {
- public:
-  explicit ObjectSearch(ReadPrefetcher& prefetcher) : prefetcher_(prefetcher) {}
-
-  Whereabouts look_for(const KeyRef& key) {
-    if (lead_ >= kLeadEnough && !prefetcher_.has_in_memory(key)) return {.is_on_disk = true};
-    const Whereabouts found = prefetcher_.look_for(key);
-    lead_ += found.is_on_disk ? 1 : -1;
-    return found;
-  }
-
- private:
-  static constexpr int kLeadEnough = 2;
-
-  ReadPrefetcher& prefetcher_;
-  /// So many more were found on the disk than elsewhere.
-  int lead_ = 0;
-};
-
-}  // namespace
 
 std::vector<Bytes> ReadScheduler::slow_objects_of(const Message& message) {
   if (!store_.is_on_disk() || fetching_object_count_ >= kFetchCountMax) return {};
@@ -46,10 +22,9 @@ std::vector<Bytes> ReadScheduler::slow_objects_of(const ReplicaMultiGet& request
   constexpr std::size_t kLeadMax = 2;
   std::vector<Bytes> slow;
   std::size_t others = 0;
-  ObjectSearch search(prefetcher_);
   for (const AskedKey& each : request.keys) {
     const KeyRef key(request.bucket, each.name);
-    if (search.look_for(key).is_on_disk) {
+    if (prefetcher_.look_for(key).is_on_disk) {
       slow.push_back(object_key(key));
     } else if (++others > slow.size() + kLeadMax) {
       break;
@@ -101,10 +76,9 @@ void ReadScheduler::split_gets(const Step& step, const NodeId& from, MultiGet&& 
     wait_for(std::exchange(keys, {}), from, {{}, MultiGet{request.terms, std::exchange(cold, {})}});
   };
   prefetcher_.prefetch(request);
-  ObjectSearch search(prefetcher_);
   std::erase_if(request.gets, [&](SingleGet& get) {
     const KeyRef key(request.terms.head.bucket, get.key);
-    const Whereabouts object = search.look_for(key);
+    const Whereabouts object = prefetcher_.look_for(key);
     if (object.recent != nullptr) return false;
     if (object.is_on_disk && cold_gets == ColdGets::together &&
         fetching_object_count_ < kFetchCountMax) {
