@@ -39,6 +39,12 @@ class IdMap {
         index_.find(to_number(id), [id](iterator at) { return at->first == id; });
     return found != nullptr ? *found : end();
   }
+  /// Null if the id is absent.
+  const Value* get(Id id) const {
+    const iterator* found =
+        index_.find(to_number(id), [id](iterator at) { return at->first == id; });
+    return found != nullptr ? &(*found)->second : nullptr;
+  }
   /// REQUIRES: the id is there.
   Value& at(Id id) {
     const iterator found = find(id);

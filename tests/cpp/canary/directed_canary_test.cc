@@ -158,23 +158,29 @@ TEST_F(DirectedCanary, B11AWriteThatIsTriedAgainIsOneEvent) {
 }
 
 /// Whether a flow destroys a value that it never read, because its overwrite was tried again when
-/// that value had come.
+/// that value had come. The overwrite is sent as by a client of release f8612e8, which leaves the
+/// read to the coordinator.
 bool a_retried_overwrite_destroys_a_value() {
   CoreCluster cluster(3);
   ClientSession& client = cluster.client(0);
   NodeId coordinator;
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (to != client.id() || !std::holds_alternative<WriteReply>(message.body)) return true;
+    const auto* write = std::get_if<WriteRequest>(&message.body);
+    if (write != nullptr && write->value == "mine" && write->precondition == Precondition::none) {
+      Message overwrite = message;
+      std::get<WriteRequest>(overwrite.body).precondition = Precondition::overwrite;
+      cluster.queue.push_front({from, to, std::move(overwrite)});
+      return false;
+    }
+    const bool is_reply = to == client.id() && std::holds_alternative<WriteReply>(message.body);
+    if (!is_reply || !coordinator.is_nil()) return true;
     coordinator = from;
     return false;
   };
   OperationOptions flow;
   flow.flow = FlowId{1};
-  WriteOperation overwrite = CoreCluster::put_of("k", "mine", flow);
-  overwrite.precondition = Precondition::overwrite;
-  const OperationId first = cluster.begin_write(0, overwrite);
+  const OperationId first = cluster.begin_write(0, CoreCluster::put_of("k", "mine", flow));
   cluster.run();
-  cluster.filter = nullptr;
   cluster.put(1, "k", "unread");
   cluster.crash(cluster.index_of(coordinator));
   EXPECT_FALSE(CoreCluster::error_of(cluster.finish(first)));

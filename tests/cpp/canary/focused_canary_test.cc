@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <string>
 
 #include "dynakv/protocol/config/canary.h"
@@ -27,7 +28,8 @@ class FocusedCanary : public ::testing::Test {
   void expect_caught(Canary bug, const std::string& words) {
     constexpr std::uint64_t kSeedCountMax = 300;
     for (std::uint64_t seed = 1; seed <= kSeedCountMax; ++seed) {
-      const Plan plan = draw_plan(seed, limits);
+      Plan plan = draw_plan(seed, limits);
+      if (adjust) adjust(plan);
       planted_canary = &row_of(bug);
       const bool is_caught =
           std::ranges::any_of(run_plan(plan).violations, [&](const Violation& violation) {
@@ -43,6 +45,7 @@ class FocusedCanary : public ::testing::Test {
   }
 
   PlanLimits limits;
+  std::function<void(Plan&)> adjust;
 };
 
 TEST_F(FocusedCanary, I28ADelayedDeleteThatRemovesALaterValue) {
@@ -57,8 +60,18 @@ TEST_F(FocusedCanary, I28ADelayedWriteThatWinsARegister) {
 
 TEST_F(FocusedCanary, I12ASessionThatIsRefusedAfterItsKeyWasReapedAndMoved) {
   limits.slot_moves_percent = 100;
-  limits.fault_count_mean = 1;
-  limits.operation_count = 150;
+  limits.no_anti_entropy_percent = 0;
+  limits.perturbed_percent = 0;
+  limits.length = seconds(120);
+  // The writer's next read is the final one, after the tombstone was reaped and the slot moved.
+  adjust = [](Plan& plan) {
+    plan.faults.clear();
+    plan.operations = {{.at = Instant{} + seconds(5), .client = 0, .kind = PlannedKind::blind_put},
+                       {.at = Instant{} + seconds(7), .client = 1, .kind = PlannedKind::get},
+                       {.at = Instant{} + seconds(9), .client = 1, .kind = PlannedKind::remove}};
+    plan.layout_changes = {
+        {.at = Instant{} + seconds(100), .moved_percent = 100, .seed = plan.seed}};
+  };
   expect_caught(Canary::reaped_keys_do_not_move, "as stale");
 }
 

@@ -177,7 +177,12 @@ void read_token(BytesView input) {
   Bytes bytes(input);
   ByteWriter(bytes).fixed(crc32c(input));
   const auto token = decode_token(bytes);
-  if (token) DYNAKV_CHECK(encode_token(*token) == bytes);
+  if (!token) return;
+  // A token of an older version is written in the current one.
+  const Bytes current = encode_token(*token);
+  if (current[1] == bytes[1]) DYNAKV_CHECK(current == bytes);
+  const auto again = decode_token(current);
+  DYNAKV_CHECK(again && again->scope == token->scope && again->context == token->context);
 }
 
 // ---------------------------------------------------------------- layouts

@@ -136,7 +136,7 @@ class CrashingStore final : public MemoryStore {
   int operations_left_;
 };
 
-class V1MigrationTest : public testing::Test {
+class V1MigrationTest : public ::testing::Test {
  protected:
   /// More than two batches.
   static constexpr int kObjectCount = 2100;
