@@ -67,7 +67,6 @@ Result<Context> check_precondition(const WriteRequest& request, const Object& fo
   const Sibling* earlier = earlier_try(request, found);
   const bool was_applied = earlier != nullptr && is_visible(*earlier, wall);
   const bool is_asked = !was_applied && !canary(Canary::condition_not_asked);
-  sometimes(Sometimes::condition_held_before, was_applied);
   const auto any_visible = [&](const auto& is_counted) {
     return is_asked && std::any_of(siblings.begin(), siblings.end(), [&](const Sibling& each) {
              return is_visible(each, wall) && is_counted(each);
