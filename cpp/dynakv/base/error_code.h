@@ -1,7 +1,7 @@
 // The one table of errors: a code exists only if a caller would react to it differently.
 //
-// Python's exception tree (python/dynakv/_common/exceptions.py) is built from this table, and a test
-// compares the two.
+// Python's exception tree (python/dynakv/_common/exceptions.py) is built from this table, and a
+// test compares the two.
 #pragma once
 
 #include <cstdint>
