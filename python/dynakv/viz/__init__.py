@@ -1,9 +1,9 @@
-"""Figures of a cluster: what the core reports, drawn.
+"""Figures that visualise a cluster's layout, requests and history.
 
-Each function returns a `Figure`, which a notebook shows as a picture and a terminal as text; it has
-`svg`, `html`, `text`, `data` and `save`. They draw what layouts, results, records of requests and
-traces say, and compute no protocol of their own. The pictures are written with the standard library
-alone; only `distribution` needs matplotlib, from the extra ``viz``.
+Each function returns a `Figure`, which renders as an image in a notebook and as text in a terminal;
+it has the methods `svg`, `html`, `text`, `data` and `save`. Figures only display what layouts,
+results, explain records and traces report; they implement no protocol logic. The images need only
+the standard library, except `distribution`, which needs matplotlib from the ``viz`` extra.
 
 Examples
 --------

@@ -19,16 +19,17 @@ _COLUMNS = 40
 
 
 def balance(source: object, *, bucket: str = "default") -> Figure:
-    """Draw how many slots each node holds a copy of, beside its fair share.
+    """Draw the number of slot replicas on each node against its fair share.
 
-    The fair share is a node's part of the capacity. More than 32 nodes are counted in columns.
-    While slots move, the bars are the copies that are read. Diamonds mark those after the move, or
-    before it once reads have switched.
+    A node's fair share is proportional to its capacity. More than 32 nodes are drawn as a
+    histogram. During rebalancing, the bars show the replicas that serve reads. Diamonds mark the
+    counts after the move or, once reads have switched, before it.
 
     Parameters
     ----------
     source : LocalCluster, Client, Bucket, Simulation or Layout
     bucket : str
+        The bucket whose replication factor N determines the number of owners.
     """
     layout = layout_of(source)
     owned = ownership(layout, bucket_name(bucket))
@@ -63,14 +64,14 @@ def balance(source: object, *, bucket: str = "default") -> Figure:
     heaviest = max(nodes, key=lambda each: each["ratio"])
     lightest = min((each for each in nodes if each["slots"]), key=lambda each: each["ratio"])
     data |= {"heaviest": heaviest["name"], "lightest": lightest["name"]}
-    title = f"Balance: {counted(total, 'copy').replace('copys', 'copies')} of slots on "
+    title = f"Balance: {counted(total, 'slot replica')} on "
     title += counted(len(nodes), "node")
     words = (
-        f"The heaviest, {heaviest['name']}, holds {heaviest['ratio']:.3f} of its fair share; "
-        f"the lightest, {lightest['name']}, {lightest['ratio']:.3f}."
+        f"Most loaded: {heaviest['name']}, at {heaviest['ratio']:.3f} of its fair share; least: "
+        f"{lightest['name']}, at {lightest['ratio']:.3f}."
     )
     if len({each["zone"] for each in nodes}) > 1 and heaviest["ratio"] > 1.10:
-        words += " Copies in different zones come before balance."
+        words += " Zone diversity takes priority over balance."
     height = 104 + 22 * len(nodes) if len(nodes) <= _BARS_MAX else 370
     description = f"{words} {owned.words}".rstrip()
     root = page(height + 20 if owned.is_moving else height, title, description, words)
@@ -128,8 +129,8 @@ def _bars(nodes: list[dict[str, Any]], owned: Ownership) -> Element:
     y = 82 + 22 * len(nodes)
     made.add(
         Element("path", d=f"M{left + 1} {y - 1}v14", class_="edge", stroke_width=2.2),
-        label("the fair share by capacity", left + 10, y + 10, "soft small"),
-        label("of fair", right + 14, y + 10, "soft small"),
+        label("fair share by capacity", left + 10, y + 10, "soft small"),
+        label("ratio", right + 14, y + 10, "soft small"),
     )
     if owned.is_moving:
         made.add(_diamond(left + 200, y + 6))
@@ -171,7 +172,7 @@ def _columns(nodes: list[dict[str, Any]]) -> Element:
         label("fair share", fair + 5, base - height - 4, "small"),
         *_ratio_ticks(low, high, left, base),
         label(
-            "what a node owns, by its fair share (1.00); a bar counts the nodes that own so much",
+            "slots owned relative to the fair share (1.00); bar height is the number of nodes",
             WIDTH / 2,
             base + 36,
             "soft small",

@@ -17,10 +17,10 @@ _SUFFIXES = (".svg", ".html", ".txt", ".json")
 
 
 class Figure:
-    """A figure. A notebook shows it; a terminal shows it as text.
+    """A figure that renders as an image in a notebook and as text in a terminal.
 
-    It is complete when it is made: later changes of what it shows do not change it. Equal inputs
-    give equal bytes.
+    A figure is a snapshot: later changes to its source do not affect it. The same input always
+    produces byte-identical output.
 
     Attributes
     ----------
@@ -36,37 +36,39 @@ class Figure:
         self._data = data
 
     def svg(self) -> str:
-        """Return the picture: one SVG element, complete in itself, without scripts."""
+        """Return the image as a self-contained SVG element without scripts."""
         return self._svg
 
     def html(self) -> str:
-        """Return the picture with the text below it, folded."""
+        """Return the image as HTML, followed by a collapsed text version."""
         return (
             f'<figure style="margin:0">{self._svg}'
-            '<details style="font-size:12px"><summary>the same as text</summary>'
+            '<details style="font-size:12px"><summary>text version</summary>'
             f"<pre>{escape(self._text)}</pre></details></figure>"
         )
 
     def text(self) -> str:
-        """Return what the picture shows as readable lines."""
+        """Return the figure's content as plain text."""
         return self._text
 
     def data(self) -> dict[str, Any]:
-        """Return what the picture shows as plain structures; a copy."""
+        """Return a copy of the figure's data as dicts and lists."""
         return copy.deepcopy(self._data)
 
     def save(self, path: str | os.PathLike[str]) -> Path:
-        """Write the figure to a file; the name's ending says how: .svg, .html, .txt or .json.
+        """Write the figure to a file. The extension selects the format: .svg, .html, .txt or .json.
 
         Raises
         ------
         ConfigError
-            It has another ending.
+            The extension is not supported.
         """
         target = Path(path)
         suffix = target.suffix.lower()
         if suffix not in _SUFFIXES:
-            raise ConfigError(f"{target.name!r} has no known ending; use {', '.join(_SUFFIXES)}")
+            raise ConfigError(
+                f"{target.name!r} has an unsupported file extension; use {', '.join(_SUFFIXES)}"
+            )
         if suffix == ".svg":
             content = self._svg
         elif suffix == ".html":

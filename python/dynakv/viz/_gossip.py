@@ -21,18 +21,18 @@ _LANES_MAX = 16  # more observers are counted in a curve
 
 
 def gossip(trace: object, *, about: str | None = None, animate: bool = False) -> Figure:
-    """Draw what each node believed of a member, and since when.
+    """Draw how each node's view of a member changed over time.
 
-    Reads the events "alive", "suspect", "dead" and "left" of a trace: `host` is the node that
-    came to believe it, `peer` the member that it is about.
+    Uses the trace's "alive", "suspect", "dead" and "left" events, in which `host` is the observing
+    node and `peer` is the observed member.
 
     Parameters
     ----------
     trace : Simulation, or iterable of SimEvent
     about : str, optional
-        The member. Default: those that most was said about, four at most.
+        The member to show. Default: up to four members with the most state changes.
     animate : bool
-        Let the news appear in their order.
+        Reveal the state changes in chronological order.
     """
     read = read_trace(trace, ())
     news: dict[str, list[SimEvent]] = defaultdict(list)
@@ -52,10 +52,10 @@ def gossip(trace: object, *, about: str | None = None, animate: bool = False) ->
         return _empty(about)
     panels = [_panel_data(topic, news[topic], read) for topic in topics]
     left_out = len(news) - len(topics) if about is None else 0
-    title = f"Who knew of what when: news about {', '.join(topics)}"
+    title = f"Failure detection: state changes of {', '.join(topics)}"
     words = " ".join(_sentence(panel) for panel in panels[:2])
     if left_out:
-        words += f" {counted(left_out, 'other member')} left out."
+        words += f" {counted(left_out, 'other member')} omitted."
     heights = [_height(panel) for panel in panels]
     root = page(64 + sum(heights) + 66, title, words, words)
     start = min(event.at for topic in topics for event in news[topic])
@@ -72,15 +72,17 @@ def gossip(trace: object, *, about: str | None = None, animate: bool = False) ->
         for panel in panels
         for each in panel["news"]
     ]
-    text = f"{title}\n{words}\n\n" + table(["s", "node", "believes", "of"], rows, limit=120)
+    text = f"{title}\n{words}\n\n" + table(
+        ["time (s)", "observer", "state", "member"], rows, limit=120
+    )
     return Figure(title, root, text, data)
 
 
 def _empty(about: str | None) -> Figure:
-    words = "The trace holds no news of a member: nobody was suspected, and nobody came back."
+    words = "The trace has no membership events: no node was suspected, and none came back."
     if about is not None:
-        words = f"The trace holds no news about {about}."
-    title = "Who knew of what when: no news"
+        words = f"The trace has no membership events for {about}."
+    title = "Failure detection: no state changes"
     root = page(90, title, words)
     root.add(label(words, 20, 62))
     data: dict[str, Any] = {"figure": "gossip", "topics": [], "left_out": 0}
@@ -138,7 +140,7 @@ def _panel(
     topic: str, panel: dict[str, Any], read: Trace, axis: Axis, top: float, *, animate: bool
 ) -> Element:
     observers = panel["observers"]
-    heading = f"What the others believed of {topic}"
+    heading = f"{topic} as seen by the other nodes"
     made = group(label(heading, 16, top + 12, "strong"))
     told = ", ".join(_said(fault, axis.end) for fault in panel["faults"])
     x = 32 + text_width(heading, 12.6)
@@ -160,7 +162,7 @@ def _panel(
 
 
 def _said(fault: dict[str, Any], end: float) -> str:
-    until = f" to {fault['until']:.2f} s" if fault["until"] < end else " on"
+    until = f" to {fault['until']:.2f} s" if fault["until"] < end else " onwards"
     return f"{fault['kind']} from {fault['at']:.2f} s{until}"
 
 
@@ -196,7 +198,7 @@ def _beliefs(
                         class_="edge",
                         stroke_width=0.7,
                     ),
-                    tooltip=f"{at:.3f} s: {name} believes {panel['about']} is {state}",
+                    tooltip=f"{at:.3f} s: {name} sees {panel['about']} as {state}",
                     class_="in" if animate else None,
                     style=f"animation-delay:{delay:.2f}s" if animate else None,
                 )
@@ -231,7 +233,7 @@ def _curve(panel: dict[str, Any], axis: Axis, top: float, bottom: float) -> Elem
             area = Element(
                 "path", d=path([*upper, *reversed(lower)], closed=True), fill=fill, fill_opacity=0.7
             )
-            tip = f"{max(a - b for a, b in zip(above, below, strict=True))} nodes at most: {state}"
+            tip = f"{max(a - b for a, b in zip(above, below, strict=True))} nodes at peak: {state}"
             made.add(area.add(Element("title", tip)))
         below = above
     made.add(
@@ -259,16 +261,16 @@ def _stairs(
 
 
 _PASSIVE = {
-    "alive": "known to be alive again",
+    "alive": "marked alive",
     "suspect": "suspected",
-    "dead": "held for dead",
-    "left": "known to be removed",
+    "dead": "marked dead",
+    "left": "marked as removed",
 }
 _TOLD = {
-    "alive": "knows it is back",
-    "suspect": "suspects it",
-    "dead": "holds it for dead",
-    "left": "knows it left",
+    "alive": "marked alive",
+    "suspect": "suspected",
+    "dead": "marked dead",
+    "left": "marked as removed",
 }
 
 
@@ -284,7 +286,7 @@ def _key(y: float, read: Trace, topics: list[str], *, has_faults: bool) -> Eleme
             )
             x += 36 + 6.4 * len(_TOLD[state])
     if has_faults:
-        made.add(cross(x + 5, y - 4, 4), label("what really happened", x + 16, y, "small"))
+        made.add(cross(x + 5, y - 4, 4), label("actual fault", x + 16, y, "small"))
         x += 164
-    made.add(label("empty: believes it alive", x, y, "soft small"))
+    made.add(label("blank: assumed alive", x, y, "soft small"))
     return made

@@ -21,16 +21,16 @@ _FILLS = (LINK, WARN, SPECIAL)
 
 
 def merkle_diff(comparison: SlotComparison) -> Figure:
-    """Draw the Merkle trees of a slot's owners above one another.
+    """Draw the Merkle trees of a slot's owners, one above the other.
 
-    The root is on top, the leaves are at the bottom; each part shows how its digest begins. What is
-    equal on all nodes is grey, and folded: nothing of it is drawn below. Otherwise nodes with the
-    same digest have the same colour. The keys that differ are named below the trees.
+    Each tree has its root at the top and its leaves at the bottom, and each cell shows the first
+    digits of its digest. Subtrees that match on all nodes are grey and collapsed. Elsewhere, nodes
+    with the same digest share a colour. The divergent keys are listed below the trees.
 
     Parameters
     ----------
     comparison : SlotComparison
-        ``kv.admin.merkle(slot)`` returns it.
+        The result of ``kv.admin.merkle(slot)``.
 
     Examples
     --------
@@ -40,14 +40,14 @@ def merkle_diff(comparison: SlotComparison) -> Figure:
     """
     if not isinstance(comparison, SlotComparison):
         raise ArgumentTypeError(
-            f"merkle_diff draws what admin.merkle(slot) returns, not {type(comparison).__name__}"
+            f"merkle_diff needs the result of admin.merkle(slot), not {type(comparison).__name__}"
         )
     parts = _parts_of(comparison)
     leaves = len(comparison.trees[0].leaves)
     title = f"Merkle trees of slot {comparison.slot:,} on {', '.join(comparison.nodes)}"
-    words = "All hold the same."
+    words = "All replicas are in sync."
     if not comparison.equal:
-        words = f"Leaves that differ: {len(comparison.uneven):,} of {leaves:,}; "
+        words = f"Divergent leaves: {len(comparison.uneven):,} of {leaves:,}; "
         words += f"keys: {len(comparison.keys):,}{'' if comparison.complete else ' or more'}."
     named = [(leaf.number, key) for leaf in comparison.uneven for key in leaf.keys]
     depth = max(part["depth"] for part in parts)
@@ -69,7 +69,7 @@ def merkle_diff(comparison: SlotComparison) -> Figure:
     rows = [[leaf, readable(key.bucket), readable(key.key), _how(key)] for leaf, key in named]
     text = f"{title}\n{words}\n"
     if rows:
-        text += "\n" + table(["leaf", "bucket", "key", "how"], rows)
+        text += "\n" + table(["leaf", "bucket", "key", "difference"], rows)
     return Figure(title, root, text, data)
 
 

@@ -15,17 +15,18 @@ _BARS_MAX = 32
 
 
 def moves(before: object, after: object, *, bucket: str = "default") -> Figure:
-    """Draw which nodes get copies of slots and which give them up, from one layout to another.
+    """Draw the slot replicas that each node gains and loses between two layouts.
 
-    The least possible is what nodes own more of than before: any layout with those shares must
-    move as much. Only who owns a copy is compared; that an owner changes its place moves nothing.
-    The 32 nodes with the largest changes are drawn.
+    The theoretical minimum is the sum of the increases in the nodes' slot counts: any layout with
+    the same shares must move at least that many replicas. Only the sets of owners are compared,
+    because a change in their order moves no data. The 32 nodes with the largest changes are drawn.
 
     Parameters
     ----------
     before, after : LocalCluster, Client, Bucket, Simulation or Layout
-        ``dynakv.Layout([*before.members, new])`` asks what a join would move.
+        To preview a join, pass ``dynakv.Layout([*before.members, new])`` as `after`.
     bucket : str
+        The bucket whose replication factor N determines the number of owners.
 
     Examples
     --------
@@ -62,19 +63,19 @@ def moves(before: object, after: object, *, bucket: str = "default") -> Figure:
     moved = gained.total()
     least = sum(max(0, each["after"] - each["before"]) for each in nodes)
     copies = owned[1].total()
-    title = f"What moves: {moved:,} of {copies:,} copies, in {counted(changed, 'slot')}"
+    title = f"Data movement: {moved:,} of {copies:,} replicas, in {counted(changed, 'slot')}"
     if not moved:
-        words = "No copy moves: every slot keeps its owners."
+        words = "No replica moves: every slot keeps its owners."
     elif not least:
-        words = "Shares stay as they are, so none would have to."
+        words = "The shares are unchanged, so no move is necessary."
     else:
-        words = f"The least possible with these shares is {least:,}; "
+        words = f"The minimum for these shares is {least:,}; "
         words += f"this is {moved / least:.2f} times that."
     shown = sorted(nodes, key=lambda each: -each["gained"] - each["lost"])[:_BARS_MAX]
     shown = [each for each in nodes if each in shown and each["gained"] + each["lost"]]
     quiet = len(nodes) - len(shown)
     if quiet and moved:
-        words += f" {counted(quiet, 'node')} with less or no change left out."
+        words += f" {counted(quiet, 'node')} with less or no change omitted."
     root = page(104 + 22 * len(shown), title, words, words)
     root.add(_bars(shown))
     data = {
@@ -118,6 +119,6 @@ def _bars(nodes: list[dict[str, Any]]) -> Element:
         made.add(cell)
     return made.add(
         Element("path", d=f"M{middle:.1f} 60V{bottom}", class_="line"),
-        label("gives up", middle - 8, bottom + 16, "soft small", anchor="end"),
-        label("gets", middle + 8, bottom + 16, "soft small"),
+        label("lost", middle - 8, bottom + 16, "soft small", anchor="end"),
+        label("gained", middle + 8, bottom + 16, "soft small"),
     )

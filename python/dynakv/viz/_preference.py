@@ -21,27 +21,30 @@ from dynakv.viz._svg import Element, group, path, polar, wedge
 
 _AROUND = 4  # slots on each side of the key's
 _CARDS = 6  # in a row
+# The keys are stable values of `Figure.data`.
+_ROLE_LABELS = {"coming": "new owner", "going": "old owner"}
 
 
 def preference(source: object, key: Key, *, bucket: str = "default") -> Figure:
-    """Draw where a key lives: a zoomed arc around its slot, its owners, and its fallbacks.
+    """Draw a key's preference list: its slot on the ring, its owners and its fallbacks.
 
-    A cluster, client or simulation also tells how the nodes are at the moment. While the slot moves
-    to other owners, those who come, or go, are between the owners that are read and the fallbacks.
+    With a cluster, client or simulation as the source, the figure also shows the current state of
+    each node. While the slot is moving, its new or old owners appear between the owners
+    that serve reads and the fallbacks.
 
     Parameters
     ----------
     source : LocalCluster, Client, Bucket, Simulation or Layout
     key : str or bytes
     bucket : str
-        Decides N, the number of owners.
+        The bucket whose replication factor N determines the number of owners.
     """
     layout = layout_of(source)
     encoded = encode_key(key)
     named = readable(encoded)
     members = {member.name: member for member in members_of(layout)}
     if not members:
-        root = page(90, f"Where {named} lives: no members", "The cluster has no members.")
+        root = page(90, f"Placement of {named}: no members", "The cluster has no members.")
         root.add(label("The cluster has no members, so the key has no owner.", 20, 64))
         nothing: dict[str, Any] = {"figure": "preference", "key": named, "slot": None, "walk": []}
         return Figure("no members", root, "The cluster has no members.", nothing)
@@ -70,28 +73,36 @@ def preference(source: object, key: Key, *, bucket: str = "default") -> Figure:
         ],
         "members": len(members),
     }
-    title = f"Where {named} lives"
+    title = f"Placement of {named}"
     description = f"Slot {slot}; owners {', '.join(owners)}; " + (
         f"fallbacks {', '.join(fallbacks)}." if fallbacks else "no fallbacks."
     )
-    words = "Its preference list: the owners are asked"
-    words += "; the next nodes stand in for owners that are away." if fallbacks else "."
+    words = "Preference list: requests go to the owners"
+    words += "; fallbacks take over from owners that are down." if fallbacks else "."
     if others:
         before, after = (", ".join(names[slot]) for names in (owned.losses, owned.gains))
-        words = f"The slot moves from {before} to {after}: the owners are read, all are written to."
+        words = (
+            f"The slot is moving from {before} to {after}: reads use the owners, writes go to both "
+            "groups."
+        )
         description += f" {words}"
     rows = (len(roles) + _CARDS - 1) // _CARDS
-    subtitle = f"Its hash falls into slot {slot} of {SLOT_COUNT:,}. The slot has "
+    subtitle = f"The key hashes to slot {slot} of {SLOT_COUNT:,}. The slot has "
     subtitle += f"{counted(len(owners), 'owner')}"
     subtitle += f" and {counted(len(fallbacks), 'fallback')}." if fallbacks else "."
     root = page(268 + 94 * rows, title, description, subtitle)
     order = {name: i for i, name in enumerate(members)}
     root.add(_arc(layout, slot, bucket, order, named))
     root.add(label(words, 20, 247, "strong"), _cards(data["walk"], order, 258))
-    rows_of = [[e["place"], e["name"], e["role"], e["zone"], e["state"]] for e in data["walk"]]
+    rows_of = [[e["place"], e["name"], _role_label(e), e["zone"], e["state"]] for e in data["walk"]]
     text = f"{title}: slot {slot} of {SLOT_COUNT}\n\n"
-    text += table(["place", "node", "role", "zone", "state"], rows_of)
+    text += table(["position", "node", "role", "zone", "state"], rows_of)
     return Figure(title, root, text, data)
+
+
+def _role_label(node: dict[str, Any]) -> str:
+    role: str = node["role"]
+    return _ROLE_LABELS.get(role, role)
 
 
 def _arc(layout: Any, slot: int, bucket: str, order: dict[str, int], named: str) -> Element:
@@ -158,7 +169,7 @@ def _arc(layout: Any, slot: int, bucket: str, order: dict[str, int], named: str)
         made.add(cell)
     x = left + _AROUND * (width + 1)
     tall = 25 * min(4, len(slots[slot]))
-    words = "slots around it: the number below, the owners above, first to last"
+    words = "adjacent slots, each with its owners in preference order"
     made.add(label(words, left, top + tall + 36, "soft small"))
     frame = Element(
         "rect",
@@ -182,7 +193,7 @@ def _cards(walk: list[dict[str, Any]], order: dict[str, int], top: float) -> Ele
         y = top + (i // _CARDS) * 94
         owner, fallback = each["role"] == "owner", each["role"] == "fallback"
         card = group(
-            tooltip=f"{each['name']}: {each['role']} in place {each['place']}, "
+            tooltip=f"{each['name']}: {_role_label(each)} at position {each['place']}, "
             f"zone {each['zone']}, state {each['state']}"
         )
         card.add(
@@ -201,7 +212,7 @@ def _cards(walk: list[dict[str, Any]], order: dict[str, int], top: float) -> Ele
             ),
             member_marker(order[each["name"]], x + 16, y + 20, 7),
             label(each["name"], x + 30, y + 24, "strong", width=width - 54),
-            label(f"{each['place']}. {each['role']}", x + 9, y + 44, "small"),
+            label(f"{each['place']}. {_role_label(each)}", x + 9, y + 44, "small"),
             label(each["zone"], x + 9, y + 62, "soft small", width=width - 60, size=11),
         )
         if each["state"] not in ("running", "unknown"):

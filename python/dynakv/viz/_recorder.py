@@ -23,30 +23,32 @@ B = TypeVar("B", bound=Bucket[Any])
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """One request and what became of it, as the client was told.
+    """A request and its outcome, as reported to the client.
 
     Parameters
     ----------
     began, ended : float, seconds
-        By the clock of the recorder.
+        Start and end time on the recorder's clock.
     client : str
     verb : "get", "put" or "delete"
     key : bytes
     outcome : "ok", "conflict", "failed" or "in doubt"
-        A conflict is a read that found siblings; "failed" was not applied.
+        "conflict" is a read that returned siblings; "failed" means that the request was not
+        applied.
     value : object
-        The value that was put, or the values that were read.
+        The value written, or the values read.
     dot : Dot or None
-        The event that a put made.
+        The dot that a put created.
     context : Context or None
     siblings : tuple of (Dot, object, Context)
-        What a read found: event, value, and a context that covers this one only.
+        For each sibling that a read returned: its dot, its value, and a context that covers only
+        that sibling.
     acked : tuple of str
-        Nodes that hold a write; those whose answers a read is made of.
+        The nodes that acknowledged a write, or whose responses a read used.
     error : str
-        The code of the error.
+        The error code.
     hinted : tuple of StandIn
-        The nodes that keep a write for an owner that was away, and that owner.
+        The fallback nodes that stored a hint, each with the unavailable owner that it is for.
     """
 
     began: float
@@ -65,12 +67,13 @@ class Recorded:
 
 
 class Recorder:
-    """Keeps the operations of the clients it watches, in the order in which they ended.
+    """Records the operations of the clients that it watches, in order of completion.
 
     Parameters
     ----------
     clock : Simulation or callable, optional
-        A simulation gives its virtual time. Default: seconds since the recorder was made.
+        The time source; a simulation provides its virtual time. Default: seconds since the recorder
+        was created.
 
     Examples
     --------
@@ -94,9 +97,10 @@ class Recorder:
             self._clock = clock
 
     def watch(self, client: B, name: str) -> B:
-        """Record the gets, puts and deletes of a client or bucket from now on; return it.
+        """Start recording the gets, puts and deletes of a client or bucket, and return it.
 
-        What `update`, `get_value` and the dictionary form do is made of those and recorded too.
+        `update`, `get_value` and dictionary-style access use those operations, so they are recorded
+        too.
         """
         if not isinstance(client, Bucket):
             raise ArgumentTypeError(

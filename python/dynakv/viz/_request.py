@@ -17,27 +17,27 @@ _TOP, _PITCH = 96.0, 62.0
 
 
 def request(explain: object, *, trace: object = None, animate: bool = False) -> Figure:
-    """Draw a request in space and time: a lane for each node, time from left to right.
+    """Draw a request as a space-time diagram, with a lane per node and time from left to right.
 
-    Times are the coordinator's: when it sent, and when an answer was there. When a message was at
-    its other end nobody wrote down; it is drawn halfway. The record ends with the reply; who will
-    be repaired after it, as far as that was known, is marked. A simulation's trace tells more: what
-    became of those repairs.
+    All times are measured at the coordinator: when it sent a message and when the response arrived.
+    The arrival time at the remote node is not recorded, so it is drawn halfway between the two. The
+    record ends with the reply to the client, and marks the read repairs that were planned by then.
+    With a simulation's trace, the figure also shows the outcome of those repairs.
 
     Parameters
     ----------
     explain : object or mapping
-        `GetResult.explain`, `PutResult.explain` or `QuorumError.explain` of a request with
+        `GetResult.explain`, `PutResult.explain` or `QuorumError.explain` of a request made with
         ``explain=True``, or the result or error itself.
     trace : Simulation or iterable of SimEvent, optional
-        The run in which it was made.
+        The simulation in which the request was made.
     animate : bool
-        Let the events appear one after the other.
+        Reveal the events one after another.
 
     Raises
     ------
     ArgumentTypeError
-        It is no such record, or carries none.
+        `explain` is not an explain record and does not contain one.
     """
     record = read_record(explain, trace)
     lanes = lane_names(record)
@@ -48,9 +48,9 @@ def request(explain: object, *, trace: object = None, animate: bool = False) -> 
     kind = "strict" if record["strict"] else "sloppy"
     words = f"The {kind} quorum of {letter} = {record['required']} was "
     words += "not met" if met is None else f"met after {readable_us(met)}"
-    words += "; only owners count." if record["strict"] else "; fallbacks count, too."
+    words += "; only owners count." if record["strict"] else "; fallbacks also count."
     if record["left_out"]:
-        words += f" The last {counted(record['left_out'], 'event')} are left out."
+        words += f" The last {counted(record['left_out'], 'event')} are omitted."
     found = exchanges_of(record)
     refused = [("refused", None) for event in events if event["event"] == "refused"]
     signs = placed_key({*refused, *((each.event, each.copy) for each in found if each.event)})
@@ -119,7 +119,7 @@ def _lanes(rows: dict[str, float], record: dict[str, Any]) -> Element:
         if name == CLIENT:
             role = ""
         elif name == record["coordinator"]:
-            role = "owner, coordinates" if name in record["owners"] else "coordinates"
+            role = "owner, coordinator" if name in record["owners"] else "coordinator"
         else:
             role = "owner" if name in record["owners"] else "fallback"
         dash = " dash" if role == "fallback" else ""
@@ -160,7 +160,7 @@ def _messages(
             mark.add(_open(each, rows, home, axis, silent.get(each.node)))
             if each.node not in silent:
                 x, y = axis.x(at) + 32, rows[each.node] + 4
-                notes.add(label("not waited for", x, y, "halo soft small", width=stop - x, size=11))
+                notes.add(label("not awaited", x, y, "halo soft small", width=stop - x, size=11))
         else:
             mark.add(_closed(each, rows, home, axis))
         if each.target and each.heard_at is not None:
@@ -179,7 +179,10 @@ def _messages(
 
 def _told(each: Exchange) -> str:
     if each.heard_at is None:
-        return f"{each.node} was asked after {each.asked_at:,} µs; the reply did not wait for it"
+        return (
+            f"{each.node} was contacted at {each.asked_at:,} µs; the reply did not wait for its "
+            "response"
+        )
     detail = each.detail or LOOK.get(look_of(each.event, each.copy), ("", "", each.event))[2]
     return f"{each.heard_at:,} µs: {each.node} {detail}"
 

@@ -63,12 +63,12 @@ class RequestAxis:
                 f"{'M' if i == 0 else 'L'}{x + (3 if i % 2 else -3):.1f} {top + i * 8:.1f}"
                 for i in range(int((bottom - top) / 8) + 1)
             )
-            tip = f"{readable_us(self.cut[1] - self.cut[0])} in which nothing happened, cut short"
+            tip = f"{readable_us(self.cut[1] - self.cut[0])} without events, not to scale"
             made.add(
                 group(
                     Element("path", d=wave, class_="rule", stroke_width=5),
                     label(
-                        f"{readable_us(self.cut[1] - self.cut[0])}, cut short",
+                        f"{readable_us(self.cut[1] - self.cut[0])}, not to scale",
                         x,
                         bottom + 18,
                         "soft small",

@@ -53,7 +53,7 @@ def read_record(source: object, trace: object = None) -> dict[str, Any]:
             return thing[name]
         if not hasattr(thing, name):
             raise ArgumentTypeError(
-                f"request needs the record of a request made with explain=True; "
+                f"viz.request needs the explain record of a request made with explain=True; "
                 f"{type(thing).__name__} has no {name!r}"
             )
         return getattr(thing, name)
@@ -98,7 +98,7 @@ def _repairs_after(
         node = event.peer if is_sent else event.host
         if not (is_sent or is_done) or node is None or node in known:
             continue
-        words = "was sent what it lacked" if is_sent else "holds what it lacked durably"
+        words = "was sent a read repair" if is_sent else "stored the read repair durably"
         found.append(
             {
                 "at_us": round((event.at - record["begun_at"]) * 1e6),
@@ -116,10 +116,10 @@ def _why_none(source: object) -> str:
     kind = type(source).__name__
     if isinstance(source, DynakvError):
         return (
-            f"this {kind} ({source}) carries no record: either the request was not made with "
+            f"this {kind} ({source}) has no explain record: either the request was not made with "
             "explain=True, or no coordinator could be reached"
         )
-    return f"this {kind} carries no record; make the request with explain=True"
+    return f"this {kind} has no explain record; make the request with explain=True"
 
 
 def lane_names(record: dict[str, Any]) -> list[str]:

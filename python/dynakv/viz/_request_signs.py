@@ -20,22 +20,22 @@ from dynakv.viz._svg import Element, group
 HOLLOW = ""  # the colour of signs that are an outline
 # what was heard -> colour, shape, what a reader is told; an answer may bring less or more
 LOOK = {
-    "acked": (GOOD, "circle", "holds the write"),
-    "answered": (GOOD, "circle", "answers with its copy"),
-    "answered empty": (HOLLOW, "circle", "has nothing of the key"),
-    "answered behind": (WARN, "down", "its copy has less"),
-    "answered ahead": (GOOD, "star", "its copy has more"),
-    "answered beside": (WARN, "hexagon", "its copy has something else"),
-    "digest_equal": (GOOD, "square", "digest: the same copy"),
-    "digest_equal behind": (WARN, "square", "digest: the same lesser copy"),
-    "digest_differs": (WARN, "diamond", "digest: another copy"),
+    "acked": (GOOD, "circle", "acknowledged"),
+    "answered": (GOOD, "circle", "returned its replica"),
+    "answered empty": (HOLLOW, "circle", "does not have the key"),
+    "answered behind": (WARN, "down", "replica is stale"),
+    "answered ahead": (GOOD, "star", "replica is newer"),
+    "answered beside": (WARN, "hexagon", "replica is concurrent"),
+    "digest_equal": (GOOD, "square", "digest matches"),
+    "digest_equal behind": (WARN, "square", "digest matches a stale replica"),
+    "digest_differs": (WARN, "diamond", "digest mismatch"),
     "failed": (BAD, "cross", "failed"),
-    "silent": (BAD, "cross", "is silent for too long"),
-    "skipped": (NEUTRAL, "cross", "known to be down, not asked"),
-    "hint_stored": (SPECIAL, "triangle", "keeps a hint"),
-    "repaired": (LINK, "pentagon", "repaired: holds what it lacked"),
-    "repair_planned": (HOLLOW, "pentagon", "is sent what it lacks after the reply"),
-    "refused": (BAD, "cross", "refused: too few to be reached"),
+    "silent": (BAD, "cross", "timed out"),
+    "skipped": (NEUTRAL, "cross", "skipped: known to be down"),
+    "hint_stored": (SPECIAL, "triangle", "stored a hint"),
+    "repaired": (LINK, "pentagon", "read repair applied"),
+    "repair_planned": (HOLLOW, "pentagon", "read repair follows the reply"),
+    "refused": (BAD, "cross", "refused: too few nodes reachable"),
 }
 
 
@@ -81,6 +81,6 @@ def draw_key(signs: list[tuple[str, float, int]], top: float) -> Element:
 
 
 def draw_note(y: float) -> Element:
-    words = "solid arrows ask or send, dashed ones answer; times are the coordinator's, "
-    words += "the far end is drawn halfway"
+    words = "solid: request; dashed: response. Times are measured at the coordinator; "
+    words += "remote events are drawn halfway."
     return label(words, 20, y, "soft small")

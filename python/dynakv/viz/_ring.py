@@ -31,35 +31,38 @@ def ring(
     keys: Iterable[Key] = (),
     highlight: str | None = None,
 ) -> Figure:
-    """Draw the ring: its slots, and which nodes own them in which place.
+    """Draw the ring with the owners of its slots, in preference order.
 
-    Up to eight nodes, each has a colour. In larger clusters the slots of one node are shown.
+    With up to eight nodes, each node has its own colour. In larger clusters, the slots of a single
+    node are highlighted.
 
-    While slots move, the bands show the owners that are read. A thin ring inside them shows who
-    comes to own a slot, and later who is about to let it go; for one node of a large cluster, where
-    it gets slots and where it gives them up.
+    During rebalancing, the bands show the owners that serve reads. A thin inner ring shows the
+    new owners or, once reads have switched, the old owners. For a highlighted node, it
+    shows the slots that the node gains and loses.
 
     Parameters
     ----------
     source : LocalCluster, Client, Bucket, Simulation or Layout
     bucket : str
-        Decides N, the number of owners.
+        The bucket whose replication factor N determines the number of owners.
     keys : iterable of str or bytes
-        Marked where they are; twelve at most are drawn.
+        Keys to mark on the ring. At most twelve are drawn.
     highlight : str, optional
-        The node that is shown in a large cluster. Default: the first, or while slots move the one
-        whose share changes most.
+        The node to highlight. In a large cluster, the default is the first node or, during
+        rebalancing, the node whose share changes most.
 
     Raises
     ------
     ConfigError
-        There is no node of that name.
+        `highlight` is not the name of a node.
     """
     layout = layout_of(source)
     members = members_of(layout)
     names = [member.name for member in members]
     if highlight is not None and highlight not in names:
-        raise ConfigError(f"there is no node {highlight!r}; there are {', '.join(names[:8])}")
+        raise ConfigError(
+            f"there is no node {highlight!r}; the nodes include {', '.join(names[:8])}"
+        )
     if not members:
         return _empty()
     owners = owners_of_slots(layout, bucket)
@@ -74,7 +77,7 @@ def ring(
     title = f"The ring: {counted(SLOT_COUNT, 'slot')}, {counted(len(members), 'node')}, "
     title += f"N = {data['n']}"
     if owned.is_moving:
-        title += f"; {counted(owned.slots_changed, 'slot')} on the move"
+        title += f"; {counted(owned.slots_changed, 'slot')} moving"
     folded = fold[0].upper() + fold[1:] + "."
     description = _describe(names, owned, fold)
     if owned.is_moving:
@@ -97,10 +100,10 @@ def _most_changed(names: list[str], owned: Ownership) -> str:
 
 def _fold(owned: Ownership, shown: str | None) -> str:
     if shown is None:
-        return f"folded: there is room for one slot out of {SLOT_COUNT // ARCS}, an arc for each"
+        return f"simplified: one slot in {SLOT_COUNT // ARCS} is drawn as an arc"
     return (
-        f"folded: only the {counted(owned.read[shown], 'slot')} of {shown} are drawn, in "
-        f"{BINS} arcs of {SLOT_COUNT // BINS} slots; the darker, the more"
+        f"simplified: only the {counted(owned.read[shown], 'slot')} of {shown} are drawn, in "
+        f"{BINS} arcs of {SLOT_COUNT // BINS} slots; darker means more"
     )
 
 
@@ -109,7 +112,7 @@ def _describe(names: list[str], owned: Ownership, fold: str) -> str:
     heavy = max(names, key=lambda name: copies[name])
     light = min(names, key=lambda name: copies[name])
     words = (
-        f"{heavy} owns most, {counted(copies[heavy], 'slot')}; {light} least, "
+        f"{heavy} owns the most, {counted(copies[heavy], 'slot')}; {light} the fewest, "
         f"{counted(copies[light], 'slot')}. Figure {fold}."
     )
     return f"{owned.words} {words}".lstrip()
@@ -154,11 +157,11 @@ def _empty() -> Figure:
 
 
 def _as_text(title: str, owned: Ownership, data: dict[str, Any]) -> str:
-    columns = {"node": "name", "zone": "zone", "copies": "copies", "in place 1": "first"}
-    text = f"{title}\n(picture {data['folded']})\n\n"
+    columns = {"node": "name", "zone": "zone", "replicas": "copies", "as first owner": "first"}
+    text = f"{title}\n(figure {data['folded']})\n\n"
     if owned.is_moving:
-        columns |= {"copies before": "before", "after": "after"}
-        text = f"{title}\n{owned.words}\n(picture {data['folded']})\n\n"
+        columns |= {"replicas before": "before", "after": "after"}
+        text = f"{title}\n{owned.words}\n(figure {data['folded']})\n\n"
     rows = [[each[field] for field in columns.values()] for each in data["nodes"]]
     text += table(list(columns), rows)
     if data["keys"]:

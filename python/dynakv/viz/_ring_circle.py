@@ -88,7 +88,7 @@ def _bins(owners: Sequence[Sequence[str]], shown: str, n: int) -> Element:
                 shape = wedge(_CENTER, inner, outer, position / BINS, (position + 1) / BINS)
                 tip = f"slots {position * size} to {(position + 1) * size - 1}: {count}"
                 ink = Element("path", d=shape, fill=LINK, fill_opacity=0.25 + 0.75 * count / most)
-                made.add(ink.add(Element("title", f"{tip} with {shown} in place {place + 1}")))
+                made.add(ink.add(Element("title", f"{tip} with {shown} as owner {place + 1}")))
     return made
 
 
@@ -97,8 +97,8 @@ def _thin_ring(owned: Ownership, names: Sequence[str], shown: str | None) -> Ele
     if shown is None:
         return _others(owned, names)
     return group(
-        _changes(owned.gains, shown, "gets", _THIN[1], GOOD),
-        _changes(owned.losses, shown, "gives up", _THIN[0], WARN),
+        _changes(owned.gains, shown, "gains", _THIN[1], GOOD),
+        _changes(owned.losses, shown, "loses", _THIN[0], WARN),
     )
 
 
@@ -107,8 +107,8 @@ def _thin_words(owned: Ownership, shown: str | None) -> list[str]:
     if not owned.is_moving:
         return []
     if shown is not None:
-        return ["green: gets slots", "orange: gives up"]
-    return ["thin: who comes" if owned.stage == "moving" else "thin: who goes"]
+        return ["green: slots gained", "orange: slots lost"]
+    return ["thin: new owners" if owned.stage == "moving" else "thin: old owners"]
 
 
 def _others(owned: Ownership, names: Sequence[str]) -> Element:
@@ -120,7 +120,7 @@ def _others(owned: Ownership, names: Sequence[str]) -> Element:
         for place, name in enumerate(others):
             outer = _THIN[2] - place * height
             shape = wedge(_CENTER, outer - height, outer, arc / ARCS, (arc + 0.9) / ARCS)
-            verb = "comes" if owned.stage == "moving" else "goes"
+            verb = "is a new owner" if owned.stage == "moving" else "is an old owner"
             mark = Element("path", d=shape, fill=color(names.index(name)))
             made.add(mark.add(Element("title", f"slot {slot}: {name} {verb}")))
     return made
@@ -146,10 +146,10 @@ def _changes(
 
 def _middle(n: int, thin: list[str]) -> Element:
     x, y = _CENTER
-    lines = ["from outside in:", "the owner in place 1"]
-    lines += [f"in place {place}" for place in range(2, min(n, 4) + 1)]
+    lines = ["from the outside in:", "owner 1"]
+    lines += [f"owner {place}" for place in range(2, min(n, 4) + 1)]
     if n > 4:
-        lines.append(f"… to place {n}")
+        lines.append(f"… to owner {n}")
     lines += thin
     top = y - 8 * (len(lines) - 1)
     return group(

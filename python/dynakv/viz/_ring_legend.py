@@ -18,11 +18,11 @@ _BAR_OF_TWO = 92.0  # while slots move, there is a second column with numbers
 _OTHER = 700.0  # its right end
 _COLUMNS = 52  # of a line of prose
 _HELP = (
-    "The hash of a key falls into one slot. The nodes that",
-    "the slot shows from outside in own the key; the first",
-    "of them usually coordinates its requests.",
-    "Neighbouring slots have other owners in another order:",
-    "when a node is away, all others share its work.",
+    "A key hashes to one slot. The slot's nodes, from the",
+    "outside in, are the owners of the key. The first",
+    "owner usually coordinates its requests.",
+    "Adjacent slots have different owners, so all other",
+    "nodes share the load of a node that is down.",
 )
 
 
@@ -36,8 +36,10 @@ def legend(
     names, copies = [member.name for member in members], owned.read
     made = group(
         label("node", _X + 20, 92, "soft small"),
-        label("copies read" if owned.is_moving else "copies it holds", _X + 116, 92, "soft small"),
-        label("in place 1", 772, 92, "soft small", anchor="end"),
+        label(
+            "active replicas" if owned.is_moving else "slot replicas", _X + 116, 92, "soft small"
+        ),
+        label("first owner", 772, 92, "soft small", anchor="end"),
     )
     order = list(range(len(names)))
     if shown is not None:  # the one that is drawn, then those that change most, then the heaviest
@@ -49,7 +51,9 @@ def legend(
         y, name = 114 + 25 * row, names[i]
         fill = color(i) if shown is None else (LINK if name == shown else "#999999")
         zone = members[i].zone
-        row_of = group(tooltip=f"{name} in {zone}: {copies[name]} slots, {first[name]} as first")
+        row_of = group(
+            tooltip=f"{name} in {zone}: {copies[name]} slots, {first[name]} as first owner"
+        )
         if shown is None:
             row_of.add(member_marker(i, _X + 7, y - 4))
         row_of.add(
@@ -62,7 +66,7 @@ def legend(
         made.add(row_of)
     if len(names) > _ROWS:
         rest = [copies[names[i]] for i in order[_ROWS:]]
-        words = f"and {len(rest):,} more nodes, with {min(rest):,} to {max(rest):,} copies each"
+        words = f"and {len(rest):,} more nodes, with {min(rest):,} to {max(rest):,} replicas each"
         made.add(label(words, _X + 20, 114 + 25 * _ROWS, "soft"))
     elif len(names) < _ROWS - len(_HELP):
         top = 150 + 25 * len(names)
@@ -118,11 +122,11 @@ def strip(
     places = min(len(owners[start]), 3)
     top, width = 480.0, 62.0
     last = start + STRIP - 1
-    words = f"Slots {start} to {last} in full, first owner on top"
+    words = f"Slots {start} to {last} in detail, first owner on top"
     framed = [key for slot, key in marked.items() if start <= slot <= last]
-    words += f"; framed: where {', '.join(framed)} is" if framed else ""
+    words += f"; outlined: {', '.join(framed)}" if framed else ""
     words += f"; coloured: {shown}" if shown is not None else ""
-    words += "; dashed: what moves" if owned.is_moving else ""
+    words += "; dashed: moving replicas" if owned.is_moving else ""
     made = group(label(words, 20, top - 12, "strong", width=740))
     index = {name: i for i, name in enumerate(names)}
     for i in range(STRIP):
@@ -166,7 +170,7 @@ def _way(owned: Ownership, slot: int, x: float, y: float, width: float) -> Eleme
     """Return from whom to whom a slot moves; there is room for one copy of it."""
     losses, gains = owned.losses[slot], owned.gains[slot]
     way = f"{', '.join(losses)} → {', '.join(gains)}"
-    text = way if len(gains) == 1 else f"{len(gains)} copies"
+    text = way if len(gains) == 1 else f"{len(gains)} moves"
     return group(
         Element(
             "rect", x=x + 0.5, y=y, width=width - 1, height=17, fill="none", class_="line dash"

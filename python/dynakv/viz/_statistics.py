@@ -19,21 +19,22 @@ _COLORS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#56B4E9", "#E69F00")  # 
 def distribution(
     samples: Mapping[str, Iterable[float]], *, unit: str, title: str = "Distribution"
 ) -> Figure:
-    """Draw samples as the part that is at most so large, a line for each label.
+    """Draw the cumulative distribution of samples, with a line for each label.
 
     Parameters
     ----------
     samples : mapping of str to iterable of float
+        The samples for each label.
     unit : str
-        What the numbers are, for the axis: "ms".
+        Label of the x axis, such as "ms".
     title : str
 
     Raises
     ------
     ImportError
-        Matplotlib is not installed; the extra ``viz`` brings it.
+        Matplotlib is not installed; install the ``viz`` extra.
     ConfigError
-        A label has no samples, or there are more than a million.
+        A label has no samples, or more than a million.
     """
     if find_spec("matplotlib") is None:
         raise ImportError("distributions need matplotlib: pip install 'dynakv[viz]'")
@@ -105,7 +106,7 @@ def _plot(sets: Mapping[str, list[float]], unit: str, title: str) -> str:
             )
         axes.set_ylim(0, 1.03)
         axes.set_xlabel(unit.replace("$", r"\$"))
-        axes.set_ylabel("part of them up to this value")
+        axes.set_ylabel("cumulative fraction")
         axes.set_title(title.replace("$", r"\$"), loc="left", fontsize=12, fontweight="bold")
         axes.grid(color="#d6d6d0", linewidth=0.6)
         axes.legend(frameon=False)

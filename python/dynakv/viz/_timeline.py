@@ -50,20 +50,20 @@ def timeline(
     end: float | None = None,
     animate: bool = False,
 ) -> Figure:
-    """Draw what happened: crashes, pauses and partitions on the lanes of nodes and clients.
+    """Draw crashes, pauses, partitions and operations, with a lane for each node and client.
 
-    What nodes came to believe of each other is left to `gossip`.
+    Failure detector events are not shown; see `gossip` for those.
 
     Parameters
     ----------
     trace : Simulation, or iterable of SimEvent and of operations
     operations : Recorder, dynakv.sim.History, or iterable of their operations, optional
-        What clients did; a triangle is a put, a circle a get, a square a delete. Default: the
-        simulation's own history, which does not tell who holds a write.
+        Client operations: a triangle is a put, a circle a get, a square a delete. Default: the
+        simulation's own history, which does not record which nodes acknowledged a write.
     start, end : float, seconds, optional
-        The part of the time that is drawn.
+        The time range to draw.
     animate : bool
-        Let what happened appear in its order.
+        Reveal the operations in chronological order.
     """
     read = read_trace(trace, operations)
     read.events = [event for event in read.events if event.kind not in (*BELIEFS, "repair sent")]
@@ -83,12 +83,12 @@ def timeline(
     outcomes = Counter(operation.outcome for operation in done)
     what = ", ".join(f"{count:,} {outcome}" for outcome, count in sorted(outcomes.items()))
     digits = 2 if axis.end - axis.start >= 0.1 else 4
-    title = f"What happened from {axis.start:.{digits}f} s to {axis.end:.{digits}f} s: "
+    title = f"Timeline from {axis.start:.{digits}f} s to {axis.end:.{digits}f} s: "
     title += f"{counted(len(done), 'operation')} on {counted(len(read.hosts), 'host')}"
     words = _words(spans, cuts, what, hidden)
     folded = len(points) + len(done) > _POINTS_MAX
     if folded:
-        words += f" Folded: {len(points) + len(done):,} points are counted in {COLUMNS} columns."
+        words += f" Aggregated: {len(points) + len(done):,} points in {COLUMNS} columns."
     bottom = max(rows.values(), default=90.0) + 22
     root = page(bottom + 62, title, words, words)
     busy = {operation.client for operation in done}
@@ -123,7 +123,7 @@ def _words(spans: list[Span], cuts: list[Cut], what: str, hidden: int) -> str:
     if cuts:
         parts.append(counted(len(cuts), "partition") + " (shaded: sides A and B)")
     words = f"Faults: {', '.join(parts) or 'none'}. Operations: {what or 'none'}."
-    return words + (f" {counted(hidden, 'lane')} left out." if hidden else "")
+    return words + (f" {counted(hidden, 'lane')} omitted." if hidden else "")
 
 
 def _rows(read: Trace, spans: list[Span], done: list[Recorded]) -> tuple[dict[str, float], int]:
@@ -169,7 +169,7 @@ def _as_text(
                 [
                     f"{cut.start:.3f}",
                     ", ".join(cut.a),
-                    f"cut off from {', '.join(cut.b)}{way}",
+                    f"partitioned from {', '.join(cut.b)}{way}",
                     f"until {cut.end:.3f}",
                 ],
             )
@@ -178,9 +178,9 @@ def _as_text(
         what = f"{said(operation)} ({readable(operation.key)})"
         by = f"{operation.outcome}"
         if operation.verb != "get" and operation.acked:  # only a recorder knows
-            by += f", held by {', '.join(operation.acked)}"
+            by += f", acknowledged by {', '.join(operation.acked)}"
         by += "".join(f", hint at {hint}" for hint in operation.hinted)
         rows.append((operation.began, [f"{operation.began:.3f}", operation.client, what, by]))
     rows.sort(key=lambda row: row[0])
-    heading = ["s", "who", "what", "how"]
+    heading = ["time (s)", "host", "event", "detail"]
     return f"{title}\n{words}\n\n" + table(heading, [row for _, row in rows], limit=100)

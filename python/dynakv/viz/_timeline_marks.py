@@ -24,7 +24,7 @@ _SIDES = ("#56B4E9", "#E69F00")
 def draw_cut(cut: Cut, rows: dict[str, float], axis: Axis, busy: set[str]) -> Element:
     """Shade both sides; lanes of the busy have words of their own, and get none."""
     a, b = ", ".join(cut.a), ", ".join(cut.b)
-    way = "does not reach" if cut.one_way else "and"
+    way = "cannot reach" if cut.one_way else "and"
     tip = f"partition from {cut.start:.3f} s to {cut.end:.3f} s: {a} {way} {b}"
     made = group(tooltip=tip)
     left, right = axis.x(cut.start), axis.x(cut.end)
@@ -171,7 +171,7 @@ def said(operation: Recorded) -> str:
     value = operation.value
     if operation.verb == "get":
         found = [_short(each) for _, each, _ in operation.siblings]
-        return "get " + (" | ".join(found) or (operation.error or "nothing"))
+        return "get " + (" | ".join(found) or (operation.error or "(no value)"))
     if operation.verb == "delete":
         return "delete"
     return f"put {_short(value)}"
@@ -230,18 +230,18 @@ def draw_key(y: float, done: list[Recorded], points: Sequence[SimEvent]) -> Elem
     if any(operation.verb != "get" and operation.acked for operation in done):
         made.add(
             marker("circle", x + 5, y - 4, 3.5, fill=GOOD, class_="edge", stroke_width=0.6),
-            label("this node holds the write", x + 14, y, "small"),
+            label("node acknowledged", x + 14, y, "small"),
         )
         x += 168
     if any(operation.hinted for operation in done):
         made.add(
             marker("diamond", x + 5, y - 4, 3.5, fill=SPECIAL, class_="edge", stroke_width=0.6),
-            label("keeps a hint of it", x + 14, y, "small"),
+            label("node stored a hint", x + 14, y, "small"),
         )
         x += 128
     for is_there, shape, told in (
-        (any(e.kind == "repaired" for e in points), "pentagon", "repaired by a read"),
-        (any(e.kind != "repaired" for e in points), "diamond", "another event"),
+        (any(e.kind == "repaired" for e in points), "pentagon", "read repair"),
+        (any(e.kind != "repaired" for e in points), "diamond", "other event"),
     ):
         if is_there:
             made.add(marker(shape, x + 5, y - 4, 4, fill=LINK), label(told, x + 14, y, "small"))

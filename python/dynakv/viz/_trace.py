@@ -91,7 +91,7 @@ def read_trace(source: object, operations: Iterable[Recorded] | None) -> Trace:
             )
         else:
             raise ArgumentTypeError(
-                f"a trace holds SimEvent, operations or mappings with at and kind, "
+                f"a trace must contain SimEvents, operations or mappings with 'at' and 'kind', "
                 f"not {type(item).__name__}"
             )
     events.sort(key=lambda event: event.at)

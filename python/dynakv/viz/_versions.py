@@ -17,27 +17,28 @@ from dynakv.viz._svg import Element, group, path
 from dynakv.viz._version_graph import Version, actors_of, branch, collect, name_of, relate, shown
 
 _BOXES_MAX = 14  # more are drawn as dots
-_DOT_HELP = "A:1 names a write: who counted it (an actor: one per node and slot), and its count"
+_DOT_HELP = "A:1 is a dot: a write's actor (one per node and slot) and counter"
 _LEFT = 128.0
 
 
 def versions(
     source: object, key: Key | None = None, *, show: Callable[[Any], str] | None = None
 ) -> Figure:
-    """Draw the versions of a key: a lane for each actor, dots as labels, siblings outlined.
+    """Draw the causal history of a key, with a lane per actor and the siblings outlined.
 
-    An arrow says that a write had seen the other one, and so replaced it. The present siblings
-    are those of the last read; without a read, all that nothing recorded has replaced.
+    Each write is labelled with its dot. An arrow leads from a write to a later one whose context
+    covered it, and which therefore replaced it. The current siblings are those of the last read or,
+    without a read, all writes that no recorded write has replaced.
 
     Parameters
     ----------
     source : Recorder, or iterable of Recorded, PutResult and GetResult; or one of those
-        In the order in which they happened. A single read shows what is there and not how it
-        came to be.
+        Operations in chronological order. A single read shows the current siblings, but not their
+        history.
     key : str or bytes, optional
-        Which key, when the source is about several.
+        The key to draw, if the source covers several.
     show : callable, optional
-        From a value to a few words for its box.
+        Converts a value to the short label in its box.
     """
     wanted = None if key is None else encode_key(key)
     items = [source] if isinstance(source, (GetResult, PutResult, Recorded)) else source
@@ -58,12 +59,12 @@ def versions(
     lanes = actors_of(found)
     present = [version for version in found if version.present]
     title = f"Versions of {named}: {counted(len(found), 'write')}, " + (
-        f"{len(present)} siblings" if len(present) > 1 else f"{len(present) or 'nothing'} present"
+        f"{len(present)} siblings" if len(present) > 1 else f"{len(present) or 'no'} current value"
     )
     names = ", ".join(name_of(version, lanes) for version in present[:20]) or "none"
-    description = f"Present: {names}. {counted(len(lanes), 'actor')}."
+    description = f"Current: {names}. {counted(len(lanes), 'actor')}."
     if dropped:
-        description += f" {counted(dropped, 'older write')} left out."
+        description += f" {counted(dropped, 'older write')} omitted."
     data = _data(named, found, lanes, dropped)
     root = _draw(title, description, found, lanes, dropped)
     rows = [
@@ -73,11 +74,11 @@ def versions(
             each["writer"],
             each["node"],
             ", ".join(each["replaced"]),
-            "present" if each["present"] else "superseded" if each["superseded"] else "",
+            "current" if each["present"] else "superseded" if each["superseded"] else "",
         ]
         for each in data["versions"]
     ]
-    heading = ["dot", "value", "writer", "coordinator", "had seen", "now"]
+    heading = ["dot", "value", "writer", "coordinator", "replaces", "state"]
     text = f"{title}\n{description}\n\n" + table(heading, rows, limit=120)
     return Figure(title, root, text, data)
 
@@ -107,9 +108,9 @@ def _data(named: str, found: list[Version], lanes: dict[int, str], dropped: int)
 
 def _empty(named: str, *, read: bool) -> Figure:
     words = (
-        "It was read, and has no value and no write in this record."
+        "The key was read and has no value; no write to it was recorded."
         if read
-        else "There is no write of this key in the record."
+        else "The record contains no write to this key."
     )
     title = f"Versions of {named or 'a key'}: none"
     root = page(90, title, words)
@@ -138,13 +139,13 @@ def _draw(
     rows = sorted(places, key=lambda row: (order.get(row[0] or 0, len(order)), row[1]))
     pitch = 70.0 if len(rows) <= 8 else max(16.0, 600.0 / len(rows))
     top = 84.0
-    words = "An arrow leads to the write that had seen, and so replaced, the one it comes from."
+    words = "An arrow leads from a write to the later write that had seen it and replaced it."
     if not any(version.parents for version in found) and len(found) > 1:
-        words = "No arrows: none of these writes had seen another, so none replaced another."
+        words = "No arrows: these writes are concurrent, so none replaced another."
     if len(found) > 1 and not any(version.node for version in found):
-        words = "From one read: what is there, and not how it came to be."
+        words = "From a single read: the current siblings, without their history."
     if dropped:
-        words += f" {counted(dropped, 'older write')} left out."
+        words += f" {counted(dropped, 'older write')} omitted."
     root = page(top + pitch * len(rows) + 34, title, description, words)
     step = (WIDTH - _LEFT - 24) / len(found)
     size = min(150.0, step - 22) if not compact else 0.0
@@ -178,7 +179,7 @@ def _draw(
             class_="edge",
             stroke_width=3,
         ),
-        label("present: a read returns it", 44, bottom, "small"),
+        label("current: returned by reads", 44, bottom, "small"),
         Element("rect", x=226, y=bottom - 9, width=18, height=11, fill="#999999", fill_opacity=0.3),
         label("replaced", 250, bottom, "small"),
         label(_DOT_HELP, 326, bottom, "soft small"),
@@ -239,7 +240,7 @@ def _link(
 def _tip(version: Version, name: str) -> str:
     tip = f"{name}: {version.value}"
     if version.writer:
-        tip += f", put by {version.writer}"
+        tip += f", written by {version.writer}"
     if version.node:
         tip += f" at {version.node}"
     return tip

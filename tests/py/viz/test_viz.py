@@ -200,11 +200,13 @@ def test_figures_show_both_groups_of_owners_while_slots_move() -> None:
     newcomer = data["nodes"][5]
     after = sum("n5" in owners for owners in coming)
     assert (newcomer["copies"], newcomer["before"], newcomer["after"]) == (0, 0, after)
-    assert f"{len(changed):,} slots on the move" in figure.title
+    assert f"{len(changed):,} slots moving" in figure.title
     root = ElementTree.fromstring(figure.svg())
     assert "the coming ones copy, and those before are still read" in root.get("aria-label", "")
     drawn = {slot for slot in changed if slot % 128 == 0}
-    assert {int(slot) for slot in re.findall(r"slot (\d+): n5 comes", figure.svg())} == drawn
+    assert {
+        int(slot) for slot in re.findall(r"slot (\d+): n5 is a new owner", figure.svg())
+    } == drawn
     assert re.search(rf"n5 .* 0 +{after}\n", figure.text())
 
     (balance,) = (each for each in viz.balance(layout).data()["nodes"] if each["name"] == "n5")
@@ -229,19 +231,19 @@ def test_figures_show_who_lets_slots_go_once_reads_have_switched() -> None:
     for field in ("before", "after"):
         assert [each[field] for each in first] == [each[field] for each in then]
     assert [each["copies"] for each in then] == [each["after"] for each in then]
-    assert "thin: who goes" in viz.ring(switched).svg()
-    assert "gives up" in viz.ring(switched, highlight="n1").svg()
+    assert "thin: old owners" in viz.ring(switched).svg()
+    assert "n1 loses" in viz.ring(switched, highlight="n1").svg()
     assert sim.run_until(lambda: sim.layout.stage == "settled")
     assert set(sim.layout.other_slot_owners()) == {()}
-    assert "on the move" not in viz.ring(sim).svg()
+    assert "slots moving" not in viz.ring(sim).svg()
 
 
 def test_a_large_ring_shows_who_changes_most() -> None:
     layout = dynakv.plan(dynakv.Simulation(12, seed=1).layout).after
     figure = viz.ring(layout.with_move(dynakv.plan(layout, leave=["n7"]).after))
     assert "slots of n7 are drawn" in figure.svg()
-    assert "n7 gives up" in figure.svg()
-    assert "n7 gets" not in figure.svg()
+    assert "n7 loses" in figure.svg()
+    assert "n7 gains" not in figure.svg()
 
 
 def test_a_layout_answers_for_all_slots_at_once(story: Story) -> None:
@@ -322,7 +324,7 @@ def test_moves_counts_what_a_join_moves() -> None:
     assert sum(each["lost"] for each in data["nodes"]) == data["moved"]
     back = viz.moves(after, before).data()
     assert {each["name"]: each["lost"] for each in back["nodes"]}["new"] == by_name["new"]["gained"]
-    assert "No copy moves" in viz.moves(before, before).text()
+    assert "No replica moves" in viz.moves(before, before).text()
 
 
 def test_merkle_diff_folds_what_is_equal() -> None:
@@ -450,9 +452,9 @@ def test_a_long_wait_is_cut_short_and_said_to_be() -> None:
     assert (places[0], places[-1]) == (0.0, pytest.approx(100.0))
     assert places[1] - places[0] > 30
     assert RequestAxis([0, 700, 1500], 0.0, 100.0).cut is None
-    assert "cut short" not in viz.request(explained()).svg()
+    assert "not to scale" not in viz.request(explained()).svg()
     late = [event(500_000, "n4", "acked"), *explained()["events"]]
-    assert "494.1 ms, cut short" in viz.request(explained(events=late)).svg()
+    assert "494.1 ms, not to scale" in viz.request(explained(events=late)).svg()
 
 
 def test_request_of_real_records() -> None:
@@ -469,7 +471,7 @@ def test_request_of_real_records() -> None:
     figure = viz.request(kv.put("k", b"2", w="all", explain=True))
     assert figure.data()["lanes"][:4] == ["client", first, second, third]
     assert figure.data()["lanes"][4] in figure.data()["fallbacks"]
-    assert "known to be down, not asked" in figure.svg()
+    assert "skipped: known to be down" in figure.svg()
     assert f">for {second}</text>" in figure.svg()
 
 
@@ -497,7 +499,7 @@ def test_request_of_an_error() -> None:
     with pytest.raises(dynakv.QuorumUnavailable) as refused:
         kv.put("k", b"2", explain=True)
     figure = viz.request(refused.value)
-    assert "refused: too few to be reached" in figure.svg()
+    assert "refused: too few nodes reachable" in figure.svg()
     assert figure.svg().count("known to be down, and not asked") == 2
     assert [each["event"] for each in figure.data()["events"]] == [
         *("received", "skipped", "skipped", "refused", "replied")
@@ -529,9 +531,9 @@ def test_request_shows_who_is_to_be_repaired_and_with_a_trace_how_it_went() -> N
     read = sim.client().get("k", explain=True)
     sim.run_for(1)
     plain = viz.request(read)
-    assert "is sent what it lacks after the reply" in plain.svg()
-    assert "its copy has less" in plain.svg()
-    assert "has nothing of the key" in plain.svg()  # a fallback without a hint
+    assert "read repair follows the reply" in plain.svg()
+    assert "replica is stale" in plain.svg()
+    assert "does not have the key" in plain.svg()  # a fallback without a hint
     assert ">after the reply<" not in plain.svg()
     assert re.search(rf"{stale} +repair_planned", plain.text())
 
@@ -540,7 +542,7 @@ def test_request_shows_who_is_to_be_repaired_and_with_a_trace_how_it_went() -> N
     kinds = [each["event"] for each in events]
     assert kinds[-3:] == ["repair_planned", "repair_sent", "repaired"]
     assert events[-1]["at_us"] > events[-2]["at_us"] >= whole.data()["replied_at_us"]
-    assert "repaired: holds what it lacked" in whole.svg()
+    assert "read repair applied" in whole.svg()
     assert ">after the reply<" in whole.svg()
     assert viz.request(read, trace=sim.trace).svg() == whole.svg()
     other = sim.client().get("k", explain=True)  # a request that repaired nothing
@@ -553,8 +555,8 @@ def test_a_timeline_shows_repairs() -> None:
     sim.run_for(1)
     assert {event.host for event in sim.trace if event.kind == "repaired"} == {stale}
     figure = viz.timeline(sim, start=sim.now - 2)
-    assert ">repaired by a read<" in figure.svg()
-    assert "another event" not in figure.svg()
+    assert ">read repair<" in figure.svg()
+    assert "other event" not in figure.svg()
 
 
 def test_timeline_shows_faults_and_operations(story: Story) -> None:
@@ -576,7 +578,7 @@ def test_timeline_shows_faults_and_operations(story: Story) -> None:
 def test_a_timeline_without_a_recorder_names_no_holders(story: Story) -> None:
     text = viz.timeline(story.sim).text()
     assert "put" in text
-    assert "held by" not in text
+    assert "acknowledged by" not in text
 
 
 def test_timeline_shows_who_keeps_hints() -> None:
@@ -593,8 +595,8 @@ def test_timeline_shows_who_keeps_hints() -> None:
     figure = viz.timeline(sim, recorder)
     assert f"hint at {hint}" in figure.svg()
     assert f"hint at {hint}" in figure.text()
-    assert "keeps a hint of it" in figure.svg()
-    assert "keeps a hint" not in viz.timeline(sim, []).svg()
+    assert "node stored a hint" in figure.svg()
+    assert "stored a hint" not in viz.timeline(sim, []).svg()
 
 
 def test_the_history_of_a_simulation_will_do(story: Story) -> None:

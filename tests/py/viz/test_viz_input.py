@@ -101,17 +101,18 @@ def test_one_real_node() -> None:
 def test_moves_of_a_thousand_nodes() -> None:
     figure = readable_in_time(lambda: viz.moves(FakeLayout(999), FakeLayout(1000)))
     assert len(figure.data()["nodes"]) == 1000
-    assert "968 nodes with less or no change left out" in figure.text()
+    assert "968 nodes with less or no change omitted" in figure.text()
     assert (
-        "No copy moves" in readable_in_time(lambda: viz.moves(FakeLayout(0), FakeLayout(0))).text()
+        "No replica moves"
+        in readable_in_time(lambda: viz.moves(FakeLayout(0), FakeLayout(0))).text()
     )
 
 
 def test_a_thousand_nodes_fold_and_say_so() -> None:
     figure = readable_in_time(lambda: viz.ring(FakeLayout(1000), keys=[str(i) for i in range(50)]))
     assert len(figure.data()["nodes"]) == 1000
-    assert "folded" in figure.text()
-    assert "Folded" in figure.svg()
+    assert "simplified" in figure.text()
+    assert "Simplified" in figure.svg()
     assert "and 988 more nodes" in figure.svg()
     assert "and 940 more" in figure.text()
     assert readable_in_time(lambda: viz.balance(FakeLayout(1000))).data()["lightest"] == "n0"
@@ -142,8 +143,13 @@ def test_a_key_without_history(given: object, kv: dynakv.Client, key: str) -> No
 def test_a_hundred_siblings() -> None:
     sim = dynakv.Simulation(3, seed=1)
     recorder = viz.Recorder(sim)
-    for i in range(100):
-        recorder.watch(sim.client(f"c{i}"), f"c{i}").put("k", b"%d" % i)
+
+    def write_without_reading() -> None:
+        for i in range(100):
+            recorder.watch(sim.client(f"c{i}"), f"c{i}").put("k", b"%d" % i)
+
+    with pytest.warns(dynakv.SiblingsWarning):  # issued well before the limit of 100
+        write_without_reading()
     figure = readable_in_time(lambda: viz.versions(recorder, "k"))
     assert len(figure.data()["siblings"]) == 100
     found = sim.client("c0").get("k", r="all")
@@ -159,7 +165,7 @@ def test_a_long_history_leaves_out_its_beginning() -> None:
     figure = readable_in_time(lambda: viz.versions(recorder, "k"))
     data = figure.data()
     assert data["left_out"] == 1700
-    assert "1,700 older writes left out" in figure.svg()
+    assert "1,700 older writes omitted" in figure.svg()
     assert data["versions"][-1]["value"] == "1999"
     assert data["siblings"] == [data["versions"][-1]["dot"]]
 
@@ -185,8 +191,8 @@ def test_a_trace_of_a_hundred_thousand_events() -> None:
     assert data["events"] == 80_000  # beliefs are drawn by gossip
     assert data["folded"]
     assert data["hidden_lanes"] == 262
-    assert "262 lanes left out" in figure.svg()
-    assert "Folded" in figure.svg()
+    assert "262 lanes omitted" in figure.svg()
+    assert "Aggregated" in figure.svg()
     sparse = [each for each in trace if isinstance(each, SimEvent)]
     assert readable_in_time(lambda: viz.gossip(sparse)).data()["left_out"] > 0
     assert readable_in_time(lambda: viz.versions(trace)).data()["versions"] == []
@@ -195,7 +201,7 @@ def test_a_trace_of_a_hundred_thousand_events() -> None:
 def test_an_empty_trace() -> None:
     for figure in (viz.timeline([]), viz.gossip([]), viz.timeline(viz.Recorder())):
         assert ElementTree.fromstring(figure.svg()) is not None
-    assert "no news" in viz.gossip([]).text()
+    assert "no state changes" in viz.gossip([]).text()
 
 
 def test_a_request_of_many_events_and_of_none() -> None:
@@ -208,7 +214,7 @@ def test_a_request_of_many_events_and_of_none() -> None:
         "operation": "get", "layout": 1, "coordinator": "n0", "owners": names, "fallbacks": [],
         "required": 9, "strict": True, "met_at_us": None, "events": events,
     }  # fmt: skip
-    assert "left out" in readable_in_time(lambda: viz.request(record)).text()
+    assert "omitted" in readable_in_time(lambda: viz.request(record)).text()
     record |= {"events": [], "owners": []}
     assert readable_in_time(lambda: viz.request(record)).data()["lanes"] == ["client", "n0"]
 
