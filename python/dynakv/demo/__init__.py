@@ -1,5 +1,5 @@
-"""The demonstration: ``python -m dynakv.demo``, or ``./dev demo``.
+"""The demo: ``python -m dynakv.demo``, or ``./dev demo``.
 
-Three node processes take the package index of this machine; one of them is killed meanwhile. The
-demo asserts what it claims and ends with a non-zero status when a claim does not hold.
+It loads this machine's package index into three node processes and kills one of them during the
+load. The demo checks each of its claims, and exits with a non-zero status if one fails.
 """

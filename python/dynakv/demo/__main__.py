@@ -39,13 +39,18 @@ def parse_arguments(arguments: Sequence[str] | None) -> argparse.Namespace:
     """Return the options of a command line."""
     parser = argparse.ArgumentParser(
         prog="python -m dynakv.demo",
-        description="Three node processes, the package lists of this machine, and kill -9.",
+        description="Load this machine's package lists into a three-node cluster, kill nodes with "
+        "kill -9, and verify that no acknowledged write is lost.",
     )
     parser.add_argument("--records", type=int, metavar="N", help="write at most N records")
-    parser.add_argument("--seed", type=int, default=1, help="draws the order and the victims")
-    parser.add_argument("--quiet", action="store_true", help="print the claims only")
-    parser.add_argument("--json", action="store_true", help="print one JSON object only")
-    parser.add_argument("--lists", type=Path, metavar="DIR", help="package lists to read")
+    parser.add_argument(
+        "--seed", type=int, default=1, help="random seed for the record order and the nodes to kill"
+    )
+    parser.add_argument("--quiet", action="store_true", help="print only the results of the checks")
+    parser.add_argument("--json", action="store_true", help="print only a JSON summary")
+    parser.add_argument(
+        "--lists", type=Path, metavar="DIR", help="directory of APT package lists to load"
+    )
     parsed = parser.parse_args(arguments)
     if parsed.records is not None and parsed.records < RECORDS_MIN:
         parser.error(f"--records must be at least {RECORDS_MIN}")
@@ -74,20 +79,20 @@ def main(arguments: Sequence[str] | None = None) -> int:
         summary = run_demo(data, screen, options.seed)
     except (DynakvError, GaveUp) as error:
         reason = f"{type(error).__name__}: {error}"
-        screen.verdict("the demo came to its end", reason, ok=False)
+        screen.verdict("the demo ran to completion", reason, ok=False)
         if options.json:
             print(json.dumps({"ok": False, "error": reason}, indent=2))
         return 1
     except KeyboardInterrupt:
-        screen.say("stopped; all nodes are down")
+        screen.say("interrupted; all nodes are stopped")
         return 130
     if options.json:
         print(json.dumps(summary.as_data(), indent=2))
         return 0 if summary.ok else 1
-    screen.stage("In short")
+    screen.stage("Summary")
     held = sum(claim.ok for claim in summary.claims)
     screen.verdict(
-        "claims that held",
+        "checks passed",
         f"{held} of {len(summary.claims)}, in {summary.figures['seconds']:.0f} s",
         ok=summary.ok,
     )

@@ -17,8 +17,8 @@ SINGLE_OPERATIONS_MAX = 1000
 _BAR_COLUMNS = 60
 
 DURABILITY = {
-    "group": "group: acknowledged after fsync, one for all that came together",
-    "os": "os: acknowledged after the kernel has it: outlives kill -9, not power loss",
+    "group": "group: acknowledged after fsync, which concurrent writes share",
+    "os": "os: acknowledged once the kernel has the write; survives kill -9, not power loss",
 }
 
 
@@ -29,7 +29,7 @@ def introduce(run: Run) -> None:
     layout = run.cluster.layout()
     first = Counter(layout.owners(key)[0] for key in data.base)
     screen.table(
-        ["node", "address", ">process", ">first owner of", ""],
+        ["node", "address", ">pid", ">first owner of", ""],
         [
             [
                 run.name(index),
@@ -42,13 +42,11 @@ def introduce(run: Run) -> None:
         ],
     )
     screen.say()
-    screen.say(
-        f"N={NODE_COUNT}: every record lives on three nodes; its first owner is asked first."
-    )
-    screen.say(f"W={W}: two must hold a write before it counts. R={R}: two must answer a read.")
-    screen.say("R + W > N, so a read meets at least one node that has the last write.")
+    screen.say(f"N={NODE_COUNT}: each record has three replicas; requests go to its first owner.")
+    screen.say(f"W={W}: a write needs two acknowledgements. R={R}: a read needs two responses.")
+    screen.say("R + W > N, so every read reaches at least one replica with the latest write.")
     screen.say(f"Durability {DURABILITY[run.durability]}.")
-    screen.say(f"To write: {len(data.base):,} records, {data.record_bytes / 1e6:.1f} MB,")
+    screen.say(f"Dataset: {len(data.base):,} records, {data.record_bytes / 1e6:.1f} MB,")
     screen.say(f"from {data.source}.")
     run.summary.figures |= {
         "source": data.source,
@@ -77,13 +75,13 @@ def read_back(run: Run) -> None:
     """Read everything with a client that knows only the node that was dead."""
     run.screen.stage(f"Reading everything back through {run.name(run.victim)}")
     reading = run.read_everything(run.victim)
-    run.claim_complete("no acknowledged write is missing", reading)
+    run.claim_complete("no acknowledged write was lost", reading)
     run.summary.figures["read_back"] = _reading_figures(reading)
 
 
 def measure_single_operations(run: Run) -> None:
     """Time reads and writes one by one, as a client that waits for each would see them."""
-    run.screen.stage("One operation at a time")
+    run.screen.stage("Latency of single operations")
     keys = run.draw.sample(list(run.expected), min(SINGLE_OPERATIONS_MAX, len(run.expected)))
     bucket = run.bucket(via=run.survivor)
 
@@ -101,7 +99,7 @@ def measure_single_operations(run: Run) -> None:
         f"put, W={W}": timed(lambda key: bucket.put(key, run.expected[key], w=W)),
     }
     run.screen.table(
-        ["", ">operations", ">p50", ">p95", ">p99", ">slowest"],
+        ["", ">operations", ">p50", ">p95", ">p99", ">max"],
         [
             [
                 name,
@@ -119,10 +117,10 @@ def measure_single_operations(run: Run) -> None:
 def lose_another_node(run: Run) -> None:
     """Kill a node that has everything; those that are left must have it too."""
     victim, second = run.name(run.victim), run.name(run.second_victim)
-    run.screen.stage(f"kill -9 of {second} as well: what do the others know?")
+    run.screen.stage(f"Killing {second} with kill -9 and reading from the other two nodes")
     run.cluster.kill(run.second_victim)
     reading = run.read_everything(run.survivor)
-    run.claim_complete(f"nothing is missing without {second} either", reading)
+    run.claim_complete(f"all records are readable without {second}", reading)
     missed = run.summary.figures["load"]["acknowledged_without_victim"]
-    run.screen.say(f"  {missed:,} of them were acknowledged without {victim}, while it was away.")
+    run.screen.say(f"  {missed:,} of them were acknowledged without {victim}, while it was down.")
     run.summary.figures["read_without_second"] = _reading_figures(reading)

@@ -44,11 +44,14 @@ def _get_all(
 def disagree_and_reconcile(run: Run) -> None:
     """Let clients write what another one wrote unseen; show the siblings; merge them."""
     screen, data, contested = run.screen, run.data, run.data.contested
-    screen.stage("Writers who have not seen each other")
+    screen.stage("Concurrent writes and siblings")
     for label, records in data.corrections.items():
         bucket = run.bucket(via=run.victim)
         write_all(bucket, records.items(), Writing(), w=W, batch_size=run.batch_size)
-        screen.say(f"A new client wrote {len(records):,} packages of the {label} index, blindly.")
+        screen.say(
+            f"A new client wrote {len(records):,} packages from the {label} index without reading "
+            "first."
+        )
     screen.say()
 
     reader = run.bucket(via=run.second_victim)
@@ -77,12 +80,12 @@ def disagree_and_reconcile(run: Run) -> None:
     after = _get_all(run.bucket(via=run.survivor), contested, run.batch_size)
     settled = sum(after[key].values == [newest[key]] for key in contested)
     run.claim(
-        "reconciled, the newest by Debian's order is left",
+        "siblings were reconciled to the newest Debian version",
         f"{settled:,} of {len(contested):,} packages",
         ok=settled == len(contested),
     )
     lost = sum(_age(_written(data, key)[-1]) < _age(newest[key]) for key in contested)
-    screen.say(f"  Last write wins would have thrown away the newer version of {lost:,} of them.")
+    screen.say(f"  Last-write-wins would have discarded the newer version of {lost:,} of them.")
     run.summary.figures["conflicts"] = {
         "packages": len(contested),
         "siblings_kept": kept,

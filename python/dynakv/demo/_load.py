@@ -52,9 +52,9 @@ class _Weather:
     def __init__(self, run: Run, bar: Progress) -> None:
         self.run = run
         self.bar = bar
-        self.writing = Writing(phases=[Phase("all three nodes run")])
+        self.writing = Writing(phases=[Phase("all nodes up")])
         self.victim = run.name(run.victim)
-        self.dead = Phase(f"{self.victim} is dead")
+        self.dead = Phase(f"{self.victim} down")
         self.away = [self.dead]
         """Phases in which the victim misses writes."""
         self.killing: _Background | None = None
@@ -78,13 +78,13 @@ class _Weather:
             self._begin(self.dead)
         elif self.killing and not self.restarting and done >= RESTART_AT * total:
             self.killing.finish()
-            self.run.screen.event(f"{self.victim} is started again, {done:,} written")
+            self.run.screen.event(f"restarting {self.victim}, {done:,} written")
             self.restarting = _Background(lambda: cluster.restart(victim))
-            self.away.append(Phase(f"{self.victim} is starting"))
+            self.away.append(Phase(f"{self.victim} starting"))
             self._begin(self.away[-1])
         elif self.restarting and not self.back and not self.restarting.running:
             self._is_back(f"{done:,} written")
-            self._begin(Phase("all three run again"))
+            self._begin(Phase("all nodes up again"))
 
     def _begin(self, phase: Phase) -> None:
         self.writing.phases.append(phase)
@@ -95,7 +95,7 @@ class _Weather:
         self.restarting.finish()
         self.back = True
         self.run.screen.event(
-            f"{self.victim} serves again after {self.restarting.seconds:.1f} s, {when}"
+            f"{self.victim} is up again after {self.restarting.seconds:.1f} s, {when}"
         )
 
     def after_batch(self, batch: Sequence[Item]) -> None:
@@ -123,7 +123,7 @@ class _Weather:
 def load_and_kill(run: Run) -> None:
     """Write all records with W=2; one node dies on the way and comes back."""
     screen = run.screen
-    screen.stage(f"Loading with W={W}, and kill -9 of {run.name(run.victim)} on the way")
+    screen.stage(f"Loading with W={W} while {run.name(run.victim)} is killed with kill -9")
     with screen.progress("writing", len(run.expected)) as bar:
         weather = _Weather(run, bar)
         write_all(
@@ -171,7 +171,7 @@ def _show(run: Run, weather: _Weather) -> None:
     run.screen.say()
     names = [node.name for node in run.cluster.nodes]
     run.screen.table(
-        ["while", ">writes", ">per second", ">slowest batch", *(f">on {name}" for name in names)],
+        ["phase", ">writes", ">per second", ">slowest batch", *(f">on {name}" for name in names)],
         [
             [
                 phase.name,
@@ -186,14 +186,15 @@ def _show(run: Run, weather: _Weather) -> None:
     )
     run.screen.say()
     run.screen.say(
-        f"Batches of {run.batch_size}. On a node: durable there when the client was told so."
+        f"Batches of {run.batch_size}. The node columns count the writes that were durable there "
+        "when acknowledged."
     )
     if not writing.retried:
-        run.screen.say("No write failed: none was on its way through the node that was killed.")
+        run.screen.say("No write failed: none was in flight on the killed node.")
         return
-    run.screen.say(f"{writing.retried:,} writes were tried again, each with the same value:")
-    run.screen.say(f"  refused, so not written: {_kinds(writing.refused)}")
-    run.screen.say(f"  in doubt, perhaps written: {_kinds(writing.in_doubt)}")
+    run.screen.say(f"{writing.retried:,} writes were retried with the same value:")
+    run.screen.say(f"  refused (not applied): {_kinds(writing.refused)}")
+    run.screen.say(f"  in doubt (possibly applied): {_kinds(writing.in_doubt)}")
 
 
 def _claim(run: Run, weather: _Weather) -> None:
@@ -204,17 +205,17 @@ def _claim(run: Run, weather: _Weather) -> None:
         ok=writing.acknowledged == total,
     )
     run.claim(
-        f"writes went on while {victim} was dead",
+        f"writes continued while {victim} was down",
         f"{weather.dead.operations:,} acknowledged",
         ok=weather.dead.operations > 0,
     )
     run.claim(
-        f"reads went on while {victim} was dead",
-        f"{weather.reads_found:,} read and equal at R={R}",
+        f"reads continued while {victim} was down",
+        f"{weather.reads_found:,} verified at R={R}",
         ok=weather.reads_clean and weather.reads_found > 0,
     )
     run.claim(
-        f"{victim} came back as a new process",
-        f"{weather.pid_killed} died, {run.pid(run.victim)} runs",
+        f"{victim} restarted as a new process",
+        f"old pid {weather.pid_killed}, new pid {run.pid(run.victim)}",
         ok=weather.back and run.pid(run.victim) not in (None, weather.pid_killed),
     )

@@ -71,7 +71,7 @@ class Run:
     def claim_complete(self, text: str, reading: Reading) -> None:
         """Claim that a reading of everything brought everything."""
         count = len(self.expected)
-        detail = f"{reading.found:,} of {count:,} read and equal at R={R}"
+        detail = f"{reading.found:,} of {count:,} verified at R={R}"
         if not reading.clean:
             detail += f"; missing {reading.missing[:3]}, wrong {reading.wrong[:3]}"
         self.claim(text, detail, ok=reading.clean and reading.found == count)

@@ -148,7 +148,7 @@ def _note_failure(error: DynakvError, key: bytes, tries: int, writing: Writing) 
     if not (error.retryable or error.in_doubt):
         raise error
     if tries >= TRIES_MAX:
-        raise GaveUp(f"{key!r} was not acknowledged in {tries} tries") from error
+        raise GaveUp(f"{key!r} was not acknowledged after {tries} attempts") from error
     kinds = writing.in_doubt if error.in_doubt else writing.refused
     kinds[type(error).__name__] += 1
     writing.retried += 1
@@ -185,7 +185,9 @@ def read_all(
         ):
             if isinstance(answer, DynakvError):
                 if tries >= TRIES_MAX or not answer.retryable:
-                    raise GaveUp(f"{item[0]!r} was not read in {tries} tries") from answer
+                    raise GaveUp(
+                        f"{item[0]!r} could not be read after {tries} attempts"
+                    ) from answer
                 reading.retried += 1
                 waiting.append((item, tries + 1))
                 continue

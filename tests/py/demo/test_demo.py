@@ -140,7 +140,7 @@ def test_a_write_that_cannot_succeed_is_no_endless_loop(
     with pytest.raises(dynakv.ValueTooLarge):
         write_all(bucket, ITEMS, Writing(), w=2, batch_size=4)
     bucket = FakeBucket(*[lambda index: refused()] * (TRIES_MAX + 1))
-    with pytest.raises(GaveUp, match=f"{TRIES_MAX} tries"):
+    with pytest.raises(GaveUp, match=f"{TRIES_MAX} attempts"):
         write_all(bucket, ITEMS[:1], Writing(), w=2, batch_size=4)
 
 
