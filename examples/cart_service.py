@@ -1,10 +1,10 @@
-"""Shopping carts as a web service, over three nodes.
+"""A shopping cart web service on a three-node cluster.
 
     pip install fastapi uvicorn
-    python examples/cart_service.py     # then look at http://127.0.0.1:8000/docs
+    python examples/cart_service.py     # then open http://127.0.0.1:8000/docs
 
-Any number of these services can run side by side. When two of them change a cart at the same time,
-both changes are in it afterwards.
+Any number of instances can run at once. If two of them change a cart concurrently, both changes
+are kept.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from fastapi import FastAPI
 
 
 def make_app(contact_points: str | list[str]) -> FastAPI:
-    """Return the service for a cluster."""
+    """Create the application for the cluster at these addresses."""
     carts: dynakv.AsyncBucket[Items]
 
     @asynccontextmanager

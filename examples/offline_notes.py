@@ -1,10 +1,10 @@
-"""Notes that two devices edit while they are offline, and merge when they meet again.
+"""Notes that two devices edit offline and merge when they reconnect.
 
     python examples/offline_notes.py
 
-Each device keeps what it last read of a note together with its *context*. When it is online, it
-writes with that context: so it replaces what it has seen, and what the other device wrote meanwhile
-stays beside it, until somebody merges the two.
+Each device stores the last version of a note that it read, together with its causal *context*. When
+it is back online, it writes with that context. The write replaces only what the device had seen; a
+concurrent write from the other device remains as a sibling until a client merges the two.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from dynakv.resolvers import union
 
 @dataclass
 class Note:
-    """A note as a device has it."""
+    """A device's local version of a note."""
 
     lines: list[str]
     context: dynakv.Context | None = None
@@ -27,7 +27,7 @@ class Note:
 
 
 class Device:
-    """A notebook in a file, which can be brought up to date with a cluster."""
+    """Notes in a local file that can be synchronised with a cluster."""
 
     def __init__(self, file: Path) -> None:
         self._file = file
@@ -38,14 +38,14 @@ class Device:
                 self.notes[title] = Note(lines, context, is_changed)
 
     def write(self, title: str, line: str) -> None:
-        """Add a line, online or not."""
+        """Add a line to the local note; this works offline."""
         note = self.notes.setdefault(title, Note([]))
         note.lines.append(line)
         note.is_changed = True
         self._save()
 
     def sync(self, kv: dynakv.Client) -> None:
-        """Send what was changed here, and take over what others have."""
+        """Upload the local changes, then download all notes and merge their siblings."""
         shared = kv.bucket("notes", codec=dynakv.json_codec, resolver=union)
         for title, note in self.notes.items():
             if note.is_changed:
@@ -67,7 +67,7 @@ class Device:
 
 
 def main(folder: Path) -> list[str]:
-    """Let a phone and a laptop write the same note, and return what both end up with."""
+    """Edit one note on a phone and a laptop, and return the merged lines."""
     with dynakv.LocalCluster(nodes=3) as cluster:
         phone, laptop = Device(folder / "phone.json"), Device(folder / "laptop.json")
         phone.write("shopping", "milk")

@@ -1,10 +1,10 @@
-"""The tests of an application, on a simulated store whose nodes fail.
+"""Testing an application against a simulated cluster with node failures.
 
     pip install 'dynakv[test]'
     pytest examples/test_voting.py
 
-The application counts votes. The first test is an ordinary one. In the second, hypothesis looks for
-an order of votes, crashes and cut cables after which a vote is missing.
+The application counts votes. The first test is an ordinary one. In the second, Hypothesis searches
+for a sequence of votes, crashes and network partitions that loses a vote.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Poll:
         self._votes.update(choice, self._one_more)
 
     def result(self, choice: str) -> int:
-        """Return how many votes there are."""
+        """Return the total number of votes."""
         return sum((self._votes.get_value(choice, r="all") or {}).values())
 
     def _one_more(self, counts: dict[str, int] | None) -> dict[str, int]:
@@ -44,7 +44,7 @@ def test_votes_of_two_servers_are_added(dynakv_sim: dynakv.Simulation) -> None:
 
 
 class Voting(StoreMachine):
-    """Votes and faults in any order."""
+    """Interleaves votes and faults in random order."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -1,9 +1,9 @@
-"""Sessions of a web application (FastAPI or Starlette) that all of its servers share.
+"""Web sessions shared by all servers of a FastAPI or Starlette application.
 
     app.add_middleware(SharedSessions, contact_points="10.0.0.1:7400")
 
-`request.state.session` is then a dict. It is kept for a day after its last change. When two
-requests of one browser change it at the same time, both of their fields are kept.
+`request.state.session` is then a dict. It expires one day after its last change. If two requests
+from one browser change it concurrently, the fields from both are kept.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ COOKIE = "session"
 
 
 class SharedSessions(BaseHTTPMiddleware):
-    """Reads the session before a request, and stores it after one that changed it."""
+    """Loads the session before each request, and saves it afterwards if it changed."""
 
     def __init__(
         self,
@@ -36,7 +36,7 @@ class SharedSessions(BaseHTTPMiddleware):
         self._sessions: dynakv.AsyncBucket[dict[str, object]] | None = None
 
     async def dispatch(self, request: Request, answer: RequestResponseEndpoint) -> Response:
-        if self._sessions is None:  # the event loop runs only now
+        if self._sessions is None:  # connect lazily, once the event loop is running
             client = await dynakv.connect_async(self._contact_points)
             self._sessions = client.bucket(
                 "sessions", codec=dynakv.json_codec, resolver=by_field({})
@@ -44,7 +44,7 @@ class SharedSessions(BaseHTTPMiddleware):
         known = request.cookies.get(COOKIE)
         found = await self._sessions.get(known) if known else None
         if found is None or not found.exists:
-            known = found = None  # a name that the browser made up is never taken over
+            known = found = None  # never adopt a session ID that the server did not issue
         before = found.resolve().value if found is not None else {}
         request.state.session = dict(before)
         response = await answer(request)

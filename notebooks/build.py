@@ -1,7 +1,7 @@
-"""Runs the notebooks, renders them to HTML, and takes a picture of each figure.
+"""Run the notebooks, render them to HTML, and take a screenshot of each figure.
 
-``./dev notebooks`` calls it. Pictures need Chromium (Debian: ``chromium``); without it everything
-else is done. The notebooks themselves stay as they are, without outputs.
+``./dev notebooks`` calls this script. Screenshots need Chromium (Debian: ``chromium``) and are
+skipped without it. The notebook files are not modified, so they stay free of outputs.
 """
 
 from __future__ import annotations
@@ -94,15 +94,19 @@ def build(source: Path, out: Path, browser: str | None) -> bool:
         if browser is not None:
             taken += take_picture(browser, svg, out / f"{name}-{number}.png")
     words = "" if seconds < LIMIT_S else f", longer than {LIMIT_S} s"
-    print(f"{name}: {seconds:.1f} s, {len(figures)} figures, {taken} pictures{words}", flush=True)
+    print(
+        f"{name}: {seconds:.1f} s, {len(figures)} figures, {taken} screenshots{words}", flush=True
+    )
     return True
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description="Run and render the notebooks.")
-    parser.add_argument("names", nargs="*", help="those whose names begin so; default: all")
-    parser.add_argument("--out", type=Path, default=HERE.parent / "build/notebooks")
-    parser.add_argument("--no-pictures", action="store_true")
+    parser.add_argument("names", nargs="*", help="name prefixes of the notebooks; default: all")
+    parser.add_argument(
+        "--out", type=Path, default=HERE.parent / "build/notebooks", help="output directory"
+    )
+    parser.add_argument("--no-pictures", action="store_true", help="skip the screenshots")
     arguments = parser.parse_args()
     missing = [name for name in NEEDED if find_spec(name) is None]
     if missing:
@@ -114,13 +118,13 @@ def main() -> int:
         if not arguments.names or path.stem.startswith(tuple(arguments.names))
     ]
     if not sources:
-        print(f"no notebook begins with {' or '.join(arguments.names)}")
+        print(f"no notebook name begins with {' or '.join(arguments.names)}")
         return 2
     browser = None
     if not arguments.no_pictures:
         browser = next(filter(None, map(shutil.which, BROWSERS)), None)
         if browser is None:
-            print("no Chromium, so no pictures of the figures: apt-get install chromium")
+            print("Chromium not found, skipping screenshots: apt-get install chromium")
     out: Path = arguments.out
     out.mkdir(parents=True, exist_ok=True)
     good = [build(source, out, browser) for source in sources]

@@ -104,4 +104,4 @@ def test_a_notebook_whose_assertion_fails_fails(tmp_path: Path) -> None:
 def test_a_name_that_is_no_notebook_is_said() -> None:
     done = build("nonsense")
     assert done.returncode == 2
-    assert "no notebook begins with nonsense" in done.stdout
+    assert "no notebook name begins with nonsense" in done.stdout
