@@ -1,6 +1,6 @@
-"""DynaKV: a Dynamo-style, always-writable key-value store.
+"""DynaKV: a leaderless, eventually consistent key-value store in the style of Dynamo.
 
-Two verbs and a context cover most of it::
+Read a key, then write it back with the causal context of that read::
 
     import dynakv
 
@@ -10,9 +10,9 @@ Two verbs and a context cover most of it::
         got = kv.get("cart:42")
         kv.put("cart:42", b"milk,eggs", context=got.context)
 
-Writers that have not seen each other make siblings: nothing is lost, and the next reader reconciles
-them (`GetResult.resolve`, `Bucket.update`, `dynakv.resolvers`). In the examples of this package
-``kv`` is a `Client` and ``cluster`` a `LocalCluster`.
+Concurrent writes are kept as siblings, so none is lost, and the next reader merges them
+(`GetResult.resolve`, `Bucket.update`, `dynakv.resolvers`). In this package's examples, ``kv`` is a
+`Client` and ``cluster`` is a `LocalCluster`.
 """
 
 from importlib.metadata import PackageNotFoundError as _PackageNotFoundError

@@ -1,4 +1,4 @@
-"""The command ``dynakv``; the same as ``python -m dynakv``."""
+"""The entry point of the ``dynakv`` command and of ``python -m dynakv``."""
 
 from __future__ import annotations
 
@@ -10,17 +10,18 @@ NEEDED = ("typer", "rich")
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run the command line and return its exit code.
+    """Run the command line interface and return its exit code.
 
     Parameters
     ----------
     arguments : sequence of str, optional
-        Default: those of the process.
+        The command line arguments. Default: ``sys.argv[1:]``.
 
     Returns
     -------
     int
-        0 done, 1 failed, 2 used wrongly, 3 no quorum, 4 conflict.
+        0 for success, 1 for a failure, 2 for a usage error, 3 if there is no quorum, and 4 for a
+        conflict.
     """
     missing = [name for name in NEEDED if find_spec(name) is None]
     if missing:

@@ -23,6 +23,6 @@ def is_main() -> bool:
 
 if not is_main():
     raise ImportError(
-        "dynakv works only in the main interpreter of a process, and this is another one; with "
+        "dynakv can be imported only in the main interpreter, not in a subinterpreter; with "
         "mod_wsgi, set WSGIApplicationGroup %{GLOBAL}"
     )

@@ -1,4 +1,4 @@
-"""Looking at a cluster, and changing it: members, health, placement, buckets."""
+"""Cluster administration: membership, health, placement and buckets."""
 
 from __future__ import annotations
 
@@ -36,15 +36,15 @@ from dynakv._server.status import (
 
 
 class Admin(UserAdmin):
-    """Members, users, health and placement, seen through a client; ``client.admin`` is one."""
+    """The administrative API for membership, buckets, users and health; use ``client.admin``."""
 
     def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:
-        """Ask each member how it is.
+        """Return the status of every member.
 
         Parameters
         ----------
         timeout : float, seconds, or timedelta
-            After it, a silent member counts as down.
+            A member that does not respond within this time is reported as down.
 
         Examples
         --------
@@ -55,7 +55,7 @@ class Admin(UserAdmin):
         return self._ask(layout, layout.members, timeout)
 
     def buckets(self, *, timeout: Seconds = 1.0) -> dict[str, BucketProperties]:
-        """Return the buckets that have properties of their own, by the newest layout.
+        """Return the buckets that have explicit properties, according to the latest layout.
 
         Examples
         --------
@@ -68,33 +68,35 @@ class Admin(UserAdmin):
     def create_bucket(
         self, name: str, *, timeout: Seconds = 10.0, **properties: str | int
     ) -> Layout:
-        """Give a bucket properties of its own, in the running cluster.
+        """Create a bucket with explicit properties in the running cluster.
 
-        Without them it has the defaults (`set_defaults`). Its ``conflict`` can be chosen
-        only now, while it has no keys: write to it when this has returned.
+        A bucket without explicit properties uses the defaults (`set_defaults`). The ``conflict``
+        policy can be set only while the bucket is empty, so do not write to the bucket until this
+        call returns.
 
         Parameters
         ----------
         name : str
         timeout : float, seconds, or timedelta
-            For each question to the nodes.
+            The timeout of each request to the nodes.
         **properties
-            Those of `BucketProperties` that are to differ: ``conflict="lww"``, ``w="all"``.
+            The `BucketProperties` that differ from the defaults, such as ``conflict="lww"`` or
+            ``w="all"``.
 
         Returns
         -------
         Layout
-            The one that the cluster goes on under. Requests that are under way begin again.
+            The new layout. In-flight requests are restarted under it.
 
         Raises
         ------
         ConfigError
-            The bucket exists, or has keys and another ``conflict``, or the properties do not fit
-            the cluster.
+            If the bucket already exists, has keys under a different ``conflict`` policy, or the
+            properties are invalid for this cluster.
         QuorumTimeout
-            A majority of the nodes must agree, and too few answered. The change may still come.
+            If a majority of the members did not respond. The change may still take effect.
         NoNodesAvailable, RequestTimeout
-            Each node must say that it has no keys of the bucket, and one is down.
+            If a member is down when every member must confirm that the bucket is empty.
 
         Examples
         --------
@@ -104,14 +106,16 @@ class Admin(UserAdmin):
         return self._change(name, properties, timeout, is_new=True)
 
     def set_bucket(self, name: str, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
-        """Change n, r, w, sloppy or read_repair of a bucket; see `create_bucket`.
+        """Change a bucket's n, r, w, sloppy or read_repair; see `create_bucket`.
 
-        Reads that meet every acknowledged write go on to do so. Where a change could break that,
-        the error says in which steps to make it.
+        If reads are guaranteed to see every acknowledged write, the guarantee holds throughout the
+        change. A change that could break it is rejected, and the error lists the steps in which to
+        make it safely.
 
-        With a larger ``n``, more owners copy the bucket's keys first, and are read when all of them
-        are complete; with a smaller one, some let go. Requests go on meanwhile. `moves_left` says
-        what is waited for, and `give_up` ends it while ``kv.layout.stage`` is ``"moving"``.
+        When ``n`` increases, the new replicas copy the bucket's keys first and serve reads once all
+        of them are complete. When it decreases, the surplus replicas are dropped. Requests are
+        served throughout. `moves_left` reports the remaining work, and `give_up` cancels the change
+        while ``kv.layout.stage`` is ``"moving"``.
 
         Examples
         --------
@@ -124,7 +128,7 @@ class Admin(UserAdmin):
         return self._change(name, properties, timeout, is_new=False)
 
     def set_defaults(self, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
-        """Change the properties of all buckets that have none of their own; see `set_bucket`.
+        """Change the properties of all buckets without explicit properties; see `set_bucket`.
 
         Examples
         --------
@@ -144,21 +148,22 @@ class Admin(UserAdmin):
         dead: Iterable[str] = (),
         timeout: Seconds = 1.0,
     ) -> Plan:
-        """Plan a change of the members, and say what it would move; see `dynakv.plan`.
+        """Plan a membership change and report the data it would move; see `dynakv.plan`.
 
-        Newcomers must run and know the cluster: ``NodeConfig(contact_points=...)``, or
-        `LocalCluster.add_node`. Their zone and capacity are those that they were started with.
+        Joining nodes must already be running and in contact with the cluster: start them with
+        ``NodeConfig(contact_points=...)`` or `LocalCluster.add_node`. They keep the zone and
+        capacity they were started with.
 
         Raises
         ------
         ConfigError
-            No such node has come to the cluster, or a name is unknown or taken, or too few nodes
-            would be left for a bucket's ``n``.
+            If a joining node has not contacted the cluster, a name is unknown or already in use, or
+            too few nodes would remain for a bucket's ``n``.
 
         Examples
         --------
         >>> kv.admin.plan(capacity={"n0": 2})
-        <Plan from 3 to 3 members: ... copies of slots move>
+        <Plan from 3 to 3 members: ... slot replicas to move>
         """
         layout = self._run(newest_layout(self.layout), timeout)
         return plan_change(
@@ -173,39 +178,41 @@ class Admin(UserAdmin):
         )
 
     def commit(self, planned: Plan, *, force: bool = False, timeout: Seconds = 10.0) -> Layout:
-        """Begin to move slots as planned. The nodes do the rest by themselves.
+        """Start a planned membership change. The nodes complete it in the background.
 
-        Requests go on. The coming owners copy first, and are read when all of them are complete.
-        Then those before give away what is left, and erase it. A node that leaves ends by itself
-        when it holds nothing any more. ``kv.layout.stage`` says how far it is.
+        Requests are served throughout. The new owners copy their slots first and serve reads once
+        all of them are complete. The previous owners then hand over any remaining data and delete
+        it. A leaving node shuts down once it holds no data. ``kv.layout.stage`` shows the progress.
 
-        The places of nodes that are called dead go to others at once. Those copy what is missing
-        (`NodeStatus.recovering`), and so each slot soon has all its copies again. This works at
-        any stage of another change, which may be given up for it (`Plan.cancels_change`).
+        The slots of members declared dead are reassigned immediately, and the new owners restore
+        the replication factor by copying from the surviving replicas (`NodeStatus.recovering`).
+        Dead members can be removed at any stage of another change, which may cancel that change
+        (`Plan.cancels_change`).
 
         Parameters
         ----------
         planned : Plan
         force : bool
-            Needed when half of the members or more are called dead, because no majority can agree
-            then. If one of them still runs somewhere, there are two clusters from then on.
+            Required if half or more of the members are declared dead, because the survivors are not
+            a majority. If one of those members is still running, the cluster splits permanently in
+            two (split brain).
 
         Returns
         -------
         Layout
-            The one in which the move begins.
+            The layout in which the change starts.
 
         Raises
         ------
         ConfigError
-            Slots are on the move already, or a node that is called dead answers.
+            If another change is in progress, or a member declared dead responds.
         QuorumTimeout
-            A majority of the nodes must agree, and too few answered. The move may still come.
+            If a majority of the members did not respond. The change may still take effect.
 
         Warns
         -----
         DataLossWarning
-            The dead nodes held the last replica of some slots; see `Plan.data_loss`.
+            If the dead members held the last replica of some slots; see `Plan.data_loss`.
 
         Examples
         --------
@@ -216,25 +223,26 @@ class Admin(UserAdmin):
         return self._run(begin_change(self.layout, planned, force=force), timeout)
 
     def give_up(self, *, timeout: Seconds = 10.0) -> Layout:
-        """Give up the move that is under way: the owners stay who they were.
+        """Cancel the change in progress and keep the previous owners.
 
         Raises
         ------
         ConfigError
-            No slots are on the move, or the new owners are read already.
+            If no change is in progress, or reads have already switched to the new owners.
         QuorumTimeout
-            A majority of the nodes must agree, and too few answered.
+            If a majority of the members did not respond.
         """
         return self._run(give_up_move(self.layout), timeout)
 
     def moves_left(self, *, timeout: Seconds = 1.0) -> list[str]:
-        """Ask the members what keeps slots from being where the layout wants them.
+        """Return the work that remains until every slot is on its assigned owners.
 
         Returns
         -------
         list[str]
-            What is waited for, node by node; empty when all slots are where they belong. If a node
-            is down, cut off or out of disk space, the last entries say so and name the remedies.
+            A description of each node's pending work; empty when rebalancing is complete. If a node
+            is down, partitioned or out of disk space, the last entries say so and name the
+            remedies.
 
         Examples
         --------
@@ -250,7 +258,7 @@ class Admin(UserAdmin):
             check_patience(begun)
 
     def where(self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0) -> Placement:
-        """Return the nodes that hold a key, and how they are.
+        """Return a key's owners and fallback nodes, with their status.
 
         Examples
         --------
@@ -265,7 +273,7 @@ class Admin(UserAdmin):
     def explain_tombstone(
         self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
     ) -> TombstoneReport:
-        """Ask each member what it has of a deleted key: who keeps its tombstone from going?
+        """Report which members hold a deleted key's tombstone, and what blocks its removal.
 
         Examples
         --------
@@ -292,30 +300,31 @@ class Admin(UserAdmin):
         limit: int = 1000,
         timeout: Seconds = 1.0,
     ) -> SlotComparison:
-        """Compare the Merkle trees of a slot's owners, and name the keys that differ.
+        """Compare the Merkle trees of a slot's owners and list the keys that differ.
 
-        Only what all of them own counts: a bucket with fewer copies may not be in it. A write on
-        its way looks like a difference. Nothing is repaired by this; owners do that by themselves.
+        Only data that all compared nodes own is included, so a bucket with fewer replicas may be
+        left out. An in-flight write can appear as a difference. This call repairs nothing;
+        anti-entropy does that in the background.
 
         Parameters
         ----------
         slot : int
-            ``layout.slot(key)`` is that of a key.
+            The slot to compare. ``layout.slot(key)`` returns the slot of a key.
         nodes : sequence of str
-            Compares only these owners.
+            The owners to compare. Default: all of them.
         bucket : str
-            Whose owners; they depend on the bucket's N.
+            The bucket whose replication factor determines the owners.
         limit : int
-            Names so many keys at most.
+            The maximum number of keys to list.
         timeout : float, seconds, or timedelta
-            For each question.
+            The timeout of each request to the nodes.
 
         Raises
         ------
         NoNodesAvailable, RequestTimeout
-            A node is down, or has just been started and still reads its trees.
+            If a node is down, or is still building its Merkle trees after a start.
         ConfigError
-            The nodes have no trees (``anti_entropy=False``), or do not own the slot.
+            If the nodes have no Merkle trees (``anti_entropy=False``) or do not own the slot.
 
         Examples
         --------
@@ -326,7 +335,7 @@ class Admin(UserAdmin):
         return self._compare(compare_slot(self.layout(), slot, nodes, bucket, limit), timeout)
 
     def uneven_slots(self, one: str, other: str, *, timeout: Seconds = 1.0) -> tuple[int, ...]:
-        """Return the slots in which two nodes differ, of those that both own; see `merkle`.
+        """Return the slots that both nodes own and in which their data differs; see `merkle`.
 
         Examples
         --------
@@ -338,21 +347,22 @@ class Admin(UserAdmin):
     def backup(
         self, name: str | None = None, *, timeout: Seconds = 600.0
     ) -> dict[str, str | DynakvError]:
-        """Have every node make a backup of what it holds, at about the same moment.
+        """Create a backup on every node, at approximately the same time.
 
-        Nodes go on meanwhile. A backup shares the files that do not change with its node, so it
-        takes hardly any room at first. Copy it to another machine: only that outlives the disk.
+        Nodes keep serving requests. A backup shares immutable files with the node's data directory,
+        so it initially uses almost no extra space. Copy it to another machine to protect it against
+        disk failure.
 
         Parameters
         ----------
         name : str, optional
-            Of the folder that each node makes for it. Default: date and time.
+            The name of the backup directory on each node. Default: the current date and time.
 
         Returns
         -------
         dict
-            For each member the directory on its machine, or its error. As long as fewer than W
-            nodes failed, everything that was acknowledged is in the others' backups.
+            For each member, the backup's path on its machine, or the error. If fewer than W nodes
+            failed, the remaining backups contain every acknowledged write.
 
         Examples
         --------
@@ -376,33 +386,33 @@ class Admin(UserAdmin):
         timeout: Seconds = 10.0,
         progress: Callable[[int], None] | None = None,
     ) -> int:
-        """Join the backups of a cluster into this one, whatever its members are.
+        """Merge a cluster's backups into this cluster, which may have different members.
 
-        Values come with their siblings and contexts. What this cluster has is kept: a key that was
-        changed since the backup stays as it is, and one that was deleted since stays deleted, for
-        as long as the cluster remembers that. To do it again, after an interruption for example,
-        changes nothing that is there already. Buckets get the properties that they had, unless
-        they have some of their own.
+        Values are restored with their siblings and contexts. Existing data is preserved: a key
+        modified since the backup is unchanged, and a key deleted since the backup stays deleted as
+        long as the cluster still has a record of the delete. Restoring is idempotent, so it is safe
+        to repeat after an interruption. Buckets get their backed-up properties unless they already
+        have explicit properties.
 
         Parameters
         ----------
         backups : iterable of str or path
-            Directories that `backup` made, or data directories of stopped nodes, of all nodes of
-            that cluster. They are only read.
+            One directory for each node of the source cluster: a backup created by `backup`, or the
+            data directory of a stopped node. They are not modified.
         timeout : float, seconds, or timedelta
-            For each write.
+            The timeout of each write.
         progress : callable, optional
-            Is told now and then how many keys were written.
+            Called periodically with the number of keys written so far.
 
         Returns
         -------
         int
-            The number of keys.
+            The number of keys restored.
 
         Raises
         ------
         ConfigError
-            A directory is no backup, or two are of different clusters.
+            If a directory is not a backup, or the directories belong to different clusters.
         """
         restoring = Restoring(backups)
         own = self.buckets()

@@ -31,9 +31,7 @@ LAYOUT_PATIENCE_S = 10.0
 def check_patience(since: float) -> None:
     """Raise when the client has lacked its members' newest layout since then (monotonic)."""
     if time.monotonic() - since > LAYOUT_PATIENCE_S:
-        raise RequestTimeout(
-            "the nodes have a newer layout than this client, which does not get it; connect again"
-        )
+        raise RequestTimeout("timed out fetching the cluster's newer layout; reconnect the client")
 
 
 def properties_of(layout: Layout) -> dict[str, BucketProperties]:
@@ -54,7 +52,7 @@ def change_bucket(
     while True:
         layout = (yield from newest_layout(latest)) if "n" in texts else latest()
         if is_new and name in layout.buckets and not has_keys:
-            raise ConfigError(f"there is a bucket {name!r} already; use set_bucket to change it")
+            raise ConfigError(f"bucket {name!r} already exists; use set_bucket to change it")
         wish = layout.with_bucket(bucket, texts, has_keys)
         before, wanted = layout.properties(bucket), wish.coming_properties(bucket)
         is_other = before["n"] != wanted["n"] or before["conflict"] != wanted["conflict"]
@@ -64,7 +62,7 @@ def change_bucket(
             has_keys = _has_keys(layout, batch.take_statuses())
             if has_keys and before["conflict"] != wanted["conflict"]:
                 raise ConfigError(
-                    f"the bucket {name!r} has keys already, so its conflict cannot change; "
+                    f"bucket {name!r} already has keys, so its conflict policy cannot change; "
                     "copy them into a new bucket"
                 )
             if has_keys:

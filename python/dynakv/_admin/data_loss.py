@@ -14,22 +14,26 @@ _DEFAULTS = b""
 
 
 class DataLossWarning(UserWarning):
-    """A membership change gives up the last replica of some slots."""
+    """Issued when a membership change removes the last complete replica of some slots.
+
+    `Admin.commit` issues it before it proposes the change. The keys in those slots are lost unless
+    they are restored from a backup. Inspect `Plan.data_loss` before committing.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class DataLoss:
-    """What one bucket loses when the dead members of a `Plan` are removed.
+    """The data that one bucket loses when the dead members of a `Plan` are removed.
 
     Attributes
     ----------
     bucket : str or None
-        None stands for all buckets that use the default properties.
+        The bucket's name, or None for all buckets that use the default properties.
     slots_lost : int
-        Slots without a complete surviving replica. Their keys are lost.
+        The number of slots without a complete surviving replica. Their keys are lost.
     slots_at_risk : int
-        Further slots that lose W replicas or more. Their keys survive, but an acknowledged write
-        that had reached only those replicas is lost.
+        The number of other slots that lose W or more replicas. Their keys survive, but an
+        acknowledged write that had reached only those replicas is lost.
     """
 
     bucket: str | None

@@ -42,8 +42,8 @@ def plan_change(
         if name in members:
             return members[name]
         raise ConfigError(
-            f"no node {name!r} has come to the cluster yet; start it with the address of a member: "
-            f"dynakv serve --name {name} --contact HOST:PORT"
+            f"node {name!r} has not contacted the cluster yet; start it with the address of a "
+            f"member: dynakv serve --name {name} --contact HOST:PORT"
         )
 
     planned = plan(
@@ -87,13 +87,13 @@ def unfinished_work(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]
     for status in statuses:
         if status.state != "up":
             if layout.stage != "settled":
-                missing.append(f"{status.name} does not answer")
+                missing.append(f"{status.name} is not responding")
         elif status.layout_version != layout.version:
-            missing.append(f"{status.name} has another layout")
+            missing.append(f"{status.name} has a different layout version")
         elif slots := status.counters["slots_to_copy"]:
-            missing.append(f"{status.name} copies {slots:,} slots")
+            missing.append(f"{status.name} has {slots:,} slots left to copy")
         elif status.counters["leftovers"]:
-            missing.append(f"{status.name} hands over what others own")
+            missing.append(f"{status.name} is handing over data that it no longer owns")
     return missing if missing or layout.stage == "settled" else [f"the layout is {layout.stage}"]
 
 
@@ -104,9 +104,9 @@ def begin_change(latest: Callable[[], Layout], planned: Plan, *, force: bool) ->
     dead, before = planned.dead, planned.before.members
     if len(dead) * 2 >= len(before) and not force:
         raise ConfigError(
-            f"{len(dead)} of {len(before)} members are called dead, so no majority is left. If one "
-            "of them still runs somewhere, there are two clusters from then on. Use --force "
-            "(force=True) if you know that they are permanently lost"
+            f"{len(dead)} of {len(before)} members are declared dead, so no majority is left. If "
+            "one of them is still running, the cluster splits permanently into two clusters. Use "
+            "--force (force=True) if you know that they are permanently lost"
             + "".join(f"; {loss}" for loss in planned.data_loss)
         )
     if lost := [str(loss) for loss in planned.data_loss if loss.slots_lost]:
@@ -144,7 +144,8 @@ def _may_end_move(
         down = down_members(layout, statuses)
         if alive := sorted(names.difference(down)):
             raise ConfigError(
-                f"{alive[0]!r} is not dead, it answers; let it leave, and it hands over what it has"
+                f"{alive[0]!r} is not dead: it still responds; remove it with --leave, so that it "
+                "hands over its data"
             )
         if layout.stage != "switched":
             return True
@@ -198,7 +199,7 @@ def _begin_move(latest: Callable[[], Layout], planned: Plan) -> Steps[Layout]:
     while True:
         layout = yield from newest_layout(latest)
         if _ids(layout) != _ids(planned.before):
-            raise ConfigError("nodes have joined or left since this was planned; plan it again")
+            raise ConfigError("the membership has changed since this plan was made; plan it again")
         try:
             moving = layout.with_move(planned.after)
         except ConfigError as error:

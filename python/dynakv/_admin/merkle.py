@@ -32,14 +32,14 @@ Asking = Generator[list[Question], Sequence[Answer], Result]
 
 @dataclass(frozen=True, slots=True, repr=False)
 class SlotTree:
-    """What the Merkle tree of one node says of a slot.
+    """One node's Merkle tree for a slot.
 
     Parameters
     ----------
     node : str
     leaves : tuple of int
-        Digests of equal parts of the slot, in the order of the keys' hashes: 1, 2, 4 or more. A
-        part without keys has 0.
+        The digests of the slot's equal-sized hash ranges, in hash order. Their number is a power of
+        two. An empty range has the digest 0.
     """
 
     node: str
@@ -47,11 +47,11 @@ class SlotTree:
 
     @property
     def depth(self) -> int:
-        """Levels below the root."""
+        """The number of levels below the root."""
         return len(self.leaves).bit_length() - 1
 
     def level(self, depth: int) -> tuple[int, ...]:
-        """Return the digests of the 2**depth parts that are so deep in the tree; 0 is the root."""
+        """Return the 2**depth digests at the given depth; depth 0 is the root."""
         size = len(self.leaves) >> depth
         return tuple(
             reduce(xor, self.leaves[i : i + size]) for i in range(0, len(self.leaves), size)
@@ -63,14 +63,15 @@ class SlotTree:
 
 @dataclass(frozen=True, slots=True)
 class UnevenLeaf:
-    """A part of a slot in which nodes differ.
+    """A Merkle tree leaf whose digest differs between replicas.
 
     Parameters
     ----------
     number : int
-        Its place in `SlotTree.leaves`.
+        The leaf's index in `SlotTree.leaves`.
     keys : tuple of UnevenKey
-        Empty when they became equal while they were asked for, or beyond the limit.
+        The divergent keys. Empty if the replicas converged during the comparison, or the limit on
+        keys was already reached.
     """
 
     number: int
@@ -79,17 +80,17 @@ class UnevenLeaf:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class SlotComparison:
-    """How nodes compare in one slot. Only what all of them own counts.
+    """The result of comparing a slot's replicas, limited to data that all compared nodes own.
 
     Parameters
     ----------
     slot : int
     trees : tuple of SlotTree
-        One for each node, all with the same number of leaves.
+        One tree per node, all with the same number of leaves.
     uneven : tuple of UnevenLeaf
         The leaves that differ.
     complete : bool
-        False: there are more keys than the limit, and some are not named.
+        False if the list of keys was truncated at the limit.
     """
 
     slot: int
@@ -99,17 +100,17 @@ class SlotComparison:
 
     @property
     def equal(self) -> bool:
-        """All hold the same."""
+        """Whether all compared replicas are identical."""
         return not self.uneven
 
     @property
     def nodes(self) -> tuple[str, ...]:
-        """The names of those that were compared."""
+        """The names of the compared nodes."""
         return tuple(tree.node for tree in self.trees)
 
     @property
     def keys(self) -> tuple[UnevenKey, ...]:
-        """The keys that differ, of all leaves."""
+        """The divergent keys of all leaves."""
         return tuple(key for leaf in self.uneven for key in leaf.keys)
 
     def __repr__(self) -> str:
@@ -118,7 +119,7 @@ class SlotComparison:
             return said + "equal)"
         count = len(self.trees[0].leaves)
         keys = f"{len(self.keys)}{'' if self.complete else ' or more'}"
-        return f"{said}uneven leaves: {len(self.uneven)} of {count}, uneven keys: {keys})"
+        return f"{said}divergent leaves: {len(self.uneven)} of {count}, divergent keys: {keys})"
 
 
 def compare_slot(
@@ -169,9 +170,9 @@ class _Compared:
         known = {member.name: member for member in layout.members}
         for name in names:
             if name not in known:
-                raise ConfigError(f"{name!r} is no member; there are {', '.join(known)}")
+                raise ConfigError(f"{name!r} is not a member; the members are {', '.join(known)}")
         if len(set(names)) < 2:
-            raise ConfigError("two nodes are needed to compare them")
+            raise ConfigError("a comparison requires at least two nodes")
         self.members: list[Member] = [known[name] for name in names]
 
     def ask(

@@ -69,9 +69,11 @@ class Ownership:
     def words(self) -> str:
         """What the stage means, in a sentence; "" when nothing moves."""
         if self.stage == "moving":
-            words = "owners change: the coming ones copy, and those before are still read"
+            words = "ownership is changing: new owners copy the data, previous owners serve reads"
         elif self.stage == "switched":
-            words = "owners have changed: the new ones are read, those before still written to"
+            words = (
+                "ownership has changed: new owners serve reads, previous owners still get writes"
+            )
         else:
             return ""
         return f"In {self.slots_changed:,} slots {words}."

@@ -1,4 +1,4 @@
-"""What a change of a cluster's members would move, asked before anybody makes the change."""
+"""Planning membership changes without applying them."""
 
 from __future__ import annotations
 
@@ -21,17 +21,18 @@ Named = TypeVar("Named", bound=Newcomer)
 
 @dataclass(frozen=True, slots=True)
 class Loss:
-    """What is left of every slot when a part of the cluster fails.
+    """The worst-case effect of a failure on the availability of slots.
 
     Attributes
     ----------
     lost : str
-        "any node", "any host" where a machine runs several, "any 2 nodes", "any zone" or "any
-        datacenter": whichever hurts most.
+        The failure: "any node", "any host" (if a machine runs several nodes), "any 2 nodes", "any
+        zone" or "any datacenter".
     copies : int
-        The fewest that are left of a slot.
+        The minimum number of surviving replicas of any slot.
     reads, writes : bool
-        Whether strict quorums are left for all keys. Sloppy ones go on with any R or W nodes.
+        Whether strict read and write quorums remain available for all keys. Sloppy quorums remain
+        available with any R or W nodes.
     """
 
     lost: str
@@ -42,31 +43,33 @@ class Loss:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Plan:
-    """A change of a cluster's members that nobody has made yet.
+    """A planned membership change; `Admin.commit` applies it.
 
     Attributes
     ----------
     before, after : Layout
-        `dynakv.viz.moves`, `dynakv.viz.ring` and `dynakv.viz.balance` draw them.
+        The layouts before and after the change. `dynakv.viz.moves`, `dynakv.viz.ring` and
+        `dynakv.viz.balance` draw them.
     moves : dict[tuple[str, str], int]
-        How many copies of slots go from one node to another. A cluster has 16,384 slots.
+        The number of slot replicas that move, by source and destination node. A cluster has 16,384
+        slots.
     moved : int
-        How many that are in all.
+        The total number of slot replicas that move.
     least : int
-        No plan that balances the nodes as well can move fewer.
+        A lower bound on `moved` for any equally balanced plan.
     heaviest : str
-        The node that is furthest above its fair share,
+        The node that is furthest above its fair share of slots.
     excess : float
-        and by how many slots.
+        The number of slots by which `heaviest` exceeds its fair share.
     sharing_zone : int
-        Slots with two copies in one zone, because there are too few zones.
+        The number of slots with two replicas in one zone because there are too few zones.
     dead : tuple of Member
-        Who is gone for ever, and hands nothing over.
+        The members that are permanently lost, and are removed without handing over their data.
     copy_bytes : float
-        Bytes of one copy of a slot, on average, as the nodes estimate them. 0: nobody was asked.
-        `Admin.plan` asks.
+        The average size of a slot replica in bytes, as estimated by the nodes. Only `Admin.plan`
+        queries the nodes; otherwise this is 0.
     data_loss : tuple of DataLoss
-        The buckets that lose data with the `dead` members, the largest loss first.
+        The buckets that lose data when the `dead` members are removed, the largest loss first.
     """
 
     before: Layout
@@ -83,22 +86,22 @@ class Plan:
 
     @property
     def cancels_change(self) -> bool:
-        """Whether the change in progress is given up so that the dead can be removed."""
+        """Whether removing the dead members cancels the change in progress."""
         return bool(self.dead) and self.before.stage == "moving" != self.after.stage
 
     @property
     def moved_bytes(self) -> int:
-        """About how many bytes move; 0 when nobody was asked."""
+        """The estimated number of bytes to move; 0 if the nodes were not queried."""
         return round(self.moved * self.copy_bytes)
 
     def survival(self, bucket: str = "default") -> list[Loss]:
-        """Say what the cluster survives after the change."""
+        """Return the effect of each kind of failure on a bucket after the change."""
         return survival_of(self.after, bucket)
 
     def __repr__(self) -> str:
         before, after = len(self.before.members), len(self.after.members)
         losses = "".join(f"; {loss}" for loss in self.data_loss if loss.slots_lost)
-        moves = f"{self.moved:,} copies of slots move"
+        moves = f"{self.moved:,} slot replicas to move"
         return f"<Plan from {before} to {after} members: {moves}{losses}>"
 
 
@@ -123,34 +126,36 @@ def plan(
     zone: Mapping[str, str] | None = None,
     dead: Iterable[str] = (),
 ) -> Plan:
-    """Plan which nodes own which slots after a change, and say what it would move.
+    """Compute the slot assignment after a membership change, and the data it would move.
 
-    Nothing is changed: this asks "what if", for any cluster up to 4,096 nodes. Each datacenter has
-    equally many copies of a slot, or one more than another. They lie in as many racks as possible,
-    no node is more than a slot from its fair share, and as few copies move as that allows.
+    This is a dry run that works on any layout of up to 4,096 nodes. The numbers of replicas of a
+    slot in any two datacenters differ by at most one, and replicas are spread over as many racks as
+    possible. Every node is within one slot of its fair share, and as few replicas move as these
+    constraints allow.
 
     Parameters
     ----------
     layout : Layout
-        From ``cluster.layout()`` or ``kv.admin.layout()``, or made by hand.
+        The current layout: from ``cluster.layout()`` or ``kv.admin.layout()``, or constructed
+        directly.
     join : iterable of str or Member
-        New nodes. One that is only a name gets an id of its own, zone "dc1/r1" and capacity 1.
+        The nodes to add. A node given by name gets a generated ID, zone "dc1/r1" and capacity 1.
     leave : iterable of str
-        Names of nodes that are to go.
+        The names of the members to decommission.
     replace : dict
-        The name of a node that goes, and who takes its place, with its zone and capacity if only
-        a name is given.
+        Maps the name of a member to its replacement. A replacement given by name inherits the
+        member's zone and capacity.
     capacity, zone : dict
-        What is to change, by the names of the nodes. New ones may be among them.
+        New capacities and zones, by node name. They may include joining nodes.
     dead : iterable of str
-        Nodes that are gone for ever. All that they held is copied from the other owners. Their
-        places go to others at once, so only `join`, and `replace` of dead nodes, go with it.
-        They can be removed during another change; see `Plan.cancels_change`.
+        The names of permanently lost members. Their slots are reassigned immediately and copied
+        from the surviving replicas, so `dead` can be combined only with `join`, and with `replace`
+        of dead members. They can be removed during another change; see `Plan.cancels_change`.
 
     Raises
     ------
     ConfigError
-        A name is unknown or taken, or too few nodes would be left for a bucket's ``n``.
+        If a name is unknown or already in use, or too few nodes would remain for a bucket's ``n``.
 
     Examples
     --------
@@ -165,7 +170,7 @@ def plan(
     leaving, joining = _names("leave", leave), _names("join", join)
     others = [*leaving, *(replace or ()), *(capacity or ()), *(zone or ())]
     if gone and any(name in members and name not in gone for name in others):
-        raise ConfigError("the places of dead nodes go to others first; plan the rest after that")
+        raise ConfigError("dead members must be removed first; plan the other changes afterwards")
 
     def remove(name: str) -> Member:
         if name in members:
@@ -176,7 +181,7 @@ def plan(
     def add(newcomer: Newcomer, like: Member | None = None) -> None:
         member = newcomer if isinstance(newcomer, Member) else _stand_in(layout, newcomer, like)
         if member.name in members:
-            raise ConfigError(f"the layout has a member {member.name!r} already{_busy(layout)}")
+            raise ConfigError(f"the layout already has a member {member.name!r}{_busy(layout)}")
         members[member.name] = member
 
     def add_unless_present(newcomer: Newcomer, like: Member | None = None) -> None:
@@ -224,9 +229,9 @@ def _owners_after_deaths(layout: Layout, survivors: list[Member], named: set[str
     needed = replicas_max(layout)
     if len(survivors) < needed:
         raise ConfigError(
-            f"N={needed} needs as many nodes, but only {len(survivors)} would be left; start "
-            f"{needed - len(survivors)} more (dynakv serve --contact HOST:PORT) and name each "
-            "with --join in the same change"
+            f"N={needed} requires at least {needed} nodes, but only {len(survivors)} would be "
+            f"left; start {needed - len(survivors)} more (dynakv serve --contact HOST:PORT) and "
+            "name each with --join in the same change"
         )
     if layout.stage == "settled":
         return survivors
@@ -278,7 +283,9 @@ def datacenter_of(zone: str) -> str:
 
 def _names(what: str, given: Iterable[Named]) -> list[Named]:
     if isinstance(given, (str, Member)):
-        raise ArgumentTypeError(f"{what} is a list of names, also of one: [{given!r}]")
+        raise ArgumentTypeError(
+            f"{what} must be a list of names, even for a single node: [{given!r}]"
+        )
     return list(given)
 
 

@@ -13,19 +13,20 @@ from dynakv._core import Layout
 
 @dataclass(frozen=True)
 class TombstoneReport:
-    """What is left of a deleted key, and who still needs it.
+    """The state of a deleted key's tombstone, and what blocks its removal.
 
-    A tombstone goes once every member has proven that it holds nothing that could bring the value
-    back.
+    A tombstone is reaped once every member has confirmed that it holds nothing that could resurrect
+    the value.
 
     Parameters
     ----------
     key : bytes
     bucket : str
     holders : tuple of str
-        The nodes that have the tombstone. Empty: nothing is left of the key, or it has a value.
+        The nodes that store the tombstone. Empty if it has been reaped or the key has a value.
     reasons : tuple of (str, str)
-        Who holds it back, and why. Empty while there are holders: it goes within a minute.
+        Pairs of a node that blocks the removal and the reason. If there are holders but no reasons,
+        the tombstone is reaped within a minute.
     """
 
     key: bytes
@@ -42,29 +43,29 @@ def tombstone_report(
 ) -> TombstoneReport:
     """Combine what each member says that it has of the key."""
     if not key:  # nodes take a request without a key for a plain status request
-        raise ConfigError("the key is empty; a key has 1 to 4096 bytes")
+        raise ConfigError("the key is empty; a key must be 1 to 4096 bytes long")
     holders: list[str] = []
     reasons: list[tuple[str, str]] = []
     digests: set[int] = set()
     for member, outcome in said:
         if isinstance(outcome, DynakvError) or "holding" not in outcome:
-            reasons.append((member.name, "it does not answer, and may have anything"))
+            reasons.append((member.name, "it is not responding, so its state is unknown"))
             continue
         holding = outcome["holding"]
         if outcome["recovering"]:
-            reasons.append((member.name, "it recovers data that it lost"))
+            reasons.append((member.name, "it is recovering lost data"))
         if holding["copy"] == "tombstone":
             holders.append(member.name)
             digests.add(holding["digest"])
         elif holding["copy"] == "value":
             reasons.append((member.name, "it has a value"))
         elif holding["copy"] == "damaged":
-            reasons.append((member.name, "its copy is damaged"))
-        reasons += [(member.name, f"it keeps a hint for {owner}") for owner in holding["hinted"]]
+            reasons.append((member.name, "its replica is corrupt"))
+        reasons += [(member.name, f"it holds a hint for {owner}") for owner in holding["hinted"]]
         if holding["in_flight"]:
-            reasons.append((member.name, "it has a request for the key under way"))
+            reasons.append((member.name, "it has an in-flight request for the key"))
     if len(digests) > 1:
-        reasons.append((holders[0], "the owners' tombstones differ; anti-entropy makes them equal"))
+        reasons.append((holders[0], "the owners' tombstones differ; anti-entropy will repair them"))
     if holders and layout.properties(bucket_name(bucket))["conflict"] == "lww":
-        reasons.append((holders[0], "the tombstones of an lww bucket stay"))
+        reasons.append((holders[0], "tombstones in an lww bucket are never reaped"))
     return TombstoneReport(key, bucket, tuple(holders), tuple(reasons))

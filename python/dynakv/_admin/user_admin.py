@@ -18,43 +18,43 @@ from dynakv._data.requests import Connection
 
 
 class UserAdmin:
-    """The users of a cluster, seen through a client."""
+    """The user management methods of `Admin`."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
 
     def layout(self) -> Layout:
-        """Return the newest layout that the client knows: it hears of it by what it asks nodes."""
+        """Return the client's cached layout, which is refreshed as the client makes requests."""
         return self._connection.native.layout()
 
     def users(self, *, timeout: Seconds = 1.0) -> dict[str, tuple[Grant, ...]]:
-        """Return who may do what. Nobody: everybody may do everything who has a certificate."""
+        """Return each user's grants. With no users, any valid certificate has all rights."""
         return users_in(self._run(newest_layout(self.layout), timeout))
 
     def grant(
         self, user: str, right: Right, *, buckets: str = "*", timeout: Seconds = 10.0
     ) -> Layout:
-        """Let a user do something, in a cluster behind TLS.
+        """Grant a right to a user. The cluster must use TLS.
 
-        From the first user on, nobody may do anything that was not granted. So the first one must
-        be an admin. Grants add up: granting ``read`` to a writer leaves ``write`` in place. Use
-        `revoke` to take a right away.
+        Creating the first user enables access control, after which everything that is not granted
+        is denied. The first user must therefore be an admin. Grants are additive: granting ``read``
+        to a writer leaves ``write`` in place. Use `revoke` to remove a right.
 
         Parameters
         ----------
         user : str
-            The user's name: that of ``dynakv certs client`` or ``dynakv user passwd``.
+            The user's name, as given to ``dynakv certs client`` or ``dynakv user passwd``.
         right : "read", "write" or "admin"
-            Who may write may read as well. An admin may do everything.
+            "write" includes "read", and "admin" permits every operation.
         buckets : str
-            The name of a bucket; or, with ``*`` behind, the beginning of the names of several.
+            A bucket name. A trailing ``*`` matches all buckets with that prefix.
 
         Raises
         ------
         AuthError
-            This client is no admin.
+            If this client is not an admin.
         ConfigError
-            The cluster is not behind TLS, or has no admin yet.
+            If the cluster does not use TLS, or would have users but no admin.
 
         Examples
         --------
@@ -87,9 +87,9 @@ class UserAdmin:
         Raises
         ------
         AuthError
-            This client is no admin.
+            If this client is not an admin.
         ConfigError
-            The user has no such grant, or is the last admin. Nothing was changed.
+            If the user has no such grant, or is the last admin. Nothing was changed.
 
         Examples
         --------
@@ -111,16 +111,16 @@ class UserAdmin:
         Raises
         ------
         ConfigError
-            The user is the last admin, even if it is the only user.
+            If the user is the last admin, even if it is the only user.
         """
         return self._run(change_user(self.layout, user, lambda _: []), timeout)
 
     def new_password(self, user: str, *, timeout: Seconds = 10.0) -> str:
-        """Make a password for a user and return it; the one before is worth nothing any more.
+        """Generate and return a random password for a user, invalidating the previous one.
 
-        It is random and long, and the cluster keeps no more than its digest: store it now, where
-        the client finds it. With it, `connect` needs only the file ``ca.crt``. A client that logs
-        in has the rights of that user alone, whatever certificate it also presents.
+        The cluster stores only a hash, so the password cannot be retrieved later. With a password,
+        `connect` needs only ``ca.crt`` and no client certificate. A client that logs in has only
+        that user's rights, regardless of any certificate it presents.
 
         Examples
         --------

@@ -20,14 +20,14 @@ LOGIN_BYTES_MAX = 255
 
 
 class Grant(NamedTuple):
-    """What a user may do.
+    """A user's right on a set of buckets.
 
     Attributes
     ----------
     right : "read", "write" or "admin"
-        Who may write may read as well. An admin may do everything.
+        "write" includes "read", and "admin" permits every operation.
     buckets : str
-        The name of a bucket; or, with ``*`` behind, the beginning of the names of several.
+        A bucket name. A trailing ``*`` matches all buckets with that prefix.
     """
 
     right: Right
@@ -54,7 +54,7 @@ def describe_grants(grants: Iterable[Grant]) -> str:
 
 def _check_grant(grant: Grant) -> None:
     if grant.right not in get_args(Right):
-        raise ConfigError(f"{grant.right!r} is no right; use read, write or admin")
+        raise ConfigError(f"{grant.right!r} is not a valid right; use read, write or admin")
     utf8("a bucket", grant.buckets)
 
 
@@ -130,7 +130,7 @@ def login_of(auth: tuple[str, str] | None) -> tuple[bytes, bytes]:
     if auth is None:
         return b"", b""
     if not isinstance(auth, tuple) or len(auth) != 2:
-        raise ArgumentTypeError("auth is no pair; use auth=(USER, PASSWORD)")
+        raise ArgumentTypeError("auth must be a tuple; use auth=(USER, PASSWORD)")
     user, password = utf8("the user of auth", auth[0]), utf8("the password of auth", auth[1])
     if not 0 < len(user) <= LOGIN_BYTES_MAX or not 0 < len(password) <= LOGIN_BYTES_MAX:
         raise ConfigError("auth needs a name and a password of 1 to 255 bytes each")

@@ -1,4 +1,4 @@
-"""Counts copies on the disks of nodes, without a read that would repair what it finds."""
+"""Offline comparison of the replicas in data directories, without triggering read repair."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ _Copy = tuple[bytes, str, bytes, bytes, _Digest]  # place, node, bucket, key, di
 
 @dataclass(frozen=True, slots=True)
 class UnevenKey:
-    """A key that its owners do not hold alike.
+    """A key whose replicas diverge.
 
     Attributes
     ----------
     bucket, key : bytes
     lacking : tuple[str, ...]
-        Owners that have nothing under it.
+        The owners that have no replica of the key.
     differing : bool
-        Those that have something do not have the same.
+        Whether the replicas that exist differ from each other.
     """
 
     bucket: bytes
@@ -42,18 +42,18 @@ class UnevenKey:
 
 @dataclass(frozen=True, slots=True)
 class Verification:
-    """What `verify` found.
+    """The result of `verify`.
 
     Attributes
     ----------
     nodes : tuple[str, ...]
-        Whose directories were read. Other owners are not judged.
+        The nodes whose directories were read. Other owners are not checked.
     keys : int
-        Deleted ones included, as long as something of them is kept.
+        The number of keys, including deleted keys that still have a tombstone.
     copies : int
-        Of these keys, at their owners.
+        The number of replicas of these keys found on their owners.
     uneven : list[UnevenKey]
-        Empty when every owner holds the same.
+        The divergent keys; empty if all replicas agree.
     """
 
     nodes: tuple[str, ...]
@@ -63,21 +63,20 @@ class Verification:
 
 
 def verify(data_dirs: Iterable[str | os.PathLike[str]]) -> Verification:
-    """Compare what lies in the data directories of stopped nodes, key by key.
+    """Compare the data directories of stopped nodes, key by key.
 
-    The directory of a `LocalCluster` stands for those of its nodes.
+    The directory of a `LocalCluster` can be given in place of its nodes' directories.
 
-    Nothing is changed, repaired or asked of a node. Owners hold a key alike when they would show a
-    reader the same. So an owner that has nothing is like one that still keeps the tombstone of a
-    deleted key. A difference is not always a fault: a write that failed may have reached some
-    owners, and hints may wait for others.
+    The check is offline and read-only. Replicas are considered equal if they would return the same
+    result to a read, so a missing key equals a tombstone. A difference does not always indicate a
+    fault: a failed write may have reached only some owners, and hints may be pending for others.
 
     Raises
     ------
     ConfigError
-        A directory is no node's, or two are of different clusters.
+        If a directory is not a data directory, or the directories belong to different clusters.
     CorruptionError
-        Something cannot be read.
+        If stored data is corrupt.
 
     Examples
     --------
@@ -119,10 +118,10 @@ def stores_in(data_dirs: Iterable[str | os.PathLike[str]]) -> list[StoredCopies]
 def newest_of(stores: Sequence[StoredCopies]) -> Layout:
     """Return the newest layout of the one cluster that all belong to."""
     if not stores:
-        raise ConfigError("give at least one data directory")
+        raise ConfigError("at least one data directory is required")
     layout = max((store.layout for store in stores), key=lambda each: each.version)
     if any(store.layout.cluster != layout.cluster for store in stores):
-        raise ConfigError("the data directories are of different clusters")
+        raise ConfigError("the data directories belong to different clusters")
     return layout
 
 

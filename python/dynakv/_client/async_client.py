@@ -55,14 +55,15 @@ V = TypeVar("V")
 
 
 class AsyncClient(AsyncBucket[bytes]):
-    """A connection to a cluster for one event loop; its own verbs act on the bucket "default".
+    """An asyncio client for a cluster, bound to one event loop; returned by `connect_async`.
 
-    `connect_async` makes one. Each task is a session of its own. An async context manager: leaving
-    the block closes it.
+    Its own operations use the bucket "default". Each task has its own session. Used as an async
+    context manager, the client is closed on exit.
 
-    A verb belongs to the task that calls it, also when `asyncio.wait_for`, `shield` or `gather`
-    runs it in another one. But a coroutine of yours that runs as a task is another session, and
-    before Python 3.12 `wait_for` makes a task of it: use `asyncio.timeout`, or a `session`.
+    An operation belongs to the session of the task that calls it, even if `asyncio.wait_for`,
+    `shield` or `gather` runs it in another task. However, an application coroutine that runs as a
+    task has a separate session, and before Python 3.12 `wait_for` wraps its coroutine in a task.
+    Use `asyncio.timeout` or an explicit `session` in that case.
     """
 
     _is_owner: bool
@@ -102,13 +103,13 @@ class AsyncClient(AsyncBucket[bytes]):
         return bucket
 
     def with_options(self, **options: Unpack[OptionArguments]) -> Self:
-        """Return a handle on the same connections with other defaults; closing it does nothing."""
+        """Return a handle with different default options; see `Client.with_options`."""
         derived = super().with_options(**options)
         derived._is_owner = False
         return derived
 
     def session(self) -> AsyncSession:
-        """Return a handle with a memory of its own, to be handed from task to task."""
+        """Return an explicit session, which can be passed between tasks."""
         session = AsyncSession()
         session._become(self, self._codec)
         session._wakeup = self._wakeup
@@ -133,12 +134,12 @@ class AsyncClient(AsyncBucket[bytes]):
 
     @property
     def admin(self) -> AsyncAdmin:
-        """Members, health and placement."""
+        """The administrative API."""
         return AsyncAdmin(self)
 
     @property
     def layout(self) -> Layout:
-        """The newest layout that this client knows."""
+        """The latest layout known to this client."""
         return self._connection.native.layout()
 
     @property
@@ -147,7 +148,7 @@ class AsyncClient(AsyncBucket[bytes]):
         return self._connection.native.closed
 
     async def aclose(self) -> None:
-        """End all requests with `ClosedError` and give the connections back."""
+        """Close the connections. Pending requests fail with `ClosedError`."""
         self._close_at_exit()
 
     def _close_at_exit(self) -> None:
@@ -177,32 +178,32 @@ class AsyncSession(AsyncClient):
     _own_flow: Flow
 
     async def aclose(self) -> None:
-        """Forget what this session saw."""
+        """Discard the session's cached contexts. The client stays open."""
         self._own_flow.forget()
 
 
 class AsyncAdmin:
-    """Members, health and placement, seen through a client; see `Admin`."""
+    """The administrative API for asyncio; see `Admin`."""
 
     def __init__(self, client: AsyncClient) -> None:
         self._client = client
 
     async def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:
-        """Ask each member how it is; see `Admin.status`."""
+        """Return the status of every member; see `Admin.status`."""
         return await self._ask(self.layout().members, timeout)
 
     def layout(self) -> Layout:
-        """Return the newest layout that the client knows."""
+        """Return the latest layout known to the client."""
         return self._client.layout
 
     async def buckets(self, *, timeout: Seconds = 1.0) -> dict[str, BucketProperties]:
-        """Return the buckets that have properties of their own; see `Admin.buckets`."""
+        """Return the buckets that have explicit properties; see `Admin.buckets`."""
         return properties_of(await self._run(newest_layout(self.layout), timeout))
 
     async def create_bucket(
         self, name: str, *, timeout: Seconds = 10.0, **properties: str | int
     ) -> Layout:
-        """Give a bucket properties of its own; see `Admin.create_bucket`."""
+        """Create a bucket with explicit properties; see `Admin.create_bucket`."""
         return await self._change(name, properties, timeout, is_new=True)
 
     async def set_bucket(
@@ -212,7 +213,7 @@ class AsyncAdmin:
         return await self._change(name, properties, timeout, is_new=False)
 
     async def set_defaults(self, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
-        """Change what buckets without properties of their own have; see `Admin.set_defaults`."""
+        """Change the default bucket properties; see `Admin.set_defaults`."""
         return await self._change(None, properties, timeout, is_new=False)
 
     async def plan(
@@ -226,7 +227,7 @@ class AsyncAdmin:
         dead: Iterable[str] = (),
         timeout: Seconds = 1.0,
     ) -> Plan:
-        """Plan a change of the members; see `Admin.plan`."""
+        """Plan a membership change; see `Admin.plan`."""
         layout = await self._run(newest_layout(self.layout), timeout)
         return plan_change(
             layout,
@@ -242,15 +243,15 @@ class AsyncAdmin:
     async def commit(
         self, planned: Plan, *, force: bool = False, timeout: Seconds = 10.0
     ) -> Layout:
-        """Begin to move slots as planned; see `Admin.commit`."""
+        """Start a planned membership change; see `Admin.commit`."""
         return await self._run(begin_change(self.layout, planned, force=force), timeout)
 
     async def give_up(self, *, timeout: Seconds = 10.0) -> Layout:
-        """Give up the move that is under way; see `Admin.give_up`."""
+        """Cancel the change in progress; see `Admin.give_up`."""
         return await self._run(give_up_move(self.layout), timeout)
 
     async def moves_left(self, *, timeout: Seconds = 1.0) -> list[str]:
-        """Ask what keeps slots from being where they belong; see `Admin.moves_left`."""
+        """Return the remaining rebalancing work; see `Admin.moves_left`."""
         begun = time.monotonic()
         while True:
             statuses = await self.status(timeout=timeout)
@@ -262,7 +263,7 @@ class AsyncAdmin:
     async def where(
         self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
     ) -> Placement:
-        """Return the nodes that hold a key, and how they are; see `Admin.where`."""
+        """Return a key's owners and fallback nodes, with their status; see `Admin.where`."""
         encoded = encode_key(key)
         layout = self.layout()
         members = members_near(layout, encoded, bucket)
@@ -271,7 +272,7 @@ class AsyncAdmin:
     async def explain_tombstone(
         self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
     ) -> TombstoneReport:
-        """Ask each member what it has of a deleted key; see `Admin.explain_tombstone`."""
+        """Report what blocks the removal of a key's tombstone; see `Admin.explain_tombstone`."""
         encoded = encode_key(key)
         layout = self.layout()
         wakeup = self._client._wakeup
@@ -306,13 +307,13 @@ class AsyncAdmin:
         return await self._compare(uneven_slots(self.layout(), one, other), timeout)
 
     async def users(self, *, timeout: Seconds = 1.0) -> dict[str, tuple[Grant, ...]]:
-        """Return who may do what; see `Admin.users`."""
+        """Return each user's grants; see `Admin.users`."""
         return users_in(await self._run(newest_layout(self.layout), timeout))
 
     async def grant(
         self, user: str, right: Right, *, buckets: str = "*", timeout: Seconds = 10.0
     ) -> Layout:
-        """Let a user do something; see `Admin.grant`."""
+        """Grant a right to a user; see `Admin.grant`."""
         steps = change_user(self.layout, user, one_more(Grant(right, buckets)))
         return await self._run(steps, timeout)
 
@@ -324,24 +325,24 @@ class AsyncAdmin:
         return await self._run(steps, timeout)
 
     async def remove_user(self, user: str, *, timeout: Seconds = 10.0) -> Layout:
-        """Take all rights away from a user; the last admin stays."""
+        """Remove a user with its grants and password; see `Admin.remove_user`."""
         return await self._run(change_user(self.layout, user, lambda _: []), timeout)
 
     async def new_password(self, user: str, *, timeout: Seconds = 10.0) -> str:
-        """Make a password for a user and return it; see `Admin.new_password`."""
+        """Generate and return a password for a user; see `Admin.new_password`."""
         return await self._run(change_password(self.layout, user), timeout)
 
     async def backup(
         self, name: str | None = None, *, timeout: Seconds = 600.0
     ) -> dict[str, str | DynakvError]:
-        """Have each node save what it holds; see `Admin.backup`."""
+        """Create a backup on every node; see `Admin.backup`."""
         admin = Admin(self._client._connection)
         return await asyncio.to_thread(lambda: admin.backup(name, timeout=timeout))
 
     async def restore(
         self, backups: Iterable[str | os.PathLike[str]], *, timeout: Seconds = 10.0
     ) -> int:
-        """Join what backups hold into this cluster; see `Admin.restore`."""
+        """Merge a cluster's backups into this cluster; see `Admin.restore`."""
         admin = Admin(self._client._connection)
         return await asyncio.to_thread(lambda: admin.restore(backups, timeout=timeout))
 
@@ -402,12 +403,12 @@ async def connect_async(
     tls: str | os.PathLike[str] | None = None,
     auth: tuple[str, str] | None = None,
 ) -> AsyncClient:
-    """Connect to a cluster from the running event loop; see `connect`.
+    """Connect to a cluster with asyncio; see `connect`.
 
     Returns
     -------
     AsyncClient
-        It belongs to the running event loop.
+        A client bound to the running event loop.
     """
     connection, chosen = await asyncio.to_thread(
         open_native,

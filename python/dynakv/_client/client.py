@@ -1,4 +1,4 @@
-"""The sync client."""
+"""The blocking client."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ V = TypeVar("V")
 
 
 class ConnectArguments(TypedDict, total=False):
-    """The keywords of `connect`."""
+    """The keyword arguments of `connect`."""
 
     options: RequestOptions | None
     retry: RetryPolicy | None
@@ -49,14 +49,14 @@ WINDOW = 4096  # operations of one call that are on their way together
 
 
 class Client(Bucket[bytes]):
-    """A connection to a cluster; its own verbs act on the bucket "default".
+    """A thread-safe client for a cluster; returned by `connect`.
 
-    `connect` makes one. Safe to use from any thread. Each thread (or asyncio task) is a session of
-    its own: what it saw of a key goes with its next put of that key. A context manager: leaving the
-    block closes it.
+    Its own operations use the bucket "default". Each thread or asyncio task has its own session,
+    which caches the causal context of each key it accesses and sends it with the next put of that
+    key. Used as a context manager, the client is closed on exit.
 
-    Jobs that run in a pool, also by `asyncio.to_thread`, share the sessions of its threads by
-    chance. Give each job a `session`.
+    Jobs in a thread pool, including those of `asyncio.to_thread`, use the session of whichever
+    thread runs them. Give each job an explicit `session`.
     """
 
     _is_owner: bool
@@ -91,11 +91,13 @@ class Client(Bucket[bytes]):
         Parameters
         ----------
         name : str
-            A bucket that the layout does not name has the cluster's default properties.
+            The bucket's name. A bucket does not have to be created first; without explicit
+            properties, it uses the cluster's defaults.
         codec : Codec
-            How values become bytes: `bytes_codec`, `str_codec`, `json_codec` or one of your own.
+            Encodes and decodes values: `bytes_codec`, `str_codec`, `json_codec` or a custom
+            `Codec`.
         resolver : callable, optional
-            Reconciles siblings, see `dynakv.resolvers`.
+            Merges siblings; see `dynakv.resolvers`.
 
         Examples
         --------
@@ -113,13 +115,16 @@ class Client(Bucket[bytes]):
         return bucket
 
     def with_options(self, **options: Unpack[OptionArguments]) -> Self:
-        """Return a handle on the same connections with other defaults; closing it does nothing."""
+        """Return a handle with different default options that shares the same connections.
+
+        Closing the returned handle has no effect.
+        """
         derived = super().with_options(**options)
         derived._is_owner = False
         return derived
 
     def session(self) -> Session:
-        """Return a handle with a memory of its own, to be handed from thread to thread.
+        """Return an explicit session, which can be passed between threads.
 
         Examples
         --------
@@ -134,10 +139,9 @@ class Client(Bucket[bytes]):
         return session
 
     def buckets(self, **options: Unpack[OptionArguments]) -> list[str]:
-        """Return the names of all buckets that hold a key or have properties of their own.
+        """Return the names of all buckets that contain a key or have explicit properties.
 
-        The nodes look for them in all places where keys can be, which takes some tenths of a
-        second.
+        The nodes search every slot, which takes a few tenths of a second.
 
         Examples
         --------
@@ -160,12 +164,12 @@ class Client(Bucket[bytes]):
 
     @property
     def admin(self) -> Admin:
-        """Members, health and placement."""
+        """The administrative API."""
         return Admin(self._connection)
 
     @property
     def layout(self) -> _core.Layout:
-        """The newest layout that this client knows."""
+        """The latest layout known to this client."""
         return self._connection.native.layout()
 
     @property
@@ -174,7 +178,7 @@ class Client(Bucket[bytes]):
         return self._connection.native.closed
 
     def close(self) -> None:
-        """End all requests with `ClosedError` and give the connections back."""
+        """Close the connections. Pending requests fail with `ClosedError`."""
         if self._is_owner:
             self._connection.native.close()
 
@@ -198,15 +202,16 @@ class Client(Bucket[bytes]):
 
 
 class Session(Client):
-    """An explicit session: reads within it never go back, writes carry what it has seen.
+    """An explicit session with read-your-writes and monotonic reads; returned by `Client.session`.
 
-    `Client.session` makes one. Leaving its block forgets what it saw; the client stays open.
+    Its writes carry the causal contexts of its earlier reads and writes. Leaving its ``with`` block
+    discards those contexts; the client stays open.
     """
 
     _own_flow: Flow
 
     def close(self) -> None:
-        """Forget what this session saw."""
+        """Discard the session's cached contexts. The client stays open."""
         self._own_flow.forget()
 
 
@@ -246,7 +251,7 @@ def open_native(
     if prefer is not None and prefer not in names:
         native.close()
         raise ConfigError(
-            f"prefer is {prefer!r}, no member and no datacenter; there are: "
+            f"prefer is {prefer!r}, which is not a member or a datacenter; valid names are: "
             + ", ".join(sorted(names))
         )
     return Connection(native, timeout, min(WINDOW, max_in_flight)), chosen
@@ -275,28 +280,31 @@ def connect(
     Parameters
     ----------
     contact_points : str or sequence of str
-        Addresses of any of its nodes: "host:port", several with commas between, or a URL such as
-        "dynakv://host1,host2/?r=2&w=2". The other nodes are found through them.
+        The addresses of one or more nodes: "host:port", a comma-separated list, or a URL such as
+        "dynakv://host1,host2/?r=2&w=2". The client discovers the other nodes through them.
     options : RequestOptions, optional
-        Defaults of all requests.
+        The default options for all requests.
     retry : RetryPolicy, optional
+        How failed requests are retried.
     resolver : callable, optional
-        Reconciles siblings wherever a bucket or a request names no other.
+        The default resolver for siblings. A bucket or a call can override it.
     sessions : bool
-        Whether each thread and task remembers what it saw. Without it, a put without a context
-        replaces nothing.
+        Whether each thread and task has an implicit session that caches causal contexts. If False,
+        a put without a context replaces nothing, so it creates a sibling of any existing value.
     connect_timeout : float, seconds, or timedelta
+        The timeout for the initial connection.
     max_in_flight : int
-        Requests on their way at a time; beyond it, `Overloaded`.
+        The maximum number of concurrent requests. Further requests fail with `Overloaded`.
     prefer : str, optional
-        Name of the client's datacenter: its nodes are asked first, and the others while none of
-        them can be reached. Or name of the member that every request goes to first; it forwards
-        what it does not own. Default: an owner of the key.
+        The name of a datacenter or a member. With a datacenter, requests go to its nodes, and to
+        other nodes only while none of those is reachable. With a member, every request goes to that
+        member first, which forwards requests for keys it does not own. By default, each request
+        goes to an owner of the key.
     tls : str or path, optional
-        For a cluster behind TLS: directory with the client's certificate, as `dynakv certs client`
-        makes it. With `auth`, the file ``ca.crt`` is enough there.
+        For a cluster that uses TLS, the directory with the client's certificate, as created by
+        `dynakv certs client`. With `auth`, it needs to contain only ``ca.crt``.
     auth : tuple of (str, str), optional
-        Name and password of a user, as `Admin.new_password` gave it.
+        A user name and a password from `Admin.new_password`.
 
     Returns
     -------
@@ -305,9 +313,9 @@ def connect(
     Raises
     ------
     ConfigError
-        An argument cannot be used.
+        If an argument is invalid.
     NoNodesAvailable
-        No contact point answers; the error says why for each.
+        If no contact point responds. The message gives the reason for each.
 
     Examples
     --------

@@ -35,12 +35,12 @@ def utf8(what: str, text: object, advice: str = "") -> bytes:
         It has no UTF-8 form: a str can hold halves of characters, for example from `os.listdir`.
     """
     if not isinstance(text, str):
-        raise ArgumentTypeError(f"{what} is a str, not {type(text).__name__}")
+        raise ArgumentTypeError(f"{what} must be a str, not {type(text).__name__}")
     try:
         return text.encode()
     except UnicodeEncodeError as error:
         raise ConfigError(
-            f"{what} has no UTF-8 form: {text!r} has half a character (a lone surrogate) at "
+            f"{what} cannot be encoded as UTF-8: {text!r} has a lone surrogate at index "
             f"{error.start}{advice}"
         ) from error
 
@@ -60,7 +60,8 @@ def encode_key(key: object) -> bytes:
     encoded = key_bytes(key)
     if len(encoded) > KEY_BYTES_MAX:
         raise KeyTooLarge(
-            f"the key or prefix has {len(encoded)} bytes; a key has 1 to {KEY_BYTES_MAX} bytes"
+            f"the key or prefix has {len(encoded)} bytes; a key must be 1 to {KEY_BYTES_MAX} "
+            "bytes long"
         )
     return encoded
 
@@ -68,7 +69,9 @@ def encode_key(key: object) -> bytes:
 def key_bytes(key: object) -> bytes:
     """Return the key's bytes, whatever their length; see `encode_key`."""
     if isinstance(key, str):
-        return utf8("this key", key, "; give bytes, for a file's name os.fsencode(name)")
+        return utf8(
+            "the key", key, "; pass bytes instead, such as os.fsencode(name) for a file name"
+        )
     if isinstance(key, bytes):
         return key
     if isinstance(key, (bytearray, memoryview)):
@@ -78,7 +81,7 @@ def key_bytes(key: object) -> bytes:
         advice = "; use str(key)"
     elif isinstance(key, os.PathLike):
         advice = "; use os.fspath(key)"
-    raise ArgumentTypeError(f"a key is str or bytes, not {type(key).__name__}{advice}")
+    raise ArgumentTypeError(f"a key must be str or bytes, not {type(key).__name__}{advice}")
 
 
 def checked_value(raw: bytes) -> bytes:
@@ -107,7 +110,9 @@ def bucket_name(name: object) -> bytes:
     """
     encoded = utf8("a bucket's name", name)
     if not 0 < len(encoded) <= 255:
-        raise ConfigError(f"a bucket's name has 1 to 255 bytes; this one has {len(encoded)}")
+        raise ConfigError(
+            f"a bucket's name must be 1 to 255 bytes long; this one has {len(encoded)}"
+        )
     return encoded
 
 
@@ -123,14 +128,18 @@ def check_address(name: str, address: object, *, may_be_free: bool = False) -> N
     if not isinstance(address, str):
         raise ArgumentTypeError(f"{name} is {address!r}; {example}")
     if len(utf8(name, address)) > ADDRESS_BYTES_MAX:
-        raise ConfigError(f"{name} is too long; an address has at most {ADDRESS_BYTES_MAX} bytes")
+        raise ConfigError(
+            f"{name} is too long; an address can have at most {ADDRESS_BYTES_MAX} bytes"
+        )
     parts = split_address(address)
     if parts is None:
         raise ConfigError(
             f"{name} is {address!r}, which is not an address; {example}, with a port up to 65535"
         )
     if parts[1] == 0 and not may_be_free:
-        raise ConfigError(f"{name} is {address!r}; name the port where the node listens, not 0")
+        raise ConfigError(
+            f"{name} is {address!r}; specify the port that the node listens on, not 0"
+        )
 
 
 def as_seconds(name: str, given: object, *, most: float = DAY_S, or_zero: bool = False) -> float:
@@ -151,7 +160,7 @@ def as_seconds(name: str, given: object, *, most: float = DAY_S, or_zero: bool =
         raise ArgumentTypeError(f"{name} is {given!r}; use a number of seconds or a timedelta")
     if 0 < length <= most or (or_zero and length == 0):
         return length
-    shown = "far too long" if isinstance(given, int) and length == math.inf else repr(given)
+    shown = "out of range" if isinstance(given, int) and length == math.inf else repr(given)
     least = "0 or more" if or_zero else "more than 0"
     raise ConfigError(f"{name} is {shown}; use {least} and at most {most:.0f} seconds")
 

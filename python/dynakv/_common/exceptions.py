@@ -1,4 +1,4 @@
-"""The errors of DynaKV: one tree, whose codes come from one table in C++ (base/error_code.h).
+"""The exception hierarchy. Error codes are defined in the C++ core (base/error_code.h).
 
 ::
 
@@ -16,8 +16,8 @@
      ├ TooManySiblings
      ├ KeyTooLarge(ValueError)
      ├ ValueTooLarge(ValueError)
-     ├ ContextError(ValueError)      damaged, or read from another key
-     ├ StaleError                    the session saw more than the owners that answer
+     ├ ContextError(ValueError)      corrupt, or from a different key
+     ├ StaleError                    the reachable replicas are behind the session
      ├ Overloaded
      ├ StorageError
      │  ├ CorruptionError
@@ -27,7 +27,7 @@
      ├ ProtocolError ─ VersionMismatch
      └ InternalError
 
-A write that failed *in doubt* may have been applied, or may still be; otherwise it never will be.
+A write that fails *in doubt* may have been applied, or may be later. Other failed writes never are.
 """
 
 from __future__ import annotations
@@ -42,24 +42,35 @@ if TYPE_CHECKING:
 
 
 class SiblingsWarning(UserWarning):
-    """A put brought a key near its limit of siblings, or a put_many left siblings."""
+    """Issued when writes accumulate siblings. The writes succeeded.
+
+    `Bucket.put` issues it when a key has reached a quarter of ``sibling_count_max`` siblings (25 by
+    default). `Bucket.put_many` issues it when items became siblings of values that the session had
+    not read. Write with the context of a read, or use `Bucket.update` or ``overwrite=True``.
+    """
 
 
 class DynakvError(Exception):
-    """Base of all errors of this package.
+    """The base class of all DynaKV errors.
+
+    After a failed write, check `in_doubt` to learn whether it may have been applied. This class is
+    raised directly only with the code "stale_layout": the client and a node still had different
+    layout versions when the request timed out. Nothing was applied in that case; retry the request.
 
     Parameters
     ----------
     message : str
-        What happened, and what to do about it.
+        A description of the error and, where possible, its remedy.
     code : str
-        The name of the error in the table of codes.
+        The error code, such as "quorum_timeout". Match on the code or the class, not on the
+        message.
     in_doubt : bool
-        True when a write may have been applied all the same. False: it never will be.
+        True if the write may have been applied despite the error, or may still be applied. False if
+        it was not applied and never will be.
     retryable : bool
-        The same request may succeed on another node or later.
+        True if the same request may succeed later or on another node.
     node_errors : mapping of str to str
-        For each node that was tried, by name, the code of its error.
+        The error code from each node that was tried, by node name.
 
     Examples
     --------
@@ -103,54 +114,80 @@ def _rebuild(cls: type[DynakvError], message: str) -> DynakvError:
 
 
 class ConfigError(DynakvError, ValueError):
-    """An argument or option cannot be used; nothing was started or sent."""
+    """An argument, option or setting is invalid, or the operation is invalid in the current state.
+
+    The operation was not applied. It is also raised when a codec cannot encode or decode a value.
+    Correct the cause that the message names; retrying unchanged fails again.
+    """
 
     code = "invalid_argument"
 
 
 class ArgumentTypeError(ConfigError, TypeError):
-    """A key, value or option has the wrong type."""
+    """A key, value or option has the wrong type.
+
+    Nothing was sent. Pass the type that the message names, or choose a codec for the value's type.
+    """
 
 
 class ClosedError(DynakvError):
-    """The client, node or cluster was closed."""
+    """The client, node or cluster is closed or stopped.
+
+    A write that was in flight at that moment may have been applied; check `in_doubt`. Open a new
+    client, or start the node again.
+    """
 
     code = "closed"
 
 
 class ForkedError(ClosedError):
-    """The handle was made before a fork, in the parent; open a new one in the child."""
+    """A client, node or cluster created in a parent process was used in a forked child.
+
+    Nothing was sent. Connect again in the child process, after the fork.
+    """
 
 
 class NoNodesAvailable(DynakvError, ConnectionError):
-    """No node could be reached, or none of them is ready."""
+    """No node could be reached, or none of the reachable nodes is ready to serve requests.
+
+    A write was not applied unless `in_doubt` is true, which happens if a node lost its connection
+    after forwarding the write. Check the addresses, the network and ``dynakv status``, then retry.
+    """
 
     code = "no_nodes_available"
     retryable = True
 
 
 class RequestTimeout(DynakvError, TimeoutError):
-    """No reply before the deadline. A write is then in doubt, unless the error says otherwise."""
+    """The operation did not complete before its deadline.
+
+    A write may have been applied, unless `in_doubt` is false because it was never sent or arrived
+    too late. Reads are safe to retry. Repeating a write that was applied can create a sibling, so
+    read the key first or use a resolver. If timeouts persist, raise ``timeout`` or reduce the load.
+    """
 
     code = "timeout"
     retryable = True
 
 
 class QuorumError(DynakvError):
-    """Too few owners took part.
+    """Too few replicas responded to meet the read or write quorum.
+
+    This is the base class of `QuorumUnavailable`, after which a write was not applied, and
+    `QuorumTimeout`, after which it may have been.
 
     Attributes
     ----------
     op : str
-        "get", "put" or "delete".
+        The operation: "get", "put" or "delete".
     required, received : int
-        Owners needed, and owners that answered.
+        The number of responses required, and the number received.
     acked : tuple of str
-        Names of the nodes that answered; for a write, those that hold it.
+        The names of the nodes that responded. For a write, these nodes have stored it.
     alive : int
-        Owners that could be reached, according to the node that refused or gave up.
+        The number of replicas that were reachable, according to the coordinator.
     explain : Explain or None
-        With the option ``explain=True``, where the request was begun.
+        The coordinator's trace of the request, if it was made with ``explain=True``.
     """
 
     retryable = True
@@ -182,19 +219,33 @@ class QuorumError(DynakvError):
 
 
 class QuorumUnavailable(QuorumError):
-    """Too few owners could be reached, so nothing was done: never in doubt."""
+    """Too few replicas were reachable for the quorum, so the coordinator rejected the request.
+
+    A write was not applied and is safe to retry. Restart or reconnect the missing nodes, or retry
+    with a lower ``r`` or ``w``, or with ``sloppy=True``.
+    """
 
     code = "quorum_unavailable"
 
 
 class QuorumTimeout(QuorumError):
-    """Too few owners answered. A write is in doubt: some owners may hold it."""
+    """The request was started, but too few replicas responded, or the connection was lost.
+
+    A write is in doubt: some replicas may have stored it, and it is not rolled back. The same
+    applies to an administrative change that did not reach a majority of the members in time. Reads
+    are safe to retry. Repeating a write that was applied can create a sibling, so read the key
+    first or use a resolver.
+    """
 
     code = "quorum_timeout"
 
 
 class NotFound(DynakvError, KeyError):
-    """The key has no value."""
+    """The key has no value: it was never written, was deleted, or has expired.
+
+    `GetResult.value`, `GetResult.resolve` and ``bucket[key]`` raise it; `Bucket.get` does not.
+    Check `GetResult.exists` first, or use `Bucket.get_value` with a default.
+    """
 
     code = "not_found"
 
@@ -206,112 +257,171 @@ class _WithResult(DynakvError):
 
 
 class SiblingsError(_WithResult):
-    """The key has several values and nothing to reconcile them with.
+    """A single value was requested, but the key has siblings that no resolver could merge.
+
+    Either no resolver is configured, or the resolver raised this error. Nothing was written.
+    Configure a resolver, or merge ``result.values`` and put the merged value with
+    ``result.context``.
 
     Attributes
     ----------
     result : GetResult
-        The result of the read. Its ``siblings`` are the values, and its ``context`` goes with the
-        put that reconciles them.
+        The result of the read, with the conflicting values in ``siblings``.
     """
 
     code = "siblings"
 
 
 class ConditionFailed(_WithResult):
-    """The condition of a put did not hold; nothing was written.
+    """The condition of a put, ``if_absent`` or ``if_context``, was not met.
+
+    `Bucket.update` also raises it if there is no resolver and every attempt conflicted with another
+    writer. Nothing was written. Read the current value and decide whether to write again.
 
     Attributes
     ----------
     result : GetResult or None
-        The values that the condition met.
+        The values that were found when the condition was checked.
     """
 
     code = "condition_failed"
 
 
 class TooManySiblings(DynakvError):
-    """The put would leave more siblings than a key may have; read, reconcile, put with context."""
+    """The put would exceed a key's limit on siblings: ``sibling_count_max``, or 8 MiB in total.
+
+    Nothing was written. Read the key, merge its siblings, and put the merged value with the context
+    of the read; `Bucket.update` with a resolver does this in one call.
+    """
 
     code = "too_many_siblings"
 
 
 class KeyTooLarge(DynakvError, ValueError):
-    """A key has 1 to 4096 bytes."""
+    """The key or scan prefix is longer than 4096 bytes.
+
+    Nothing was written. Use a shorter key, such as a hash of the original.
+    """
 
     code = "key_too_large"
 
 
 class ValueTooLarge(DynakvError, ValueError):
-    """The value is larger than the nodes allow."""
+    """The value exceeds the node's ``value_bytes_max``: 1 MiB by default and at most 16 MiB.
+
+    Nothing was written. Split the value, or raise ``value_bytes_max`` on all nodes.
+    """
 
     code = "value_too_large"
 
 
 class ContextError(DynakvError, ValueError):
-    """A context that is damaged, cut short, or was read from another key."""
+    """The context is corrupt or truncated, or belongs to a different key.
+
+    Nothing was written. Read the key again and use the context of that result.
+    """
 
     code = "context_mismatch"
 
 
 class StaleError(DynakvError):
-    """The owners that answer are behind what this session has seen; a later read may succeed."""
+    """The reachable replicas are older than what this session has already read or written.
+
+    The read fails to preserve read-your-writes and monotonic reads. Retry once the replicas with
+    the newer version are reachable, or read from a new session to accept the older version.
+    """
 
     code = "stale"
     retryable = True
 
 
 class Overloaded(DynakvError):
-    """Too many requests wait, here or at a node; or the system has no threads or files left."""
+    """The client or a node has reached a limit on in-flight requests or memory.
+
+    It is also raised when the operating system refuses a new thread, process or file descriptor. A
+    write was not applied unless `in_doubt` is true, which happens if the node had to drop the
+    response. Retry with backoff and reduce concurrency, or raise the limit that was reached:
+    ``max_in_flight``, ``in_flight_bytes_max`` or the ulimit.
+    """
 
     code = "overloaded"
     retryable = True
 
 
 class StorageError(DynakvError):
-    """A node could not read or write its disk."""
+    """A node could not open, read or write its storage.
+
+    A write was not applied unless `in_doubt` is true. The client has already tried other replicas
+    where possible. Check the disk and the log of the node that failed.
+    """
 
     code = "storage"
     retryable = True
 
 
 class CorruptionError(StorageError):
-    """Stored or received bytes fail their checks."""
+    """Stored or received data failed a checksum or format check.
+
+    A write was not applied unless `in_doubt` is true. A retry may succeed on another replica, and
+    nodes repair corrupt objects from the other replicas. If a node cannot start, check its disk and
+    restart it with an empty data directory so that it recovers from the other replicas.
+    """
 
     code = "corruption"
 
 
 class DiskFull(StorageError):
-    """A node's disk is nearly full; reads and deletes still work."""
+    """A node's disk is nearly full, so it rejects puts. Reads and deletes still work.
+
+    A put was not applied unless `in_doubt` is true. Free disk space on the node or add capacity,
+    then retry.
+    """
 
     code = "disk_full"
 
 
 class ClockSkewError(DynakvError):
-    """Never raised: clock skew does not make a write fail. Kept for programs that catch it."""
+    """Never raised, because clock skew does not make a write fail. Kept for compatibility."""
 
     code = "clock_skew"
 
 
 class AuthError(DynakvError):
-    """The node does not accept who we are."""
+    """Authentication failed, or the user lacks the right that the operation requires.
+
+    Causes include a wrong password, a missing or untrusted certificate, a missing grant, and a node
+    that belongs to another cluster. The operation was not applied. Check the address, the ``tls``
+    and ``auth`` arguments, and the user's grants.
+    """
 
     code = "auth"
 
 
 class ProtocolError(DynakvError):
-    """The other side does not speak this protocol."""
+    """The remote side sent a message that is not valid in the DynaKV protocol.
+
+    Check that the address is a node's listen address, and not its HTTP port or another service. Do
+    not rely on the outcome of a write that fails with this error; read the key to find out.
+    """
 
     code = "protocol"
 
 
 class VersionMismatch(ProtocolError):
-    """The other side speaks another version of the protocol."""
+    """A node, client or data directory is from an incompatible release.
+
+    Either there is no common protocol version, a node is too old for the request, or the data
+    directory was written by a newer release. The operation was not applied. Upgrade the older side.
+    """
 
     code = "version_mismatch"
 
 
 class InternalError(DynakvError):
-    """A broken invariant, that is, a bug. The node or client concerned has stopped."""
+    """An internal invariant was violated, which indicates a bug in DynaKV.
+
+    The affected node or client has stopped, and writes that were in flight may have been applied.
+    Restart the node or reconnect, and report the error message.
+    """
 
     code = "internal"

@@ -41,7 +41,7 @@ def expiry_of(ttl: Seconds | None, expires_at: datetime | None) -> Expiry:
     if expires_at is None:
         return PERMANENT if ttl is None else Expiry(as_seconds("ttl", ttl, most=LIFETIME_MAX_S))
     if ttl is not None:
-        raise ConfigError("ttl and expires_at exclude each other; give one of them")
+        raise ConfigError("ttl and expires_at are mutually exclusive; pass only one")
     return Expiry(at_ms=as_milliseconds(expires_at))
 
 

@@ -1,4 +1,4 @@
-"""The decision record of a request: which nodes its coordinator asked, and what they answered."""
+"""Request traces: the nodes that a coordinator contacted, and their responses."""
 
 from __future__ import annotations
 
@@ -30,31 +30,31 @@ EventKind = Literal[
 CopyKind = Literal["empty", "first", "equal", "behind", "ahead", "beside"]
 
 _DETAILS: dict[EventKind, str] = {
-    "received": "the coordinator took the request",
-    "sent": "was asked",
-    "acked": "holds it durably",
-    "answered": "answered with all it has",
-    "digest_equal": "has the same",
-    "digest_differs": "has something else",
-    "failed": "refused, failed, or its connection was lost",
-    "silent": "did not answer within the hint timeout",
-    "skipped": "was known to be down, and not asked",
-    "hint_sent": "was asked to keep a hint for {target}",
-    "hint_stored": "holds a hint for {target} durably",
-    "repair_sent": "had less, and was sent what it lacked",
-    "repaired": "holds what it lacked durably",
-    "quorum_met": "enough nodes answered",
-    "replied": "the client was answered",
-    "repair_planned": "had less than the reply shows, and is to be sent the rest after it",
-    "refused": "refused: too few nodes could be reached, and nothing was sent",
+    "received": "the coordinator received the request",
+    "sent": "was sent the request",
+    "acked": "stored the write durably",
+    "answered": "returned its replica",
+    "digest_equal": "returned a matching digest",
+    "digest_differs": "returned a different digest",
+    "failed": "rejected the request, failed, or disconnected",
+    "silent": "did not respond within the hint timeout",
+    "skipped": "was skipped because it is down",
+    "hint_sent": "was sent a hint for {target}",
+    "hint_stored": "stored a hint for {target} durably",
+    "repair_sent": "was stale, and was sent a read repair",
+    "repaired": "stored the read repair durably",
+    "quorum_met": "the quorum was met",
+    "replied": "the reply was sent to the client",
+    "repair_planned": "is stale, and will be repaired after the reply",
+    "refused": "rejected: too few nodes were reachable, so nothing was sent",
 }
 _ANSWERS: dict[CopyKind, str] = {
-    "empty": "has nothing of the key",
-    "first": "answered with all it has",
-    "equal": "answered with the same",
-    "behind": "answered with less than was known",
-    "ahead": "answered with more than was known",
-    "beside": "answered with something that was not known, and lacks something that was",
+    "empty": "does not have the key",
+    "first": "returned its replica",
+    "equal": "returned an identical replica",
+    "behind": "returned a stale replica",
+    "ahead": "returned a newer replica",
+    "beside": "returned a concurrent replica: it has new versions and lacks others",
 }
 
 
@@ -62,32 +62,33 @@ def _in_words(event: EventKind, target: str | None, copy: CopyKind | None) -> st
     if event == "answered" and copy is not None:
         return _ANSWERS[copy]
     if event == "digest_equal" and copy == "behind":
-        return "has the same as another, which is less than was known"
+        return "returned a digest that matches a stale replica"
     return _DETAILS[event].format(target=target)
 
 
 @dataclass(frozen=True, slots=True)
 class ExplainEvent:
-    """One thing that the coordinator did or heard.
+    """One event in a coordinator's trace of a request.
 
     Parameters
     ----------
     at_us : int
-        Microseconds since it took the request. Events of one step have the same time.
+        Microseconds since the coordinator received the request. Events processed in the same step
+        have the same time.
     node : str
-        The node that the event is about.
+        The node that the event concerns.
     event : str
         "received", "sent", "acked", "answered", "digest_equal", "digest_differs", "failed",
-        "silent", "skipped", "hint_sent", "hint_stored", "repair_sent", "repaired",
-        "quorum_met", "replied", "repair_planned" or "refused".
+        "silent", "skipped", "hint_sent", "hint_stored", "repair_sent", "repaired", "quorum_met",
+        "replied", "repair_planned" or "refused".
     target : str or None
-        The owner that a hint is for.
+        For a hint, the owner that it is intended for.
     detail : str
-        The event in words.
+        A human-readable description of the event.
     copy : str or None
-        For an answer: how the node's copy compares with all that was heard before it. "empty" (it
-        has nothing of the key), "first" (no node before it had anything), "equal", "behind" (it
-        lacks something), "ahead" (it has more), "beside" (both).
+        For a read response, how the node's replica compares with all earlier responses: "empty" (it
+        does not have the key), "first" (the first response with data), "equal", "behind" (it lacks
+        versions), "ahead" (it has additional versions) or "beside" (both: it is concurrent).
     """
 
     at_us: int
@@ -100,31 +101,31 @@ class ExplainEvent:
 
 @dataclass(frozen=True, slots=True)
 class Explain:
-    """How a request was decided, by its coordinator; made with the option ``explain=True``.
+    """The coordinator's trace of a request, recorded with the option ``explain=True``.
 
     Parameters
     ----------
     operation : "get", "put" or "delete"
     layout : int
-        Version of the layout that it was routed by.
+        The version of the layout used to route the request.
     coordinator : str
     owners, fallbacks : tuple of str
         The key's preference list.
     required : int
-        R or W.
+        The required quorum, R or W.
     strict : bool
-        Only owners could count towards it.
+        Whether only owners could count towards the quorum.
     met_at_us : int or None
-        When it was met; None: it was not.
+        Microseconds until the quorum was met, or None if it was not met.
     events : tuple of ExplainEvent
-        In the order in which they happened, up to the reply. Owners that are repaired in the
-        background are sent what they lack after that; the record names those that are known to need
-        it.
+        The events up to the reply, in order. Background read repair happens after the reply, so the
+        trace only names the replicas known to need it.
     begun_at : float, seconds
-        When the coordinator took the request, by its steady clock: in a simulation, virtual time.
+        When the coordinator received the request, by its monotonic clock; virtual time in a
+        simulation.
     request : int
-        The number under which it asked the others; 0 when it asked no other node. Events of a
-        simulation's trace name it.
+        The ID of the coordinator's requests to other nodes, or 0 if it sent none. Events in a
+        simulation's trace refer to this ID.
     """
 
     operation: Literal["get", "put", "delete"]
@@ -161,7 +162,7 @@ class Explain:
         )
 
     def data(self) -> dict[str, Any]:
-        """Return it as dicts and lists, for JSON and asserts."""
+        """Return the trace as JSON-serializable dicts and lists."""
         fields = asdict(self)
         fields["owners"], fields["fallbacks"] = list(self.owners), list(self.fallbacks)
         fields["events"] = list(fields["events"])

@@ -1,4 +1,4 @@
-"""How a request may be made: options, deadlines, retries, contact points."""
+"""Request options, deadlines, retry policies and contact points."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _REPAIRS = {None: 0, "off": 1, "background": 2, "blocking": 3}
 
 
 class OptionArguments(TypedDict, total=False):
-    """The keywords that every verb takes; see `RequestOptions`."""
+    """The keyword arguments that every operation accepts; see `RequestOptions`."""
 
     r: Quorum | None
     w: Quorum | None
@@ -39,30 +39,31 @@ class OptionArguments(TypedDict, total=False):
 
 @dataclass(frozen=True)
 class RequestOptions:
-    """How requests are made; ``None`` leaves it to the bucket or the client.
+    """Per-request options. ``None`` selects the bucket's or client's default.
 
     Parameters
     ----------
     r, w : int, "quorum", "all", "local_quorum", "each_quorum" or None
-        Owners that must answer a read, or hold a write, before it succeeds. "quorum" is a majority
-        of all; "local_quorum" one of those in the datacenter of the node that is asked, which is
-        the client's own if it is connected with ``prefer="its datacenter"``; "each_quorum" one in
-        each datacenter.
+        The number of replicas that must respond to a read (`r`) or acknowledge a write (`w`).
+        "quorum" is a majority of all replicas. "local_quorum" is a majority of the replicas in the
+        datacenter of the node that receives the request; connect with ``prefer=DATACENTER`` to make
+        that the client's datacenter. "each_quorum" is a majority in every datacenter.
     sloppy : bool or None
-        Nodes that stand in for owners count towards R and W too. False: only owners count.
+        Whether fallback nodes count towards R and W in place of owners that are down. If False,
+        only owners count.
     timeout : float, seconds, timedelta or None
-        Time for a whole request, retries included; 5 s by default.
+        The timeout of the whole request, including retries; 5 seconds by default.
     read_repair : "off", "background", "blocking" or None
-        When a read updates owners that answered with less: never, after the reply, or before it.
-        "off" also asks only as many owners as the read needs, and the others if these are slow.
-        Blocking, with R + W > N and ``sloppy=False``, reads never go back in time.
+        When a read updates stale replicas: never, after it replies, or before it replies. With
+        "off", a read contacts only R replicas, and the others only if those are slow. "blocking"
+        with R + W > N and ``sloppy=False`` makes reads monotonic across all clients.
     explain : bool
-        Fill ``explain`` of results and of `QuorumError`.
+        Record a trace of the request in the ``explain`` attribute of the result or `QuorumError`.
 
     Raises
     ------
     ConfigError
-        A value out of range.
+        If a value is out of range.
 
     Examples
     --------
@@ -91,7 +92,7 @@ class RequestOptions:
 
     @cached_property
     def read_choices(self) -> tuple[int, int, int, bool]:
-        """How the core takes them for a get: R, mode, read repair, explain."""
+        """The options of a get in native form: R, quorum mode, read repair, explain."""
         return (
             quorum_number("r", self.r),
             _MODES[self.sloppy],
@@ -101,23 +102,23 @@ class RequestOptions:
 
     @cached_property
     def write_choices(self) -> tuple[int, int, int, bool]:
-        """How the core takes them for a put or delete: W, mode, no read repair, explain."""
+        """The options of a put or delete in native form: W, quorum mode, 0, explain."""
         return quorum_number("w", self.w), _MODES[self.sloppy], 0, bool(self.explain)
 
     def merged(self, changes: OptionArguments) -> RequestOptions:
-        """Return these options with `changes` on top.
+        """Return a copy of these options with `changes` applied.
 
         Raises
         ------
         ConfigError
-            An unknown option, or a value out of range.
+            If an option is unknown or a value is out of range.
         """
         if not changes:
             return self
         unknown = changes.keys() - self.__dataclass_fields__.keys()
         if unknown:
             raise ArgumentTypeError(
-                f"unknown option {', '.join(sorted(unknown))}; there are: "
+                f"unknown option {', '.join(sorted(unknown))}; valid options are: "
                 + ", ".join(self.__dataclass_fields__)
             )
         return replace(self, **changes)
@@ -125,19 +126,21 @@ class RequestOptions:
 
 @dataclass(frozen=True)
 class RetryPolicy:
-    """How often a client tries again what is safe to repeat.
+    """How a client retries requests that are safe to repeat.
 
     Parameters
     ----------
     attempts : int
-        Tries in all, on different owners where there are any.
+        The maximum number of attempts, including the first. Retries go to a different owner where
+        possible.
     pause : float, seconds, or timedelta
-        Before a try on a node that just failed; doubled each time.
+        The initial backoff before retrying a node that has just failed. It doubles with each
+        attempt.
 
     Raises
     ------
     ConfigError
-        A value out of range.
+        If a value is out of range.
     """
 
     attempts: int = 4
@@ -149,7 +152,7 @@ class RetryPolicy:
 
     @property
     def pause_s(self) -> float:
-        """The pause in seconds."""
+        """The initial backoff in seconds."""
         return as_seconds("pause", self.pause, or_zero=True)
 
 
@@ -192,9 +195,10 @@ _deadline: ContextVar[float | None] = ContextVar("dynakv_deadline", default=None
 
 @contextmanager
 def deadline(timeout: Seconds) -> Iterator[None]:
-    """Give all requests of a block one deadline, `timeout` seconds from now.
+    """Set a common deadline, `timeout` seconds from now, for all requests in a ``with`` block.
 
-    Nested blocks only ever shorten it. Works across ``await`` and in tasks started inside.
+    A nested block can shorten the deadline but not extend it. The deadline applies across ``await``
+    and to tasks created inside the block.
 
     Parameters
     ----------
@@ -203,9 +207,9 @@ def deadline(timeout: Seconds) -> Iterator[None]:
     Raises
     ------
     ConfigError
-        `timeout` is not positive.
+        If `timeout` is not positive.
     RequestTimeout
-        By a request that starts after the deadline; it is not sent.
+        Raised by a request that starts after the deadline. The request is not sent.
 
     Examples
     --------
@@ -236,7 +240,7 @@ def time_left(default: float) -> float:
         return default
     left = end - monotonic()
     if left <= 0:
-        raise RequestTimeout("the deadline of the block is over; the request was not sent")
+        raise RequestTimeout("the deadline() block has expired; the request was not sent")
     return min(default, left)
 
 
@@ -262,13 +266,15 @@ def parse_contact_points(
     addresses = []
     for point in contact_points:
         if not isinstance(point, str):
-            raise ArgumentTypeError(f'contact point {point!r} is no str; use "host:port"')
+            raise ArgumentTypeError(f'contact point {point!r} is not a str; use "host:port"')
         if len(utf8("a contact point", point.strip())) > ADDRESS_BYTES_MAX:
-            raise ConfigError(f"a contact point has at most {ADDRESS_BYTES_MAX} bytes")
+            raise ConfigError(f"a contact point can have at most {ADDRESS_BYTES_MAX} bytes")
         if point.strip():
             addresses.append(_with_port(point.strip()))
     if not addresses:
-        raise ConfigError('there is no contact point; use "host:port", several with commas between')
+        raise ConfigError(
+            'no contact point was given; use "host:port", or a comma-separated list of addresses'
+        )
     return addresses, options
 
 
@@ -294,7 +300,7 @@ def _parse_url(url: str, options: RequestOptions) -> tuple[str, RequestOptions]:
             try:
                 changes[name] = float(value)
             except ValueError as error:
-                raise ConfigError(f"timeout={value!r} in {url!r} is no number") from error
+                raise ConfigError(f"timeout={value!r} in {url!r} is not a number") from error
         elif name in ("sloppy", "explain"):
             if value not in _FLAGS:
                 raise ConfigError(f"{name}={value!r} in {url!r}; use true or false")

@@ -25,17 +25,17 @@ def absolute_path(name: str, path: str | os.PathLike[str]) -> str:
         raise ArgumentTypeError(f"{name} is {path!r}; use a str or a path")
     text = os.fsdecode(path)
     if "\0" in text:
-        raise ConfigError(f"{name} is {text!r}; a path has no NUL character")
+        raise ConfigError(f"{name} is {text!r}; a path cannot contain a NUL character")
     expanded = os.path.expanduser(text)
     if expanded.startswith("~"):
         raise ConfigError(
-            f"{name} is {text!r}, but no home directory is known for it; write the whole path, or "
-            f"{'./' + text!r} for a folder of that name"
+            f"{name} is {text!r}, but that home directory is unknown; use an absolute path, or "
+            f"{'./' + text!r} for a directory of that name"
         )
     try:
         return os.path.abspath(expanded)
     except FileNotFoundError:
         raise ConfigError(
-            f"{name} is {text!r}, relative to a working directory that was removed; write the "
-            "whole path"
+            f"{name} is {text!r}, relative to a working directory that was removed; use an "
+            "absolute path"
         ) from None

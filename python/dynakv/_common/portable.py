@@ -27,8 +27,8 @@ def portable(function: F, stand_in: F) -> F:
 def no_resolver(siblings: Sequence[Any]) -> NoReturn:
     """Stand for a resolver that stayed behind."""
     raise SiblingsError(
-        f"the key has {len(siblings)} siblings, and the result's resolver stayed in the process "
-        "that it came from, because pickle cannot take it; use .resolve(resolver)"
+        f"the key has {len(siblings)} siblings, and this result came from another process without "
+        "its resolver, which cannot be pickled; use .resolve(resolver)"
     )
 
 

@@ -1,4 +1,4 @@
-"""The verbs, for asyncio: the same as in _bucket.py, awaited."""
+"""Bucket operations for asyncio."""
 
 from __future__ import annotations
 
@@ -36,16 +36,17 @@ D = TypeVar("D")
 
 
 class AsyncBucket(BucketBase[V]):
-    """A named group of keys; `AsyncClient.bucket` makes one. For tasks of the client's event loop.
+    """An asyncio handle on a bucket, a namespace of keys; returned by `AsyncClient.bucket`.
 
-    The verbs mean what those of `Bucket` mean. A cancelled read is forgotten; a cancelled write is
-    in doubt. Neither disturbs other requests.
+    Use it only from the client's event loop. Operations have the same semantics as those of
+    `Bucket`. A cancelled read has no effect, and a cancelled write may or may not be applied.
+    Cancellation does not affect other requests.
     """
 
     _wakeup: Wakeup
 
     def with_options(self, **options: Unpack[OptionArguments]) -> Self:
-        """Return a handle on the same connections with other defaults."""
+        """Return a handle with different default options that shares the same connections."""
         derived = type(self).__new__(type(self))
         derived.__dict__.update(self.__dict__)
         derived._options = self._merged(options)
@@ -96,7 +97,7 @@ class AsyncBucket(BucketBase[V]):
         resolver: Resolver[V] | None = None,
         **options: Unpack[OptionArguments],
     ) -> V | D | None:
-        """Read a key's value, or `default` when it has none; see `Bucket.get_value`."""
+        """Return a key's value, or `default` if it has none; see `Bucket.get_value`."""
         found = await self.get(key, **options)
         return found.resolve(resolver).value if found.exists else default
 
@@ -129,7 +130,7 @@ class AsyncBucket(BucketBase[V]):
     async def delete(
         self, key: Key, *, context: Context | None = None, **options: Unpack[OptionArguments]
     ) -> PutResult:
-        """Delete what `context` covers, or what the task has seen; see `Bucket.delete`."""
+        """Delete a key; see `Bucket.delete`."""
         encoded = encode_key(key)
         tag = self._wakeup.next_tag()
         batch = self._start_delete(encoded, self._merged(options), tag, context)
@@ -147,7 +148,7 @@ class AsyncBucket(BucketBase[V]):
         ttl: UpdateTtl = "keep",
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
-        """Change a value: read, reconcile, call `fn`, put with context; see `Bucket.update`."""
+        """Read a key, apply `fn` to its value and write the result; see `Bucket.update`."""
         check_number("attempts", attempts, 1, 1_000_000)
         expiry = new_expiry(ttl)
         may_insist = (resolver or self._resolver) is not None
@@ -171,7 +172,7 @@ class AsyncBucket(BucketBase[V]):
     def watch(
         self, key: Key, *, every: Seconds = 0.5, **options: Unpack[OptionArguments]
     ) -> AsyncIterator[GetResult[V]]:
-        """Read a key again and again, with ``async for``; see `Bucket.watch`."""
+        """Poll a key for changes, with ``async for``; see `Bucket.watch`."""
         bucket = self._in_current_flow()
         return bucket._watch(key, as_seconds("every", every), options)
 
@@ -190,7 +191,7 @@ class AsyncBucket(BucketBase[V]):
     async def get_many(
         self, keys: Iterable[Key], **options: Unpack[OptionArguments]
     ) -> dict[bytes, GetResult[V] | DynakvError]:
-        """Read many keys at once: a result or an error for each; see `Bucket.get_many`."""
+        """Read multiple keys, returning a result or an error for each; see `Bucket.get_many`."""
         merged = self._merged(options)
         asked: Keys[GetResult[V]] = Keys(keys)
         timeout = self._time(merged)
@@ -215,7 +216,7 @@ class AsyncBucket(BucketBase[V]):
         expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> list[PutResult | DynakvError]:
-        """Write many values at once, not atomically; see `Bucket.put_many`."""
+        """Write multiple values, not atomically; see `Bucket.put_many`."""
         condition = precondition(None, overwrite=overwrite, if_absent=if_absent, if_context=False)
         merged = self._merged(options)
         expiry = expiry_of(ttl, expires_at)
@@ -240,7 +241,7 @@ class AsyncBucket(BucketBase[V]):
         page_size: int = PART,
         **options: Unpack[OptionArguments],
     ) -> AsyncIterator[GetResult[V]]:
-        """Go through the keys of the bucket, with ``async for``; see `Bucket.scan`."""
+        """Iterate over the bucket's keys and values, with ``async for``; see `Bucket.scan`."""
         merged = self._merged(options)
         bucket = self._in_current_flow()
         return bucket._scan(Scan(encode_key(prefix), page_size, merged), self._place_behind(after))

@@ -1,4 +1,4 @@
-"""The verbs, sync."""
+"""Blocking bucket operations."""
 
 from __future__ import annotations
 
@@ -27,18 +27,18 @@ D = TypeVar("D")
 
 
 class Bucket(BucketMany[V]):
-    """A named group of keys; `Client.bucket` makes one. Safe to use from any thread.
+    """A thread-safe handle on a bucket, a namespace of keys; returned by `Client.bucket`.
 
-    All verbs take the options of `RequestOptions` as keywords, and raise `ConfigError` and its
-    subclasses for arguments that cannot be used, `NoNodesAvailable`, `RequestTimeout`,
-    `QuorumError`, `Overloaded` and `StorageError` when the cluster cannot serve them, and
-    `ClosedError`.
+    Every operation accepts the fields of `RequestOptions` as keyword arguments. Operations raise
+    `ConfigError` or a subclass for invalid arguments; `NoNodesAvailable`, `RequestTimeout`,
+    `QuorumError`, `Overloaded` or `StorageError` if the cluster cannot serve the request; and
+    `ClosedError` if the client is closed.
     """
 
     __iter__ = None  # or the old iteration protocol would read keys 0, 1, …
 
     def with_options(self, **options: Unpack[OptionArguments]) -> Self:
-        """Return a handle on the same connections with other defaults."""
+        """Return a handle with different default options that shares the same connections."""
         derived = type(self).__new__(type(self))
         derived.__dict__.update(self.__dict__)
         derived._options = self._merged(options)
@@ -50,12 +50,12 @@ class Bucket(BucketMany[V]):
         Returns
         -------
         GetResult
-            Also for a key without a value: ``result.exists`` is False then.
+            The key's values and context. If the key has no value, ``result.exists`` is False.
 
         Raises
         ------
         StaleError
-            The owners that answer are behind what this session has seen.
+            If the reachable replicas are older than what this session has already read or written.
 
         Examples
         --------
@@ -96,18 +96,18 @@ class Bucket(BucketMany[V]):
         resolver: Resolver[V] | None = None,
         **options: Unpack[OptionArguments],
     ) -> V | D | None:
-        """Read a key's value, or `default` when it has none.
+        """Return a key's value, or `default` if it has none.
 
-        `resolver` reconciles siblings, for this call only; otherwise the bucket's or client's.
+        `resolver` merges siblings for this call, overriding the bucket's or client's resolver.
 
         Raises
         ------
         SiblingsError
-            There are several values and no resolver.
+            If the key has siblings and there is no resolver.
 
         Examples
         --------
-        >>> kv.get_value("nobody", b"nothing")
+        >>> kv.get_value("missing", b"nothing")
         b'nothing'
         """
         found = self.get(key, **options)
@@ -128,39 +128,41 @@ class Bucket(BucketMany[V]):
     ) -> PutResult:
         """Write a value.
 
-        It replaces what `context` covers, and nothing else: without one, what this thread (or
-        session) has seen of the key. A value that was not seen stays beside it as a sibling.
+        The write replaces only the versions that `context` covers. Without a context, it replaces
+        the versions that the current session (by default, this thread) has read or written. Any
+        other version is kept as a sibling.
 
         Parameters
         ----------
         context : Context, optional
-            From the result that this value is based on.
+            The causal context of the result that the new value is based on.
         overwrite : bool
-            Replace whatever a quorum read sees.
+            Replace all versions that a quorum read finds.
         if_absent, if_context : bool
-            Only if a quorum read sees no value, or nothing that `context` does not cover. No
-            compare-and-set: two writers can both pass, and both values stay as siblings.
+            Write only if a quorum read finds no value (`if_absent`), or no version that `context`
+            does not cover (`if_context`). This is not an atomic compare-and-set: two concurrent
+            writers can both succeed, and their values become siblings.
         ttl : float, seconds, or timedelta, optional
-            Time until the value expires, at most 100 years. Without it or `expires_at` the value is
-            permanent, even if it replaces one that was to expire; `update` keeps the expiry.
+            The time until the value expires, at most 100 years. Without `ttl` or `expires_at` the
+            value is permanent, even if it replaces one that had a TTL; `update` keeps the expiry.
         expires_at : datetime, optional
-            The time at which the value expires, with a time zone; for example that of a result.
+            The expiry time as a timezone-aware datetime, such as `GetResult.expires_at`.
 
         Raises
         ------
         ConditionFailed
-            The condition did not hold; nothing was written.
+            If the condition was not met. Nothing was written.
         ContextError
-            The context is of another key.
+            If the context belongs to a different key.
         TooManySiblings
-            Too many writers have not seen each other.
+            If the write would exceed the key's limit on siblings.
         KeyTooLarge, ValueTooLarge
-            Beyond the limits.
+            If the key or value exceeds its size limit.
 
         Warns
         -----
         SiblingsWarning
-            The key has reached a quarter of the siblings that it may have: 25 by default.
+            If the key has reached a quarter of its limit on siblings: 25 by default.
 
         Examples
         --------
@@ -180,9 +182,11 @@ class Bucket(BucketMany[V]):
     def delete(
         self, key: Key, *, context: Context | None = None, **options: Unpack[OptionArguments]
     ) -> PutResult:
-        """Delete what `context` covers; without one, what this thread or session has seen.
+        """Delete a key.
 
-        When it has seen nothing of the key, what a quorum read sees is deleted.
+        The delete removes only the versions that `context` covers or, without a context, those that
+        the current session has read or written. If the session has not accessed the key, it removes
+        all versions that a quorum read finds.
         """
         encoded = encode_key(key)
         batch = self._start_delete(encoded, self._merged(options), 0, context)
@@ -199,22 +203,22 @@ class Bucket(BucketMany[V]):
         ttl: UpdateTtl = "keep",
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
-        """Change a value: read, reconcile, call `fn`, put with the context of the read.
+        """Read a key, resolve its siblings, apply `fn`, and write the result with the read context.
 
-        When another writer comes in between, all of it is done again, so `fn` may run several
-        times. With a resolver the last attempt puts in any case: at worst it leaves a sibling,
-        which loses nothing.
+        If a concurrent write is detected, the whole cycle is retried, so `fn` may be called several
+        times. With a resolver, the last attempt writes unconditionally: it may create a sibling,
+        but no write is lost.
 
         Parameters
         ----------
         fn : callable
-            From the value, None when there is none, to the new one.
+            Takes the current value, or None if there is none, and returns the new value.
         attempts : int
-            How often it is tried.
+            The maximum number of attempts.
         ttl : float, seconds, timedelta, None or "keep"
             A new TTL, counted from this write; None makes the value permanent. By default the value
-            keeps its expiry time. Of several siblings it takes the latest, and is permanent if one
-            of them is, or if the key had no value.
+            keeps its expiry time. If there are siblings, it gets their latest expiry time. It is
+            permanent if any sibling is, or if the key had no value.
 
         Returns
         -------
@@ -224,9 +228,9 @@ class Bucket(BucketMany[V]):
         Raises
         ------
         ConditionFailed
-            Another writer came between in every attempt, and there is no resolver.
+            If every attempt conflicted with a concurrent write and there is no resolver.
         SiblingsError
-            The key has siblings, and there is no resolver.
+            If the key has siblings and there is no resolver.
 
         Examples
         --------
@@ -256,15 +260,15 @@ class Bucket(BucketMany[V]):
     def watch(
         self, key: Key, *, every: Seconds = 0.5, **options: Unpack[OptionArguments]
     ) -> Iterator[GetResult[V]]:
-        """Read a key again and again, and give each result that differs from the one before.
+        """Poll a key, yielding the first result and then each result that differs from the last.
 
-        A delete or an expiry gives a result without a value. A value that is replaced between two
-        reads is never seen, and a read that fails ends the watch.
+        A delete or an expiry yields a result without a value. Changes that are overwritten between
+        two polls are missed. A failed read raises its error and ends the iteration.
 
         Parameters
         ----------
         every : float, seconds, or timedelta
-            Between two reads.
+            The polling interval.
 
         Examples
         --------

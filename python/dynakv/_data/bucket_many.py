@@ -1,4 +1,4 @@
-"""The verbs for many keys at once, sync: one border crossing and one wake-up for each part."""
+"""Blocking multi-key operations, with one native call and one wake-up per batch."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ V = TypeVar("V")
 
 
 class BucketMany(BucketBase[V]):
-    """The part of `Bucket` that takes many keys."""
+    """The multi-key operations of `Bucket`."""
 
     def get_many(
         self, keys: Iterable[Key], **options: Unpack[OptionArguments]
     ) -> dict[bytes, GetResult[V] | DynakvError]:
-        """Read many keys at once.
+        """Read multiple keys.
 
         Returns
         -------
         dict
-            For each key, as bytes, its result or its error.
+            Maps each key, as bytes, to its result or its error.
 
         Examples
         --------
@@ -58,30 +58,30 @@ class BucketMany(BucketBase[V]):
         expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> list[PutResult | DynakvError]:
-        """Write many values at once; not atomic: each succeeds or fails by itself.
+        """Write multiple values. The batch is not atomic: each item succeeds or fails separately.
 
-        As with `Bucket.put`, a value that this session has not seen stays as a sibling. The
-        sessions of a client remember what they saw of the last million keys, or fewer if several
-        nodes took the writes of a key. So to load a data set again, by a new client or beyond that
-        number, use ``overwrite=True``.
+        As with `Bucket.put`, an existing value that this session has not read or written is kept as
+        a sibling. A client caches the contexts of about one million recently used keys across all
+        its sessions, or fewer if several nodes coordinated the writes of a key. To reload a data
+        set from a new client, or one with more keys than that, use ``overwrite=True``.
 
         Parameters
         ----------
         items : mapping, or iterable of pairs
-            A key that comes several times is written once, and leaves what the same puts one by one
-            would leave. Items of one key share the outcome of its write.
+            The keys and values. A repeated key is written once, with the same result as sequential
+            puts, and its items share the outcome of that write.
         overwrite, if_absent, ttl, expires_at
-            For each item; see `Bucket.put`.
+            Applied to each item; see `Bucket.put`.
 
         Returns
         -------
         list
-            A result or an error for each item, in their order.
+            A result or an error for each item, in input order.
 
         Warns
         -----
         SiblingsWarning
-            Without `overwrite`: keys had values that this session did not know.
+            If, without `overwrite`, items became siblings of values that this session had not read.
 
         Examples
         --------
@@ -110,27 +110,28 @@ class BucketMany(BucketBase[V]):
         page_size: int = PART,
         **options: Unpack[OptionArguments],
     ) -> Iterator[GetResult[V]]:
-        """Go through the keys of the bucket, in an order of their own: that of their hashes.
+        """Iterate over the bucket's keys and values, in the order of the keys' hashes.
 
-        The keys are read as by `get`, a page at a time, while you take the results. What is
-        written or deleted meanwhile may be among them or not; everything else comes once. A prefix
-        saves reads of values, but the nodes look at all keys of the bucket to find it.
+        Keys are fetched lazily, one page at a time, and read as by `get`. A scan is not a snapshot:
+        keys written or deleted during the scan may or may not appear. Every other key appears
+        exactly once. A prefix avoids reading the values of other keys, but the nodes still examine
+        every key in the bucket.
 
         Parameters
         ----------
         prefix : str or bytes
-            Only keys that begin with it.
+            Return only keys with this prefix.
         after : str or bytes, optional
-            Go on behind this key, the last one of an earlier scan. It need not exist any more, and
-            the cluster may have changed since.
+            Resume after this key, typically the last key of an earlier scan. The key need not exist
+            any more, and the cluster's membership may have changed since.
         page_size : int
-            Keys that are looked at for one page, 1 to 256. Lower it when you want only a few
-            results, or when values are large.
+            The number of keys examined per page, from 1 to 256. Lower it if you need only a few
+            results or the values are large.
 
         Raises
         ------
         QuorumError
-            Too few owners of some keys can be reached. Nothing is left out without a word.
+            If too few replicas of some keys are reachable. Keys are never skipped silently.
 
         Examples
         --------

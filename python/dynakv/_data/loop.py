@@ -42,7 +42,8 @@ class Wakeup:
         """
         if asyncio.get_running_loop() is not self._loop:
             raise ConfigError(
-                "this client belongs to another event loop; call connect_async() in this one"
+                "this client belongs to another event loop; call connect_async() in the current "
+                "loop"
             )
         self._tag += 1
         return self._tag
@@ -99,7 +100,12 @@ class Wakeup:
     def _end_overdue(self) -> None:
         now = self._loop.time()
         for tag in [tag for tag, (_, overdue_at) in self._waiting.items() if overdue_at <= now]:
-            self._wake(tag, RequestTimeout("no reply long after the deadline", in_doubt=True))
+            self._wake(
+                tag,
+                RequestTimeout(
+                    "the request was still pending long after its deadline", in_doubt=True
+                ),
+            )
         self._guard = self._loop.call_later(GRACE_S, self._end_overdue) if self._waiting else None
 
     def _wake(self, tag: int, error: Exception | None) -> None:

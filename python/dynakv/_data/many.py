@@ -23,7 +23,7 @@ _TEXTS = (str, bytes, bytearray, memoryview)
 
 def _iterated(what: str, given: object, advice: str) -> Iterable[Any]:
     if isinstance(given, _TEXTS) or not isinstance(given, Iterable):
-        raise ArgumentTypeError(f"{what} is one {type(given).__name__}; give {advice}")
+        raise ArgumentTypeError(f"{what} must be {advice}, not {type(given).__name__}")
     return given
 
 
@@ -36,7 +36,7 @@ class Keys(Generic[R]):
 
     def __init__(self, given: object) -> None:
         self._outcomes: dict[bytes, R | DynakvError | None] = {}
-        for key in _iterated("keys", given, "a list of keys, [key] for a single one"):
+        for key in _iterated("keys", given, "a list of keys ([key] for a single key)"):
             try:
                 self._outcomes[key_bytes(key)] = None
             except ArgumentTypeError:
@@ -64,7 +64,7 @@ class Items(Generic[V]):
         pairs = given.items() if isinstance(given, Mapping) else given
         self._places: list[bytes | DynakvError] = []
         values: dict[bytes, bytes] = {}
-        for item in _iterated("items", pairs, "a dict, or a list of pairs (key, value)"):
+        for item in _iterated("items", pairs, "a dict or a list of (key, value) pairs"):
             try:
                 key, value = _pair(item)
                 encoded = key_bytes(key)
@@ -97,8 +97,8 @@ def _pair(item: Any) -> tuple[Any, Any]:
             pass
         else:
             return key, value
-    raise ArgumentTypeError(f"an item is a pair (key, value), not this {type(item).__name__}")
+    raise ArgumentTypeError(f"each item must be a (key, value) pair, not {type(item).__name__}")
 
 
 def _not_absent(key: bytes) -> ConditionFailed:
-    return ConditionFailed(f"another item of this call comes first with the key {key!r}")
+    return ConditionFailed(f"an earlier item in this call has the same key, {key!r}")

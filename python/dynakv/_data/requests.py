@@ -49,20 +49,21 @@ _SIBLING_REMEDIES = (
 
 @dataclass(frozen=True)
 class BucketProperties:
-    """Properties of all keys of a bucket.
+    """The replication and conflict settings of a bucket.
 
     Parameters
     ----------
     n : int
-        Copies of each key.
+        The replication factor: the number of replicas of each key.
     r, w : str
-        Owners that a read needs and that a write needs: a number, "quorum" or "all".
+        The read and write quorums: a number, "quorum" or "all".
     conflict : str
-        "siblings", or "lww": the value with the latest timestamp stays and the others are lost.
+        "siblings" keeps all concurrent values. "lww" (last write wins) keeps the value with the
+        latest timestamp and discards the others.
     sloppy : bool
-        Nodes that stand in for owners count towards R and W too.
+        Whether fallback nodes count towards R and W in place of owners that are down.
     read_repair : "off", "background" or "blocking"
-        When reads update owners that are behind.
+        When a read updates stale replicas: never, after it replies, or before it replies.
     """
 
     n: int
@@ -87,8 +88,8 @@ class Connection:
 
     def __reduce__(self) -> NoReturn:
         raise ArgumentTypeError(
-            "a client and its buckets stay in the process that made them; connect in the other "
-            "one, and send it keys, values and results"
+            "a client and its buckets cannot be pickled; connect in the other process, and send "
+            "it only keys, values and results"
         )
 
 
@@ -122,16 +123,18 @@ def precondition(
     """
     if context is not None and not isinstance(context, Context):
         raise ArgumentTypeError(
-            f"context is a {type(context).__name__}; give result.context, or "
-            "Context.from_bytes(token) for one that was stored"
+            f"context must be a Context, not {type(context).__name__}; pass result.context, or "
+            "Context.from_bytes(token) for a serialized context"
         )
     if overwrite + if_absent + if_context > 1:
-        raise ConfigError("overwrite, if_absent and if_context exclude each other; choose one")
+        raise ConfigError("overwrite, if_absent and if_context are mutually exclusive; choose one")
     if context is not None and (overwrite or if_absent):
-        raise ConfigError("overwrite and if_absent go without a context; leave one of them out")
+        raise ConfigError(
+            "overwrite and if_absent cannot be combined with a context; omit one of them"
+        )
     if if_context:
         if context is None:
-            raise ConfigError("if_context needs the context it is about: context=result.context")
+            raise ConfigError("if_context requires a context; pass context=result.context")
         return IF_CONTEXT
     if overwrite:
         return OVERWRITE
@@ -212,12 +215,12 @@ class BucketBase(Generic[V]):
 
     @property
     def codec(self) -> Codec[V]:
-        """How values become bytes."""
+        """The codec that encodes and decodes the bucket's values."""
         return self._codec
 
     @property
     def properties(self) -> BucketProperties:
-        """The properties of all keys of this bucket, from the layout."""
+        """The bucket's properties, according to the client's cached layout."""
         return BucketProperties(**self._connection.native.layout().properties(self._name))
 
     def _merged(self, options: OptionArguments) -> RequestOptions:
@@ -370,8 +373,8 @@ class BucketBase(Generic[V]):
         count = sum(isinstance(each, PutResult) and each._has_siblings for each in outcomes)
         if count and self.properties.conflict != "lww":
             _warn(
-                f"{count} of {len(outcomes)} items became siblings of values that this session had "
-                "not seen, or no longer remembers; to load data again, use "
+                f"{count} of {len(outcomes)} items became siblings of values that this session "
+                "had not read, or whose contexts are no longer cached; to reload data, use "
                 "put_many(..., overwrite=True)",
             )
 

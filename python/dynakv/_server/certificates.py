@@ -32,7 +32,7 @@ def make_authority(directory: str | os.PathLike[str], *, days: int = AUTHORITY_D
     path = Path(absolute_path("directory", directory))
     if os.path.exists(path / "ca.key"):
         raise ConfigError(
-            f"{path} has an authority already; use it, or name another directory for a new one"
+            f"{path} already contains a CA; use it, or choose another directory for a new one"
         )
     certificate, key = _core.make_authority("dynakv", days)
     _write(path / "ca.key", key)
@@ -61,12 +61,14 @@ def certify(
     """
     path = Path(absolute_path("directory", directory))
     if "/" in name or name.startswith("."):
-        raise ConfigError(f"{name!r} cannot name a folder; leave out the slash or the first dot")
+        raise ConfigError(
+            f"{name!r} is not a valid directory name; it cannot contain a slash or start with a dot"
+        )
     try:
         authority = ((path / "ca.crt").read_text(), (path / "ca.key").read_text())
     except (OSError, ValueError) as error:
         raise ConfigError(
-            f"{path} has no authority ({error}); `dynakv certs init` makes one"
+            f"{path} contains no CA ({error}); create one with `dynakv certs init`"
         ) from error
     own = path / name
     if hosts is None:

@@ -69,16 +69,18 @@ def cluster_config(
     template = NodeConfig.from_fields(content, origin="LocalCluster")
     if template.contact_points:
         raise ConfigError(
-            "contact_points: a LocalCluster is a cluster of its own; start a dynakv.Node with the "
-            "cluster's addresses as its contact_points instead"
+            "contact_points: a LocalCluster cannot join another cluster; start a dynakv.Node "
+            "with the cluster's addresses as its contact_points instead"
         )
     if template.tls:
         raise ConfigError(
-            "tls names one node's certificate; LocalCluster(tls=True) makes one for each node"
+            "tls specifies a single node's certificate; use LocalCluster(tls=True) to create one "
+            "for each node"
         )
     if template.n > count:
         raise ConfigError(
-            f"N={template.n} needs as many nodes, but the cluster has {count}; add nodes or lower n"
+            f"N={template.n} requires at least {template.n} nodes, but the cluster has {count}; "
+            "add nodes or lower n"
         )
     return template
 

@@ -1,4 +1,4 @@
-"""How a node is configured."""
+"""Node configuration."""
 
 from __future__ import annotations
 
@@ -79,106 +79,136 @@ def _shard_address(address: str, index: int) -> str:
     if not port.isdecimal() or int(port) == 0:
         return address
     if int(port) + index > 65535:
-        raise ConfigError(f"{address}: there are no {index + 1} ports from there on")
+        raise ConfigError(
+            f"{address}: {index + 1} consecutive ports starting here would exceed 65535"
+        )
     return f"{host}:{int(port) + index}"
 
 
 @dataclass(frozen=True, kw_only=True)
 class NodeConfig:
-    """What a node is started with.
+    """The configuration of a node.
+
+    The same settings are the keys of a TOML configuration file; see `from_toml`. Relative paths are
+    resolved against the current directory when the configuration is created, and ``~`` is expanded.
+
+    `n`, `r`, `w`, `conflict`, `sloppy`, `read_repair` and `buckets` apply only when a new cluster
+    is formed. After that they are stored in the cluster's layout; change them with
+    `Admin.set_defaults` and `Admin.set_bucket`.
 
     Parameters
     ----------
     name : str
-        Unique in the cluster; the data directory remembers it.
+        The node's name, 1 to 255 bytes, unique in the cluster. It is recorded in the data
+        directory.
     data_dir : str or path
-        Made when it does not exist. May be empty with storage "memory". ``~`` is expanded, and a
-        relative path counts from the working directory of this moment.
+        The data directory, created if it does not exist. Required unless `storage` is "memory".
     backup_dir : str or path
-        Holds the node's backups (`Admin.backup`), each in a folder of its own. On the file system
-        of `data_dir` a backup takes hardly any room at first. Default: ``backups`` in `data_dir`.
+        The directory for the node's backups (`Admin.backup`), with one subdirectory per backup. On
+        the same file system as `data_dir`, a backup initially uses almost no extra space. If empty,
+        ``backups`` in `data_dir` is used.
     listen : str
-        "host:port"; port 0 takes a free one.
+        The address to listen on for clients and peers, as "host:port". Port 0 selects a free port.
     advertise : str
-        The address that peers and clients are told. Empty: the address where the node listens; when
-        that is a wildcard such as "0.0.0.0:7400", its address in `members`.
+        The address that peers and clients use to reach the node, as "host:port". If empty, the
+        listen address is advertised or, if that is a wildcard such as "0.0.0.0:7400", the node's
+        address in `members`.
     http : str
-        "host:port" of a port to look at the node: /metrics for Prometheus, /health/live,
-        /health/ready and /status. Port 0 takes a free one. Empty: there is none.
+        The address of the HTTP monitoring endpoint, as "host:port". It serves a status page,
+        Prometheus metrics at /metrics, /health/live, /health/ready and /status. Port 0 selects a
+        free port. If empty, the endpoint is disabled.
     tls : str or path
-        Directory with the node's certificate: ca.crt, tls.crt and tls.key, as `dynakv certs node`
-        makes it. All connections are encrypted then, and peers and clients need a certificate of
-        the same authority. Renewed files are taken up without a restart.
+        The directory with the node's TLS files, ca.crt, tls.crt and tls.key, as created by
+        `dynakv certs node`. If set, all connections are encrypted. Peers need a certificate from
+        the same CA, and clients need such a certificate or a password. Renewed files are reloaded
+        without a restart.
     insecure : bool
-        Allow other addresses than loopback without `tls`. Whoever reaches them can read and change
-        everything.
+        Allow listening on non-loopback addresses without `tls`. Any client that can reach those
+        addresses can read and modify all data.
     contact_points : tuple of str
-        Nodes of a running cluster, "host:port". A node with an empty directory learns the layout
-        from them. It is no member: it owns nothing, and forwards what it is asked to the owners.
+        The addresses ("host:port") of nodes in a running cluster. A node with an empty data
+        directory fetches the layout from them. Until it is added as a member, it owns no slots and
+        forwards requests to the owners. Mutually exclusive with `members`.
     rejoin : bool
-        A node with an empty directory takes over the place of its name in the cluster, once a
-        majority of the members agree that the old node is gone, and recovers its data from the
-        other owners. False: it is refused, and an operator decides.
+        Allow a node with an empty data directory to replace the member of the same name. Once a
+        majority of the members agree that the old node is down, the new node takes over its
+        identity and recovers its data from the other replicas. If False, the node is rejected and
+        an operator must replace the member.
     accept_backup : bool
-        Use a data directory that is a backup from before deletes which the cluster has finished
-        since. Deleted values may come back, so it is refused otherwise. It is for a whole cluster
-        that is restored from backups: a single node does better with an empty directory.
+        Allow the node to start from a backup that predates deletes whose tombstones the cluster has
+        since reaped. Such a data directory is rejected by default, because deleted values may
+        reappear. Use this to restore a whole cluster from backups; to recover a single node, start
+        it with an empty data directory instead.
     members : mapping of str to str
-        The first members of a new cluster, this node included: name to "host:port". Each of them
-        is started with the same mapping and forms the cluster when it has heard of all. A node
-        that has a layout of these names goes on with that.
+        The initial members of a new cluster, including this node, as a mapping of name to
+        "host:port". Start every initial member with the same mapping; the cluster forms once they
+        have all contacted each other. A node that already has a layout with these members keeps it.
     n : int
-        Copies of each key, in buckets that say nothing else.
+        The default replication factor: the number of replicas of each key, from 1 to 9. It cannot
+        exceed the number of members.
     r, w : int, "quorum" or "all"
-        Owners that a read and a write need.
+        The default read quorum (`r`) and write quorum (`w`): the number of replicas that must
+        respond, from 1 to `n`. "quorum" means a majority of `n`.
     conflict : "siblings" or "lww"
-        What happens to concurrent values.
+        The default policy for concurrent writes. "siblings" keeps all concurrent values for the
+        application to resolve. "lww" (last write wins) keeps the value with the latest timestamp
+        and discards the others.
     sloppy : bool
-        Nodes that stand in for owners which are down count towards R and W. False: only owners do.
+        Use sloppy quorums by default: fallback nodes count towards R and W in place of owners that
+        are down. If False, only owners count.
     read_repair : "off", "background" or "blocking"
-        When reads bring owners up to date that answered with less: never, after the reply, or
-        before it.
+        The default read repair mode. A read updates stale replicas after it replies ("background"),
+        before it replies ("blocking"), or not at all ("off").
     anti_entropy : bool
-        Compare with the other owners all the time, and send each other what differs; forget the
-        tombstones of deleted keys that no member needs any more. False is for tests and lessons
-        that show how reads repair; it belongs on all nodes of a cluster.
+        Continuously compare replicas with the other owners and repair differences, and reap
+        tombstones that no member needs. Disable it only in tests and demonstrations of read repair,
+        and then on every node of the cluster.
     buckets : mapping of str to mapping
-        Buckets with properties of their own: n, r, w, conflict, sloppy, read_repair.
+        Per-bucket overrides of n, r, w, conflict, sloppy and read_repair, by bucket name.
     capacity : float
-        Share of the data relative to other nodes.
+        The node's weight, from 0.01 to 16. Its share of the data is proportional to its weight.
     zone : str
-        "datacenter/rack", or "datacenter/rack/host" where a machine runs several nodes: no two
-        copies of a key are on one host while there are as many hosts as copies.
+        The node's failure domain, 1 to 255 bytes: "datacenter/rack", or "datacenter/rack/host" if a
+        machine runs several nodes. Replicas of a key are placed on different hosts as long as there
+        are at least as many hosts as replicas.
     shards : int, optional
-        Run so many nodes side by side on this machine, 1 to 64; one node uses one or two cores. It
-        is for `dynakv serve`; in Python, start a `Node` for each of `for_shards()`.
+        The number of nodes that `dynakv serve` runs on this machine, from 1 to 64. Each node uses
+        one or two CPU cores. In Python, start one `Node` for each configuration that `for_shards()`
+        returns.
     durability : "group" or "os"
-        Acknowledge after the sync to disk, or after the operating system has it (survives kill -9,
-        not a loss of power).
+        When a write is acknowledged. "group" waits until it is synced to disk (group commit). "os"
+        waits only until the operating system has it, so it survives a process crash but not a power
+        failure.
     storage : "rocksdb" or "memory"
+        The storage engine. "memory" does not persist data.
     value_bytes_max : int
-        Largest value, bytes.
+        The maximum size of a value in bytes, from 1 byte to 16 MiB. Larger values are rejected with
+        `ValueTooLarge`.
     in_flight_bytes_max : int
-        Memory for all that is in flight at the node, bytes: unfinished requests, values under way,
-        answers that wait to be read. Beyond it, clients get `Overloaded` and ask other nodes.
+        The memory limit in bytes, at least 34 MiB, for in-flight data: pending requests, values in
+        transit and responses that have not been read. At the limit, the node rejects requests with
+        `Overloaded` and clients try other nodes.
     sibling_count_max : int
-        A put that would leave more is refused.
+        The maximum number of siblings per key, at least 1. A put that would exceed it is rejected
+        with `TooManySiblings`.
     compaction_rate_max : int
-        Bytes a second that RocksDB merges at most while clients use the node, at least 1,000,000.
-        It merges faster when it falls behind what comes in, and at a quarter of the rate while
-        little comes in. 0: always as fast as it can.
+        The rate limit for RocksDB compactions while the node serves clients, in bytes per second:
+        at least 1,000,000, or 0 for no limit. Compactions exceed the limit when they fall behind
+        incoming writes, and run at a quarter of it under a light write load.
     recovery_rate_max : int
-        Bytes a second that the node copies from others at most while clients use it, when slots
-        come to it or it has lost some. 0: as fast as it can.
+        The rate limit for copying data from other nodes during rebalancing or recovery while the
+        node serves clients, in bytes per second. 0 means no limit.
     log_level : str
-        "debug", "info", "warning", "error" or "off".
+        The minimum severity to log: "debug", "info", "warning", "error" or "off". `dynakv serve`
+        defaults to "info".
     log_format : "text" or "json"
-        Of the log's lines. In JSON, each has time, level, node and message.
+        The format of log lines. JSON lines have the fields time, level, node and message.
     slow_request : float, seconds
-        Requests of clients that take longer are logged as warnings, with what they waited for. To
-        know that, each request is recorded, which takes a few microseconds. 0: none.
+        Log a warning for each client request that takes longer than this, with what it waited for.
+        At most 3600; 0 disables the slow request log. When enabled, every request is traced, which
+        costs a few microseconds.
     development : bool
-        Obey the faults that a `LocalCluster` injects, which sets it. Never for data that matters.
+        Enable fault injection. `LocalCluster` sets this for its nodes. Do not use it in production.
     custom_memtable : bool
         Use DynaKV's memtable, which is faster for random keys. False selects RocksDB's skip list.
         Both write the same files, so the setting can change at any restart.
@@ -186,7 +216,7 @@ class NodeConfig:
     Raises
     ------
     ConfigError
-        A value cannot be used; the message says which would be.
+        If a setting is invalid. The message states the accepted values.
 
     Examples
     --------
@@ -237,11 +267,12 @@ class NodeConfig:
                 object.__setattr__(self, name, absolute_path(name, getattr(self, name)))
 
     def validate(self) -> None:
-        """Check everything that can be checked before the node starts.
+        """Validate the settings that can be checked before the node starts.
 
         Raises
         ------
         ConfigError
+            If a setting is invalid.
         """
         for name, allowed in _CHOICES.items():
             if getattr(self, name) not in allowed:
@@ -256,13 +287,13 @@ class NodeConfig:
             if not isinstance(getattr(self, name), (str, os.PathLike)):
                 raise ArgumentTypeError(f"{name} is {getattr(self, name)!r}; use a str or a path")
         if not self.name:
-            raise ConfigError("name is empty; give each node a name of its own")
+            raise ConfigError("name is empty; give each node a unique name")
         for name in ("name", "zone"):
             if not 0 < len(getattr(self, name).encode()) <= NAME_BYTES_MAX:
-                raise ConfigError(f"a node's {name} has 1 to {NAME_BYTES_MAX} bytes")
+                raise ConfigError(f"a node's {name} must be 1 to {NAME_BYTES_MAX} bytes long")
         self._validate_addresses()
         if self.storage == "rocksdb" and not os.fspath(self.data_dir):
-            raise ConfigError('data_dir is empty; name a directory, or use storage="memory"')
+            raise ConfigError('data_dir is empty; specify a directory, or use storage="memory"')
         for name in _SWITCHES:
             if not isinstance(getattr(self, name), bool):
                 raise ArgumentTypeError(f"{name} is {getattr(self, name)!r}; use True or False")
@@ -277,7 +308,7 @@ class NodeConfig:
                 raise ConfigError(f"{name} is {limit}; use a number from {low} to {most}")
         if 0 < self.compaction_rate_max < 1_000_000:
             raise ConfigError(
-                "compaction_rate_max is 0, for no bound, or at least 1000000 bytes a second"
+                "compaction_rate_max must be 0 (no limit) or at least 1000000 bytes per second"
             )
         check_sloppy(self.sloppy)
         check_read_repair(self.read_repair)
@@ -302,21 +333,22 @@ class NodeConfig:
         _check_mapping("members", self.members, '{"n0": "host:7400"}')
         if self.contact_points and self.members:
             raise ConfigError(
-                "members begins a new cluster, contact_points joins a running one; use one of them"
+                "members and contact_points are mutually exclusive; use members to form a new "
+                "cluster, or contact_points to join a running one"
             )
         if self.members and self.name not in self.members:
             raise ConfigError(
-                f"members does not name this node, {self.name!r}; list all first members with "
-                "their addresses, itself included"
+                f"members does not include this node, {self.name!r}; list all initial members "
+                "with their addresses, including this one"
             )
         for member, address in self.members.items():
             if not 0 < len(utf8("a member's name", member)) <= NAME_BYTES_MAX:
-                raise ConfigError(f"a member's name has 1 to {NAME_BYTES_MAX} bytes")
+                raise ConfigError(f"a member's name must be 1 to {NAME_BYTES_MAX} bytes long")
             check_address(f"the address of member {member!r}", address)
 
     @property
     def advertised(self) -> str:
-        """What others are told of where the node is; empty: the address where it listens."""
+        """The address advertised to peers and clients; empty if the listen address is used."""
         host = self.listen.rpartition(":")[0].strip("[]")
         try:
             is_wildcard = ip_address(host).is_unspecified
@@ -325,12 +357,12 @@ class NodeConfig:
         return self.advertise or (self.members.get(self.name, "") if is_wildcard else "")
 
     def default_properties(self) -> dict[str, str]:
-        """Properties of buckets that name none, as text."""
+        """Return the default bucket properties, with values as strings."""
         names = ("n", "r", "w", "conflict", "sloppy", "read_repair")
         return property_texts({name: getattr(self, name) for name in names})
 
     def bucket_properties(self) -> dict[bytes, dict[str, str]]:
-        """Properties of each named bucket, as text."""
+        """Return the properties of each bucket in `buckets`, with values as strings."""
         _check_mapping("buckets", self.buckets, '{"votes": {"conflict": "lww"}}')
         result = {}
         for bucket, changes in self.buckets.items():
@@ -340,34 +372,40 @@ class NodeConfig:
 
     @classmethod
     def from_toml(cls, path: str | os.PathLike[str]) -> NodeConfig:
-        """Read a file whose keys are this class's fields; ``[buckets.NAME]`` tables for buckets.
+        """Load a configuration from a TOML file.
+
+        The keys are the fields of this class. Per-bucket properties go in ``[buckets.NAME]``
+        tables.
 
         Raises
         ------
         ConfigError
-            The file is missing, no TOML, or has unknown keys.
+            If the file is missing, is not valid TOML, or has an unknown key or an invalid value.
         """
         return cls.from_fields(cls.read_toml(path), origin=os.fspath(path))
 
     @staticmethod
     def read_toml(path: str | os.PathLike[str]) -> dict[str, Any]:
-        """Read a file's fields, to combine them with others; their values are not checked yet.
+        """Read the settings in a TOML file into a dict, to merge with settings from elsewhere.
+
+        Types are checked, but values are not validated.
 
         Raises
         ------
         ConfigError
-            The file is missing or not TOML, or a setting has the wrong type or is in a table.
+            If the file is missing or is not valid TOML, or a setting has the wrong type or is
+            misplaced in a table.
         """
         return read_config_file(path, NodeConfig(storage="memory").to_fields())
 
     @classmethod
     def from_fields(cls, content: Mapping[str, Any], *, origin: str = "config") -> NodeConfig:
-        """Make a config from a mapping of its fields.
+        """Create a configuration from a mapping of field names to values.
 
         Raises
         ------
         ConfigError
-            An unknown field, or a value that cannot be used.
+            If a field is unknown or a value is invalid.
 
         Examples
         --------
@@ -378,7 +416,11 @@ class NodeConfig:
         unknown = content.keys() - set(known)
         if unknown:
             near = [name for each in sorted(unknown) for name in get_close_matches(each, known, 1)]
-            there_are = f"; did you mean {' and '.join(near)}? There" if near else "; there"
+            there_are = (
+                f"; did you mean {' and '.join(near)}? Valid settings"
+                if near
+                else "; valid settings"
+            )
             raise ConfigError(
                 f"{origin}: unknown {', '.join(sorted(unknown))}{there_are} are: {', '.join(known)}"
             )
@@ -393,7 +435,7 @@ class NodeConfig:
             raise type(error)(f"{origin}: {error}") from None
 
     def to_fields(self) -> dict[str, Any]:
-        """Return the fields as plain data, for JSON; the inverse of `from_fields`."""
+        """Return the fields as a JSON-serializable dict; the inverse of `from_fields`."""
         content = {each.name: getattr(self, each.name) for each in fields(self)}
         content |= {name: os.fspath(getattr(self, name)) for name in _PATHS}
         content["buckets"] = {name: dict(changes) for name, changes in self.buckets.items()}
@@ -402,17 +444,18 @@ class NodeConfig:
         return content
 
     def for_shards(self, count: int | None = None) -> list[NodeConfig]:
-        """Return configs of so many nodes that run on this machine side by side.
+        """Return one configuration per shard, for running several nodes on this machine.
 
-        Each of them gets the next port, a folder of its own in `data_dir`, and a zone that names
-        this machine as their host. `members` and `contact_points` name machines; each of the
-        members runs as many nodes. Without a count there are `shards` of them, or one.
+        Shards get consecutive ports, separate subdirectories of `data_dir`, and a zone that names
+        this machine as their host. `members` and `contact_points` refer to machines, and every
+        machine in `members` must run the same number of shards. `count` defaults to `shards`, or to
+        1 if that is not set.
 
         Raises
         ------
         ConfigError
-            `count` is no number from 1 to 64, a port would pass 65535, or `data_dir` holds
-            another number of shards.
+            If `count` is not an integer from 1 to 64, a port would exceed 65535, or `data_dir`
+            holds a different number of shards.
 
         Examples
         --------

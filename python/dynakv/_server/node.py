@@ -1,4 +1,4 @@
-"""One node inside this process."""
+"""A node embedded in the current process."""
 
 from __future__ import annotations
 
@@ -24,7 +24,9 @@ _directories: weakref.WeakValueDictionary[str, Node] = weakref.WeakValueDictiona
 
 
 class Node:
-    """A real node: sockets, a store, a thread of its own. A context manager: it starts and stops.
+    """A node that runs in the current process, with its own sockets, storage and thread.
+
+    Used as a context manager, it is started on entry and stopped on exit.
 
     Parameters
     ----------
@@ -44,7 +46,9 @@ class Node:
         if not isinstance(config, NodeConfig):
             raise ConfigError(f"config is {config!r}; use dynakv.NodeConfig(...)")
         if config.shards is not None:
-            raise ConfigError("config is for several nodes; start one for each of for_shards()")
+            raise ConfigError(
+                "config has shards set; start one Node for each config in for_shards()"
+            )
         self.config = config
         self._native: _core.Node | None = None
         self._address = ""
@@ -52,30 +56,29 @@ class Node:
         self._link_faults: list[tuple[str, int, int, float]] = []
 
     def start(self) -> Self:
-        """Open the store, listen, and take up what the data directory holds.
+        """Open the storage, load any existing state, and start listening.
 
-        A node without a layout then waits for `bootstrap`, or forms a cluster with the others that
-        ``config.members`` names, or takes the layout over from ``config.contact_points``; see
-        `wait_ready`. Started again after `stop` or `kill`,
-        it keeps its address.
+        A node without a layout then forms a cluster with ``config.members``, fetches the layout
+        from ``config.contact_points``, or waits for `bootstrap`; see `wait_ready`. A node that is
+        restarted after `stop` or `kill` keeps its address.
 
         Raises
         ------
         ConfigError
-            An option cannot be used; the address or the data directory is in use; the directory
-            belongs to another node, or was written with another ``shards`` setting.
+            If a setting is invalid, the address or data directory is in use, or the directory
+            belongs to another node or was written with a different ``shards`` setting.
         StorageError, CorruptionError
-            The store cannot be opened.
+            If the storage cannot be opened.
         """
         if self.running:
-            raise ConfigError(f"{self!r} runs already; stop() it first")
+            raise ConfigError(f"{self!r} is already running; stop() it first")
         config = self.config
         directory = os.path.realpath(config.data_dir) if os.fspath(config.data_dir) else ""
         holder = _directories.get(directory) if directory else None
         if holder is not None and holder.running:
             raise ConfigError(
                 f"data directory {directory} is in use in this process by {holder!r}; call its "
-                "stop(), or leave its with block, or choose another directory"
+                "stop(), exit its with block, or choose another directory"
             )
         check_node_directory(config)
         fill_standard_streams()
@@ -132,19 +135,19 @@ class Node:
         return self
 
     def bootstrap(self, members: Sequence[Member] | None = None) -> None:
-        """Give a node without a layout its first one; all first members take the same list.
+        """Create the first layout of a new cluster. Pass the same list to every initial member.
 
         Parameters
         ----------
         members : sequence of Member, optional
-            The `member` of each first node, or `Member` with an empty id for each: the nodes then
-            learn the ids from each other. Default: this node alone.
+            The `member` of each initial node. Alternatively, give every `Member` an empty ID, and
+            the nodes learn the IDs from each other. Default: only this node.
 
         Raises
         ------
         ConfigError
-            N is larger than the number of members, R or W is larger than N, a bucket property is
-            unknown, or the node has another layout.
+            If N exceeds the number of members, R or W exceeds N, a bucket property is unknown, or
+            the node already has a different layout.
         """
         native = self._running()
         native.bootstrap(
@@ -154,30 +157,32 @@ class Node:
         )
 
     def wait_ready(self, timeout: Seconds = 10.0, peers: int = 0) -> None:
-        """Wait until the node may coordinate writes and is connected to `peers` others.
+        """Wait until the node can coordinate writes and is connected to at least `peers` nodes.
 
         Raises
         ------
         RequestTimeout
-            Not within `timeout` seconds.
+            If that does not happen within `timeout` seconds.
         """
         self._running().wait_ready(as_seconds("timeout", timeout), peers)
 
     def stop(self, *, graceful: bool = True, timeout: Seconds | None = None) -> None:
-        """Write and sync everything, and stop; ``graceful=False`` is `kill`.
+        """Flush and sync all writes, then stop the node.
 
         Parameters
         ----------
         graceful : bool
+            False is equivalent to `kill`.
         timeout : float, seconds, or timedelta, optional
-            How long a graceful stop is waited for. Default: as long as its disk takes.
+            How long to wait for a graceful shutdown. Default: no limit.
 
         Raises
         ------
         RequestTimeout
-            Not within `timeout`. The node goes on stopping; `stop` again waits for it.
+            If the node has not stopped within `timeout`. The shutdown continues; call `stop` again
+            to wait for it.
         StorageError
-            The last write failed.
+            If the final write failed.
         """
         patience = None if timeout is None else as_seconds("timeout", timeout)
         if self._native is not None:
@@ -187,7 +192,7 @@ class Node:
                 self._native.kill()
 
     def kill(self) -> None:
-        """Drop everything at once, as the end of the process would."""
+        """Stop the node immediately without flushing, as if its process had crashed."""
         self.stop(graceful=False)
 
     def _pause(self) -> None:
@@ -204,52 +209,52 @@ class Node:
 
     @property
     def running(self) -> bool:
-        """True between start and the end, whatever ended it."""
+        """Whether the node has been started and has not stopped or failed."""
         return self._native is not None and self._native.running
 
     @property
     def failure(self) -> DynakvError | None:
-        """Why the node stopped by itself."""
+        """The error that made the node stop on its own, or None."""
         return self._native.failure if self._native is not None else None
 
     @property
     def name(self) -> str:
-        """Its name in the layout."""
+        """The node's name."""
         return self.config.name
 
     @property
     def pid(self) -> int | None:
-        """The number of the process it runs in; None when it does not run."""
+        """The ID of the node's process, or None if the node is not running."""
         return os.getpid() if self.running else None
 
     @property
     def address(self) -> str:
-        """Where peers and clients reach it, with the real port."""
+        """The address that peers and clients connect to, with the port that was actually bound."""
         self._known()
         return self._address
 
     @property
     def http_address(self) -> str:
-        """Where it answers HTTP, "host:port"; empty when `NodeConfig.http` is."""
+        """The address of the HTTP endpoint as "host:port"; empty if it is disabled."""
         return self._known().http_address
 
     @property
     def member(self) -> Member:
-        """What a layout says of this node."""
+        """The node's `Member` record, as used in a layout."""
         return self._known().member
 
     @property
     def layout(self) -> _core.Layout | None:
-        """The layout it has; None before the first."""
+        """The node's current layout, or None if it has none yet."""
         return self._known().layout()
 
     def status(self) -> NodeStatus:
-        """Return how it is."""
+        """Return the node's status."""
         native = self._known()
         return node_status(native.member, native.status())
 
     def metrics(self) -> dict[str, int]:
-        """Return its counters by name."""
+        """Return the node's counters by name."""
         counters = dict(self._known().status()["counters"])
         # The name that this counter had in release 8691680.
         counters["node.connections_closed_slow"] = counters.get(
@@ -265,7 +270,7 @@ class Node:
     def _running(self) -> _core.Node:
         native = self._known()
         if not native.running:
-            raise self.failure or ClosedError(f"{self!r} does not run; call start()")
+            raise self.failure or ClosedError(f"{self!r} is not running; call start()")
         return native
 
     def _close_at_exit(self) -> None:

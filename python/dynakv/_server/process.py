@@ -37,8 +37,8 @@ def _interpreter() -> list[str]:
     """The command of a Python that takes nothing from the working directory or the environment."""
     if not sys.executable or getattr(sys, "frozen", False):
         raise ConfigError(
-            "this program is no Python interpreter, so that it cannot start one for each node; "
-            'use LocalCluster(mode="thread")'
+            "cannot start node processes, because this program is not a Python interpreter; use "
+            'LocalCluster(mode="thread")'
         )
     return [sys.executable, "-P", "-X", "utf8"]
 
@@ -76,7 +76,7 @@ def _launch() -> tuple[subprocess.Popen[bytes], int]:
 
 
 class ProcessNode:
-    """The same verbs as `Node`, over a child's standard input and a pipe for its answers."""
+    """A node in a child process, with the same methods as `Node`; controlled through pipes."""
 
     def __init__(self, config: NodeConfig) -> None:
         self.config = config
@@ -91,7 +91,7 @@ class ProcessNode:
         self._paused = False
 
     def launch(self) -> None:
-        """Start the child without waiting for it."""
+        """Start the child process without waiting for it."""
         if self._child is not None:
             self._close_pipes(self._child)  # it may have ended by itself
         self._buffer = b""
@@ -102,8 +102,8 @@ class ProcessNode:
             self._child, self._answers = _launch()
         except OSError as error:
             raise Overloaded(
-                f"the system starts no process for node {self.config.name!r} ({error.strerror}); "
-                "end what is not needed, or raise the limit: ulimit -u, -v and -n"
+                f"cannot start a process for node {self.config.name!r} ({error.strerror}); stop "
+                "unneeded processes, or raise the limit: ulimit -u, -v and -n"
             ) from error
         fields = config.to_fields()
         # Where names of files are not UTF-8 here, the child's are all the same.
@@ -111,12 +111,12 @@ class ProcessNode:
         self._write({"config": fields, "link_faults": self._link_faults})
 
     def finish_start(self) -> None:
-        """Wait until the child listens.
+        """Wait until the child process is listening.
 
         Raises
         ------
         DynakvError
-            The error that the child's start raised.
+            If the node failed to start.
         """
         try:
             fields = self._read(START_TIMEOUT)
@@ -127,7 +127,7 @@ class ProcessNode:
             self._member = Member(**fields["member"])
 
     def start(self) -> ProcessNode:
-        """Start the child and wait until it listens."""
+        """Start the child process and wait until it is listening."""
         with self._lock:  # who sets faults meanwhile waits, and sets them after it
             self.launch()
             self.finish_start()
@@ -152,7 +152,9 @@ class ProcessNode:
         end = monotonic() + PAUSE_TIMEOUT
         while os.waitid(os.P_PID, child.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT) is None:
             if not self.running or monotonic() > end:
-                raise ClosedError(f"{self!r} did not stop; it has ended, or its disk is stuck")
+                raise ClosedError(
+                    f"{self!r} could not be paused; it has exited or is blocked on disk I/O"
+                )
             time.sleep(0.001)
 
     def _resume(self) -> None:
@@ -170,11 +172,11 @@ class ProcessNode:
 
     def _running_child(self) -> subprocess.Popen[bytes]:
         if self._child is None or not self.running:
-            raise ClosedError(f"{self!r} does not run; restart it")
+            raise ClosedError(f"{self!r} is not running; restart it")
         return self._child
 
     def stop(self) -> None:
-        """Stop gracefully; a child that does not end within 10 s is killed."""
+        """Stop the node gracefully, killing the process if it has not exited after 10 seconds."""
         child = self._child
         if child is None or os.getpid() != self._owner_pid:
             return
@@ -192,7 +194,7 @@ class ProcessNode:
         self._close_pipes(child)
 
     def kill(self) -> None:
-        """End the process with SIGKILL."""
+        """Kill the process with SIGKILL."""
         child = self._child
         if child is not None and os.getpid() == self._owner_pid:
             self._paused = False
@@ -202,29 +204,29 @@ class ProcessNode:
 
     @property
     def name(self) -> str:
-        """Its name in the layout."""
+        """The node's name."""
         return self.config.name
 
     @property
     def running(self) -> bool:
-        """The process has not ended."""
+        """Whether the process is running."""
         return self._child is not None and self._child.poll() is None
 
     @property
     def pid(self) -> int | None:
-        """The process's number while it runs."""
+        """The process ID, or None if the process is not running."""
         return self._child.pid if self._child is not None and self.running else None
 
     @property
     def member(self) -> Member:
-        """What a layout says of this node."""
+        """The node's `Member` record, as used in a layout."""
         if self._member is None:
             raise ClosedError(f"node {self.config.name!r} was never started")
         return self._member
 
     @property
     def address(self) -> str:
-        """Where peers and clients reach it."""
+        """The address that peers and clients connect to."""
         return self.member.address
 
     def _request(self, request: dict[str, Any], timeout: float = 30.0) -> dict[str, Any]:
@@ -263,7 +265,7 @@ class ProcessNode:
         left = end - monotonic()
         if left <= 0 or not is_readable(self._answers, left):
             raise RequestTimeout(
-                f"the process of node {self.config.name!r} said nothing for {timeout:g} s"
+                f"the process of node {self.config.name!r} did not respond within {timeout:g} s"
             )
         piece = os.read(self._answers, 65536)
         if not piece:
@@ -273,7 +275,7 @@ class ProcessNode:
     def _ended(self) -> ClosedError:
         assert self._child is not None
         status = self._child.wait()
-        return ClosedError(f"the process of node {self.config.name!r} ended with status {status}")
+        return ClosedError(f"the process of node {self.config.name!r} exited with status {status}")
 
     def _close_pipes(self, child: subprocess.Popen[bytes]) -> None:
         """Close the pipes of a child that has ended.

@@ -1,4 +1,4 @@
-"""What nodes say of themselves and of each other."""
+"""Node status and key placement."""
 
 from __future__ import annotations
 
@@ -16,27 +16,29 @@ from dynakv._core import Layout
 
 @dataclass(frozen=True)
 class PeerStatus:
-    """What one node knows of another.
+    """One node's view of another node.
 
     Parameters
     ----------
     name, id, address : str
-        As gossip has them; the name of a removed node may be its id.
+        As learned through gossip. A removed node may have its ID as its name.
     state : "alive", "suspect", "dead" or "left"
-        Suspect: silent for too long, so requests go elsewhere. Dead: suspect for a long time, and
-        not connected. Left: removed from the cluster.
+        The failure detector's state. A "suspect" node is unresponsive, so requests are routed to
+        other nodes. A "dead" node has been suspect for a long time and is disconnected. A node that
+        has "left" was removed from the cluster.
     incarnation : int
-        How often its data directory was started.
+        The number of times the peer has been started with its data directory.
     in_layout : bool
-        False: it owns nothing and forwards what it is asked.
+        Whether the peer is a member. A non-member owns no slots and forwards requests.
     zone, capacity : str, float
-        As the layout has them; those of a newcomer as it was started.
+        From the layout or, for a node that has not joined yet, from its configuration.
     connected : bool
+        Whether there is an open connection to the peer.
     equal_ago : float or None
-        Seconds since anti-entropy last found that the two nodes hold the same of what both own.
-        None: not yet, since the node was started.
+        Seconds since anti-entropy last found the two nodes in sync on the data they both own. None
+        if that has not happened since the node started.
     silent_for : float
-        Seconds since anything was heard of a node that is suspect or dead; else 0.
+        Seconds since a suspect or dead peer was last heard from; otherwise 0.
 
     Notes
     -----
@@ -65,29 +67,32 @@ class PeerStatus:
 
 @dataclass(frozen=True)
 class NodeStatus:
-    """The state of one member, as it reports itself.
+    """The status that a member reports for itself.
 
     Parameters
     ----------
     name, id, address, zone : str
-        As the layout has them.
+        As recorded in the layout.
     state : "up" or "down"
-        Whether it answered.
+        Whether the node responded.
     error : str
-        The code of the error when it did not.
+        The error code, if the node did not respond.
     ready : bool
-        It may coordinate writes.
+        Whether the node can coordinate writes.
     recovering : bool
-        It lacks data that it is read for, and such copies do not count in R until it has them.
+        Whether the node is missing data that it owns. Its incomplete replicas do not count towards
+        R until they are recovered.
     layout_version, incarnation : int
-        The layout it has, and how often its data directory was started.
+        The version of the node's layout, and the number of times the node has been started with its
+        data directory.
     connected : tuple of str
-        Names of the nodes it is connected to.
+        The names of the nodes that it is connected to.
     peers : tuple of PeerStatus
-        What it knows of the other nodes, members or not.
+        Its view of the other nodes, including non-members.
     counters : mapping of str to int
+        Its counters by name.
     incomplete_slots : frozenset of int
-        The slots of which it lacks something while it recovers.
+        The slots that it has not finished recovering.
     """
 
     name: str
@@ -107,13 +112,13 @@ class NodeStatus:
 
     @property
     def hints_pending(self) -> int:
-        """Hints that it holds for other nodes, by its own count."""
+        """The number of undelivered hints that the node holds for other nodes."""
         return self.counters.get("hints_pending", 0)
 
 
 @dataclass(frozen=True)
 class Placement:
-    """Where a key lives.
+    """The nodes responsible for a key.
 
     Parameters
     ----------
@@ -121,12 +126,11 @@ class Placement:
     bucket : str
     slot : int
     owners : tuple of NodeStatus
-        In the order of preference.
+        The key's owners, in preference order.
     fallbacks : tuple of NodeStatus
-        Those that stand in for owners that are down, in order.
+        The nodes that accept hints for owners that are down, in preference order.
     others : tuple of NodeStatus
-        While the slot moves: nodes that are about to own the key, or do so no more. They are
-        written to as well.
+        While the slot is moving, its future or previous owners. They also receive writes.
     """
 
     key: bytes
@@ -199,20 +203,21 @@ def _other_owners(layout: Layout, key: bytes, bucket: str) -> tuple[str, ...]:
 def copies_left(
     layout: Layout, nodes: Iterable[NodeStatus], bucket: str = "default"
 ) -> dict[int, int]:
-    """Count the slots by how many whole copies of them can be reached.
+    """Count the slots by their number of complete, reachable replicas.
 
     Parameters
     ----------
     layout : Layout
     nodes : iterable of NodeStatus
-        From `Admin.status`.
+        The result of `Admin.status`.
     bucket : str
-        How many copies there should be depends on the bucket's ``n``.
+        The bucket whose replication factor determines the owners.
 
     Returns
     -------
     dict[int, int]
-        Copies, the fewest first, and how many of the 16,384 slots have just so many.
+        Maps a number of replicas, in ascending order, to how many of the 16,384 slots have exactly
+        that number.
 
     Examples
     --------

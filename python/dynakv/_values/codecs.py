@@ -1,4 +1,4 @@
-"""How values become bytes and back."""
+"""Codecs, which convert between values and bytes."""
 
 from __future__ import annotations
 
@@ -16,21 +16,21 @@ V = TypeVar("V")
 
 @dataclass(frozen=True)
 class Codec(Generic[V]):
-    """A pair of functions between values and bytes.
+    """A pair of functions that convert between values and bytes.
 
-    In another process, a function that pickle cannot take there raises `ConfigError`; values that
-    were decoded before are not affected.
+    When a codec is pickled, a function that cannot be pickled is replaced by one that raises
+    `ConfigError`. Values that were already decoded are not affected.
 
     Parameters
     ----------
     name : str
-        For messages.
+        The name used in error messages.
     content_type : str
-        Stored beside each value, at most 255 bytes.
+        Stored with each value; at most 255 bytes.
     encode : callable
-        Value to bytes.
+        Converts a value to bytes.
     decode : callable
-        Bytes to value.
+        Converts bytes to a value.
 
     Examples
     --------
@@ -46,15 +46,15 @@ class Codec(Generic[V]):
 
     def __post_init__(self) -> None:
         if len(utf8("a codec's content_type", self.content_type)) > 255:
-            raise ConfigError("a codec's content_type has more than 255 bytes")
+            raise ConfigError("a codec's content_type can have at most 255 bytes")
 
     def dump(self, value: V, key: bytes) -> bytes:
-        """Encode a value to be stored.
+        """Encode a value for storage.
 
         Raises
         ------
         ConfigError
-            The value has no such form.
+            If the value cannot be encoded.
         """
         try:
             raw = self.encode(value)
@@ -62,12 +62,12 @@ class Codec(Generic[V]):
             raise
         except ValueError as error:
             raise ConfigError(
-                f"the value for {key!r} has no form as {self.name}: {error}"
+                f"the value for {key!r} cannot be encoded as {self.name}: {error}"
             ) from error
         if not isinstance(raw, bytes):
             raise ArgumentTypeError(
-                f"the codec for {self.name} made {type(raw).__name__} of a value; let its encode "
-                "return bytes"
+                f"the codec for {self.name} returned {type(raw).__name__}; its encode function "
+                "must return bytes"
             )
         return raw
 
@@ -77,7 +77,7 @@ class Codec(Generic[V]):
         Raises
         ------
         ConfigError
-            The bytes are not of this codec's kind.
+            If the bytes cannot be decoded.
         """
         try:
             return self.decode(raw)
@@ -86,7 +86,7 @@ class Codec(Generic[V]):
         except ValueError as error:
             raise ConfigError(
                 f"the value of {key!r} is not {self.name}: {error}; read it with the codec that "
-                "wrote it, or take Sibling.raw"
+                "wrote it, or use Sibling.raw"
             ) from error
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -102,8 +102,8 @@ class Codec(Generic[V]):
 
 def _left_behind(_: object) -> Any:
     raise ConfigError(
-        "this codec came from another process without its functions; define them with def in a "
-        "module that both processes import"
+        "this codec came from another process without its functions, which cannot be pickled; "
+        "define them with def in a module that both processes import"
     )
 
 
@@ -113,7 +113,7 @@ def _encode_bytes(value: object) -> bytes:
     if isinstance(value, (bytearray, memoryview)):
         return bytes(value)
     raise ArgumentTypeError(
-        f"values of this bucket are bytes, not {type(value).__name__}; encode it, or choose a "
+        f"values in this bucket must be bytes, not {type(value).__name__}; encode it, or choose a "
         "codec: client.bucket(name, codec=dynakv.str_codec or dynakv.json_codec)"
     )
 
@@ -121,7 +121,7 @@ def _encode_bytes(value: object) -> bytes:
 def _encode_str(value: object) -> bytes:
     if not isinstance(value, str):
         raise ArgumentTypeError(
-            f"values of this bucket are str, not {type(value).__name__}; convert it, or choose "
+            f"values in this bucket must be str, not {type(value).__name__}; convert it, or choose "
             "another codec: client.bucket(name, codec=dynakv.json_codec)"
         )
     return value.encode()
@@ -132,7 +132,8 @@ def _encode_json(value: Any) -> bytes:
         text = json.dumps(value, ensure_ascii=False, separators=(",", ":"), sort_keys=True)
     except TypeError as error:
         raise ArgumentTypeError(
-            f"values of this bucket are JSON: {error}; use dict, list, str, numbers, bool and None"
+            f"values in this bucket must be JSON-serializable: {error}; use dict, list, str, "
+            "numbers, bool and None"
         ) from error
     return text.encode()
 

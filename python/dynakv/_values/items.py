@@ -1,4 +1,4 @@
-"""A set that remembers what was removed from it, as a value."""
+"""An observed-remove set (OR-Set) CRDT, stored as a value."""
 
 from __future__ import annotations
 
@@ -29,16 +29,16 @@ def _new_tag() -> frozenset[str]:
 
 
 class Items(Set[str]):
-    """A set of strings whose concurrent changes merge; an add wins over a concurrent removal.
+    """A CRDT set of strings that merges concurrent changes; an add wins over a concurrent remove.
 
-    Every `add` gives the item a new random tag, and `remove` removes the tags that it has seen. An
-    item that is added concurrently therefore stays, and a removed one does not come back. A tag
-    takes about 16 bytes permanently, also after its removal. Change a stored set with `add` and
-    `remove`, starting from `Items(cart)`, which is an empty set when `cart` is None. The set
-    operators `-` and `|` return a `frozenset`, which the codec refuses.
+    Every `add` gives the item a new random tag, and `remove` removes only the tags it has observed.
+    A concurrently added item is therefore kept, and a removed item does not reappear. Each tag
+    takes about 16 bytes permanently, even after its removal. Change a stored set with `add` and
+    `remove`, starting from `Items(cart)`, which is an empty set if `cart` is None. The set
+    operators `-` and `|` return a `frozenset`, which the codec rejects.
 
-    This is an observed-remove set (Shapiro and others, 2011, "A comprehensive study of convergent
-    and commutative replicated data types", section 3.3.5).
+    This is an observed-remove set (Shapiro et al., 2011, "A comprehensive study of convergent and
+    commutative replicated data types", section 3.3.5).
 
     Examples
     --------
@@ -75,12 +75,12 @@ class Items(Set[str]):
         return made
 
     def add(self, *items: str) -> Items:
-        """Return a set that has these items, even if another writer removes them concurrently."""
+        """Return a new set with these items added. The add wins over a concurrent remove."""
         new = {item: self._tags.get(_checked(item), frozenset()) | _new_tag() for item in items}
         return self._made({**self._tags, **new}, self._removed)
 
     def remove(self, *items: str) -> Items:
-        """Return a set without these, whether they were in it or not."""
+        """Return a new set without these items. Items that are not in the set are ignored."""
         tags = (self._tags.get(_checked(item), frozenset()) for item in items)
         return self._made(self._tags, self._removed.union(*tags))
 
@@ -98,7 +98,7 @@ class Items(Set[str]):
 
 
 def merge_items(siblings: Sequence[Sibling[Items]]) -> Items:
-    """Merge sets of the kind `Items`: all that was added, without what was removed.
+    """Merge sibling `Items` sets, applying the adds and removes of all of them.
 
     Examples
     --------
@@ -120,8 +120,8 @@ def merge_items(siblings: Sequence[Sibling[Items]]) -> Items:
 def _encode(items: Items) -> bytes:
     if not isinstance(items, Items):
         raise ConfigError(
-            f"this bucket keeps Items, not {type(items).__name__}: change the stored value with"
-            " Items(value).add(…) and .remove(…)"
+            f"values in this bucket must be Items, not {type(items).__name__}; change the stored "
+            "value with Items(value).add(…) and .remove(…)"
         )
     tags = {item: sorted(found) for item, found in items._tags.items()}
     return json.dumps({"items": tags, "removed": sorted(items._removed)}).encode()
@@ -133,7 +133,7 @@ def _decode(raw: bytes) -> Items:
         tags = {str(item): frozenset(map(str, found)) for item, found in stored["items"].items()}
         return Items._made(tags, frozenset(map(str, stored["removed"])))
     except (KeyError, TypeError, AttributeError) as error:
-        raise ConfigError("the value is no set of Items; another codec has written it") from error
+        raise ConfigError("the value is not an Items set; another codec wrote it") from error
 
 
 items_codec: Codec[Items] = Codec("items", "application/json", _encode, _decode)

@@ -1,4 +1,4 @@
-"""What requests return: frozen values with a useful ``repr``; no native handle in sight."""
+"""The immutable results of reads and writes."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ V = TypeVar("V")
 
 
 class StandIn(NamedTuple):
-    """A node that keeps a write for an owner that is away, and brings it when the owner is back."""
+    """A fallback node that stores a hint, and the unavailable owner that it will deliver it to."""
 
     node: str
     owner: str
@@ -33,37 +33,37 @@ Resolver = Callable[[Sequence[Sibling[V]]], V]
 
 
 class GetResult(Generic[V]):
-    """The result of a read: no value, one, or several siblings; never None.
+    """The result of a read: no value, one value, or several siblings.
 
     Attributes
     ----------
     key : bytes
     exists : bool
-        There is a value.
+        Whether the key has a value.
     in_conflict : bool
-        There are several.
+        Whether the key has more than one value.
     siblings : tuple of Sibling
-        Copies of one write, and equal values, are shown once.
+        The key's concurrent versions. Duplicates of one write, and equal values, appear once.
     values : list of V
         The siblings' values.
     value : V
-        The one value.
+        The single or resolved value.
     context : Context
-        What this read saw; pass it to the put or delete that is based on it.
+        The causal context of this read. Pass it to a put or delete that is based on this result.
     answered : tuple of str
-        Names of the owners whose answers are in the result.
+        The names of the owners whose responses are included.
     fallbacks : tuple of str
-        Names of the nodes that stood in for owners, and whose hints are in the result.
+        The names of the fallback nodes whose hints are included.
     strict : bool
-        R was met by owners alone. Then a read that began after an acknowledged strict write
-        returns it, or something newer, where R + W > N; otherwise it may miss the write.
+        Whether owners alone met R. If so, and R + W > N, the result includes every strict write
+        acknowledged before the read began, or a newer version. Otherwise it may miss such a write.
     all_answered : bool
-        Every owner answered: nothing that exists can be missing, but for hints on their way.
+        Whether every owner responded. If so, only writes in undelivered hints can be missing.
     explain : Explain or None
-        With the option ``explain=True``.
+        The request's trace, if it was made with ``explain=True``.
     expires_at : datetime or None
-        When the value expires, in UTC; of several siblings, when the last one does. None if there
-        is no value, or a permanent one.
+        The value's expiry time in UTC, or the latest one if there are siblings. None if there is no
+        value or it is permanent.
     ttl : float or None
         Seconds from this read until `expires_at`, by the client's clock.
     """
@@ -187,14 +187,14 @@ class GetResult(Generic[V]):
 
     @property
     def value(self) -> V:
-        """The value; of several, what the bucket's or client's resolver makes of them.
+        """The key's value. Siblings are merged with the bucket's or client's resolver.
 
         Raises
         ------
         NotFound
-            There is none.
+            If the key has no value.
         SiblingsError
-            There are several and no resolver; the error carries this result.
+            If the key has siblings and there is no resolver. The error carries this result.
         """
         if self._siblings is None and isinstance(self._got, _core.Got):  # most reads want only this
             raw = self._got.only_value()
@@ -206,26 +206,27 @@ class GetResult(Generic[V]):
         return self._reconciled(self._resolver)
 
     def resolve(self, resolver: Resolver[V] | None = None) -> GetResult[V]:
-        """Reconcile the siblings, here and not yet in the store.
+        """Merge the siblings locally, without writing the merged value back.
 
         Parameters
         ----------
         resolver : callable, optional
-            Default: the bucket's or the client's.
+            Default: the bucket's or client's resolver.
 
         Returns
         -------
         GetResult
-            With one value, the same context, and the latest expiry of the siblings. ``put(key,
-            result.value, context=result.context, expires_at=result.expires_at)`` stores it in place
-            of the siblings; ``update(key, lambda value: value)`` does all of that in one call.
+            A result with one value, the same context, and the latest expiry of the siblings. To
+            replace the siblings with it, call ``put(key, result.value, context=result.context,
+            expires_at=result.expires_at)``. ``update(key, lambda value: value)`` reads, merges and
+            writes in one call.
 
         Raises
         ------
         NotFound
-            There is no value.
+            If the key has no value.
         SiblingsError
-            There is no resolver, or it gives up.
+            If there is no resolver, or the resolver cannot merge the siblings.
         """
         if len(self.siblings) == 1:
             return self
@@ -239,8 +240,8 @@ class GetResult(Generic[V]):
             raise NotFound(f"key {self._key!r} has no value")
         if resolver is None:
             raise SiblingsError(
-                f"key {self._key!r} has {len(siblings)} siblings; take .values, or reconcile them "
-                "with .resolve(resolver) and put the result back with its .context and .expires_at",
+                f"key {self._key!r} has {len(siblings)} siblings; use .values, or merge them with "
+                ".resolve(resolver) and put the result back with its .context and .expires_at",
                 result=self,
             )
         try:
@@ -261,25 +262,26 @@ class GetResult(Generic[V]):
 
 
 class PutResult:
-    """A put or delete that succeeded.
+    """The result of a successful put or delete.
 
     Attributes
     ----------
     key : bytes
     context : Context
-        What the request had seen, plus its own write: the next put with it replaces this one.
+        The request's context plus this write. A put with this context replaces the written value.
     dot : Dot or None
-        The write event; None for a delete, which makes none.
+        The identifier of the write; None for a delete, which has none.
     acked : tuple of str
-        Names of the owners that hold it durably, the coordinator first where it is one.
+        The names of the owners that stored the write durably. The coordinator is first if it is an
+        owner.
     hinted : tuple of StandIn
-        The nodes that hold it durably as a hint, and the owners it is for: ``node`` and ``owner``
-        by name.
+        The hints that were stored durably. Each names the ``node`` that holds it and the ``owner``
+        that it is for.
     strict : bool
-        W was met by owners alone. False: the write is on W nodes and will reach its owners, but
-        reads may miss it until then.
+        Whether owners alone met W. If False, the write is stored on W nodes and will reach its
+        owners through hinted handoff, but reads may miss it until then.
     explain : Explain or None
-        With the option ``explain=True``.
+        The request's trace, if it was made with ``explain=True``.
     """
 
     __slots__ = ("_key", "_wrote")
@@ -339,4 +341,4 @@ class PutResult:
         if self.strict:
             return f"{text}, strict: on W owners)"
         owners = ", ".join(dict.fromkeys(each.owner for each in hinted))
-        return f"{text}, sloppy: reads may miss it until it reached {owners})"
+        return f"{text}, sloppy: reads may miss it until it reaches {owners})"

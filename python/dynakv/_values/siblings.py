@@ -1,4 +1,4 @@
-"""One of the values that a key has at the same time."""
+"""The concurrent versions of a key."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ V_co = TypeVar("V_co", covariant=True)
 
 
 class Dot(NamedTuple):
-    """The name of one write event: the counter of an actor."""
+    """The unique identifier of a write: an actor ID and that actor's counter."""
 
     actor: int
     counter: int
@@ -33,24 +33,25 @@ _NOT_DECODED: Any = _NotDecoded
 
 
 class Sibling(Generic[V_co]):
-    """One of the values that a key has at the same time.
+    """One of a key's concurrent versions.
 
     Attributes
     ----------
     value : V
-        Decoded when first asked for.
+        The value, decoded on first access.
     raw : bytes
-        As stored.
+        The stored bytes.
     dot : Dot or None
-        The write event that made it; None for a value that was made here.
+        The identifier of the write that created it; None for a value constructed locally.
     context : Context or None
-        Covers this sibling and no other: a put with it replaces only this one.
+        A context that covers only this sibling, so a put with it replaces no other.
     written_at : datetime or None
-        When a coordinator took the write, by its clock; for people, it orders nothing.
+        When the coordinator received the write, by its clock. It is informational and does not
+        determine causality.
     content_type : str
     expires_at : datetime or None
-        When the value expires, in UTC; None if it is permanent. Equal siblings, which are shown
-        once, have the latest of their expiry times.
+        The expiry time in UTC, or None if the value is permanent. Siblings with equal values appear
+        once, with the latest of their expiry times.
     """
 
     __slots__ = (
@@ -141,7 +142,7 @@ class Sibling(Generic[V_co]):
 
     @property
     def written_at_packed(self) -> int:
-        """Milliseconds since 1970 shifted left by 16, plus a logical counter."""
+        """The hybrid timestamp: Unix milliseconds shifted left 16 bits, plus a logical counter."""
         return self._written_at
 
     @property
@@ -154,7 +155,7 @@ class Sibling(Generic[V_co]):
 
     @property
     def write_id(self) -> int:
-        """The same in each try of one put; 0 when it is not known."""
+        """An ID shared by all retries of one put; 0 if unknown."""
         return self._write_id
 
     def _shown(self) -> object:

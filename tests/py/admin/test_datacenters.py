@@ -65,7 +65,9 @@ def test_names_that_are_no_datacenter_and_buckets_that_ask_for_one_are_refused()
     with pytest.raises(dynakv.ConfigError, match="pass it with each request"):
         dynakv.NodeConfig(storage="memory", r="local_quorum")
     with dynakv.LocalCluster(1, storage="memory") as cluster:
-        with pytest.raises(dynakv.ConfigError, match="no member and no datacenter; there are: dc1"):
+        with pytest.raises(
+            dynakv.ConfigError, match="not a member or a datacenter; valid names are: dc1"
+        ):
             cluster.client(prefer="dc9")
         # Where there is one datacenter, it is a majority of all.
         client = cluster.client(prefer="dc1")

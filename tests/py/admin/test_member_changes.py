@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import itertools
+import re
 import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -73,7 +74,8 @@ def test_where_tells_who_comes_while_a_slot_moves(cluster: dynakv.LocalCluster) 
         assert [node.name for node in place.others] == ["n3"]
         assert len(place.owners) == 3
         assert place.fallbacks == ()
-        assert any("n3 copies" in left for left in kv.admin.moves_left())
+        work = kv.admin.moves_left()
+        assert any(re.fullmatch(r"n3 has \S+ slots left to copy", left) for left in work)
 
 
 def test_a_node_leaves_and_ends_by_itself(
@@ -116,9 +118,9 @@ def test_a_new_node_takes_the_place_of_a_dead_one(cluster: dynakv.LocalCluster) 
     cluster.kill(2)
     cluster.add_node()
     with cluster.client() as kv:
-        with pytest.raises(dynakv.ConfigError, match="N=3 needs"):
+        with pytest.raises(dynakv.ConfigError, match="N=3 requires at least 3 nodes"):
             kv.admin.plan(dead=["n2"])
-        with pytest.raises(dynakv.ConfigError, match="plan the rest after that"):
+        with pytest.raises(dynakv.ConfigError, match="plan the other changes afterwards"):
             kv.admin.plan(dead=["n2"], join=["n3"], capacity={"n0": 2})
         kv.admin.commit(kv.admin.plan(replace={"n2": "n3"}, dead=["n2"]))
         cluster.wait_until("rebalanced")
@@ -132,7 +134,7 @@ def test_who_calls_a_majority_dead_must_insist(cluster: dynakv.LocalCluster) -> 
         cluster.add_node()
     with cluster.client() as kv:
         planned = kv.admin.plan(dead=["n1", "n2"], join=["n3", "n4"])
-        with pytest.raises(dynakv.ConfigError, match="2 of 3 members are called dead"):
+        with pytest.raises(dynakv.ConfigError, match="2 of 3 members are declared dead"):
             kv.admin.commit(planned)
         kv.admin.commit(planned, force=True)
         cluster.wait_until("rebalanced")
@@ -193,7 +195,7 @@ def test_a_move_does_not_look_like_a_loss(cluster: dynakv.LocalCluster) -> None:
 
 def test_what_cannot_be_is_refused_with_a_reason(cluster: dynakv.LocalCluster) -> None:
     with cluster.client() as kv:
-        with pytest.raises(dynakv.ConfigError, match="has come to the cluster yet"):
+        with pytest.raises(dynakv.ConfigError, match="has not contacted the cluster yet"):
             kv.admin.plan(join=["n7"])
         with pytest.raises(dynakv.ConfigError, match="no slot move is in progress"):
             kv.admin.give_up()

@@ -63,7 +63,7 @@ def test_keys_that_differ_are_named_and_say_how(divided: Divided) -> None:
     }
     assert {tree.leaves for tree in found.trees[:2]} == {found.trees[0].leaves}
     assert found.trees[2].leaves != found.trees[0].leaves
-    assert repr(found).endswith("uneven leaves: 1 of 1, uneven keys: 2)")
+    assert repr(found).endswith("divergent leaves: 1 of 1, divergent keys: 2)")
 
 
 def test_of_two_equal_owners_nothing_differs(divided: Divided) -> None:
@@ -105,9 +105,9 @@ def test_what_cannot_be_compared_is_refused(divided: Divided) -> None:
         divided.admin.merkle(16384)
     with pytest.raises(dynakv.ConfigError, match="'n7' does not own slot 3; its owners: n"):
         divided.admin.merkle(3, nodes=["n0", "n7"])
-    with pytest.raises(dynakv.ConfigError, match="two nodes are needed"):
+    with pytest.raises(dynakv.ConfigError, match="requires at least two nodes"):
         divided.admin.merkle(3, nodes=["n0"])
-    with pytest.raises(dynakv.ConfigError, match="'n7' is no member"):
+    with pytest.raises(dynakv.ConfigError, match="'n7' is not a member"):
         divided.admin.uneven_slots("n0", "n7")
     without = dynakv.Simulation(3, seed=5, anti_entropy=False).client()
     with pytest.raises(dynakv.ConfigError, match="anti-entropy is disabled"):

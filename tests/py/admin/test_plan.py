@@ -62,7 +62,7 @@ def test_zones_are_reported_where_there_are_too_few() -> None:
     ("change", "advice"),
     [
         ({"leave": ["n7"]}, "no member 'n7'; it has n0, n1, n2, n3"),
-        ({"join": ["n1"]}, "a member 'n1' already"),
+        ({"join": ["n1"]}, "already has a member 'n1'"),
         ({"leave": ["n0", "n1"]}, "add nodes or lower n"),
         ({"capacity": {"n0": 99}}, "use 0.01 to 16"),
         ({"capacity": {"n0": -1}}, "use 0.01 to 16"),

@@ -39,7 +39,7 @@ def test_a_member_that_is_away_is_named_and_then_nothing_is_left(
         wait_until(lambda: len(kv.admin.explain_tombstone("k").holders) == 3)
 
         report = kv.admin.explain_tombstone("k")
-        assert (f"n{stranger}", "it does not answer, and may have anything") in report.reasons
+        assert (f"n{stranger}", "it is not responding, so its state is unknown") in report.reasons
         assert f"n{stranger}" in explain(at, "k")
         said = json.loads(explain(at, "k", "--json"))
         assert sorted(said["holders"]) == sorted(report.holders)
@@ -103,4 +103,4 @@ def test_registers_keep_theirs() -> None:
         bucket.put("k", b"v", w="all")
         bucket.delete("k")
         reasons = cluster.client().admin.explain_tombstone("k", bucket="r").reasons
-        assert "the tombstones of an lww bucket stay" in {why for _, why in reasons}
+        assert "tombstones in an lww bucket are never reaped" in {why for _, why in reasons}

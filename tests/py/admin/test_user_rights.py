@@ -97,7 +97,7 @@ def test_revoke_removes_one_right_also_on_open_connections(guarded, admin):
         ("shpo", "write", "*", "no user 'shpo'"),
         ("shop", "read", "*", r"its grants are: write on cart\*"),
         ("shop", "write", "carts", r"its grants are: write on cart\*"),
-        ("shop", "own", "*", "no right"),
+        ("shop", "own", "*", "not a valid right"),
         ("shop", "write", 7, "bucket"),
     ],
 )

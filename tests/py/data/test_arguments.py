@@ -208,9 +208,9 @@ def test_keys_of_another_kind(kv: dynakv.Client, key: object, advice: str) -> No
         (lambda kv: kv.get_many(None), r"\[key\]"),
         (lambda kv: kv.put_many("abc"), "a dict"),
         (lambda kv: kv.put_many(None), "a dict"),
-        (lambda kv: kv.put_many(["ab", "cd"]), r"pair \(key, value\)"),
-        (lambda kv: kv.put_many([("a", b"b", 1)]), r"pair \(key, value\)"),
-        (lambda kv: kv.put_many([7]), r"pair \(key, value\)"),
+        (lambda kv: kv.put_many(["ab", "cd"]), r"\(key, value\) pair"),
+        (lambda kv: kv.put_many([("a", b"b", 1)]), r"\(key, value\) pair"),
+        (lambda kv: kv.put_many([7]), r"\(key, value\) pair"),
     ],
 )
 def test_one_where_many_are_expected(
@@ -255,5 +255,5 @@ def test_a_timeout_that_nobody_can_keep_is_told_at_once(kv: dynakv.Client) -> No
 
 
 def test_a_bound_on_compactions_lets_them_keep_up() -> None:
-    with pytest.raises(dynakv.ConfigError, match="is 0, for no bound, or at least 1000000"):
+    with pytest.raises(dynakv.ConfigError, match=r"must be 0 \(no limit\) or at least 1000000"):
         dynakv.Node(dynakv.NodeConfig(storage="memory", compaction_rate_max=5)).start()

@@ -62,7 +62,7 @@ def test_sloppy_goes_on_where_strict_refuses(
     assert wrote.acked == (third,)
     assert {each.node for each in wrote.hinted} <= set(fallbacks)
     assert {each.owner for each in wrote.hinted} <= {first, second}
-    assert f"reads may miss it until it reached {wrote.hinted[0].owner}" in repr(wrote)
+    assert f"reads may miss it until it reaches {wrote.hinted[0].owner}" in repr(wrote)
     assert str(wrote.hinted[0]) in repr(wrote)
     assert wrote.explain is not None
     skipped = {event.node for event in wrote.explain.events if event.event == "skipped"}

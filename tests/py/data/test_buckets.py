@@ -36,10 +36,10 @@ def test_a_bucket_is_created_and_changed(cluster: dynakv.LocalCluster) -> None:
 def test_what_would_harm_data_is_refused(cluster: dynakv.LocalCluster) -> None:
     with cluster.client() as kv:
         kv.bucket("carts").put("a", b"1")
-        with pytest.raises(dynakv.ConfigError, match="has keys already"):
+        with pytest.raises(dynakv.ConfigError, match="already has keys"):
             kv.admin.create_bucket("carts", conflict="lww")
         kv.admin.create_bucket("carts", r=3)
-        with pytest.raises(dynakv.ConfigError, match="already; use set_bucket"):
+        with pytest.raises(dynakv.ConfigError, match="already exists; use set_bucket"):
             kv.admin.create_bucket("carts")
         with pytest.raises(dynakv.ConfigError, match="smaller steps"):
             kv.admin.set_bucket("carts", n=1, r=1, w=1)
@@ -161,7 +161,7 @@ def test_a_layout_that_never_arrives_is_not_waited_for_without_end(
     monkeypatch.setattr(_bucket_changes, "LAYOUT_PATIENCE_S", -1.0)
     steps: Any = _bucket_changes.newest_layout(cluster.layout)
     next(steps)
-    with pytest.raises(dynakv.RequestTimeout, match="connect again"):
+    with pytest.raises(dynakv.RequestTimeout, match="reconnect the client"):
         steps.send(Answers())
 
 

@@ -57,7 +57,7 @@ def test_bad_arguments(
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        ({"nodes": 2, "n": 3}, "N=3 needs as many nodes, but the cluster has 2"),
+        ({"nodes": 2, "n": 3}, "N=3 requires at least 3 nodes, but the cluster has 2"),
         ({"nodes": 0}, "nodes is 0"),
         ({"r": 4}, "r"),
         ({"w": 5, "n": 3}, "w"),
@@ -72,10 +72,10 @@ def test_bad_arguments(
         ({"buckets": {"b": 3}}, "use a dict"),
         ({"durability": "never"}, '"group", "os"'),
         ({"storage": "paper"}, '"rocksdb", "memory"'),
-        ({"speed": 3}, "unknown speed; there are"),
+        ({"speed": 3}, "unknown speed; valid settings are"),
         ({"mode": "fibre"}, '"thread" or "process"'),
-        ({"contact_points": ("a:1",)}, "a cluster of its own"),
-        ({"contact_points": ("a:1",), "members": {"n0": "a:1"}}, "use one of them"),
+        ({"contact_points": ("a:1",)}, "cannot join another cluster"),
+        ({"contact_points": ("a:1",), "members": {"n0": "a:1"}}, "mutually exclusive"),
         ({"contact_points": "a:1"}, "use a tuple"),
     ],
 )
@@ -105,7 +105,7 @@ def test_config_from_toml(tmp_path: Path) -> None:
         ("host:port", "malformed"),
         ("dynakv://a/?speed=1", "unknown option 'speed'"),
         ("dynakv://a/?r=10", "1 to 9"),
-        ("dynakv://a/?timeout=x", "no number"),
+        ("dynakv://a/?timeout=x", "not a number"),
         ("dynakv://a/?sloppy=perhaps", "true or false"),
         ("dynakv://a/?read_repair=never", '"off", "background"'),
         ([7], 'use "host:port"'),

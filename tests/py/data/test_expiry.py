@@ -100,7 +100,7 @@ def test_put_takes_an_expiry_time_in_any_zone(kv, key):
         ({"expires_at": datetime(2040, 1, 1)}, "time zone"),
         ({"expires_at": 60}, "use a datetime"),
         ({"expires_at": datetime.max.replace(tzinfo=UTC)}, "100 years"),
-        ({"expires_at": SOON, "ttl": 5}, "exclude each other"),
+        ({"expires_at": SOON, "ttl": 5}, "mutually exclusive"),
     ],
 )
 def test_bad_expiry_times(kv, key, arguments, words):

@@ -136,7 +136,8 @@ def test_a_preferred_node_is_a_member(cluster: dynakv.LocalCluster, key: str) ->
     with cluster.client(prefer="n1") as kv:
         assert kv.put(key, b"v").acked[0] == "n1"
     with pytest.raises(
-        dynakv.ConfigError, match="'n9', no member and no datacenter; there are: dc1, n0"
+        dynakv.ConfigError,
+        match="'n9', which is not a member or a datacenter; valid names are: dc1, n0",
     ):
         cluster.client(prefer="n9")
     with pytest.raises(dynakv.ConfigError, match='such as "n2"'):

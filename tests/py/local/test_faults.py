@@ -115,7 +115,7 @@ def test_a_kill_ends_a_request_before_it_closes_the_pipes(monkeypatch: pytest.Mo
         assert waiting.wait(20)
         cluster.kill(0)
         killed.set()
-        with pytest.raises(dynakv.ClosedError, match="ended with status -9"):
+        with pytest.raises(dynakv.ClosedError, match="exited with status -9"):
             asking.result(20)
 
 
@@ -125,7 +125,7 @@ def test_an_answer_that_comes_too_late_answers_nothing_else() -> None:
         node = cluster.nodes[0]
         assert isinstance(node, _process.ProcessNode)
         cluster.pause(0)
-        with pytest.raises(dynakv.RequestTimeout, match=r"said nothing for 0\.05 s"):
+        with pytest.raises(dynakv.RequestTimeout, match=r"did not respond within 0\.05 s"):
             node._request({"do": "something unknown"}, timeout=0.05)
         cluster.resume(0)
         cluster.heal()  # not refused as unknown

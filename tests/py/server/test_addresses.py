@@ -151,7 +151,7 @@ def test_nobody_is_reached_at_port_0() -> None:
         {"members": {"n0": "127.0.0.1:0"}},
         {"contact_points": ("127.0.0.1:0",)},
     ):
-        with pytest.raises(dynakv.ConfigError, match="name the port"):
+        with pytest.raises(dynakv.ConfigError, match="specify the port"):
             dynakv.Node(dynakv.NodeConfig.from_fields(fields | wrong)).start()
     with pytest.raises(dynakv.ConfigError):
         dynakv.connect("127.0.0.1:0")

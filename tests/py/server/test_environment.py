@@ -50,7 +50,11 @@ def test_paths_are_absolute_from_the_start(tmp_path: Path, monkeypatch: pytest.M
 
 @pytest.mark.parametrize(
     ("path", "words"),
-    [("~nobody-has-this-name/d", "no home directory"), ("a\0b", "no NUL"), (7, "use a str")],
+    [
+        ("~nobody-has-this-name/d", "home directory is unknown"),
+        ("a\0b", "cannot contain a NUL"),
+        (7, "use a str"),
+    ],
 )
 def test_paths_that_mean_nothing(path: str, words: str) -> None:
     with pytest.raises(dynakv.ConfigError, match=words):

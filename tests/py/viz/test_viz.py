@@ -202,7 +202,7 @@ def test_figures_show_both_groups_of_owners_while_slots_move() -> None:
     assert (newcomer["copies"], newcomer["before"], newcomer["after"]) == (0, 0, after)
     assert f"{len(changed):,} slots moving" in figure.title
     root = ElementTree.fromstring(figure.svg())
-    assert "the coming ones copy, and those before are still read" in root.get("aria-label", "")
+    assert "new owners copy the data, previous owners serve reads" in root.get("aria-label", "")
     drawn = {slot for slot in changed if slot % 128 == 0}
     assert {
         int(slot) for slot in re.findall(r"slot (\d+): n5 is a new owner", figure.svg())
@@ -500,7 +500,7 @@ def test_request_of_an_error() -> None:
         kv.put("k", b"2", explain=True)
     figure = viz.request(refused.value)
     assert "refused: too few nodes reachable" in figure.svg()
-    assert figure.svg().count("known to be down, and not asked") == 2
+    assert figure.svg().count("was skipped because it is down") == 2
     assert [each["event"] for each in figure.data()["events"]] == [
         *("received", "skipped", "skipped", "refused", "replied")
     ]
