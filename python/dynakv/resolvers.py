@@ -1,8 +1,8 @@
-"""Ways to reconcile siblings.
+"""Resolvers, which merge siblings into one value.
 
-A resolver takes the siblings of a key, two or more, and returns the one value that replaces them.
-It runs in the caller's thread or task. Its result must not depend on the order of the siblings, so
-that all readers arrive at the same value.
+A resolver takes two or more siblings of a key and returns the value that replaces them. It runs in
+the caller's thread or task. Its result must not depend on the order of the siblings, so that all
+readers converge on the same value.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def _write_order(sibling: Sibling[Any]) -> tuple[int, tuple[int, int]]:
 
 
 def lww(siblings: Sequence[Sibling[V]]) -> V:
-    """Take the value with the latest timestamp ("last write wins"); the others are lost.
+    """Return the value with the latest timestamp (last write wins), discarding the others.
 
     Examples
     --------
@@ -72,7 +72,7 @@ def lww(siblings: Sequence[Sibling[V]]) -> V:
 
 
 def max_by(key: Callable[[V], Any]) -> Resolver[V]:
-    """Take the value for which `key` is largest; equal ones by their bytes.
+    """Return a resolver that picks the value with the largest `key`, breaking ties by raw bytes.
 
     Examples
     --------
@@ -120,18 +120,19 @@ def _distinct(items: Iterable[V]) -> list[V]:
 
 
 def union(siblings: Sequence[Sibling[V]]) -> V:
-    """Take everything that is in any value: sets, lists (each item once, in order) or dicts.
+    """Return the union of sets, of lists (in order, without duplicates), or of dicts.
 
-    An item that one writer removed and another kept comes back. `Items` is a set that remembers
+    An item that one writer removed and another kept reappears. Use `Items` for a set that preserves
     removals.
 
-    Lists are joined oldest write first. Where dicts disagree about a key, its value is the greatest
-    in an arbitrary but fixed order; `by_field` merges such values instead.
+    Lists are concatenated from the oldest write to the newest. If dicts have different values for a
+    key, one is chosen by an arbitrary but deterministic order; use `by_field` to merge them
+    instead.
 
     Raises
     ------
     ArgumentTypeError
-        The values are no collections of one kind.
+        If the values are not collections of the same kind.
 
     Examples
     --------
@@ -153,17 +154,17 @@ def union(siblings: Sequence[Sibling[V]]) -> V:
         return merged  # type: ignore[return-value]
     kinds = ", ".join(sorted({type(value).__name__ for value in values}))
     raise ArgumentTypeError(
-        f"union() takes sets, lists or dicts, not {kinds}; choose a codec that makes them, for "
-        "example json_codec, or write a resolver"
+        f"union() takes sets, lists or dicts, not {kinds}; choose a codec that decodes to them, "
+        "such as json_codec, or write a custom resolver"
     )
 
 
 def merge_counters(siblings: Sequence[Sibling[Mapping[K, int]]]) -> dict[K, int]:
-    """Merge counters that are kept as one count per writer: the highest count of each.
+    """Merge grow-only counters (G-Counter CRDTs) by taking each writer's highest count.
 
-    The counter's value is the sum of the counts. Each writer only increases its own count, and
-    needs a name of its own: concurrent increments under one name, for example by two threads, merge
-    into one.
+    A counter is a dict with one count per writer, and its value is the sum of the counts. Each
+    writer must have a unique name and increment only its own count. Concurrent increments under one
+    name, for example from two threads, are merged into a single increment.
 
     Examples
     --------
@@ -181,16 +182,17 @@ def merge_counters(siblings: Sequence[Sibling[Mapping[K, int]]]) -> dict[K, int]
 def by_field(
     resolvers: Mapping[str, Resolver[Any]], *, others: Resolver[Any] = lww
 ) -> Resolver[dict[str, Any]]:
-    """Merge dicts field by field, each by a resolver of its own.
+    """Return a resolver that merges dicts field by field, with a resolver for each field.
 
-    A resolver sees whole values, not which field each writer changed. With the default `lww`, the
-    later write therefore wins in every field that it has, and a concurrent change of another
-    existing field is lost. A field that one writer deleted and another kept comes back.
+    Fields that are not in `resolvers` use `others`. A resolver sees only the values, not which
+    fields each writer changed. With the default `lww`, the later write therefore wins in every
+    field that it contains, and a concurrent change to another existing field is lost. A field that
+    one writer deleted and another kept reappears.
 
     Raises
     ------
     ArgumentTypeError
-        From the resolver: a value is not a dict.
+        Raised by the returned resolver if a value is not a dict.
 
     Examples
     --------
@@ -205,7 +207,7 @@ def by_field(
             if not isinstance(value, Mapping):
                 raise ArgumentTypeError(
                     f"by_field() merges dicts, not {type(value).__name__}; choose a codec that "
-                    "makes them, for example json_codec"
+                    "decodes to them, such as json_codec"
                 )
         merged = {}
         for field in sorted({field for sibling in siblings for field in sibling.value}):
@@ -222,7 +224,7 @@ def by_field(
 
 
 def fail(siblings: Sequence[Sibling[Any]]) -> NoReturn:
-    """Reconcile nothing: raise `SiblingsError`. It switches a bucket's resolver off for a request.
+    """Raise `SiblingsError` instead of merging. Use it to disable a bucket's resolver for a call.
 
     Raises
     ------

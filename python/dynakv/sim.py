@@ -1,4 +1,4 @@
-"""Simulated clusters, and whole runs that are drawn from a seed and judged by an oracle."""
+"""Deterministic simulation: scripted clusters, and randomized runs checked by an oracle."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ _LENGTH = 120.0
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """Something that must never happen.
+    """A violation of an invariant.
 
     Parameters
     ----------
@@ -55,18 +55,18 @@ class Violation:
 
 @dataclass(frozen=True, slots=True)
 class PlannedOperation:
-    """An operation of a client in a run.
+    """A client operation in a randomized run.
 
     Parameters
     ----------
     at : float, virtual seconds
     client : int
     verb : str
-        "get", "put", "blind put" (by a client that has seen nothing), "delete", "blind delete",
-        "overwrite", "put if absent", "put if unchanged", and "put after an earlier get" or
-        "delete after an earlier get" (than the last).
+        "get", "put", "blind put" (without a context), "delete", "blind delete", "overwrite", "put
+        if absent", "put if unchanged", "put after an earlier get" or "delete after an earlier get".
+        The last two use the context of a get before the most recent one.
     key : int
-        Its number; `ShrunkRun.table` has its name and bucket.
+        The key's index; `ShrunkRun.table` shows its name and bucket.
     quorum : str
         "default", a number, "quorum" or "all".
     """
@@ -84,16 +84,16 @@ class PlannedOperation:
 
 @dataclass(frozen=True, slots=True)
 class PlannedFault:
-    """A fault of a node, or between two nodes, in a run.
+    """A node or network fault in a randomized run.
 
     Parameters
     ----------
     at : float, virtual seconds
     kind : str
     a, b : int
-        Nodes; which of the two count depends on the kind.
+        Node indices; which of them apply depends on the kind.
     amount : int
-        Depends on the kind: how much slower, which nodes, how many milliseconds, …
+        Depends on the kind: for example a slowdown factor, a bit mask of nodes, or milliseconds.
     lasts : float, seconds
     """
 
@@ -135,15 +135,15 @@ _AMOUNTS = {
 
 @dataclass(frozen=True, slots=True)
 class SeedResult:
-    """The result of one run.
+    """The result of one randomized run.
 
     Parameters
     ----------
     seed : int
     kind : "clean", "safety", "liveness" or "nondeterminism"
-        What was violated.
+        The kind of violation, or "clean" if there was none.
     setup : str
-        The cluster, the load and the faults that the seed drew.
+        A description of the cluster, workload and faults generated from the seed.
     violations : tuple of Violation
     acked_writes, answered_gets, failed_operations, events : int
     virtual_seconds : float
@@ -164,25 +164,25 @@ class SeedResult:
 
 @dataclass(frozen=True, slots=True)
 class ShrunkRun:
-    """A failing seed, reduced to what it takes to fail in the same way.
+    """A failing run, reduced to the operations and faults that reproduce the failure.
 
     Parameters
     ----------
     seed : int
     setup : str
-        The cluster.
+        A description of the cluster.
     operations : tuple of PlannedOperation
     faults : tuple of PlannedFault
     violations : tuple of Violation
-        Of the reduced run.
+        The violations in the reduced run.
     original : SeedResult
-        The seed's own run.
+        The result of the original run.
     runs : int
-        Runs that the reducing took.
+        The number of runs used for shrinking.
     replay : str
-        The command that runs the seed again, not reduced.
+        The command that replays the original run.
     table : str
-        What happened: time goes down, each client and node has a column.
+        A space-time diagram, with time running downwards and one column per client and node.
     """
 
     seed: int
@@ -203,26 +203,31 @@ class ShrunkRun:
 
 
 class SeedIsClean(ConfigError):
-    """A seed was to be shrunk that does not fail."""
+    """Raised by `shrink` if the seed's run does not fail, so there is nothing to shrink.
+
+    Check that ``operations`` and ``length`` match those of the failing run.
+    """
 
 
 def run_seeds(
     first: int, count: int, *, operations: int = _OPERATIONS, length: float = _LENGTH
 ) -> list[SeedResult]:
-    """Run seeds `first` to ``first + count - 1``: each a cluster with its clients and faults.
+    """Run one randomized simulation for each seed from `first` to ``first + count - 1``.
+
+    Each seed generates a cluster, a client workload and a schedule of faults.
 
     Parameters
     ----------
     first, count : int
     operations : int
-        Of all clients together.
+        The total number of operations of all clients in a run.
     length : float, virtual seconds
-        Time in which operations and faults happen.
+        The period during which operations and faults occur.
 
     Raises
     ------
     ConfigError
-        An argument cannot be used.
+        If an argument is invalid.
 
     Examples
     --------
@@ -235,7 +240,7 @@ def run_seeds(
 def iter_seeds(
     first: int, count: int, *, operations: int = _OPERATIONS, length: float = _LENGTH
 ) -> Iterator[SeedResult]:
-    """Run seeds as `run_seeds` does, and yield each result when it is there."""
+    """Run seeds as `run_seeds` does, yielding each result as it completes."""
     _check_limits(first, count, operations, length)
     seeds = range(first, first + count)
     return (_result(_core.run_seed(seed, operations, length)) for seed in seeds)
@@ -244,22 +249,22 @@ def iter_seeds(
 def shrink(
     seed: int, *, operations: int = _OPERATIONS, length: float = _LENGTH, runs: int = 400
 ) -> ShrunkRun:
-    """Reduce a failing seed to the faults and operations that it takes to fail the same way.
+    """Reduce a failing seed's run to the faults and operations that reproduce the failure.
 
     Parameters
     ----------
     seed : int
     operations, length
-        As `run_seeds` was given them.
+        The same values that were passed to `run_seeds`.
     runs : int
-        How many runs it may take.
+        The maximum number of runs to use.
 
     Raises
     ------
     SeedIsClean
-        There is nothing to reduce.
+        If the seed does not fail.
     ConfigError
-        An argument cannot be used.
+        If an argument is invalid.
     """
     _check_limits(seed, 1, operations, length)
     check_number("runs", runs, 1, 1_000_000)
@@ -282,7 +287,7 @@ def shrink(
 
 
 def replay_command(seed: int, *, operations: int = _OPERATIONS, length: float = _LENGTH) -> str:
-    """Return the command that runs a seed again.
+    """Return the command that replays a seed.
 
     Examples
     --------
@@ -302,7 +307,9 @@ def _check_limits(first: int, count: int, operations: int, length: float) -> Non
     check_number("count", count, 0, 2**63 - 1 - first)
     check_number("operations", operations, 1, 1_000_000)
     if as_seconds("length", length) < 3:
-        raise ConfigError(f"length is {length}; use at least 3 seconds, the nodes have to start")
+        raise ConfigError(
+            f"length is {length}; use at least 3 seconds, so that the nodes have time to start"
+        )
 
 
 def _result(fields: _core._SeedFields) -> SeedResult:

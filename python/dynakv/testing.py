@@ -1,6 +1,6 @@
-"""Helpers for the tests of an application.
+"""Utilities for testing applications that use DynaKV.
 
-`StoreMachine` needs hypothesis (extra ``test``); the rest needs nothing.
+`StoreMachine` requires Hypothesis, which the ``test`` extra installs.
 """
 
 from __future__ import annotations
@@ -38,25 +38,26 @@ def check_resolver(
     codec: Codec[V] | None = None,
     key: Callable[[V], Any] = lambda value: value,
 ) -> None:
-    """Check that everybody who merges these values comes to the same one, in whatever steps.
+    """Check that a resolver is commutative, associative and idempotent on the given examples.
 
-    Readers merge at different times, and a merged value meets old ones again. So the order must not
-    matter, nor who merges first, and a value that was merged already must change nothing.
+    Readers merge siblings at different times, and a merged value can become a sibling of older
+    values again. Replicas converge only if the result does not depend on the order or grouping of
+    merges, and merging a value again changes nothing.
 
     Parameters
     ----------
     resolver : callable
     examples : iterable of values, or of siblings such as ``kv.get(key).siblings``
-        At least two. What comes out of merging two of them is tried as well.
+        At least two values. The results of merging pairs of them are tested as well.
     codec : Codec, optional
-        For resolvers that look at `Sibling.raw`.
+        Required for resolvers that use `Sibling.raw`.
     key : callable, optional
-        What of a value must be the same; ``key=set`` lets lists differ in their order.
+        Applied to values before comparing them; ``key=set`` ignores the order of lists.
 
     Raises
     ------
     AssertionError
-        With the shortest values that come out differently.
+        If a property is violated. The message shows the shortest counterexample.
 
     Examples
     --------
@@ -69,7 +70,7 @@ def check_resolver(
     name = getattr(resolver, "__name__", repr(resolver))
     given = [each.value if isinstance(each, Sibling) else each for each in examples]
     if len(given) < 2:
-        raise ConfigError("check_resolver needs two examples or more")
+        raise ConfigError("check_resolver requires at least two examples")
 
     def merge(*values: V) -> V:
         return resolver([_sibling(value, known, codec) for value in values])
@@ -89,10 +90,10 @@ def check_resolver(
         for values in combinations(shortest_first, size):
             merged = merge(*values)
             for order in permutations(values):
-                compare(values, merged, merge(*order), "they come in another order")
+                compare(values, merged, merge(*order), "they are merged in a different order")
             known.append(merged)
             for value in values:
-                compare(values, merged, merge(merged, value), f"{value!r} comes again")
+                compare(values, merged, merge(merged, value), f"{value!r} is merged again")
             known.pop()
     for one, two, three in product(shortest_first[:EXAMPLES_MAX], repeat=3):
         all_at_once, first = merge(one, two, three), merge(one, two)

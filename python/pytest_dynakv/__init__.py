@@ -1,20 +1,23 @@
-"""Fixtures for tests of programs that use DynaKV; pytest finds them by itself.
+"""A pytest plugin for testing applications that use DynaKV. pytest loads it automatically.
 
-``dynakv_cluster`` is a fresh `dynakv.LocalCluster`, three nodes in memory, and ``dynakv_client`` a
-client of it. ``dynakv_bucket`` is an empty bucket in one cluster that all tests of a run share, and
-so costs next to nothing; with pytest-xdist, each process has a cluster. ``dynakv_sim`` is a
-`dynakv.Simulation`: virtual time, and every fault. The marker chooses others::
+- ``dynakv_cluster`` is a new `dynakv.LocalCluster` of three in-memory nodes.
+- ``dynakv_client`` is a client of that cluster.
+- ``dynakv_bucket`` is an empty bucket in a cluster shared by the whole test session, which makes it
+  very cheap. With pytest-xdist, each worker has its own cluster.
+- ``dynakv_sim`` is a `dynakv.Simulation`, with virtual time and fault injection.
+
+The ``dynakv`` marker sets the arguments of the cluster or simulation::
 
     @pytest.mark.dynakv(nodes=5, n=3, w="quorum")
     def test_something(dynakv_sim): ...
 
-The seed of a simulation is that of ``--dynakv-seed``, or else the marker's ``seed=``, or else one
-made from the test's name, so that each run of the test is the same. ``--dynakv-seed=random`` draws
-a new one for each test. A test that fails prints its seed, the command that replays it, and what
-happened: the operations and the faults, in their order.
+A simulation's seed comes from ``--dynakv-seed`` or, failing that, the marker's ``seed=``. Otherwise
+it is derived from the test's ID, so every run is identical. ``--dynakv-seed=random`` picks a new
+seed for each test. A failing test prints its seed, the command that replays it, and a timeline of
+its operations and faults.
 
-A package of its own, because pytest imports it in every run on the machine: the store, its threads
-and its native module are loaded when a fixture is used.
+The plugin is a separate package because pytest imports it on every run. DynaKV and its native
+module are loaded only when a fixture is used.
 """
 
 from __future__ import annotations
@@ -47,28 +50,28 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--dynakv-seed",
         metavar="S",
         type=_seed_option,
-        help="seed of the simulations of dynakv_sim, or 'random'; default: one for each test",
+        help="seed for the dynakv_sim fixture, or 'random'; default: derived from the test ID",
     )
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Make the marker known."""
+    """Register the ``dynakv`` marker."""
     config.addinivalue_line(
         "markers",
-        "dynakv(**arguments): arguments of dynakv.LocalCluster and dynakv.Simulation for the "
-        "cluster or simulation of this test",
+        "dynakv(**arguments): keyword arguments for this test's dynakv.LocalCluster or "
+        "dynakv.Simulation",
     )
 
 
 def _seed_option(text: str) -> int | str:
     if text == "random" or (text.isdecimal() and int(text) < 2**64):
         return text if text == "random" else int(text)
-    raise argparse.ArgumentTypeError(f"{text!r} is no seed; use 0 to 2**64-1, or random")
+    raise argparse.ArgumentTypeError(f"{text!r} is not a valid seed; use 0 to 2**64-1, or random")
 
 
 @pytest.fixture
 def dynakv_cluster(request: pytest.FixtureRequest) -> Iterator[dynakv.LocalCluster]:
-    """Yield a cluster of the test's own; see the marker ``dynakv``."""
+    """Yield a new cluster for this test, configured by the ``dynakv`` marker."""
     import dynakv
 
     given, _ = _arguments(request.node)
@@ -78,14 +81,14 @@ def dynakv_cluster(request: pytest.FixtureRequest) -> Iterator[dynakv.LocalClust
 
 @pytest.fixture
 def dynakv_client(dynakv_cluster: dynakv.LocalCluster) -> Iterator[dynakv.Client]:
-    """Yield a client of the test's own cluster."""
+    """Yield a client of ``dynakv_cluster``."""
     with dynakv_cluster.client() as client:
         yield client
 
 
 @pytest.fixture(scope="session")
 def dynakv_shared() -> Iterator[dynakv.Client]:
-    """Yield a client of the cluster that all tests of this run share."""
+    """Yield a client of the cluster shared by the whole test session."""
     import dynakv
 
     with dynakv.LocalCluster(3, storage="memory") as cluster, cluster.client() as client:
@@ -96,13 +99,13 @@ def dynakv_shared() -> Iterator[dynakv.Client]:
 def dynakv_bucket(
     request: pytest.FixtureRequest, dynakv_shared: dynakv.Client
 ) -> dynakv.Bucket[bytes]:
-    """Return an empty bucket of the test's own, in the shared cluster."""
+    """Return a new, empty bucket in the shared cluster."""
     return dynakv_shared.bucket(f"{request.node.name[:60]}-{secrets.token_hex(8)}")
 
 
 @pytest.fixture
 def dynakv_sim(request: pytest.FixtureRequest) -> Iterator[dynakv.Simulation]:
-    """Yield a simulation of the test's own; see the marker ``dynakv``."""
+    """Yield a new simulation for this test, configured by the ``dynakv`` marker."""
     import dynakv
 
     _, given = _arguments(request.node)
@@ -129,7 +132,9 @@ def _arguments(item: pytest.Item) -> tuple[dict[str, Any], dict[str, Any]]:
     if marker is None:
         return {}, {}
     if marker.args:
-        raise pytest.UsageError(f"{item.nodeid}: the marker dynakv takes keywords: nodes=5, n=3")
+        raise pytest.UsageError(
+            f"{item.nodeid}: the dynakv marker takes only keyword arguments, such as nodes=5, n=3"
+        )
     import dataclasses
     import inspect
 
@@ -141,8 +146,8 @@ def _arguments(item: pytest.Item) -> tuple[dict[str, Any], dict[str, Any]]:
     unknown = marker.kwargs.keys() - of_cluster - of_simulation
     if unknown:
         raise pytest.UsageError(
-            f"{item.nodeid}: the marker dynakv has no {', '.join(sorted(unknown))}; use arguments "
-            "of dynakv.LocalCluster or dynakv.Simulation"
+            f"{item.nodeid}: the dynakv marker does not accept {', '.join(sorted(unknown))}; use "
+            "arguments of dynakv.LocalCluster or dynakv.Simulation"
         )
     return (
         {name: value for name, value in marker.kwargs.items() if name in of_cluster},
@@ -156,7 +161,7 @@ def _keywords(signature: Any) -> set[str]:
 
 @pytest.hookimpl(hookwrapper=True)  # the form that older versions of pytest take, too
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Tell the seed of a test that failed."""
+    """Add the simulation's seed and timeline to the report of a failed test."""
     outcome = yield
     report = outcome.get_result()
     if report.failed and _SEED in item.stash:

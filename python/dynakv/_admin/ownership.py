@@ -69,11 +69,9 @@ class Ownership:
     def words(self) -> str:
         """What the stage means, in a sentence; "" when nothing moves."""
         if self.stage == "moving":
-            words = "ownership is changing: new owners copy the data, previous owners serve reads"
+            words = "ownership is changing: new owners copy, previous owners serve reads"
         elif self.stage == "switched":
-            words = (
-                "ownership has changed: new owners serve reads, previous owners still get writes"
-            )
+            words = "ownership changed: new owners serve reads, previous ones still get writes"
         else:
             return ""
         return f"In {self.slots_changed:,} slots {words}."

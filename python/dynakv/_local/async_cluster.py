@@ -15,9 +15,10 @@ from dynakv._local.cluster_faults import Indices
 
 
 class AsyncLocalCluster:
-    """A `LocalCluster` whose slow verbs are awaited; it takes the same arguments.
+    """A `LocalCluster` with awaitable methods. It takes the same arguments.
 
-    The cluster begins when its block does. `cluster.local` is the same cluster for all else.
+    The cluster starts on entry to its ``async with`` block. `cluster.local` is the underlying
+    `LocalCluster`, which has the remaining methods.
 
     Examples
     --------
@@ -56,27 +57,27 @@ class AsyncLocalCluster:
         return await self.local.client_async(via, **arguments)
 
     async def add_node(self, *, timeout: Seconds = 30.0, **fields: Any) -> int:
-        """Start one more node; see `LocalCluster.add_node`."""
+        """Start an additional node; see `LocalCluster.add_node`."""
         return await asyncio.to_thread(lambda: self.local.add_node(timeout=timeout, **fields))
 
     async def kill(self, index: int) -> None:
-        """End a node at once."""
+        """Crash a node; see `LocalCluster.kill`."""
         await asyncio.to_thread(self.local.kill, index)
 
     async def restart(self, index: int, *, timeout: Seconds = 30.0) -> None:
-        """Start a node again, and wait until it is ready."""
+        """Restart a node and wait until it is ready."""
         await asyncio.to_thread(lambda: self.local.restart(index, timeout=timeout))
 
     async def wipe(self, index: int) -> None:
-        """End a node and empty its directory; see `LocalCluster.wipe`."""
+        """Kill a node and delete its data directory; see `LocalCluster.wipe`."""
         await asyncio.to_thread(self.local.wipe, index)
 
     async def partition(self, a: Indices, b: Indices, *, one_way: bool = False) -> None:
-        """Cut nodes off from each other; see `LocalCluster.partition`."""
+        """Partition two groups of nodes; see `LocalCluster.partition`."""
         await asyncio.to_thread(lambda: self.local.partition(a, b, one_way=one_way))
 
     async def heal(self) -> None:
-        """End all partitions, delays and losses."""
+        """Remove all partitions, delays and message loss."""
         await asyncio.to_thread(self.local.heal)
 
     async def wait_until(
@@ -87,11 +88,11 @@ class AsyncLocalCluster:
         timeout: Seconds = 30.0,
         keys: Iterable[Key] = (),
     ) -> None:
-        """Wait for a state of the cluster; see `LocalCluster.wait_until`."""
+        """Wait until the cluster reaches a state; see `LocalCluster.wait_until`."""
         await asyncio.to_thread(
             lambda: self.local.wait_until(condition, timeout=timeout, keys=keys)
         )
 
     async def stop(self) -> None:
-        """End all nodes, and remove their data if it was temporary."""
+        """Stop all nodes, and remove their data if the directory is temporary."""
         await asyncio.to_thread(self.local.stop)

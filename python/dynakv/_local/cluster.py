@@ -1,4 +1,4 @@
-"""A whole cluster on this machine: real nodes, real sockets."""
+"""A cluster of real nodes on the local machine."""
 
 from __future__ import annotations
 
@@ -42,40 +42,45 @@ _CLIENT = "client"
 
 
 class LocalCluster(ClusterWaits):
-    """Nodes n0, n1, … on this machine. It runs when the constructor returns; a context manager.
+    """A cluster of real nodes, named n0, n1, …, on the local machine.
+
+    The constructor returns once the cluster is ready. Used as a context manager, the cluster is
+    stopped on exit.
 
     Parameters
     ----------
     nodes : int
-        How many.
+        The number of nodes, from 1 to 64.
     mode : "thread" or "process"
-        Threads of this process, or a process each, which `kill` ends with SIGKILL.
+        Run the nodes as threads of this process, or each in its own process. In process mode,
+        `kill` sends SIGKILL.
     config : NodeConfig, optional
-        A template; name, data_dir and listen are set for each node.
+        A template for the nodes' configuration; name, data_dir and listen are set for each node.
     data_dir : path, optional
-        Keeps the data, a folder for each node; started again there, the cluster goes on with it.
-        Default: a temporary directory that goes with the cluster.
+        A persistent directory with one subdirectory per node. A cluster started on the same
+        directory resumes with its data. Default: a temporary directory that is removed when the
+        cluster stops.
     buckets : mapping, optional
-        Buckets with properties of their own: ``{"votes": {"conflict": "lww"}}``.
+        Per-bucket properties, such as ``{"votes": {"conflict": "lww"}}``.
     tls : bool
-        Encrypt all connections, with certificates made for this cluster. Other clients than those
-        of `client` need its `tls` too: ``connect(cluster.addresses, tls=cluster.tls)``.
+        Encrypt all connections with certificates generated for this cluster. A client that is not
+        created by `client` needs them too: ``connect(cluster.addresses, tls=cluster.tls)``.
     zones : sequence of str
-        Zones of the nodes, in turn: ``["dc1/r1", "dc2/r1"]`` makes two datacenters.
+        Zones to assign to the nodes round-robin; ``["dc1/r1", "dc2/r1"]`` creates two datacenters.
     start_timeout : float, seconds, or timedelta
-        For all nodes to be ready.
+        How long to wait for all nodes to become ready.
     **fields
-        Fields of `NodeConfig`, on top of `config`: ``LocalCluster(5, storage="memory", w=3)``.
-        Where neither names n, r and w, they are 3, 2 and 2, or as much of that as the number of
-        nodes allows.
+        `NodeConfig` fields that override `config`: ``LocalCluster(5, storage="memory", w=3)``.
+        Without a `config`, n, r and w default to 3, 2 and 2, or less if the cluster has too few
+        nodes.
 
     Raises
     ------
     ConfigError
-        N is larger than the cluster, R or W is larger than N, a bucket property is unknown, the
-        directory is in use, …
+        If the configuration is invalid: for example, N exceeds the number of nodes, R or W exceeds
+        N, a bucket property is unknown, or the directory is in use.
     RequestTimeout
-        Not ready in time.
+        If the cluster is not ready within `start_timeout`.
 
     Examples
     --------
@@ -105,7 +110,9 @@ class LocalCluster(ClusterWaits):
         if mode not in ("thread", "process"):
             raise ConfigError(f'mode is {mode!r}; use "thread" or "process"')
         if not isinstance(tls, bool):
-            raise ArgumentTypeError(f"tls is {tls!r}; use True, and the cluster makes certificates")
+            raise ArgumentTypeError(
+                f"tls is {tls!r}; use True to have the cluster generate certificates"
+            )
         patience = as_seconds("start_timeout", start_timeout)
         self._mode = mode
         self._owner_pid = os.getpid()
@@ -167,14 +174,16 @@ class LocalCluster(ClusterWaits):
             save_addresses(self._directory, [node.member for node in self._nodes])
 
     def add_node(self, *, timeout: Seconds = 30.0, **fields: Any) -> int:
-        """Start one more node, and return its number. It knows the cluster, and owns nothing yet.
+        """Start an additional node and return its index.
+
+        The node connects to the cluster, but owns no slots until a membership change adds it.
 
         Parameters
         ----------
         timeout : float, seconds, or timedelta
-            For the node to be ready.
+            How long to wait for the node to become ready.
         **fields
-            Fields of `NodeConfig` that differ from those of the other nodes.
+            `NodeConfig` fields that differ from those of the other nodes.
 
         Examples
         --------
@@ -211,13 +220,14 @@ class LocalCluster(ClusterWaits):
         return index
 
     def client(self, via: int | None = None, **arguments: Unpack[ConnectArguments]) -> Client:
-        """Connect a new client; it is closed with the cluster.
+        """Connect a new client, which is closed when the cluster stops.
 
         Parameters
         ----------
         via : int, optional
-            Ask this node: every request goes to it first, and it forwards what it does not own.
-            While it cannot be reached, others are asked. Default: an owner of the key.
+            The index of the node that receives every request and forwards those for keys it does
+            not own. Other nodes are used while it is unreachable. By default, each request goes to
+            an owner of the key.
         **arguments
             See `dynakv.connect`.
         """
@@ -228,30 +238,32 @@ class LocalCluster(ClusterWaits):
     async def client_async(
         self, via: int | None = None, **arguments: Unpack[ConnectArguments]
     ) -> AsyncClient:
-        """Connect a new client of the running event loop; see `client`."""
+        """Connect a new asyncio client on the running event loop; see `client`."""
         client = await connect_async(self._contact_points(via), **self._asking(via, arguments))
         self._clients.add(client)
         return client
 
     def kill(self, index: int) -> None:
-        """End a node at once; in process mode with SIGKILL. Acknowledged writes are on its disk."""
+        """Crash a node, with SIGKILL in process mode. Acknowledged writes remain on its disk."""
         self._node(index).kill()
         self._paused.discard(index)
 
     def restart(self, index: int, *, timeout: Seconds = 30.0) -> None:
-        """Stop a node if it runs, start it with its data and address, and wait until it is ready.
+        """Restart a node with the same data and address, and wait until it is ready.
+
+        A running node is stopped first.
 
         Raises
         ------
         ConfigError
-            With storage "memory": such a node would come back as a stranger.
+            If the node uses "memory" storage, which does not keep its identity or data.
         """
         node = self._node(index)
         patience = as_seconds("timeout", timeout)
         if node.config.storage == "memory":
             raise ConfigError(
-                'a node with storage="memory" has nothing to come back with; use '
-                'LocalCluster(storage="rocksdb"), the default'
+                'a node with storage="memory" cannot be restarted, because it keeps no state; '
+                'use LocalCluster(storage="rocksdb"), the default'
             )
         if node.running:  # one that failed says so again when it is stopped
             node.stop()
@@ -280,7 +292,7 @@ class LocalCluster(ClusterWaits):
             raise errors[0]
 
     def layout(self) -> Layout:
-        """Return the members and where keys belong."""
+        """Return the cluster's layout: its members and the assignment of slots."""
         self._check_process()
         for node in self._nodes:
             if isinstance(node, Node) and node.running and node.layout is not None:
@@ -290,16 +302,16 @@ class LocalCluster(ClusterWaits):
 
     @property
     def addresses(self) -> list[str]:
-        """Where each node listens, whether it runs or not."""
+        """The address of each node, including stopped nodes."""
         return [node.address for node in self._nodes]
 
     @property
     def nodes(self) -> tuple[ClusterNode, ...]:
-        """The nodes: name, address, member, running, and pid where each has a process."""
+        """The nodes, each with the attributes name, address, member, running and pid."""
         return tuple(self._nodes)
 
     def shares(self, bucket: str = "default") -> dict[str, float]:
-        """Return the part of a bucket's copies that each node holds.
+        """Return the fraction of a bucket's slot replicas that each node owns.
 
         Examples
         --------
@@ -312,24 +324,24 @@ class LocalCluster(ClusterWaits):
 
     @property
     def running(self) -> list[bool]:
-        """Which nodes run."""
+        """Whether each node is running."""
         return [node.running for node in self._nodes]
 
     @property
     def tls(self) -> str | None:
-        """What `connect` needs as `tls` to reach this cluster; None when it is not encrypted."""
+        """The `tls` argument for `connect`, or None if the cluster does not use TLS."""
         return None if self._certificates is None else str(self._certificates / _CLIENT)
 
     @property
     def data_dir(self) -> Path:
-        """The directory that holds a folder for each node."""
+        """The directory that contains each node's data directory."""
         return self._directory
 
     def _check_process(self) -> None:
         if os.getpid() != self._owner_pid:
             raise ForkedError(
-                "this cluster was started before a fork and belongs to the parent process; "
-                "dynakv.connect(cluster.addresses) opens a new client in this one"
+                "this cluster was started before a fork and belongs to the parent process; use "
+                "dynakv.connect(cluster.addresses) to open a client in the child"
             )
 
     def _node(self, index: int) -> ClusterNode:
@@ -344,7 +356,7 @@ class LocalCluster(ClusterWaits):
             return [self._node(via).address]
         points = [node.address for node in self._nodes if node.running]
         if not points:
-            raise ClosedError("no node of this cluster runs")
+            raise ClosedError("no node of this cluster is running")
         return points
 
     def _asking(self, via: int | None, arguments: ConnectArguments) -> ConnectArguments:

@@ -1,4 +1,4 @@
-"""The faults of a `LocalCluster`: nodes that stand still, lose their disk or each other."""
+"""Fault injection for `LocalCluster`: pauses, disk loss and network faults."""
 
 from __future__ import annotations
 
@@ -15,13 +15,15 @@ _ALL = 1000  # permille
 
 
 class ClusterFaults:
-    """The part of `LocalCluster` that does harm, and ends it.
+    """The fault injection methods of `LocalCluster`.
 
-    Faults of the network are between nodes only. Clients reach every node that runs, whatever
-    partition it is in: ``cluster.client(via=2, retry=RetryPolicy(attempts=1))`` asks one side only;
-    with more attempts, a request that one side refuses goes to the other. They are made inside the
-    nodes, which lose or hold back each other's messages, and never close a connection: it is as if
-    packets were lost. A node that is started behind a partition is cut off from the start.
+    Network faults affect only traffic between nodes. Clients can reach every running node, on
+    either side of a partition. To query one side only, use
+    ``cluster.client(via=2, retry=RetryPolicy(attempts=1))``; with more attempts, a request that one
+    side rejects is retried on the other.
+
+    The nodes inject the faults themselves by dropping or delaying messages. Connections stay open,
+    as with packet loss. A node that starts during a partition is partitioned from the start.
     """
 
     _nodes: list[ClusterNode]
@@ -33,26 +35,27 @@ class ClusterFaults:
         self._drops: dict[frozenset[int], float] = {}
 
     def pause(self, i: int) -> None:
-        """Have a node stand still until `resume`; its connections stay open.
+        """Suspend a node until `resume`. Its connections stay open.
 
-        In process mode the whole process is stopped with SIGSTOP, and all of it stands still when
-        this returns. In thread mode the node handles nothing.
+        In process mode the process receives SIGSTOP, and all its threads have stopped when this
+        returns. In thread mode the node stops processing events.
         """
         self._node(i)._pause()
         self._paused.add(i)
 
     def resume(self, i: int) -> None:
-        """Let a paused node go on."""
+        """Resume a paused node."""
         node = self._node(i)
         if i in self._paused:
             node._resume()
             self._paused.discard(i)
 
     def wipe(self, i: int) -> None:
-        """End a node at once and empty its directory; `restart` starts it again, with nothing.
+        """Kill a node and delete its data directory; `restart` then starts it empty.
 
-        It gets its identity back once a majority of the others is sure that it was gone, after some
-        seconds, and then its data. Until then it is a stranger, also to partitions.
+        After a few seconds, once a majority of the other members agree that the old node is down,
+        the restarted node takes over its identity and recovers its data. Until then it is not a
+        member, and injected partitions do not apply to it.
         """
         node = self._node(i)
         node.kill()
@@ -60,9 +63,9 @@ class ClusterFaults:
         shutil.rmtree(node.config.data_dir, ignore_errors=True)
 
     def partition(self, a: Indices, b: Indices, *, one_way: bool = False) -> None:
-        """Cut nodes `a` off from nodes `b`; `one_way`: only what `a` sends is lost.
+        """Partition nodes `a` from nodes `b`; with `one_way`, drop only messages from `a` to `b`.
 
-        Nodes in neither group reach both. Partitions add up until `heal`.
+        Nodes in neither group can reach both. Partitions accumulate until `heal`.
 
         Examples
         --------
@@ -78,21 +81,21 @@ class ClusterFaults:
         self._apply_faults()
 
     def delay(self, i: int, j: int, seconds: Seconds) -> None:
-        """Have each message between two nodes come this much later; 0 ends it."""
+        """Delay every message between two nodes by `seconds`; 0 removes the delay."""
         delay = as_seconds("seconds", seconds, most=3600, or_zero=True)
         self._delays[self._pair(i, j)] = delay
         self._apply_faults()
 
     def drop(self, i: int, j: int, probability: float) -> None:
-        """Lose each message between two nodes with this probability; 0 ends it."""
+        """Drop each message between two nodes with this probability; 0 disables the loss."""
         self._drops[self._pair(i, j)] = check_real("probability", probability, 0, 1)
         self._apply_faults()
 
     def heal(self) -> None:
-        """End all partitions, delays and losses. Nodes that are paused or down stay so.
+        """Remove all partitions, delays and message loss. Paused or stopped nodes are unaffected.
 
-        Lost messages stay lost. Connections begun in the meantime are given up after 5 s, so it can
-        take that long until all nodes are connected again.
+        Dropped messages are not redelivered. Connection attempts made during a fault time out after
+        5 seconds, so it can take that long for all nodes to reconnect.
         """
         self._check_process()
         self._cuts.clear()
@@ -129,7 +132,7 @@ class ClusterFaults:
 
     def _pair(self, i: int, j: int) -> frozenset[int]:
         if i == j:
-            raise ConfigError(f"nodes {i} and {j} are one; name two")
+            raise ConfigError(f"nodes {i} and {j} are the same; specify two different nodes")
         return frozenset(self._indices([i, j]))
 
     def _node(self, index: int) -> ClusterNode:

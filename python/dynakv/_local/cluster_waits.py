@@ -1,4 +1,4 @@
-"""When a `LocalCluster` is settled, according to its nodes."""
+"""Waiting for a `LocalCluster` to reach a given state."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def missing_hints(statuses: Sequence[NodeStatus], running: set[str]) -> str:
         if status.name not in running:
             continue
         if status.state != "up":
-            return f"{status.name} does not answer"
+            return f"{status.name} is not responding"
         if status.hints_pending:
             return f"{status.name} holds {status.hints_pending} hints"
     return ""
@@ -40,13 +40,13 @@ def missing_peers(statuses: Sequence[NodeStatus], running: set[str]) -> str:
         if not status.ready:
             return f"{status.name} is not ready"
         if status.recovering:
-            return f"{status.name} recovers what it lost"
+            return f"{status.name} is recovering lost data"
         for peer in status.peers:
             # A removed node keeps its name, which a running one may have taken since.
             is_running = peer.name in running and peer.state != "left"
             if is_running and (peer.state != "alive" or not peer.connected):
                 link = "connected" if peer.connected else "not connected"
-                return f"{peer.name} is {peer.state} to {status.name}, {link}"
+                return f"{status.name} reports {peer.name} as {peer.state}, {link}"
     return ""
 
 
@@ -57,7 +57,8 @@ def missing_equality(statuses: Sequence[NodeStatus], running: set[str], within: 
     if not left:
         return ""
     return (
-        f"{len(left)} of {len(pairs)} pairs were not found equal, such as {' and '.join(left[0])}"
+        f"{len(left)} of {len(pairs)} pairs of nodes are not confirmed in sync, such as "
+        f"{' and '.join(left[0])}"
     )
 
 
@@ -93,7 +94,7 @@ def hints_left(client: Client, running: set[str]) -> str:
 def missing_balance(client: Client, running: set[str]) -> str:
     """Say what keeps slots from being where the layout wants them; "" when they are there."""
     statuses = [s for s in client.admin.status(timeout=STATUS_TIMEOUT) if s.name in running]
-    silent = [f"{status.name} does not answer" for status in statuses if status.state != "up"]
+    silent = [f"{status.name} is not responding" for status in statuses if status.state != "up"]
     return ", ".join(silent or missing_moves(client.layout, statuses))
 
 
@@ -116,14 +117,14 @@ class _Convergence:
             return missing
         if self._has_keys:
             self._pending = differing(self._client, self._bucket, self._pending)
-            return f"the owners of {len(self._pending)} keys differ" if self._pending else ""
+            return f"the replicas of {len(self._pending)} keys differ" if self._pending else ""
         if self._settled_at is None:  # what came home until now may have come after a comparison
             self._settled_at = monotonic()
         return missing_equality(statuses, running, asked_at - self._settled_at)
 
 
 class ClusterWaits(ClusterFaults):
-    """The part of `LocalCluster` that waits."""
+    """The waiting methods of `LocalCluster`."""
 
     def wait_until(
         self,
@@ -134,34 +135,33 @@ class ClusterWaits(ClusterFaults):
         keys: Iterable[Key] = (),
         bucket: str = "default",
     ) -> None:
-        """Wait for a state of the cluster, or until `condition()` is true.
+        """Wait until the cluster reaches a named state, or until `condition()` is true.
 
         "ready"
-            All running nodes are ready and connected to all that they can reach.
+            All running nodes are ready and connected to every node that they can reach.
         "hints_drained"
-            All running nodes say that they hold no hint. Hints on nodes that are down are not seen,
-            and while writes go on, new hints may be made at any moment.
+            No running node holds a hint. Hints on stopped nodes are not counted, and ongoing writes
+            may create new hints at any time.
         "converged"
-            No running node holds a hint, recovers lost data, or doubts another one, all are
-            connected, and since then anti-entropy has found each two of them equal. That takes some
-            seconds. With `keys`, only these are compared, and at once: each was read from all its
-            owners, who said the same. What differs is repaired by that read and read again.
-
+            All running nodes are connected, none holds a hint, is recovering or suspects another,
+            and anti-entropy has since found every pair in sync. This takes a few seconds. With
+            `keys`, only those keys are compared, without waiting for anti-entropy: each is read
+            from all its owners, which triggers read repair, until they agree.
         "rebalanced"
-            No slots are on the move, and no running node keeps a copy that others own.
+            No slots are moving, and no running node holds data that it does not own.
 
         Parameters
         ----------
         timeout : float, seconds, or timedelta
         keys, bucket : iterable of str or bytes, str
-            The keys that "converged" reads, and their bucket. Without any, it reads nothing.
+            The keys that "converged" reads, and their bucket. Without keys, nothing is read.
 
         Raises
         ------
         ConfigError
-            "converged" without keys, where ``anti_entropy=False``: nothing compares the nodes.
+            If "converged" is used without keys while ``anti_entropy=False``.
         RequestTimeout
-            Not within `timeout` seconds; it says what was missing.
+            If the condition is not met within `timeout` seconds. The message says what is missing.
 
         Examples
         --------
@@ -199,7 +199,7 @@ class ClusterWaits(ClusterFaults):
         encoded = [encode_key(key) for key in keys]
         if not encoded and not all(node.config.anti_entropy for node in self._nodes):
             raise ConfigError(
-                "anti-entropy is off and compares nothing; name the keys to be read: "
+                "anti-entropy is off, so replicas are not compared; specify the keys to read: "
                 'wait_until("converged", keys=[...])'
             )
         return _Convergence(client, bucket, encoded)

@@ -22,16 +22,16 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class SimEvent:
-    """One thing that happened.
+    """An event in a simulation's trace.
 
     Parameters
     ----------
     at : float, seconds
-        Virtual time.
+        The virtual time of the event.
     kind : str
-        For example "crash", "start", "block", "heal".
+        For example "crash", "start", "block" or "heal".
     host, peer : str or None
-        Names: "n0", "n1", … for nodes, otherwise a client's.
+        The hosts involved: "n0", "n1", … for nodes, or a client's name.
     detail : str
     """
 
@@ -44,7 +44,7 @@ class SimEvent:
 
 @dataclass(frozen=True, slots=True)
 class SimNode:
-    """How one node is.
+    """The state of a simulated node.
 
     Parameters
     ----------
@@ -52,9 +52,9 @@ class SimNode:
     name, id : str
     state : "running", "paused" or "down"
     ready : bool
-        It may coordinate writes.
+        Whether the node can coordinate writes.
     counters : mapping of str to int
-        Empty while it is down.
+        The node's counters; empty while it is down.
     """
 
     index: int
@@ -66,7 +66,7 @@ class SimNode:
 
 
 class Pending(Generic[T]):
-    """A request that was started; its result comes when virtual time has run far enough."""
+    """An in-flight request, which completes as virtual time advances."""
 
     def __init__(self, batch: _core.Batch, take: Callable[[], T]) -> None:
         self._batch = batch
@@ -75,11 +75,11 @@ class Pending(Generic[T]):
 
     @property
     def done(self) -> bool:
-        """It has ended, well or not."""
+        """Whether the request has completed, successfully or not."""
         return self._outcome is not None or self._batch.done
 
     def result(self) -> T:
-        """Run virtual time until it has ended; return what the verb returns or raises."""
+        """Advance virtual time until the request completes, then return or raise its outcome."""
         if self._outcome is None:
             self._batch.wait()
             try:
@@ -92,16 +92,17 @@ class Pending(Generic[T]):
 
 
 class SimClient(Client):
-    """A client of a simulation; `Simulation.client` makes one.
+    """A client of a simulation; returned by `Simulation.client`.
 
-    All verbs of `Client`: each runs virtual time until it has ended. A client is one session,
-    whatever thread uses it. Blocks of `dynakv.deadline` count real seconds: use ``timeout=``.
+    It supports every operation of `Client`, and each call advances virtual time until it completes.
+    A client is a single session, regardless of the calling thread. `dynakv.deadline` measures real
+    time, so use ``timeout=`` instead.
     """
 
     client_name: str
 
     def start_get(self, key: Key, **options: Unpack[OptionArguments]) -> Pending[GetResult[bytes]]:
-        """Start a read, and let no time pass; see `Bucket.get`."""
+        """Start a read without advancing virtual time; see `Bucket.get`."""
         merged = self._merged(options)
         encoded = encode_key(key)
         batch = self._start_get((encoded,), merged, 0)
@@ -120,7 +121,7 @@ class SimClient(Client):
         expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> Pending[PutResult]:
-        """Start a write, and let no time pass; see `Bucket.put`."""
+        """Start a write without advancing virtual time; see `Bucket.put`."""
         condition = precondition(
             context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
         )

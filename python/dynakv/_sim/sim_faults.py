@@ -1,4 +1,4 @@
-"""The faults of a simulation."""
+"""Fault injection for simulations."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Host = int | str | SimClient
 
 
 class SimFaults:
-    """The part of `Simulation` that does harm, and ends it."""
+    """The fault injection methods of `Simulation`."""
 
     _native: _core.Simulation
     _count: int
@@ -22,63 +22,63 @@ class SimFaults:
     def partition(
         self, a: Host | Iterable[Host], b: Host | Iterable[Host], *, one_way: bool = False
     ) -> None:
-        """Cut hosts `a` off from hosts `b`; `one_way`: only what `a` sends is lost.
+        """Partition hosts `a` from hosts `b`; with `one_way`, drop only messages from `a` to `b`.
 
-        Hosts are indices of nodes, and clients or their names. Hosts in neither group reach both.
+        A host is a node index, a client, or a client's name. Hosts in neither group can reach both.
         """
         self._native.partition(self._hosts(a), self._hosts(b), one_way)
 
     def mend(self, a: Host | Iterable[Host], b: Host | Iterable[Host]) -> None:
-        """Join hosts `a` and hosts `b` again, whatever cut them; those between others go on."""
+        """Remove all partitions between hosts `a` and hosts `b`, leaving the others in place."""
         self._native.mend(self._hosts(a), self._hosts(b))
 
     def heal(self) -> None:
-        """End all partitions."""
+        """Remove all partitions."""
         self._native.heal()
 
     def crash(self, i: int, *, lose_unsynced: bool = False) -> None:
-        """End a node's process; `lose_unsynced`: its machine loses power."""
+        """Crash a node. With `lose_unsynced`, simulate a power failure that loses unsynced data."""
         self._native.crash(self._node(i), lose_unsynced)
 
     def restart(self, i: int) -> None:
-        """Start a node that is down on what its disk holds."""
+        """Restart a node that is down, with the data on its disk."""
         self._native.restart(self._node(i))
 
     def wipe(self, i: int) -> None:
-        """End a node's process and empty its disk: it comes back as a stranger to its cluster."""
+        """Crash a node and erase its disk, so that it restarts without its identity or data."""
         self._native.wipe(self._node(i))
 
     def pause(self, i: int) -> None:
-        """Stop a node's process where it is, until `resume`."""
+        """Suspend a node's process until `resume`."""
         self._native.pause(self._node(i))
 
     def resume(self, i: int) -> None:
-        """Let a paused node go on."""
+        """Resume a paused node."""
         self._native.resume(self._node(i))
 
     def slow(self, i: int, factor: int) -> None:
-        """Multiply the time that a node, its disk and its messages take; 1 is normal."""
+        """Slow a node's processing, disk and messages by `factor`; 1 restores normal speed."""
         check_number("factor", factor, 1, 1_000_000)
         self._native.slow(self._node(i), factor)
 
     def skew(self, i: int, seconds: float) -> None:
-        """Set a node's calendar clock wrong by this much; 0 is right."""
+        """Offset a node's wall clock by `seconds`; 0 removes the skew."""
         self._native.skew(self._node(i), check_real("seconds", seconds, -1e9, 1e9))
 
     def drift(self, i: int, rate: float) -> None:
-        """Let both clocks of a node gain this many seconds each second, -0.5 to 0.5; 0 is right.
+        """Make a node's clocks gain `rate` seconds per second, from -0.5 to 0.5; 0 stops the drift.
 
-        Its timeouts and rounds of gossip come early, or late, by as much. The calendar clock keeps
-        what it has gained.
+        Both the monotonic clock and the wall clock drift, so timeouts and gossip rounds fire early
+        or late. The wall clock keeps the offset that it has accumulated.
         """
         self._native.drift(self._node(i), round(check_real("rate", rate, -0.5, 0.5) * 1e6))
 
     def disk_full(self, i: int, *, on: bool = True, room: int | None = None) -> None:
-        """Fill a node's disk, or make room again.
+        """Fill a node's disk, or free it again with ``on=False``.
 
-        By default all but its reserve is used: the node refuses puts with `DiskFull`, and all else
-        goes on. With `room` the disk is full to the last byte after that many more bytes. From then
-        on the node's work waits until there is room, and so do its replies.
+        By default only the reserved space remains: the node rejects puts with `DiskFull` and
+        otherwise works normally. With `room`, the disk becomes completely full after that many more
+        bytes. The node's work and replies then stall until space is freed.
         """
         if room is not None:
             check_number("room", room, 0, 1 << 40)
@@ -99,5 +99,5 @@ class SimFaults:
         if not isinstance(name, str):
             return self._node(name)
         if name not in self._names:
-            raise ConfigError(f"there is no client {name!r}; make it first: sim.client({name!r})")
+            raise ConfigError(f"there is no client {name!r}; create it first: sim.client({name!r})")
         return self._count + self._names.index(name)

@@ -1,4 +1,4 @@
-"""The operations of a simulation's clients, as data for checkers."""
+"""The history of a simulation's client operations, for consistency checkers."""
 
 from __future__ import annotations
 
@@ -23,36 +23,36 @@ _CONDITIONS = ("", "overwrite", "if_absent", "if_context")
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One operation of one client, from its call to its return.
+    """A client operation, from invocation to completion.
 
-    A verb such as `update` makes several. Times are virtual seconds.
+    A call such as `update` produces several operations. Times are in virtual seconds.
 
     Parameters
     ----------
     client : str
     flow : int
-        The session within the client; 0 = none.
+        The ID of the session within the client; 0 for none.
     verb : "get", "put" or "delete"
     bucket : str
     key : bytes
     value : bytes or None
-        What a put wrote.
+        The value that a put wrote.
     based_on : Context or None
-        The caller's context; None = what the flow had seen.
+        The context passed by the caller; None if the session's context was used.
     condition : "", "overwrite", "if_absent" or "if_context"
     start : float
     end : float or None
-        None while it is under way.
+        None while the operation is in flight.
     outcome : "ok", "fail" or "unknown"
-        "fail" never takes effect. "unknown" may have taken effect, or still may.
+        A "fail" operation never takes effect. An "unknown" one may have taken effect, or still may.
     error : str or None
-        The code of the error.
+        The error code.
     siblings : tuple of bytes
-        The values that a get was shown; those that a condition met.
+        The values that a get returned, or that a failed condition found.
     context : Context or None
         The context that was returned.
     dot : Dot or None
-        The name of the write.
+        The identifier of the write.
     """
 
     client: str
@@ -81,7 +81,7 @@ class Operation:
 
 
 class History(Sequence[Operation]):
-    """Operations in the order of their start; `Simulation.history` makes one.
+    """A sequence of operations ordered by start time; returned by `Simulation.history`.
 
     Examples
     --------
@@ -108,23 +108,25 @@ class History(Sequence[Operation]):
         return History(op for op in self if op.key == wanted and op.bucket == bucket)
 
     def to_edn(self, *, form: Literal["siblings", "register", "txn"] = "siblings") -> str:
-        """Return the history as Jepsen writes one: an invocation and a completion, a line each.
+        """Return the history in Jepsen's EDN format, with one line per invocation or completion.
 
-        A process is one thread of control: operations that overlap are of different ones, and one
-        whose operation ended ``:info`` is not used again. Bytes that are no text, and text that
-        begins with 0x, are written as 0x and hexadecimal digits. Times are nanoseconds.
+        A process is a logical thread: overlapping operations belong to different processes, and a
+        process is not reused after an ``:info`` completion. Bytes that are not valid UTF-8, and
+        text that starts with 0x, are written in hexadecimal with the prefix 0x. Times are in
+        nanoseconds.
 
         Parameters
         ----------
         form : str
-            "siblings": ``:get``, ``:put`` and ``:delete`` with ``:key``; a get's value is the
-            vector of all siblings. "register": ``:read`` and ``:write`` of ``[key value]``, for
-            Knossos. "txn": one micro-operation each, for Elle's ``rw-register``.
+            "siblings" writes ``:get``, ``:put`` and ``:delete`` with ``:key``; a get's value is the
+            vector of all siblings. "register" writes ``:read`` and ``:write`` of ``[key value]``,
+            for Knossos. "txn" writes one micro-operation per transaction, for Elle's
+            ``rw-register``.
 
         Raises
         ------
         ConfigError
-            The form is unknown; or the history is none of registers: a read met siblings.
+            If the form is unknown, or if it is "register" or "txn" and a read returned siblings.
         """
         if form not in ("siblings", "register", "txn"):
             raise ConfigError(f'form is {form!r}; use "siblings", "register" or "txn"')
@@ -146,10 +148,11 @@ class History(Sequence[Operation]):
         return "".join(lines)
 
     def to_jsonl(self) -> str:
-        """Return a JSON object for each operation, a line each: for porcupine and scripts.
+        """Return the history as JSON Lines, one object per operation, for Porcupine and scripts.
 
-        ``call`` and ``return`` are nanoseconds, ``return`` is null for one on its way; ``process``
-        and bytes are as in `to_edn`. A checker gives an unknown write an open end.
+        ``call`` and ``return`` are in nanoseconds, and ``return`` is null for an in-flight
+        operation. ``process`` and bytes are as in `to_edn`. A checker should treat a write with an
+        unknown outcome as never having returned.
         """
         return "".join(
             json.dumps(_as_json(op, process), ensure_ascii=False) + "\n"
@@ -160,7 +163,7 @@ class History(Sequence[Operation]):
         for op in self:
             if op.verb == "get" and len(op.siblings) > 1:
                 raise ConfigError(
-                    f"{op!r} met siblings, so this is no history of registers; use "
+                    f"{op!r} returned siblings, so this is not a register history; use "
                     'form="siblings", or an lww bucket'
                 )
 

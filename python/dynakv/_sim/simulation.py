@@ -1,4 +1,4 @@
-"""A whole cluster on virtual time: no sockets, no waiting, and one seed that repeats the run."""
+"""A deterministic simulation of a cluster in virtual time, reproducible from a seed."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class _Face(NamedTuple):
 
 
 class Snapshot:
-    """Where a simulation was, and all calls made on it until then; `Simulation.snapshot`.
+    """A simulation's state, recorded as the calls that led to it; see `Simulation.snapshot`.
 
     Attributes
     ----------
@@ -53,7 +53,7 @@ class Snapshot:
         The virtual time.
     trace_hash : int
     calls : int
-        How many calls `fork` makes again.
+        The number of calls that `fork` replays.
     """
 
     __slots__ = ("_face", "_native")
@@ -75,15 +75,15 @@ class Snapshot:
         return self._native.calls
 
     def fork(self) -> Simulation:
-        """Return a new, independent simulation that is where this one was.
+        """Return a new, independent simulation in the recorded state.
 
-        It has the same clients, by name, and what their sessions have seen; take them with
-        ``fork.client(name)``. See `Simulation.fork`.
+        It has the same clients and session state; get a client with ``fork.client(name)``. See
+        `Simulation.fork`.
 
         Raises
         ------
         InternalError
-            The run did not repeat itself: a bug.
+            If the replay diverged from the original run, which indicates a bug.
         """
         fork = Simulation.__new__(Simulation)
         fork._become(self._native.fork(), self._face)
@@ -94,49 +94,52 @@ class Snapshot:
 
 
 class Simulation(SimFaults):
-    """Nodes that run the very code of real ones, with every fault at hand.
+    """A deterministic, simulated cluster that runs the real node code, with fault injection.
 
-    The same arguments and calls give the same run, to the `trace_hash`. Use it from one thread.
+    The same arguments and calls produce the same run, with the same `trace_hash`. A simulation is
+    not thread-safe.
 
     Parameters
     ----------
     nodes : int
+        The number of nodes.
     seed : int
-        Decides everything that is random.
+        The random seed.
     n : int
-        Copies of each key.
+        The replication factor.
     r, w : int, "quorum" or "all", optional
-        Owners that a read and a write need; default 2, or 1 when ``n`` is 1.
+        The read and write quorums. Default: 2, or 1 if ``n`` is 1.
     sloppy : bool
-        Nodes that stand in for owners count towards R and W; see `NodeConfig`.
+        Whether fallback nodes count towards R and W; see `NodeConfig`.
     read_repair : "off", "background" or "blocking"
-        When reads update owners that answered with less.
+        When a read updates stale replicas: never, after it replies, or before it replies.
     anti_entropy : bool
-        Owners compare what they hold all the time, send each other what differs, and forget
-        tombstones that no member needs any more.
+        Whether owners continuously compare and repair their replicas, and reap tombstones that no
+        member needs.
     buckets : mapping, optional
-        Buckets with properties of their own, such as ``{"votes": {"conflict": "lww"}}``.
+        Per-bucket properties, such as ``{"votes": {"conflict": "lww"}}``.
     zones : sequence of str
-        Zones of the nodes, in turn.
+        Zones to assign to the nodes round-robin.
     network : "stream" or "hostile"
-        "stream" behaves like TCP; "hostile" loses, repeats and reorders single messages.
+        "stream" behaves like TCP. "hostile" drops, duplicates and reorders individual messages.
     loss, repeat : float
-        Chances of a message in the hostile network.
+        The probability that the hostile network drops or duplicates a message. Default: 0.02 each.
     delay : float, seconds
-        Mean of a message's delay.
+        The mean message latency.
     distance : float, seconds
-        What a message between two datacenters takes in addition, one way.
+        The additional one-way latency between datacenters.
     durability : "group" or "os"
-        Whether an acknowledgement waits for the disk's sync.
+        Whether a write is acknowledged after it is synced to disk ("group") or before ("os").
     timeout : float, virtual seconds
-        Time for a request that names none.
+        The default request timeout.
     attempts : int
-        Tries of a request; 1 = a write whose node is lost fails in doubt, and is not repeated.
+        The maximum number of attempts per request. With 1, a write whose coordinator fails is
+        reported as in doubt and is not retried.
 
     Raises
     ------
     ConfigError
-        An argument cannot be used.
+        If an argument is invalid.
 
     Examples
     --------
@@ -181,7 +184,9 @@ class Simulation(SimFaults):
         check_number("attempts", attempts, 1, 100)
         hostile = network == "hostile"
         if not hostile and (loss is not None or repeat is not None):
-            raise ConfigError('loss and repeat need network="hostile"; a stream loses nothing')
+            raise ConfigError(
+                'loss and repeat require network="hostile"; the stream network is reliable'
+            )
         small = min(2, n) if isinstance(n, int) else 2
         fields: dict[str, object] = {
             "n": n,
@@ -213,7 +218,9 @@ class Simulation(SimFaults):
         )
         self._become(native, _Face(nodes, timeout_s))
         if not self._native.run_until_ready(_START_LIMIT):
-            raise InternalError(f"the nodes did not find each other in {_START_LIMIT:g} s")
+            raise InternalError(
+                f"the nodes did not connect to each other within {_START_LIMIT:g} s"
+            )
 
     def _become(self, native: _core.Simulation, face: _Face) -> None:
         self._native = native
@@ -228,13 +235,15 @@ class Simulation(SimFaults):
         self._native.set_runner(weakref.WeakMethod(self._run_due))
 
     def client(self, name: str = "client", datacenter: str = "") -> SimClient:
-        """Return the client of that name; the first call makes it, in that datacenter.
+        """Return the client with this name, creating it in `datacenter` on first use.
 
-        It asks the nodes there first. Without one it is where the first node is, and asks any
-        owner.
+        The client prefers the nodes of that datacenter. Without a datacenter, it is located with
+        the first node and sends requests to any owner.
         """
         if not isinstance(name, str) or not name:
-            raise ArgumentTypeError(f'a client\'s name is a str, not {name!r}; use "alice"')
+            raise ArgumentTypeError(
+                f'a client\'s name must be a non-empty str such as "alice", not {name!r}'
+            )
         if name not in self._clients:
             is_new = name not in self._names
             if is_new:
@@ -267,11 +276,11 @@ class Simulation(SimFaults):
         return self._native.now
 
     def run_for(self, seconds: Seconds) -> None:
-        """Let virtual time pass."""
+        """Advance virtual time by `seconds`."""
         self._native.run_for(as_seconds("seconds", seconds))
 
     def run_until(self, condition: Callable[[], object], *, timeout: Seconds = 60.0) -> bool:
-        """Run until `condition()` is true, or `timeout` has passed; say whether it is."""
+        """Run until `condition()` is true or `timeout` elapses; return whether it is true."""
         end = self.now + as_seconds("timeout", timeout)
         while not condition():
             if self.now >= end or not self._native.step(end - self.now):
@@ -279,17 +288,19 @@ class Simulation(SimFaults):
         return True
 
     def step(self, *, within: Seconds = 1.0) -> bool:
-        """Run the next event, if there is one in that many seconds; otherwise they pass."""
+        """Run the next event if one is due in `within` seconds; otherwise advance by that time."""
         return self._native.step(as_seconds("within", within))
 
     def at(self, t: float, fn: Callable[[], object]) -> None:
-        """Call `fn()` when virtual time has come to `t`; it may use the simulation as you do.
+        """Schedule `fn()` at virtual time `t`. The callback may call the simulation's methods.
 
-        A fork makes the calls of `fn` again, at their time, and does not call `fn`. An action that
-        is not due yet stays with this simulation, for which it was written.
+        A fork replays the calls that `fn` made, at their original time, without calling `fn`. A
+        callback that is not yet due runs only in this simulation, not in its forks.
         """
         if not check_real("t", t, 0, LIFETIME_MAX_S) >= self.now:
-            raise ConfigError(f"t is {t!r} and now is {self.now}; use sim.now + seconds")
+            raise ConfigError(
+                f"t is {t!r}, which is before the current time {self.now}; use sim.now + seconds"
+            )
         self._action_count += 1
         self._actions[self._action_count] = fn
         self._native.at(t, self._action_count)
@@ -301,25 +312,25 @@ class Simulation(SimFaults):
                 action()
 
     def snapshot(self) -> Snapshot:
-        """Return what it takes to make this simulation again as it is now; cheap."""
+        """Return a cheap snapshot from which the current state can be recreated."""
         face = _Face(self._count, self._timeout, tuple(self._names), self._action_count)
         return Snapshot(self._native.snapshot(), face)
 
     def fork(self) -> Simulation:
-        """Return a new, independent simulation that is where this one is.
+        """Return a new, independent simulation in the same state as this one.
 
-        The same calls give the same run on both, to the `trace_hash`. A simulation is a function of
-        its arguments and of the calls made on it, so a fork makes all of them again. It takes as
-        long as the run took, without the Python in between, and as much memory. Its history and
-        trace begin where those of this one began.
+        The same calls then produce the same run on both, with the same `trace_hash`. A simulation
+        is determined by its arguments and the calls made on it, so a fork replays all of those
+        calls. This takes as much memory as the original run, and as much time, excluding Python
+        code. The fork's history and trace include everything before the fork.
 
-        Two things stay behind: actions of `at` that are not due yet, and `Pending` requests, which
-        go on in the fork although nothing there asks for their results.
+        Callbacks of `at` that are not yet due are not copied. `Pending` requests continue in the
+        fork, but their handles belong to the original simulation.
 
         Raises
         ------
         InternalError
-            The run did not repeat itself: a bug.
+            If the replay diverged from the original run, which indicates a bug.
 
         Examples
         --------
@@ -338,31 +349,31 @@ class Simulation(SimFaults):
 
     @property
     def layout(self) -> _core.Layout:
-        """The members and where keys belong, as the node says that knows most."""
+        """The latest layout known to any node."""
         return self._native.layout
 
     def where(self, key: Key, *, bucket: str = "default") -> tuple[int, ...]:
-        """Return the indices of the key's owners, in the order of preference."""
+        """Return the indices of the key's owners, in preference order."""
         return tuple(self._native.where(encode_key(key), bucket_name(bucket)))
 
     @property
     def nodes(self) -> tuple[SimNode, ...]:
-        """How each node is now."""
+        """The current state of each node."""
         return tuple(self._node_state(i) for i in range(self._count))
 
     @property
     def metrics(self) -> dict[str, dict[str, int]]:
-        """The counters of each node, by its name; none of one that is down."""
+        """Each node's counters, by node name; empty for a node that is down."""
         return {node.name: dict(node.counters) for node in self.nodes}
 
     @property
     def bytes_sent(self) -> int:
-        """What all nodes and clients have sent so far, gossip included."""
+        """The total number of bytes sent by all nodes and clients, including gossip."""
         return self._native.bytes_sent
 
     @property
     def history(self) -> History:
-        """The operations of all clients so far; those that are under way have no end."""
+        """All client operations so far. In-flight operations have no end time."""
         native, names = self._native, self._names
         rows = native.history(len(self._ended))
         operations = [operation_from(row, names) for row in rows]
@@ -372,7 +383,7 @@ class Simulation(SimFaults):
 
     @property
     def trace(self) -> tuple[SimEvent, ...]:
-        """What happened so far."""
+        """All trace events so far."""
         for at, kind, host, peer, detail in self._native.trace(len(self._trace)):
             event = SimEvent(at, kind, self._host_name(host), self._host_name(peer), detail)
             self._trace.append(event)
@@ -380,7 +391,7 @@ class Simulation(SimFaults):
 
     @property
     def trace_hash(self) -> int:
-        """Grows with every message delivered and every fault: equal runs have equal hashes."""
+        """A running hash of all delivered messages and faults; identical runs have equal hashes."""
         return self._native.trace_hash
 
     def __repr__(self) -> str:

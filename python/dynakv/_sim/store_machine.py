@@ -1,4 +1,4 @@
-"""An application under hypothesis, on a simulated store that fails."""
+"""Stateful property-based testing of applications against a simulated cluster."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ BACK_AFTER_S = 10  # until all nodes are connected and ready again
 
 
 class StoreMachine(RuleBasedStateMachine):
-    """Runs the rules of your application in any order, while nodes and networks fail in between.
+    """A Hypothesis state machine that interleaves application rules with node and network faults.
 
-    Write a subclass whose rules call your code with `client`, and say in `check` what must be true
-    in the end. Hypothesis looks for a sequence that breaks it, and shows the shortest. At most one
-    node is cut off or down at a time, so with three nodes every request can succeed.
+    Write a subclass whose rules call your code with `client`, and assert the expected final state
+    in `check`. Hypothesis searches for a failing sequence and shrinks it. At most one node is
+    partitioned or down at a time, so with three nodes every request can succeed.
 
     Attributes
     ----------
     sim : Simulation
     nodes : int
-        Of the class: how many nodes there are.
+        A class attribute: the number of nodes.
     arguments : dict
-        Of the class: more arguments of `Simulation`.
+        A class attribute: additional keyword arguments for `Simulation`.
 
     Examples
     --------
@@ -64,26 +64,26 @@ class StoreMachine(RuleBasedStateMachine):
         self.sim = Simulation(self.nodes, seed=seed, **self.arguments)
 
     def client(self, name: str = "app") -> SimClient:
-        """Return the client of this name; each is a session of its own, and patient."""
+        """Return the named client, which is a separate session with a 60-second timeout."""
         return self.sim.client(name).with_options(timeout=TIMEOUT_S)
 
     @rule(node=st.integers(0, 63), power=st.booleans())
     def node_fails(self, node: int, power: bool) -> None:  # noqa: FBT001  (hypothesis draws it)
-        """End a node, sometimes with all that it had not written to its disk."""
+        """Crash a node, possibly losing its unsynced data."""
         if self._away is None:
             self._away, self._is_down = node % self.nodes, True
             self.sim.crash(self._away, lose_unsynced=power)
 
     @rule(node=st.integers(0, 63))
     def network_splits(self, node: int) -> None:
-        """Cut a node off from the others."""
+        """Partition one node from the others."""
         if self._away is None:
             self._away = node % self.nodes
             self.sim.partition([self._away], [i for i in range(self.nodes) if i != self._away])
 
     @rule()
     def everything_is_back(self) -> None:
-        """End what `node_fails` and `network_splits` have done, and wait until it shows."""
+        """Undo `node_fails` and `network_splits`, and wait for the nodes to reconnect."""
         if self._away is not None and self._is_down:
             self.sim.restart(self._away)
         self.sim.heal()
@@ -93,14 +93,14 @@ class StoreMachine(RuleBasedStateMachine):
 
     @rule(seconds=st.sampled_from([0.01, 0.5, 10.0]))
     def time_passes(self, seconds: float) -> None:
-        """Let the nodes go on by themselves."""
+        """Advance virtual time."""
         self.sim.run_for(seconds)
 
     def check(self) -> None:
-        """Override it: what must be true when everything has healed?"""
+        """Override this to assert the expected state after all faults have healed."""
 
     def teardown(self) -> None:
-        """Heal everything, give the nodes a minute, and `check`."""
+        """Heal all faults, run for 60 virtual seconds, and call `check`."""
         if hasattr(self, "sim"):
             self.everything_is_back()
             self.sim.run_for(60)

@@ -190,7 +190,7 @@ def test_all_nodes_gone(trio: dynakv.LocalCluster) -> None:
     with pytest.raises(dynakv.DynakvError) as caught:
         kv.get("k", timeout=0.5)
     assert caught.value.retryable
-    with pytest.raises(dynakv.ClosedError, match="no node of this cluster runs"):
+    with pytest.raises(dynakv.ClosedError, match="no node of this cluster is running"):
         trio.client()
 
 

@@ -81,7 +81,7 @@ def test_temporary_directory_goes_with_the_cluster() -> None:
 def test_memory_nodes_do_not_come_back() -> None:
     with dynakv.LocalCluster(1, storage="memory") as cluster:
         cluster.kill(0)
-        with pytest.raises(dynakv.ConfigError, match="nothing to come back with"):
+        with pytest.raises(dynakv.ConfigError, match="cannot be restarted"):
             cluster.restart(0)
 
 

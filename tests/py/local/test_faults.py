@@ -47,7 +47,7 @@ def test_a_paused_node_is_suspected_and_comes_back(
     assert "n2" not in kv.put("k", b"v").acked
     with pytest.raises((dynakv.QuorumUnavailable, dynakv.RequestTimeout)):
         kv.put("k", b"v", w="all", sloppy=False, timeout=1)
-    with pytest.raises(dynakv.RequestTimeout, match=r"n2 does not answer|holds 1 hints"):
+    with pytest.raises(dynakv.RequestTimeout, match=r"n2 is not responding|holds 1 hints"):
         three.wait_until("hints_drained", timeout=0.1)
     three.wait_until("ready")  # of those that can be
     three.resume(2)
@@ -261,7 +261,7 @@ def test_a_wiped_node_is_refused_where_rejoin_is_off() -> None:
     [
         (lambda c: c.partition([0, 1], [1]), "both sides"),
         (lambda c: c.partition([0], [3]), "no node 3"),
-        (lambda c: c.delay(0, 0, 1), "name two"),
+        (lambda c: c.delay(0, 0, 1), "specify two different nodes"),
         (lambda c: c.delay(0, 1, -1), "0 or more"),
         (lambda c: c.delay(0, 1, "1"), "a number"),
         (lambda c: c.drop(0, 1, 1.5), "0 to 1"),

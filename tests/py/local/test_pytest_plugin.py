@@ -166,7 +166,10 @@ def test_a_simulation_that_cannot_be_made_prints_its_seed(inner: pytest.Pytester
 
 @pytest.mark.parametrize(
     ("marker", "words"),
-    [("knots=5", "has no knots; use arguments"), ("5", "takes keywords: nodes=5")],
+    [
+        ("knots=5", "does not accept knots; use arguments"),
+        ("5", "takes only keyword arguments, such as nodes=5"),
+    ],
 )
 def test_a_wrong_marker_says_so(inner: pytest.Pytester, marker: str, words: str) -> None:
     source = f"""

@@ -252,7 +252,7 @@ def test_forms_of_single_values(form: str) -> None:
 
 
 def test_siblings_are_no_register() -> None:
-    with pytest.raises(dynakv.ConfigError, match="met siblings"):
+    with pytest.raises(dynakv.ConfigError, match="returned siblings"):
         busy_run().to_edn(form="register")
     with pytest.raises(dynakv.ConfigError, match='use "siblings"'):
         History(()).to_edn(form="queue")  # type: ignore[arg-type]

@@ -350,11 +350,11 @@ REFUSED: list[tuple[Callable[[dynakv.Simulation], object], str]] = [
     (lambda sim: sim.skew(0, float("nan")), "seconds is nan"),
     (lambda sim: sim.drift(0, 0.6), "rate is 0.6; use -0.5 to 0.5"),
     (lambda sim: sim.drift(0, float("nan")), "rate is nan"),
-    (lambda sim: sim.partition([0], ["bob"]), "make it first"),
-    (lambda sim: sim.mend([0], ["bob"]), "make it first"),
+    (lambda sim: sim.partition([0], ["bob"]), "create it first"),
+    (lambda sim: sim.mend([0], ["bob"]), "create it first"),
     (lambda sim: sim.run_for(-1), "more than 0"),
     (lambda sim: sim.at(0, print), "use sim.now"),
-    (lambda sim: sim.client(5), "is a str"),  # type: ignore[arg-type]
+    (lambda sim: sim.client(5), "must be a non-empty str"),  # type: ignore[arg-type]
     (lambda _: dynakv.Simulation(2, seed=1), "N=3 requires at least 3 nodes.*add nodes or lower n"),
     (lambda _: dynakv.Simulation(0, seed=1), "nodes is 0; use 1 to 1000"),
     (lambda _: three(w=4), "w"),

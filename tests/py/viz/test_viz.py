@@ -202,7 +202,7 @@ def test_figures_show_both_groups_of_owners_while_slots_move() -> None:
     assert (newcomer["copies"], newcomer["before"], newcomer["after"]) == (0, 0, after)
     assert f"{len(changed):,} slots moving" in figure.title
     root = ElementTree.fromstring(figure.svg())
-    assert "new owners copy the data, previous owners serve reads" in root.get("aria-label", "")
+    assert "new owners copy, previous owners serve reads" in root.get("aria-label", "")
     drawn = {slot for slot in changed if slot % 128 == 0}
     assert {
         int(slot) for slot in re.findall(r"slot (\d+): n5 is a new owner", figure.svg())
