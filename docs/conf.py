@@ -1,15 +1,6 @@
-"""How Sphinx makes the site: docs/build.py calls it."""
-
-from __future__ import annotations
-
-import ast
-from typing import Any, ClassVar
+"""The Sphinx configuration of the site; docs/build.py builds it."""
 
 import dynakv
-from docutils import nodes
-from dynakv import viz
-from sphinx.application import Sphinx
-from sphinx.util.docutils import SphinxDirective
 
 project = "DynaKV"
 author = "The DynaKV authors"
@@ -25,24 +16,3 @@ autodoc_member_order = "bysource"
 napoleon_google_docstring = False
 napoleon_use_ivar = True
 smartquotes = False  # they make a dash of --
-
-
-class Viz(SphinxDirective):
-    """Python code that ends in a figure: shows both, and runs the code each time."""
-
-    has_content = True
-    option_spec: ClassVar[dict[str, Any]] = {}
-
-    def run(self) -> list[nodes.Node]:
-        code = "\n".join(self.content)
-        *steps, last = ast.parse(code).body
-        assert isinstance(last, ast.Expr), "the last line makes the figure"
-        names = {"dynakv": dynakv, "viz": viz}
-        exec(compile(ast.Module(steps, []), "figure", "exec"), names)
-        figure = eval(compile(ast.Expression(last.value), "figure", "eval"), names)
-        shown = nodes.literal_block(code, code, language="python")
-        return [shown, nodes.raw("", f"<figure>{figure.svg()}</figure>", format="html")]
-
-
-def setup(app: Sphinx) -> None:
-    app.add_directive("viz", Viz)

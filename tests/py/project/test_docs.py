@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import importlib
 import re
 import subprocess
 import sys
 import textwrap
+import urllib.request
 from pathlib import Path
 
 import dynakv
@@ -14,7 +16,7 @@ import pytest
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/**/*.md"))
 DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "SECURITY.md", *PAGES]
-WRITTEN = {"../reference/metrics.md"}  # by docs/build.py
+GENERATED = ["cli.md", "configuration.md", "errors.md", "formats.md", "limits.md", "metrics.md"]
 
 # A path in backquotes: from the root, or below the core's folder. Places are no promises of files.
 PATH = re.compile(r"`([\w.*/-]+/[\w.*/-]*|[\w.-]+\.(?:md|h|cc|py|toml)|dev|LICENSE)`")
@@ -32,7 +34,7 @@ def named_paths(document: str) -> list[str]:
     prose = re.sub(r"^```.*?^```$", "", (ROOT / document).read_text(), flags=re.M | re.S)
     found = {*PATH.findall(prose), *LINK.findall(prose)}
     # Absolute paths are on the reader's machine, and media types only look like paths.
-    return sorted(path for path in found - WRITTEN if not path.startswith(("/", "application/")))
+    return sorted(path for path in found if not path.startswith(("/", "application/")))
 
 
 @pytest.mark.parametrize("document", DOCUMENTS)
@@ -49,6 +51,22 @@ def test_named_paths_exist(document: str) -> None:
 def test_paths_are_found_at_all() -> None:
     assert "docs/tutorial.md" in named_paths("README.md")
     assert "protocol/core/node_core.h" in named_paths("ARCHITECTURE.md")
+
+
+@pytest.mark.parametrize("document", DOCUMENTS)
+def test_links_to_headings_resolve(document: str) -> None:
+    source = ROOT / document
+    for path, anchor in re.findall(r"\]\(([^)#:]*)#([^)]+)\)", source.read_text()):
+        target = source.parent / path if path else source
+        headings = re.findall(r"^#+ (.+)", target.read_text(), re.MULTILINE)
+        assert anchor in {re.sub(r"[^\w -]", "", it.lower()).replace(" ", "-") for it in headings}
+
+
+def test_each_feature_folder_is_described() -> None:
+    text = (ROOT / "ARCHITECTURE.md").read_text()
+    for layer in ("domain", "protocol", "node"):
+        for folder in (ROOT / "cpp/dynakv" / layer).iterdir():
+            assert not folder.is_dir() or f"`{layer}/{folder.name}/`" in text
 
 
 def test_each_layer_is_described() -> None:
@@ -87,22 +105,11 @@ def test_the_examples_of_a_page_run_one_after_the_other(
 
 @pytest.mark.slow
 def test_the_site_is_built_without_a_warning() -> None:
-    """It also draws each figure."""
     built = subprocess.run(
         [sys.executable, ROOT / "docs/build.py"], capture_output=True, text=True, timeout=300
     )
     assert (built.returncode, built.stderr) == (0, ""), built.stdout
-    tutorial = (ROOT / "build/docs/html/tutorial.html").read_text()
-    assert "<svg" in tutorial
-
-
-def test_tests_that_documents_name_exist() -> None:
-    sources = "\n".join(path.read_text() for path in (ROOT / "tests/py").rglob("test_*.py"))
-    named = {
-        each for page in PAGES for each in re.findall(r"`(test_\w+)`", (ROOT / page).read_text())
-    }
-    assert len(named) > 10
-    assert named <= set(re.findall(r"def (test_\w+)", sources))
+    assert "dynakv.Bucket.update" in (ROOT / "build/docs/html/reference/python.html").read_text()
 
 
 def test_the_configuration_of_a_node_in_the_page_on_running_clusters_is_one(
@@ -114,11 +121,61 @@ def test_the_configuration_of_a_node_in_the_page_on_running_clusters_is_one(
     assert dynakv.NodeConfig.from_toml(path).advertised == "10.0.0.1:7400"
 
 
-def test_commands_that_documents_name_exist() -> None:
-    app = pytest.importorskip("dynakv.cli._app").app
-    names = {command.name or command.callback.__name__ for command in app.registered_commands}
-    names |= {group.name for group in app.registered_groups}
-    shown = "\n".join(each for page in ("README.md", *PAGES) for each in blocks(page, "console"))
-    assert set(re.findall(r"\$ dynakv (\w+)", shown)) <= names
+@pytest.fixture
+def docs_module(monkeypatch: pytest.MonkeyPatch):
+    """Return a function that imports a module of the docs folder."""
+    pytest.importorskip("typer")
+    monkeypatch.syspath_prepend(ROOT / "docs")
+    return importlib.import_module
+
+
+def test_commands_and_options_that_documents_name_exist(docs_module) -> None:
+    cli = docs_module("generators.cli")
+    root = cli.typer.main.get_command(cli.app)
+    text = "\n".join((ROOT / page).read_text() for page in DOCUMENTS if page != "CHANGELOG.md")
+    lines = re.findall(r"(?:\$ (?:\w+=\S+ )?|`|-- )dynakv ([^`#|\n]+)", text)
+    assert len(lines) > 50
+    for line in lines:
+        command, known = root, {"--", "--help"}
+        words = iter(line.split())
+        for word in words:
+            known |= {name for it in command.params for name in (*it.opts, *it.secondary_opts)}
+            if word.startswith("--"):
+                assert word.partition("=")[0] in known, line
+                if command is root:
+                    next(words, None)  # the value of a global option
+            elif hasattr(command, "commands") and word.islower():
+                assert word in command.commands, line
+                command = command.commands[word]
     described = set(re.findall(r"^cmd_(\w+)\(\)", (ROOT / "dev").read_text(), re.MULTILINE))
-    assert set(re.findall(r"\$ \./dev (\w+)", shown)) <= described
+    assert set(re.findall(r"\./dev (\w+)", text)) <= described
+
+
+@pytest.mark.parametrize("page", GENERATED)
+def test_the_generated_reference_is_current(page: str, docs_module) -> None:
+    current = docs_module("generate").regenerated(page)
+    assert (ROOT / "docs/reference" / page).read_text() == current, "run: python docs/generate.py"
+
+
+def test_every_exported_bound_is_a_documented_limit_or_internal(docs_module) -> None:
+    assert not docs_module("generators.limits").unclassified(), "see docs/generators/limits.py"
+
+
+def test_limits_are_evaluated_as_the_compiler_does(docs_module) -> None:
+    constant, options = docs_module("generators.sources").constant, "protocol/config/options.h"
+    defaults = dynakv.NodeConfig(storage="memory")
+    assert constant("domain/bucket/bucket.h", "kReplicasMax") == dynakv._core.replicas_max
+    assert constant(options, "AdmissionOptions::value_bytes_max") == defaults.value_bytes_max
+    assert constant(options, "RecoveryOptions::rate_max") == defaults.recovery_rate_max
+    with pytest.raises(LookupError, match="matches"):
+        constant(options, "in_flight_max")  # several structs have such a field
+
+
+def test_the_documented_metrics_are_those_of_a_running_node(docs_module) -> None:
+    with (
+        dynakv.LocalCluster(1, http="127.0.0.1:0") as cluster,
+        urllib.request.urlopen(f"http://{cluster.nodes[0].http_address}/metrics") as page,
+    ):
+        served = dict(re.findall(r"^# TYPE (\S+) (\S+)", page.read().decode(), re.MULTILINE))
+    documented = docs_module("generators.metrics").definitions()
+    assert {name: kind for name, (kind, _) in documented.items()} == served

@@ -1,0 +1,1 @@
+"""The generated sections of the reference pages, one module for each page."""

@@ -1,0 +1,188 @@
+"""The limits that users can reach, with their values from the source."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from generators.markdown import count, duration, size, table
+from generators.sources import CORE, constant, literal
+
+
+@dataclass(frozen=True)
+class Limit:
+    """A row of the page. `name` is a constant of the file, or a pattern with one group."""
+
+    subject: str
+    unit: Callable[[float], str]
+    path: str
+    name: str
+    note: str = ""
+
+    @property
+    def value(self) -> str:
+        read = literal if "(" in self.name else constant
+        return self.unit(read(self.path, self.name))
+
+
+def _percent(number: float) -> str:
+    return f"{count(number)} %"
+
+
+def _days(number: float) -> str:
+    return f"{count(number)} days"
+
+
+_OPTIONS = "protocol/config/options.h"
+_NODE = "node/support/node_options.h"
+_BUCKET = "domain/bucket/bucket.h"
+_USERS = "domain/bucket/users.h"
+_LAYOUT = "domain/layout/layout.h"
+_HTTP = "node/http/http_door.h"
+_CERTIFICATES = "adapters/openssl/openssl_certificates.h"
+_CONFIG = "_server/config.py"
+_OVERLOADED = "`Overloaded`."
+
+# fmt: off
+LIMITS = {
+    "Keys and values": [
+        Limit("Key, scan prefix", size, _OPTIONS, "kKeyBytesMax",
+              "`KeyTooLarge`. A key cannot be empty."),
+        Limit("Value, by default", size, _OPTIONS, "AdmissionOptions::value_bytes_max",
+              "`ValueTooLarge`. Setting: `value_bytes_max`."),
+        Limit("Value, with any setting", size, _OPTIONS, "kValueBytesHardMax"),
+        Limit("Content type", size, _OPTIONS, "kContentTypeBytesMax"),
+        Limit("Siblings of a key after a put", count, _OPTIONS,
+              "CoordinatorOptions::sibling_count_max",
+              "`TooManySiblings`; a warning from a quarter of it. Setting: `sibling_count_max`."),
+        Limit("Combined size of several siblings after a put", size, _OPTIONS,
+              "CoordinatorOptions::object_bytes_max",
+              "`TooManySiblings`. Replication and repair may exceed both limits on siblings."),
+        Limit("TTL", duration, "_common/arguments.py", "LIFETIME_MAX_S"),
+    ],
+    "Clusters and buckets": [
+        Limit("Members", count, _LAYOUT, "kMemberCountMax",
+              "Each shard counts. Also bounds the known node IDs, removed ones included."),
+        Limit("Slots", count, "base/types.h", "kSlotCount"),
+        Limit("Replicas (N)", count, _BUCKET, "kReplicasMax", "At most the number of members."),
+        Limit("Buckets with their own properties", count, "domain/layout/next_layout.h",
+              "kBucketCountMax", "Buckets with the default properties are not limited."),
+        Limit("Bucket name, user name", size, _BUCKET, "kBucketNameBytesMax"),
+        Limit("Node name, zone", size, _LAYOUT, "kNameBytesMax"),
+        Limit("Address", size, _OPTIONS, "kAddressBytesMax"),
+        Limit("Capacity of a node", _percent, _LAYOUT, "kCapacityPercentMax",
+              "Of the default. Setting: `capacity`, as a factor."),
+        Limit("Shards of a server", count, "_server/shards.py", "_SHARDS_MAX"),
+        Limit("Encoded layout", size, _LAYOUT, "kLayoutBytesMax",
+              "Holds members, slot owners, bucket properties and users."),
+    ],
+    "Clients": [
+        Limit("Timeout of one attempt at a node", duration, _OPTIONS,
+              "AdmissionOptions::timeout_max", "A longer one is shortened."),
+        Limit("Requests in flight, by default", count, _OPTIONS, "ClientOptions::in_flight_max",
+              f"{_OVERLOADED} Argument: `max_in_flight`."),
+        Limit("Requests in flight, with any setting", count, "_client/client.py",
+              r'"max_in_flight", max_in_flight, 1, ([^)]+)\)'),
+        Limit("Bytes in flight to one node", size, _OPTIONS, "ClientOptions::window_bytes",
+              "Further requests wait in the client."),
+        Limit("Retries, as a share of operations", _percent, _OPTIONS,
+              "ClientOptions::retry_percent", "Plus a burst allowance."),
+        Limit("Keys that the sessions of a client remember", count, _OPTIONS,
+              "ClientOptions::session_context_count_max",
+              "Fewer if contexts are long. A put of a forgotten key adds a sibling."),
+        Limit("Keys in a page of a scan", count, "_data/requests.py", "PART"),
+        Limit("Events in an `explain` record", count, "protocol/messages/explain.h",
+              "kEventCountMax"),
+    ],
+    "Nodes": [
+        Limit("Requests in flight", count, _OPTIONS, "AdmissionOptions::in_flight_max",
+              f"{_OVERLOADED} Lower while requests are slow."),
+        Limit("Bytes in flight", size, _OPTIONS, "AdmissionOptions::in_flight_bytes_max",
+              f"{_OVERLOADED} Setting: `in_flight_bytes_max`."),
+        Limit("Lowest `in_flight_bytes_max`", size, _CONFIG,
+              r'"in_flight_bytes_max": \(([^,]+),'),
+        Limit("Scan pages in flight", count, _OPTIONS, "ScanOptions::in_flight_max", _OVERLOADED),
+        Limit("Connections", count, _NODE, "connection_count_max",
+              "Of clients and peers together. Further ones are closed."),
+        Limit("Time to complete a handshake", duration, _NODE, "handshake_timeout"),
+        Limit("Unsent output on a connection", size, _NODE, "output_bytes_max",
+              f"Replies with values become {_OVERLOADED}"),
+        Limit("Time in which a peer reads no output", duration, _NODE, "output_stall_timeout",
+              "The connection is closed."),
+        Limit("Stored hints", size, _OPTIONS, "HintOptions::bytes_max",
+              "New hints are refused; anti-entropy repairs the owner instead."),
+        Limit("Age of an owner's oldest hint", duration, _OPTIONS, "HintOptions::age_max",
+              "New hints for that owner are refused."),
+        Limit("Reserved disk space", size, "adapters/rocksdb/rocksdb_setup.cc", "kReserveBytesMax",
+              "Less on small disks. Puts that would use it fail with `DiskFull`."),
+        Limit("Lowest `compaction_rate_max` above 0", size, _NODE, "kCompactionRateMin",
+              "Per second."),
+        Limit("Highest `slow_request`", duration, _CONFIG, r"self\.slow_request, 0, ([^)]+)\)"),
+        Limit("Message from a client", size, _OPTIONS, "kClientMessageBytesMax"),
+        Limit("Message from a node", size, _OPTIONS, "kMessageBytesMax",
+              "Bounds all siblings of a key together."),
+        Limit("Error message", size, _OPTIONS, "kErrorTextBytesMax", "Longer ones are truncated."),
+    ],
+    "Security": [
+        Limit("Users", count, _USERS, "kUserCountMax"),
+        Limit("Grants of a user", count, _USERS, "kGrantCountMax"),
+        Limit("User name or password at login", size, "_admin/users.py", "LOGIN_BYTES_MAX"),
+        Limit("Node or user name in `dynakv certs`", size, _CERTIFICATES,
+              "kCertifiedNameBytesMax"),
+        Limit("Hosts in `dynakv certs node`", count, _CERTIFICATES, "kCertifiedHostCountMax"),
+        Limit("Validity in `dynakv certs`", _days, "adapters/openssl/openssl_certificates.cc",
+              "kDaysMax"),
+        Limit("Certificate chain of a peer", size, "adapters/openssl/openssl_context.cc",
+              "kChainBytesMax"),
+    ],
+    "HTTP port": [
+        Limit("Connections", count, _HTTP, "kHttpConnectionsMax"),
+        Limit("Request with its headers", size, "adapters/beast/beast_http.h",
+              "kHttpRequestBytesMax"),
+        Limit("Pipelined requests", count, _HTTP, "kHttpAtOnceMax"),
+        Limit("Time until the first request", duration, _HTTP, "kHttpPatience"),
+        Limit("Time between requests", duration, _HTTP, "kHttpIdleMax"),
+        Limit("Time to produce a response", duration, _HTTP, "kHttpPageMax"),
+    ],
+    "Files and tools": [
+        Limit("Backup name", size, "protocol/messages/messages.h", "kBackupNameBytesMax",
+              "Letters, digits, `.`, `-` and `_`; no leading dot."),
+        Limit("Path of a backup", size, _OPTIONS, "kPathBytesMax"),
+        Limit("Configuration file", size, "_server/config_file.py", "_FILE_BYTES_MAX"),
+        Limit("Lines searched for the header of an imported table", count, "cli/_table_input.py",
+              "_TITLE_LINES_MAX"),
+        Limit("Nodes of a `Simulation`", count, "bindings/bind_sim.cc", "kNodeCountMax"),
+    ],
+}
+# fmt: on
+
+# Bounds in headers that no request, name or setting can reach, or that follow from a listed one.
+INTERNAL = frozenset(
+    """
+    kAwaitedAnswerCountMax kBurstCountMax kDelayedBytesMax kDetectorWindowMax kDurationMax
+    kEarlyMessageBytesMax kEarlyMessageCountMax kFetchCountMax kFetchTogetherMax
+    kFirstFrameBodyBytesMax kFrameBodyBytesMax kFrameBytesMax kHelloPaddingBytesMax kIncarnationMax
+    kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kPeerRunCountMax kPlaceBytesMax
+    kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
+    """.split()  # noqa: SIM905
+)
+
+
+def unclassified() -> set[str]:
+    """Return the bounds that a header of the server exports and this file does not mention."""
+    exported = {
+        name
+        for path in CORE.rglob("*.h")
+        if not path.is_relative_to(CORE / "sim")
+        for name in re.findall(r"(?m)^inline constexpr \S+ (k\w+Max) =", path.read_text("utf-8"))
+    }
+    return exported - INTERNAL - {limit.name for group in LIMITS.values() for limit in group}
+
+
+def render() -> str:
+    return "\n".join(
+        f"## {title}\n\n"
+        + table(("Limit", "Value", "Notes"), [(it.subject, it.value, it.note) for it in group])
+        for title, group in LIMITS.items()
+    )
