@@ -179,7 +179,7 @@ def reworded(error: E, message: str) -> E:
 def _warn(message: str) -> None:
     """Issue a `SiblingsWarning` at the line that called into this package."""
     level, frame = 1, inspect.currentframe()
-    while frame is not None and frame.f_globals.get("__package__") == __package__:
+    while frame is not None and frame.f_globals.get("__name__", "").startswith("dynakv._"):
         level, frame = level + 1, frame.f_back
     warnings.warn(message, SiblingsWarning, stacklevel=level)
 
