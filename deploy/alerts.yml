@@ -98,3 +98,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot remove {{ $value }} tombstones"
           description: "`dynakv explain tombstone KEY` names the member that blocks their removal."
+
+      # For a daily backup. A node that was down misses the report, so the newest time counts. A
+      # cluster that was never backed up has the time 0, and alerts too.
+      - alert: DynakvBackupOld
+        expr: time() - max by (job) (dynakv_last_backup_time_seconds) > 25 * 3600
+        for: 1h
+        annotations:
+          summary: "No backup of {{ $labels.job }} that began in the last 26 hours is complete"
+          description: "`dynakv backups list PLACE` shows the backups. Run `dynakv backup --to PLACE`."

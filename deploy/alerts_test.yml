@@ -234,3 +234,20 @@ tests:
         expr: count by (instance) (ALERTS{alertname="DynakvDeletesWait", alertstate="firing"})
         exp_samples:
           - {labels: '{instance="blocked"}', value: 1}
+
+  - name: DynakvBackupOld
+    interval: 4m
+    input_series:
+      - {series: 'dynakv_last_backup_time_seconds{job="stale", instance="a"}', values: 3600x450}
+      - {series: 'dynakv_last_backup_time_seconds{job="never", instance="a"}', values: 0x450}
+      - {series: 'dynakv_last_backup_time_seconds{job="ok", instance="ok"}', values: 3600x380 90000x70}
+      - {series: 'dynakv_last_backup_time_seconds{job="ok", instance="ok-was-down"}', values: 3600x450}
+    promql_expr_test:
+      - eval_time: 25h30m
+        expr: count by (job) (ALERTS{alertname="DynakvBackupOld", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 28h
+        expr: count by (job) (ALERTS{alertname="DynakvBackupOld", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="never"}', value: 1}
+          - {labels: '{job="stale"}', value: 1}

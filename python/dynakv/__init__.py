@@ -24,8 +24,11 @@ from dynakv._admin.admin import Admin
 from dynakv._admin.data_loss import DataLoss, DataLossWarning
 from dynakv._admin.merkle import SlotComparison, SlotTree, UnevenLeaf
 from dynakv._admin.plan import Loss, Plan, plan
+from dynakv._admin.restore_report import RestoreReport
 from dynakv._admin.tombstones import TombstoneReport
 from dynakv._admin.verify import UnevenKey, Verification, verify
+from dynakv._backup.store import BackupStore
+from dynakv._backup.stored import BackupInfo
 from dynakv._client.async_client import AsyncAdmin, AsyncClient, AsyncSession, connect_async
 from dynakv._client.client import Client, Session, connect
 from dynakv._common.exceptions import (
@@ -90,6 +93,8 @@ __all__ = [
     "AsyncLocalCluster",
     "AsyncSession",
     "AuthError",
+    "BackupInfo",
+    "BackupStore",
     "Bucket",
     "BucketProperties",
     "Client",
@@ -135,6 +140,7 @@ __all__ = [
     "RequestOptions",
     "RequestTimeout",
     "Resolver",
+    "RestoreReport",
     "RetryPolicy",
     "Session",
     "Sibling",

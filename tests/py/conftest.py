@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from pathlib import Path
 
 import dynakv
 import pytest
@@ -111,3 +112,16 @@ def run_cli(cluster: dynakv.LocalCluster):
         return result
 
     return run
+
+
+@pytest.fixture(scope="session")
+def s3_server(tmp_path_factory):
+    """Yield an S3-compatible server on the loopback interface; see tests/s3_server.py."""
+    pytest.importorskip("boto3", reason="boto3 is not installed; ./dev test installs it")
+    sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+    from tests.s3_server import find_server, running_server
+
+    if find_server() is None:
+        pytest.skip("no S3 server is installed; ./dev test installs one")
+    with running_server(tmp_path_factory.mktemp("s3")) as server:
+        yield server

@@ -42,8 +42,22 @@ py::list next_copies(StoredCopies& copies, std::size_t count_max) {
   return to_list(unwrap(std::move(found)));
 }
 
-py::list next_hints(StoredCopies& copies, std::size_t count_max) {
-  return to_list(unwrap(copies.next_hints(count_max)));
+py::list hint_owners(StoredCopies& copies) {
+  py::list owners;
+  for (const NodeId& owner : unwrap(copies.hint_owners())) owners.append(to_string(owner));
+  return owners;
+}
+
+py::list next_hints(StoredCopies& copies, const std::string& owner, std::size_t count_max) {
+  return to_list(unwrap(copies.next_hints(parse_node_id(owner).value_or(NodeId{}), count_max)));
+}
+
+py::list incomplete_slots(StoredCopies& copies) {
+  py::list ranges;
+  for (const auto& [first, end] : unwrap(copies.incomplete_slots())) {
+    ranges.append(py::make_tuple(first, end));
+  }
+  return ranges;
 }
 
 }  // namespace
@@ -58,7 +72,9 @@ void bind_store(py::module_& module) {
             return std::make_shared<LayoutView>(std::make_shared<const Layout>(copies.layout()));
           })
       .def("next", &next_copies, py::arg("count_max"))
-      .def("next_hints", &next_hints, py::arg("count_max"));
+      .def("hint_owners", &hint_owners)
+      .def("next_hints", &next_hints, py::arg("owner"), py::arg("count_max"))
+      .def("incomplete_slots", &incomplete_slots);
 }
 
 }  // namespace dynakv

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "dynakv/bindings/bind_backup.h"
 #include "dynakv/bindings/bind_certificates.h"
 #include "dynakv/bindings/bind_client.h"
 #include "dynakv/bindings/bind_errors.h"
@@ -48,6 +49,7 @@ PYBIND11_MODULE(_core, module) {
   dynakv::bind_sim(module);
   dynakv::bind_sim_runs(module);
   dynakv::bind_store(module);
+  dynakv::bind_backup(module);
   dynakv::bind_certificates(module);
   dynakv::take_protocol_2_at_least(module);
   module.def("begin_exit", &dynakv::begin_exit);

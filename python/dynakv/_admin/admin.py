@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from dynakv import _core
-from dynakv._admin.backup import Restoring, make_backup
+from dynakv._admin.backup_admin import BackupAdmin
 from dynakv._admin.bucket_changes import (
     change_bucket,
     check_patience,
@@ -23,9 +22,7 @@ from dynakv._admin.member_changes import (
 from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, uneven_slots
 from dynakv._admin.plan import Newcomer, Plan
 from dynakv._admin.tombstones import TombstoneReport, tombstone_report
-from dynakv._admin.user_admin import UserAdmin
 from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
-from dynakv._common.exceptions import DynakvError
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
 from dynakv._server.config import BucketChanges
@@ -35,7 +32,7 @@ from dynakv._server.status import (
 )
 
 
-class Admin(UserAdmin):
+class Admin(BackupAdmin):
     """The administrative API for membership, buckets, users and health; use ``client.admin``."""
 
     def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:
@@ -343,83 +340,6 @@ class Admin(UserAdmin):
         True
         """
         return self._compare(uneven_slots(self.layout(), one, other), timeout)
-
-    def backup(
-        self, name: str | None = None, *, timeout: Seconds = 600.0
-    ) -> dict[str, str | DynakvError]:
-        """Create a backup on every node, at approximately the same time.
-
-        Nodes keep serving requests. A backup shares immutable files with the node's data directory,
-        so it initially uses almost no extra space. Copy it to another machine to protect it against
-        disk failure.
-
-        Parameters
-        ----------
-        name : str, optional
-            The name of the backup directory on each node. Default: the current date and time.
-
-        Returns
-        -------
-        dict
-            For each member, the backup's path on its machine, or the error. If fewer than W nodes
-            failed, the remaining backups contain every acknowledged write.
-
-        Examples
-        --------
-        >>> import tempfile
-        >>> with tempfile.TemporaryDirectory() as folder:
-        ...     with dynakv.LocalCluster(3, data_dir=folder) as old:
-        ...         _ = old.client().put("cart:42", b"milk")
-        ...         made = old.client().admin.backup()
-        ...     kv.admin.restore(made.values())
-        1
-        >>> kv.get("cart:42").value
-        b'milk'
-        """
-        members = self.layout().members
-        return make_backup(self._connection.native, members, name, as_seconds("timeout", timeout))
-
-    def restore(
-        self,
-        backups: Iterable[str | os.PathLike[str]],
-        *,
-        timeout: Seconds = 10.0,
-        progress: Callable[[int], None] | None = None,
-    ) -> int:
-        """Merge a cluster's backups into this cluster, which may have different members.
-
-        Values are restored with their siblings and contexts. Existing data is preserved: a key
-        modified since the backup is unchanged, and a key deleted since the backup stays deleted as
-        long as the cluster still has a record of the delete. Restoring is idempotent, so it is safe
-        to repeat after an interruption. Buckets get their backed-up properties unless they already
-        have explicit properties.
-
-        Parameters
-        ----------
-        backups : iterable of str or path
-            One directory for each node of the source cluster: a backup created by `backup`, or the
-            data directory of a stopped node. They are not modified.
-        timeout : float, seconds, or timedelta
-            The timeout of each write.
-        progress : callable, optional
-            Called periodically with the number of keys written so far.
-
-        Returns
-        -------
-        int
-            The number of keys restored.
-
-        Raises
-        ------
-        ConfigError
-            If a directory is not a backup, or the directories belong to different clusters.
-        """
-        restoring = Restoring(backups)
-        own = self.buckets()
-        for name, properties in restoring.buckets(self.layout()).items():
-            if name not in own:
-                self._change(name, properties, timeout, is_new=True)
-        return restoring.run(self._connection.native, as_seconds("timeout", timeout), progress)
 
     def _compare(self, asking: Asking[Result], timeout: Seconds) -> Result:
         limit = as_seconds("timeout", timeout)

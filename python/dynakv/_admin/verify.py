@@ -6,17 +6,22 @@ import heapq
 import os
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
 
+from dynakv._backup.stored import OnProgress
 from dynakv._common.exceptions import ConfigError
 from dynakv._common.paths import absolute_path
 from dynakv._core import Layout, StoredCopies
 from dynakv._server.cluster_config import ADDRESSES_FILE
 
 _PAGE = 1000
+_PROGRESS_KEYS = 64
+_SLOT_COUNT = 16384
+_UNEVEN_BYTES_MAX = 32 << 20
+_UNEVEN_KEY_OVERHEAD_BYTES = 256
 _Digest = tuple[int, int] | None  # None: deleted, and a tombstone is left
 _Copy = tuple[bytes, str, bytes, bytes, _Digest]  # place, node, bucket, key, digest
 
@@ -53,16 +58,32 @@ class Verification:
     copies : int
         The number of replicas of these keys found on their owners.
     uneven : list[UnevenKey]
-        The divergent keys; empty if all replicas agree.
+        The divergent keys; empty if all replicas agree. The list ends at 32 MiB of memory, which is
+        about 100,000 short keys.
+    uneven_omitted : int
+        The number of divergent keys beyond that.
     """
 
     nodes: tuple[str, ...]
     keys: int = 0
     copies: int = 0
     uneven: list[UnevenKey] = field(default_factory=list)
+    uneven_omitted: int = 0
 
 
-def verify(data_dirs: Iterable[str | os.PathLike[str]]) -> Verification:
+def _restore_verification(found: Verification, state: list[object]) -> None:
+    """Load a pickle; those of earlier releases lack the last field."""
+    for each, value in zip(fields(found), [*state, 0], strict=False):
+        object.__setattr__(found, each.name, value)
+
+
+# In Python 3.11.2, dataclass() replaces a method of this name in the class body.
+Verification.__setstate__ = _restore_verification  # type: ignore[attr-defined]
+
+
+def verify(
+    data_dirs: Iterable[str | os.PathLike[str]], *, on_progress: OnProgress | None = None
+) -> Verification:
     """Compare the data directories of stopped nodes, key by key.
 
     The directory of a `LocalCluster` can be given in place of its nodes' directories.
@@ -70,6 +91,12 @@ def verify(data_dirs: Iterable[str | os.PathLike[str]]) -> Verification:
     The check is offline and read-only. Replicas are considered equal if they would return the same
     result to a read, so a missing key equals a tombstone. A difference does not always indicate a
     fault: a failed write may have reached only some owners, and hints may be pending for others.
+
+    Parameters
+    ----------
+    data_dirs : iterable of str or path
+    on_progress : callable, optional
+        See `Admin.backup_to`.
 
     Raises
     ------
@@ -91,10 +118,10 @@ def verify(data_dirs: Iterable[str | os.PathLike[str]]) -> Verification:
     stores = stores_in(data_dirs)
     layout = newest_of(stores)
     given = tuple(store.node for store in stores)
-    keys = copies = 0
+    keys = copies = omitted = uneven_bytes = 0
     uneven = []
     merged = heapq.merge(*map(_copies_of, stores))
-    for _, group in groupby(merged, key=itemgetter(0)):
+    for place, group in groupby(merged, key=itemgetter(0)):
         found = list(group)
         _, _, bucket, key, _ = found[0]
         held = {node: digest for _, node, _, _, digest in found}
@@ -105,14 +132,22 @@ def verify(data_dirs: Iterable[str | os.PathLike[str]]) -> Verification:
         keys += 1
         copies += len(owners) - len(lacking)
         if differing or (lacking and not is_deleted):
-            uneven.append(UnevenKey(bucket, key, lacking, differing))
-    return Verification(given, keys, copies, uneven)
+            uneven_bytes += len(bucket) + len(key) + _UNEVEN_KEY_OVERHEAD_BYTES
+            if uneven_bytes <= _UNEVEN_BYTES_MAX:
+                uneven.append(UnevenKey(bucket, key, lacking, differing))
+            else:
+                omitted += 1
+        if on_progress is not None and keys % _PROGRESS_KEYS == 0:
+            # Keys are spread evenly over the slots, and a place begins with its slot.
+            slots_done = int.from_bytes(place[:2]) + 1
+            on_progress("verifying", keys, keys * _SLOT_COUNT // slots_done)
+    return Verification(given, keys, copies, uneven, omitted)
 
 
 def stores_in(data_dirs: Iterable[str | os.PathLike[str]]) -> list[StoredCopies]:
     """Open the data directories of stopped nodes, or their backups, to read them."""
     now = int(time.time() * 1000)
-    return [StoredCopies(os.fsencode(path), now) for path in _node_dirs(data_dirs)]
+    return [StoredCopies(os.fsencode(path), now) for path in node_dirs(data_dirs)]
 
 
 def newest_of(stores: Sequence[StoredCopies]) -> Layout:
@@ -125,14 +160,19 @@ def newest_of(stores: Sequence[StoredCopies]) -> Layout:
     return layout
 
 
-def _node_dirs(data_dirs: Iterable[str | os.PathLike[str]]) -> Iterator[Path]:
+def node_dirs(data_dirs: Iterable[str | os.PathLike[str]]) -> Iterator[Path]:
+    """Yield the directories of nodes; that of a `LocalCluster` stands for those in it."""
     for given in data_dirs:
         path = Path(absolute_path("data_dir", given))
         if os.path.exists(path / ADDRESSES_FILE):
-            yield from sorted(each for each in path.iterdir() if each.is_dir())
+            yield from sorted(each for each in path.iterdir() if _is_node_folder(each))
         # "data/*" names the cluster's files, too.
         elif os.path.isdir(path) or path.suffix != ".json":
             yield path
+
+
+def _is_node_folder(path: Path) -> bool:
+    return path.is_dir() and path.name != "certificates"
 
 
 def _copies_of(store: StoredCopies) -> Iterator[_Copy]:

@@ -6,11 +6,13 @@ import asyncio
 import os
 import time
 from collections.abc import Iterable, Mapping, Sequence
+from functools import partial as partial_call
 from types import TracebackType
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from dynakv import _core
 from dynakv._admin.admin import Admin
+from dynakv._admin.backup_admin import Backups, Location
 from dynakv._admin.bucket_changes import (
     Steps,
     change_bucket,
@@ -26,6 +28,7 @@ from dynakv._admin.member_changes import (
 )
 from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, uneven_slots
 from dynakv._admin.plan import Newcomer, Plan
+from dynakv._admin.restore_report import RestoreReport
 from dynakv._admin.tombstones import TombstoneReport, tombstone_report
 from dynakv._admin.users import (
     Grant,
@@ -36,6 +39,8 @@ from dynakv._admin.users import (
     users_in,
     without,
 )
+from dynakv._backup.stored import BackupInfo, OnProgress
+from dynakv._client.cancellable import run_cancellable
 from dynakv._client.client import flows_of, open_native
 from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
 from dynakv._common.exceptions import DynakvError
@@ -335,16 +340,58 @@ class AsyncAdmin:
     async def backup(
         self, name: str | None = None, *, timeout: Seconds = 600.0
     ) -> dict[str, str | DynakvError]:
-        """Create a backup on every node; see `Admin.backup`."""
+        """Have every node make a snapshot of its store; see `Admin.backup`."""
         admin = Admin(self._client._connection)
         return await asyncio.to_thread(lambda: admin.backup(name, timeout=timeout))
 
-    async def restore(
-        self, backups: Iterable[str | os.PathLike[str]], *, timeout: Seconds = 10.0
-    ) -> int:
-        """Merge a cluster's backups into this cluster; see `Admin.restore`."""
+    async def backup_to(
+        self,
+        location: Location,
+        name: str | None = None,
+        *,
+        resume: bool = True,
+        timeout: Seconds = 10.0,
+        on_progress: OnProgress | None = None,
+    ) -> BackupInfo:
+        """Write a backup of the whole cluster; see `Admin.backup_to`.
+
+        It runs in a thread, which also calls `on_progress`. Cancelling the task interrupts it.
+        """
         admin = Admin(self._client._connection)
-        return await asyncio.to_thread(lambda: admin.restore(backups, timeout=timeout))
+        work = partial_call(admin.backup_to, location, name, resume=resume, timeout=timeout)
+        return await run_cancellable(work, on_progress)
+
+    async def restore(
+        self,
+        backups: Backups,
+        *,
+        timeout: Seconds = 10.0,
+        name: str | None = None,
+        overwrite: bool = False,
+        buckets: str | Iterable[str] | None = None,
+        prefix: Key = b"",
+        dry_run: bool = False,
+        partial: bool = False,
+        users: bool = True,
+        on_progress: OnProgress | None = None,
+    ) -> RestoreReport:
+        """Restore every key of a backup that has no value now; see `Admin.restore`.
+
+        It runs in a thread, which also calls `on_progress`. Cancelling the task interrupts it.
+        """
+        work = partial_call(
+            Admin(self._client._connection).restore,
+            backups,
+            timeout=timeout,
+            name=name,
+            overwrite=overwrite,
+            buckets=buckets,
+            prefix=prefix,
+            dry_run=dry_run,
+            partial=partial,
+            users=users,
+        )
+        return await run_cancellable(work, on_progress)
 
     async def _compare(self, asking: Asking[Result], timeout: Seconds) -> Result:
         wakeup = self._client._wakeup

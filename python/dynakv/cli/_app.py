@@ -10,6 +10,7 @@ import typer
 
 import dynakv
 from dynakv.cli import (
+    _backups,
     _bench,
     _buckets,
     _certs,
@@ -109,6 +110,7 @@ app.command(rich_help_panel=_USE)(_resolve.resolve)
 app.command(rich_help_panel=_USE)(_scan.scan)
 app.command(rich_help_panel=_USE)(_shell.shell)
 app.command(rich_help_panel=_KEEP)(_keep.backup)
+app.add_typer(_backups.app, name="backups", rich_help_panel=_KEEP)
 app.command(rich_help_panel=_KEEP)(_keep.restore)
 app.command(rich_help_panel=_KEEP)(_export.export)
 app.command("import", rich_help_panel=_KEEP)(_import.load)

@@ -15,9 +15,7 @@ import typer
 import dynakv
 from dynakv import ConfigError, DynakvError, StorageError
 from dynakv._common.reading import counted
-from dynakv._data.requests import PART
 from dynakv.cli._escapes import json_text
-from dynakv.cli._keep import Progress
 from dynakv.cli._output import (
     At,
     Timeout,
@@ -28,6 +26,7 @@ from dynakv.cli._output import (
     reports_errors,
     say,
 )
+from dynakv.cli._progress import Progress
 from dynakv.cli._replacement import is_stream, partial_path, replacing
 
 __all__ = ["export"]
@@ -145,19 +144,19 @@ def export(
         raise typer.BadParameter(f"{file!r} is not a file name")
     if resume and (file == "-" or is_stream(file)):
         raise typer.BadParameter("--continue needs the file of the interrupted export")
-    progress = Progress("exported")
     count = 0
     with connect(at, timeout, sessions=False) as connected:
         client = connected.with_options(timeout=timeout)
         names = _chosen_buckets(client, buckets)
-        with _output(file, resume=resume) as stream:
+        total = None if buckets or resume else client.admin._estimate_keys()
+        # A bar would overwrite the lines of an export to the same terminal.
+        progress = Progress("exporting", total, hidden=file == "-" and sys.stdout.isatty())
+        with _output(file, resume=resume) as stream, progress:
             last_bucket, last_key = (_cut_last_key(stream) if resume else None) or ("", None)
             for name in (name for name in names if name >= last_bucket):
                 after = last_key if name == last_bucket else None
                 for found in client.bucket(name).scan(after=after):
                     stream.writelines(_lines_of(name, found))
                     count += 1
-                    if count % PART == 0:
-                        progress(count)
-    progress.end()
+                    progress(count)
     say(f"exported {counted(count, 'key')}", stderr=True)

@@ -13,12 +13,12 @@ from dynakv import ConfigError, DynakvError
 from dynakv._common.arguments import bucket_name
 from dynakv._common.expiry import expiry_of
 from dynakv._common.reading import counted
-from dynakv._data.requests import PART, reworded
+from dynakv._data.requests import reworded
 from dynakv.cli._escapes import printable, quoted
 from dynakv.cli._importer import Counts, Importer
-from dynakv.cli._keep import Progress
 from dynakv.cli._output import At, Json, Timeout, connect, print_data, reports_errors, say
-from dynakv.cli._records import Schema, read_records
+from dynakv.cli._progress import Progress
+from dynakv.cli._records import Record, Schema, read_records
 from dynakv.cli._text_input import LineError, open_text
 
 if TYPE_CHECKING:
@@ -68,15 +68,19 @@ def _refuse_repetition(staging: Staging) -> None:
         raise LineError(last, f"the key {quoted(key)} already appears in line {first}")
 
 
+def _counted(records: Iterator[Record], progress: Progress) -> Iterator[Record]:
+    for count, record in enumerate(records):
+        progress(count)
+        yield record
+
+
 def _write(staging: Staging, importer: Importer, name: str) -> None:
-    progress = Progress("imported")
+    progress = Progress("importing", staging.key_count())
     try:
-        for count, records in enumerate(staging.by_key(), 1):
+        for records in staging.by_key():
             importer.add(records)
-            if count % PART == 0:
-                progress(count)
+            progress(importer.counts.keys)
         importer.flush()
-        progress(importer.counts.keys)
     except DynakvError as error:
         written = counted(importer.counts.written, "key")
         message = f"{name}: {error.message}. The import is incomplete ({written} written)"
@@ -228,7 +232,8 @@ def load(
             records = read_records(
                 file, text, schema, kind=kind, delimiter=separator, quotes=not no_quotes
             )
-            staging = stack.enter_context(staged(records))
+            with Progress("checking", unit="records") as progress:
+                staging = stack.enter_context(staged(_counted(records, progress)))
             if repeated is _Repeated.ERROR:
                 _refuse_repetition(staging)
         patient = client.with_options(timeout=timeout)

@@ -11,6 +11,7 @@ from __future__ import annotations
 import math
 import time
 import warnings
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -19,6 +20,7 @@ import dynakv
 from dynakv import ConditionFailed, Context, DynakvError, SiblingsWarning, TooManySiblings
 from dynakv._common.expiry import Expiry, as_datetime
 from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART, reworded
+from dynakv._data.size_estimate import SizeEstimate
 from dynakv.cli._escapes import quoted
 from dynakv.cli._output import raw_bucket
 from dynakv.cli._records import Record
@@ -27,6 +29,8 @@ __all__ = ["Counts", "Importer"]
 
 _PENDING = "application/x-dynakv-import-pending"
 _BATCH_BYTES = 4 << 20
+_KEY_BYTES_MAX = 32 << 20  # more than a node accepts for the siblings of one key
+_VALUE_OVERHEAD_BYTES = 512
 
 
 @dataclass
@@ -81,6 +85,8 @@ class Importer:
         self._repeated = repeated
         self._batch: list[list[Record]] = []
         self._batch_bytes = 0
+        # A refused write returns the key's present values, which may be large.
+        self._present: defaultdict[str, SizeEstimate] = defaultdict(SizeEstimate)
         self.counts = Counts()
 
     def add(self, records: Iterable[Record]) -> None:
@@ -91,23 +97,43 @@ class Importer:
             return
         self._batch.append(values)
         self._batch_bytes += sum(len(each.value) for each in values)
-        if len(self._batch) == PART or self._batch_bytes >= _BATCH_BYTES:
+        count_max = PART
+        if self._condition == IF_ABSENT:
+            count_max = min(PART, self._present[values[0].bucket].keys_per_batch)
+        if len(self._batch) >= count_max or self._batch_bytes >= _BATCH_BYTES:
             self.flush()
 
     def _chosen(self, records: Iterable[Record]) -> list[Record]:
         """Return the distinct, unexpired values that a key is to have."""
         values: dict[tuple[bytes, str], Record] = {}
+        size = 0
         for record in records:
             if values and self._repeated != "siblings":
                 self.counts.values_dropped += 1
                 if self._repeated == "first":
                     continue
                 values.clear()
+                size = 0
             same = record.value, record.content_type
+            size += 0 if same in values else len(record.value) + _VALUE_OVERHEAD_BYTES
             values[same] = max(record, values.get(same, record), key=_end_ms)
+            if size > _KEY_BYTES_MAX and len(values) > 1:
+                if not self._is_lww(record.bucket):
+                    with _about(record):
+                        raise TooManySiblings
+                kept = self._live(values.values())
+                values = {(each.value, each.content_type): each for each in kept}
+                size = 0
+        return self._live(values.values())
+
+    def _is_lww(self, bucket: str) -> bool:
+        return self._client.bucket(bucket).properties.conflict == "lww"
+
+    def _live(self, values: Iterable[Record]) -> list[Record]:
+        """Return the unexpired values; in an lww bucket, only the last."""
         now_ms = time.time() * 1000
-        live = [each for each in values.values() if each.expiry.ttl or _end_ms(each) > now_ms]
-        if len(live) > 1 and self._client.bucket(live[0].bucket).properties.conflict == "lww":
+        live = [each for each in values if each.expiry.ttl or _end_ms(each) > now_ms]
+        if len(live) > 1 and self._is_lww(live[0].bucket):
             self.counts.values_dropped += len(live) - 1
             return [max(reversed(live), key=lambda each: each.line)]
         return live
@@ -146,8 +172,11 @@ class Importer:
             raise failure
 
     def _complete(self, values: list[Record], outcome: dynakv.PutResult | DynakvError) -> None:
-        if isinstance(outcome, ConditionFailed) and outcome.result is not None:
-            self._meet_existing(values, outcome.result)
+        found = outcome.result if isinstance(outcome, ConditionFailed) else None
+        size = 0 if found is None else sum(len(sibling.raw) for sibling in found.siblings)
+        self._present[values[0].bucket].add(1, size)
+        if found is not None:
+            self._meet_existing(values, found)
         elif isinstance(outcome, DynakvError):
             with _about(values[0]):
                 raise outcome

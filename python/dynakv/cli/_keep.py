@@ -2,59 +2,39 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
-from dynakv import DynakvError
+from dynakv import BackupStore, DynakvError, RestoreReport
+from dynakv._admin.snapshot_source import is_snapshot
 from dynakv._common.reading import by_name, counted
+from dynakv.cli._backups import Endpoint, info_as_data, summary_of
+from dynakv.cli._escapes import quoted
 from dynakv.cli._output import (
     FAILED,
     At,
     Json,
     Timeout,
+    bytes_as_data,
     connect,
     error_as_data,
     print_data,
     print_table,
     reports_errors,
     say,
+    text_as_bytes,
 )
+from dynakv.cli._progress import Progress
 
-__all__ = ["Progress", "backup", "restore"]
+__all__ = ["backup", "restore"]
 
-
-class Progress:
-    """A line on standard error that counts, where somebody watches."""
-
-    def __init__(self, what: str) -> None:
-        self._what = what
-        self._is_shown = sys.stderr.isatty()
-
-    def __call__(self, count: int) -> None:
-        if self._is_shown:
-            print(f"\r{self._what} {counted(count, 'key')}", end="", file=sys.stderr, flush=True)
-
-    def end(self) -> None:
-        if self._is_shown:
-            print(file=sys.stderr)
+_SNAPSHOT_TIMEOUT_S = 600.0
+_REQUEST_TIMEOUT_S = 10.0
+_SKIPPED_SHOWN = 5
 
 
-@reports_errors
-def backup(
-    name: Annotated[
-        str | None, typer.Argument(metavar="NAME", help="Default: date and time.")
-    ] = None,
-    *,
-    at: At = "127.0.0.1:7400",
-    timeout: Timeout = 600.0,
-    as_json: Json = False,
-) -> None:
-    """Have every node back up what it holds, in a folder on its own machine."""
-    with connect(at) as client:
-        made = client.admin.backup(name, timeout=timeout)
+def _print_snapshots(made: dict[str, str | DynakvError], *, as_json: bool) -> None:
     failed = {node: each for node, each in made.items() if isinstance(each, DynakvError)}
     if as_json:
         print_data(
@@ -67,29 +47,157 @@ def backup(
         print_table(
             ["node", "backup"], [[node, str(made[node])] for node in sorted(made, key=by_name)]
         )
-        if not failed:
-            say("Copy them to other machines; dynakv restore takes them all.", stderr=True)
+        say(
+            "Each snapshot is on its node's own machine, and is lost with it. Copy them elsewhere, "
+            "or make a cluster backup with --to.",
+            stderr=True,
+        )
     if failed:
         raise typer.Exit(FAILED)
 
 
 @reports_errors
-def restore(
-    backups: Annotated[
-        list[Path],
-        typer.Argument(metavar="DIR...", help="The backups of all nodes, on this machine."),
-    ],
+def backup(
+    name: Annotated[
+        str | None, typer.Argument(metavar="NAME", help="Default: date and time.")
+    ] = None,
     *,
+    to: Annotated[
+        str | None,
+        typer.Option("--to", metavar="PLACE", help="A directory, or s3://BUCKET/PREFIX."),
+    ] = None,
+    no_resume: Annotated[
+        bool, typer.Option("--no-resume", help="Begin anew, even if a backup was interrupted.")
+    ] = False,
+    endpoint_url: Endpoint = None,
     at: At = "127.0.0.1:7400",
-    timeout: Timeout = 10.0,
+    timeout: Annotated[
+        float,
+        typer.Option(
+            "--timeout",
+            metavar="SECONDS",
+            min=0.001,
+            help="Timeout of a snapshot; with --to, of a request, and 10 by default.",
+        ),
+    ] = _SNAPSHOT_TIMEOUT_S,
     as_json: Json = False,
 ) -> None:
-    """Join backups into a cluster, however many nodes it has; what is newer there stays."""
-    progress = Progress("restored")
-    with connect(at, timeout) as client:
-        count = client.admin.restore(backups, timeout=timeout, progress=progress)
-    progress.end()
+    """Back up the whole cluster to one place, or make a snapshot on each node.
+
+    With --to, one compressed and checksummed backup is written to PLACE/NAME while requests
+    continue. After an interruption, the same command resumes it. See also dynakv backups.
+
+    Without --to, each node makes a quick snapshot on its own disk.
+    """
+    if to is None:
+        if no_resume or endpoint_url is not None:
+            raise typer.BadParameter("--no-resume and --endpoint-url need --to")
+        with connect(at) as client:
+            made = client.admin.backup(name, timeout=timeout)
+        _print_snapshots(made, as_json=as_json)
+        return
+    if name in ("list", "verify", "prune"):
+        raise typer.BadParameter(f"did you mean dynakv backups {name} PLACE?")
+    limit = _REQUEST_TIMEOUT_S if timeout == _SNAPSHOT_TIMEOUT_S else timeout
+    store = BackupStore(to, endpoint_url=endpoint_url)
+    with connect(at, sessions=False) as client, Progress("backing up") as progress:
+        info = client.admin.backup_to(
+            store, name, resume=not no_resume, timeout=limit, on_progress=progress.step
+        )
     if as_json:
-        print_data({"keys": count})
+        print_data(info_as_data(info))
+        return
+    if info.resumed:
+        say(f"resumed the backup that began at {info.started_at:%Y-%m-%d %H:%M:%S} UTC")
+    say(summary_of(info))
+    for warning in info.warnings:
+        say(f"dynakv: warning: {warning}", stderr=True)
+
+
+def _report_as_data(report: RestoreReport) -> dict[str, Any]:
+    skipped = [
+        bytes_as_data("bucket", bucket) | bytes_as_data("key", key)
+        for bucket, key in report.skipped_keys
+    ]
+    return {"keys": int(report), **vars(report), "skipped_keys": skipped}
+
+
+def _print_report(report: RestoreReport) -> None:
+    verb = "would restore" if report.dry_run else "restored"
+    say(
+        f"{verb} {counted(report.restored, 'key')}; {report.unchanged:,} unchanged, "
+        f"{report.skipped:,} skipped, {report.expired:,} expired"
+    )
+    if report.skipped:
+        shown = report.skipped_keys[:_SKIPPED_SHOWN]
+        names = ", ".join(f"{quoted(bucket)}/{quoted(key)}" for bucket, key in shown)
+        more = ", ..." if report.skipped > len(shown) else ""
+        say(f"skipped keys keep their newer values, which --overwrite replaces: {names}{more}")
+    if report.users == "restored":
+        say(f"{verb} the users")
+    if len(report.sources) == 1:
+        say(f"source: {report.sources[0]}")
+    for note in report.notes:
+        say(f"note: {note}")
+    for missing in report.missing:
+        say(f"dynakv: warning: the restore is partial: {missing}", stderr=True)
+
+
+@reports_errors
+def restore(
+    backups: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="PLACE...",
+            help="A backup, a place whose newest backup is used, or the snapshots of all nodes.",
+        ),
+    ],
+    *,
+    overwrite: Annotated[
+        bool, typer.Option("--overwrite", help="Also roll back keys that have other values now.")
+    ] = False,
+    buckets: Annotated[
+        list[str] | None,
+        typer.Option("--bucket", metavar="NAME", help="Only this bucket; can be repeated."),
+    ] = None,
+    prefix: Annotated[
+        str, typer.Option("--prefix", metavar="TEXT", help="Only keys that begin with it.")
+    ] = "",
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help="Change nothing, and report what would happen.")
+    ] = False,
+    partial: Annotated[
+        bool, typer.Option("--partial", help="Accept an incomplete or damaged backup.")
+    ] = False,
+    no_users: Annotated[
+        bool, typer.Option("--no-users", help="Leave a cluster without users as it is.")
+    ] = False,
+    endpoint_url: Endpoint = None,
+    at: At = "127.0.0.1:7400",
+    timeout: Timeout = _REQUEST_TIMEOUT_S,
+    as_json: Json = False,
+) -> None:
+    """Restore every key of a backup that has no value now, including deleted keys.
+
+    A key that has a value keeps it, unless --overwrite is given. The backup is verified before the
+    first write. It is safe to restore while clients write, and to run a restore again.
+    """
+    source: BackupStore | list[str] = backups
+    if len(backups) == 1 and not is_snapshot(backups[0]):
+        source = BackupStore(backups[0], endpoint_url=endpoint_url)
+    with connect(at, timeout, sessions=False) as client, Progress("verifying") as progress:
+        report = client.admin.restore(
+            source,
+            timeout=timeout,
+            overwrite=overwrite,
+            buckets=buckets or None,
+            prefix=text_as_bytes(prefix),
+            dry_run=dry_run,
+            partial=partial,
+            users=not no_users,
+            on_progress=progress.step,
+        )
+    if as_json:
+        print_data(_report_as_data(report))
     else:
-        say(f"restored {counted(count, 'key')}")
+        _print_report(report)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -48,6 +49,8 @@ class Progress:
         It may be an estimate. Without one, or beyond it, the count and the rate are shown.
     unit : str
         What is counted, in the plural.
+    hidden : bool
+        Show nothing.
     """
 
     def __init__(
@@ -56,6 +59,7 @@ class Progress:
         total: int | None = None,
         *,
         unit: str = "keys",
+        hidden: bool = False,
         clock: Callable[[], float] = monotonic,
     ) -> None:
         self._clock = clock
@@ -63,6 +67,8 @@ class Progress:
         self._is_terminal = sys.stderr.isatty() and not console(stderr=True).is_dumb_terminal
         self._interval = _BAR_INTERVAL_S if self._is_terminal else _LINE_INTERVAL_S
         self._due = clock() + (_BAR_DELAY_S if self._is_terminal else _LINE_INTERVAL_S)
+        if hidden:
+            self._due = math.inf
         self._bar: bars.Progress | None = None
         self._action, self._total = action, total
         self._first: tuple[float, int] | None = None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
+import zlib
 from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager
 from itertools import groupby
@@ -20,26 +21,35 @@ class Staging:
     def __init__(self, database: sqlite3.Connection, records: Iterable[Record]) -> None:
         self._database = database
         database.execute(
-            "CREATE TABLE records (line, bucket, key, value, content_type, ttl, expires_at_ms)"
+            "CREATE TABLE records (line, bucket, key, value, content_type, ttl, expires_at_ms, "
+            "key_hash)"
         )
         database.executemany(
-            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?)",
-            ((*record[:-1], *record.expiry) for record in records),
+            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+            ((*record[:-1], *record.expiry, zlib.crc32(record.key)) for record in records),
         )
-        database.execute("CREATE INDEX by_key ON records (bucket, key)")
+        database.execute("CREATE INDEX by_key ON records (bucket, key_hash, key)")
 
     def first_repetition(self) -> tuple[bytes, int, int] | None:
         """Return a key that appears more than once, with its first and its last line."""
         found: tuple[bytes, int, int] | None = self._database.execute(
-            "SELECT key, min(line), max(line) FROM records GROUP BY bucket, key "
+            "SELECT key, min(line), max(line) FROM records GROUP BY bucket, key_hash, key "
             "HAVING count(*) > 1 ORDER BY 3 LIMIT 1"
         ).fetchone()
         return found
 
+    def key_count(self) -> int:
+        """Return the number of distinct keys."""
+        query = "SELECT count(*) FROM (SELECT 1 FROM records GROUP BY bucket, key_hash, key)"
+        return int(self._database.execute(query).fetchone()[0])
+
     def by_key(self) -> Iterator[Iterator[Record]]:
-        """Yield the records of each key, in the order of the input."""
-        rows = self._database.execute("SELECT * FROM records ORDER BY bucket, key, rowid")
-        records = (Record._make((*row[:-2], Expiry(*row[-2:]))) for row in rows)
+        """Yield the records of each key, in the order of the input.
+
+        The keys of a bucket come in the order of a hash, as `SizeEstimate` needs them.
+        """
+        rows = self._database.execute("SELECT * FROM records ORDER BY bucket, key_hash, key, rowid")
+        records = (Record._make((*row[:-3], Expiry(*row[-3:-1]))) for row in rows)
         return (group for _, group in groupby(records, lambda each: (each.bucket, each.key)))
 
 

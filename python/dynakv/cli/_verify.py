@@ -19,6 +19,7 @@ from dynakv.cli._output import (
     reports_errors,
     say,
 )
+from dynakv.cli._progress import Progress
 
 __all__ = ["print_uneven", "uneven_as_data", "verify"]
 
@@ -69,8 +70,9 @@ def verify(
 
     Nothing is modified or repaired. The exit code is 1 if any key is divergent.
     """
-    found = dynakv.verify(data_dirs)
-    uneven = found.uneven
+    with Progress("verifying") as progress:
+        found = dynakv.verify(data_dirs, on_progress=progress.step)
+    uneven, count = found.uneven, len(found.uneven) + found.uneven_omitted
     if as_json:
         print_data(
             {
@@ -78,6 +80,7 @@ def verify(
                 "keys": found.keys,
                 "copies": found.copies,
                 "uneven": [uneven_as_data(each) for each in uneven],
+                "uneven_omitted": found.uneven_omitted,
             }
         )
     else:
@@ -85,7 +88,7 @@ def verify(
     more = f" (the first {_SHOWN} are shown)" if len(uneven) > _SHOWN and not as_json else ""
     say(
         f"nodes: {len(found.nodes)}, keys: {found.keys:,}, replicas: {found.copies:,}; "
-        + (f"divergent keys: {len(uneven):,}{more}" if uneven else "all replicas are in sync")
+        + (f"divergent keys: {count:,}{more}" if uneven else "all replicas are in sync")
     )
     if uneven:
         raise typer.Exit(FAILED)

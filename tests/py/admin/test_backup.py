@@ -59,7 +59,7 @@ def test_five_nodes_come_back_as_three(old: dynakv.LocalCluster, tmp_path: Path)
         assert kv.admin.restore(backups) >= 549
         assert kv.bucket("votes").properties.conflict == "lww"
         restored = _content(new)
-        assert restored.pop(("default", b"k1")) == sorted([b"1", b"of the new cluster"])
+        assert restored.pop(("default", b"k1")) == [b"of the new cluster"]
         assert restored == {place: v for place, v in before.items() if place[1] != b"k1"}
         assert kv.admin.restore(backups) >= 549
         assert len(_content(new)) == 549
@@ -77,7 +77,9 @@ def test_what_a_fallback_keeps_is_in_its_backup(old: dynakv.LocalCluster) -> Non
     left = [each for node, each in made.items() if node not in lacking and isinstance(each, str)]
     assert len(left) == 2
     with dynakv.LocalCluster(3, storage="memory") as new, new.client() as kv:
-        kv.admin.restore(left)
+        with pytest.raises(dynakv.ConfigError, match="no replica at all"):
+            kv.admin.restore(left)
+        assert kv.admin.restore(left, partial=True).missing
         assert kv.get("cart").value == b"milk"
 
 

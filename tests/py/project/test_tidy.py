@@ -97,7 +97,17 @@ FEATURES = {
     "dynakv/node": "support net disk observe frontend http server client",
 }
 # The same for the private packages of python/dynakv.
-PYTHON_PACKAGES = ["_common", "_values", "_data", "_server", "_admin", "_client", "_local", "_sim"]
+PYTHON_PACKAGES = [
+    "_common",
+    "_values",
+    "_data",
+    "_server",
+    "_backup",
+    "_admin",
+    "_client",
+    "_local",
+    "_sim",
+]
 
 # An adapter is one folder. No adapter includes another one's header, except these: header -> why.
 SHARED_ADAPTER_HEADERS: dict[str, str] = {

@@ -33,20 +33,24 @@ bool has_newer_version(BytesView bytes) {
   return ByteReader(bytes.substr(covered)).fixed<std::uint32_t>() != crc32c(restored);
 }
 
-/// Writes the file under another name first: half a mark, for want of room or power, would look
-/// like damage.
-Status create_file(rocksdb::Env& env, const std::string& directory, const std::string& path,
-                   const Bytes& content) {
+Status check_has_no_database(rocksdb::Env& env, const std::string& directory) {
   std::vector<std::string> names;
-  rocksdb::Status status = env.GetChildren(directory, &names);
+  const rocksdb::Status status = env.GetChildren(directory, &names);
   if (!status.ok()) return fail(error_of(status, "cannot list " + directory));
   if (std::any_of(names.begin(), names.end(), belongs_to_rocksdb)) {
     return fail(ErrorCode::corruption, directory + " contains database files, but lacks the file " +
                                            kFileName + kRejoinRemedy);
   }
+  return {};
+}
+
+/// Writes the file under another name first: half a mark, for want of room or power, would look
+/// like damage.
+Status create_file(rocksdb::Env& env, const std::string& directory, const std::string& path,
+                   const Bytes& content) {
   const std::string unfinished = path + ".new";
   std::unique_ptr<rocksdb::WritableFile> file;
-  status = env.NewWritableFile(unfinished, &file, rocksdb::EnvOptions());
+  rocksdb::Status status = env.NewWritableFile(unfinished, &file, rocksdb::EnvOptions());
   if (status.ok()) status = file->Append(content);
   if (status.ok()) status = file->Sync();
   if (status.ok()) status = file->Close();
@@ -68,9 +72,9 @@ Result<std::unique_ptr<RocksDbMark>> RocksDbMark::open(rocksdb::Env& env,
   const std::string path = directory + "/" + kFileName;
   rocksdb::Status status = env.FileExists(path);
   if (status.IsNotFound()) {
-    if (Status created = create_file(env, directory, path, mark->encode()); !created) {
-      return fail(created.error());
-    }
+    Status created = check_has_no_database(env, directory);
+    if (created) created = create_file(env, directory, path, mark->encode());
+    if (!created) return fail(created.error());
     status = rocksdb::Status::OK();
   }
   if (status.ok()) status = env.NewRandomRWFile(path, &mark->file_, rocksdb::EnvOptions());
@@ -79,14 +83,40 @@ Result<std::unique_ptr<RocksDbMark>> RocksDbMark::open(rocksdb::Env& env,
   if (status.ok()) status = mark->file_->Read(0, sizeof(buffer), &content, buffer);
   if (!status.ok()) return fail(error_of(status, "cannot read " + path));
   const BytesView bytes(content.data(), content.size());
-  if (!mark->decode(bytes, boot_now)) {
-    if (has_newer_version(bytes)) {
-      return fail(newer_format_error(directory, Bytes(bytes.substr(0, kMarkMagic.size()))));
-    }
-    return fail(ErrorCode::corruption, path + " is corrupt" + kRejoinRemedy);
-  }
+  if (Status loaded = mark->load(bytes, boot_now, directory); !loaded) return fail(loaded.error());
   mark->boot_ = boot_now;
   return mark;
+}
+
+Result<std::unique_ptr<RocksDbMark>> RocksDbMark::read(rocksdb::Env& env,
+                                                       const std::string& directory) {
+  const std::string path = directory + "/" + kFileName;
+  if (env.FileExists(path).IsNotFound()) return std::unique_ptr<RocksDbMark>();
+  std::string bytes;
+  const rocksdb::Status status = rocksdb::ReadFileToString(&env, path, &bytes);
+  if (!status.ok()) return fail(error_of(status, "cannot read " + path));
+  std::unique_ptr<RocksDbMark> mark(new RocksDbMark());
+  if (Status loaded = mark->load(bytes, {}, directory); !loaded) return fail(loaded.error());
+  return mark;
+}
+
+Status RocksDbMark::create_for_checkpoint(rocksdb::Env& env, const std::string& directory,
+                                          std::uint64_t sequence) {
+  const Result<ManifestExtent> extent = sync_manifest(env, directory);
+  if (!extent) return fail(extent.error());
+  RocksDbMark mark;
+  mark.formatted_ = true;
+  mark.written_ = mark.synced_ = sequence;
+  mark.manifest_ = *extent;
+  return create_file(env, directory, directory + "/" + kFileName, mark.encode());
+}
+
+Status RocksDbMark::load(BytesView bytes, const Hash128& boot_now, const std::string& directory) {
+  if (decode(bytes, boot_now)) return {};
+  if (has_newer_version(bytes)) {
+    return fail(newer_format_error(directory, Bytes(bytes.substr(0, kMarkMagic.size()))));
+  }
+  return fail(ErrorCode::corruption, directory + "/" + kFileName + " is corrupt" + kRejoinRemedy);
 }
 
 Bytes RocksDbMark::encode() const {

@@ -42,6 +42,15 @@ class RocksDbMark {
   static Result<std::unique_ptr<RocksDbMark>> open(rocksdb::Env& env, const std::string& directory,
                                                    BytesView boot_id);
 
+  /// Reads the mark without changing anything; null if there is none. Only the accessors may be
+  /// used. Errors: corruption, storage, version_mismatch.
+  static Result<std::unique_ptr<RocksDbMark>> read(rocksdb::Env& env, const std::string& directory);
+
+  /// Gives a checkpoint, which holds all changes up to `sequence`, a mark of its own.
+  /// Errors: corruption, storage, disk_full.
+  static Status create_for_checkpoint(rocksdb::Env& env, const std::string& directory,
+                                      std::uint64_t sequence);
+
   /// False until the database was created completely.
   bool is_formatted() const { return formatted_; }
 
@@ -64,6 +73,8 @@ class RocksDbMark {
   Bytes encode() const;
   /// False when `bytes` is no mark.
   bool decode(BytesView bytes, const Hash128& boot_now);
+  /// As decode(). Errors: corruption, version_mismatch.
+  Status load(BytesView bytes, const Hash128& boot_now, const std::string& directory);
   Status store();
 
   std::mutex mutex_;

@@ -374,9 +374,10 @@ Status RocksDbStore::save_copy(const std::string& directory) {
   rocksdb::Checkpoint* made = nullptr;
   rocksdb::Status status = rocksdb::Checkpoint::Create(parts_->db.get(), &made);
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
-  if (status.ok()) status = checkpoint->CreateCheckpoint(directory);
+  std::uint64_t sequence = 0;
+  if (status.ok()) status = checkpoint->CreateCheckpoint(directory, 0, &sequence);
   if (!status.ok()) return fail(error_of(status, "cannot copy the store to " + directory));
-  return {};
+  return RocksDbMark::create_for_checkpoint(parts_->writing_env(), directory, sequence);
 }
 
 Status RocksDbStore::flush() { return parts_->flush(true); }

@@ -1,7 +1,9 @@
 #include "dynakv/node/disk/backups.h"
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -22,6 +24,17 @@ bool is_good_name(BytesView name) {
          std::all_of(name.begin(), name.end(), is_plain);
 }
 
+/// The age in seconds that a report of a complete cluster backup gives; nothing for other names.
+std::optional<std::uint64_t> reported_age(BytesView name) {
+  constexpr BytesView kPrefix = ".completed-";
+  if (!name.starts_with(kPrefix)) return std::nullopt;
+  std::uint64_t age = 0;
+  const char* end = name.data() + name.size();
+  const auto parsed = std::from_chars(name.data() + kPrefix.size(), end, age);
+  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
+  return age;
+}
+
 }  // namespace
 
 void Backups::begin(const Origin& client, const BackupRequest& request) {
@@ -29,6 +42,12 @@ void Backups::begin(const Origin& client, const BackupRequest& request) {
     answers_.emplace_back(ShortList<NodeId>{client.node}, client.request,
                           Body(refused(code, std::move(message))));
   };
+  if (const auto age = reported_age(request.name)) {
+    const Status recorded = last_backup_.record(*age);
+    if (!recorded) return refuse(recorded.error().code, recorded.error().message);
+    answers_.emplace_back(ShortList<NodeId>{client.node}, client.request, Body(BackupReply{}));
+    return;
+  }
   if (!is_good_name(request.name)) {
     return refuse(ErrorCode::invalid_argument,
                   "a backup name must have 1 to 100 letters, digits, dots, hyphens or underscores, "
@@ -60,8 +79,9 @@ Status Backups::save() {
   Status saved = store_.save_copy(copy);
   if (saved) {
     (void)close_to_others(copy);  // the enclosing directory protects it in any case
-    saved = sync_ancestors(copy);
+    saved = sync_directory(copy);
   }
+  if (saved) saved = sync_ancestors(copy);
   std::error_code ignored;
   if (!saved) std::filesystem::remove_all(target_, ignored);
   return saved;

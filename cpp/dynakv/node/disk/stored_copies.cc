@@ -16,6 +16,8 @@
 namespace dynakv {
 namespace {
 
+constexpr std::size_t kStoredPageBytes = std::size_t{256} << 10;
+
 std::optional<Hash128> digest_of_shown(Object object, WallTime wall) {
   object.expire(wall);
   if (object.live_count() == 0) return std::nullopt;
@@ -70,7 +72,7 @@ Result<StoredCopy> StoredCopies::copy_of(const Bytes& place, Bytes object) const
 }
 
 Result<std::vector<StoredCopy>> StoredCopies::next(std::size_t count_max) {
-  auto records = reader_->scan(Space::objects, next_, count_max);
+  auto records = reader_->scan(Space::objects, next_, count_max, kStoredPageBytes);
   if (!records) return fail(records.error());
   std::vector<StoredCopy> copies;
   copies.reserve(records->size());
@@ -83,23 +85,54 @@ Result<std::vector<StoredCopy>> StoredCopies::next(std::size_t count_max) {
   return copies;
 }
 
-Result<std::vector<StoredCopy>> StoredCopies::next_hints(std::size_t count_max) {
-  const auto records = reader_->scan(Space::hints, next_hint_, count_max);
-  if (!records) return fail(records.error());
+Result<std::vector<NodeId>> StoredCopies::hint_owners() {
+  std::vector<NodeId> owners;
+  Bytes first;
+  do {
+    const auto records = reader_->scan(Space::hints, first, 1, kStoredPageBytes);
+    if (!records) return fail(records.error());
+    if (records->empty()) break;
+    const auto parsed = parse_hint_key(records->front().first);
+    if (!parsed) return fail(ErrorCode::corruption, "a stored hint is malformed");
+    owners.push_back(parsed->owner);
+    first = end_of_hints(parsed->owner);
+  } while (!first.empty());
+  return owners;
+}
+
+Result<std::vector<StoredCopy>> StoredCopies::next_hints(const NodeId& owner,
+                                                         std::size_t count_max) {
+  Bytes& next = next_hint_.try_emplace(owner, hint_key(owner, {})).first->second;
   std::vector<StoredCopy> copies;
-  for (const auto& [store_key, hint] : *records) {
-    next_hint_ = store_key + '\0';
-    const auto parsed = parse_hint_key(store_key);
-    const auto object = object_of_hint(hint);
-    if (!parsed || !object) return fail(ErrorCode::corruption, "a stored hint is malformed");
-    // Left behind by a hint that came home: it remembers only the record's actor.
-    if (object->empty()) continue;
-    auto copy = copy_of(object_key({parsed->bucket, parsed->key}), Bytes(*object));
-    if (!copy) return fail(copy.error());
-    copies.push_back(std::move(*copy));
+  while (copies.empty()) {
+    const auto records = reader_->scan(Space::hints, next, count_max, kStoredPageBytes);
+    if (!records) return fail(records.error());
+    if (records->empty()) break;
+    for (const auto& [store_key, hint] : *records) {
+      const auto parsed = parse_hint_key(store_key);
+      const auto object = object_of_hint(hint);
+      if (!parsed || !object) return fail(ErrorCode::corruption, "a stored hint is malformed");
+      if (parsed->owner != owner) return copies;
+      next = store_key + '\0';
+      // A delivered hint leaves a record that holds only its actor.
+      if (object->empty()) continue;
+      auto copy = copy_of(object_key({parsed->bucket, parsed->key}), Bytes(*object));
+      if (!copy) return fail(copy.error());
+      copies.push_back(std::move(*copy));
+    }
   }
-  if (copies.empty() && !records->empty()) return next_hints(count_max);
   return copies;
+}
+
+Result<std::vector<SlotRange>> StoredCopies::incomplete_slots() {
+  const auto record = reader_->get(Space::node_state, kIncompleteKey);
+  if (!record) return fail(record.error());
+  const Bytes encoded = record->value_or(Bytes());
+  std::vector<SlotRange> ranges;
+  ByteReader in(encoded);
+  while (!in.at_end()) ranges.push_back({in.fixed<std::uint16_t>(), in.fixed<std::uint16_t>()});
+  if (!in.ok()) return fail(ErrorCode::corruption, "the record of incomplete slots is malformed");
+  return ranges;
 }
 
 }  // namespace dynakv

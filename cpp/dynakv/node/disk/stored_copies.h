@@ -4,6 +4,7 @@
 // several nodes can be compared side by side with bounded memory.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/layout/layout.h"
+#include "dynakv/protocol/messages/repair_messages.h"
 
 namespace dynakv {
 
@@ -40,10 +42,15 @@ class StoredCopies {
 
   const std::string& node_name() const { return name_; }
   const Layout& layout() const { return layout_; }
-  /// The next copies, `count_max` at most; none = the end. Errors: corruption, storage.
+  /// The next copies: at most `count_max`, and about 256 KiB unless one is larger. Empty at the
+  /// end. Errors: corruption, storage.
   Result<std::vector<StoredCopy>> next(std::size_t count_max);
-  /// The same of the hints that the node keeps for others, in an order of their own.
-  Result<std::vector<StoredCopy>> next_hints(std::size_t count_max);
+  /// The nodes for which this one keeps hints. Errors: as for next().
+  Result<std::vector<NodeId>> hint_owners();
+  /// As next(), of the hints for one owner.
+  Result<std::vector<StoredCopy>> next_hints(const NodeId& owner, std::size_t count_max);
+  /// The slots that the node was still recovering. Errors: as for next().
+  Result<std::vector<SlotRange>> incomplete_slots();
 
  private:
   /// Errors: corruption.
@@ -57,7 +64,8 @@ class StoredCopies {
   std::string name_;
   Layout layout_;
   Bytes next_;
-  Bytes next_hint_;
+  /// By owner.
+  std::map<NodeId, Bytes> next_hint_;
 };
 
 }  // namespace dynakv

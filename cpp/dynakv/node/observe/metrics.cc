@@ -75,6 +75,8 @@ constexpr MetricRow kRows[] = {
      "Largest wall clock difference to another member, in seconds."},
     {"node.start_time", "dynakv_start_time_seconds", "Unix time at which the node started."},
     // The disk.
+    {"node.last_backup_time", "dynakv_last_backup_time_seconds",
+     "Unix time at which the last complete cluster backup began; 0 if this node knows of none."},
     {"node.disk_full", "dynakv_disk_full", "1 while puts are refused for lack of disk space."},
     {"node.disk_low", "dynakv_disk_low", "1 while less than 10 % of the file system is free."},
     {"node.disk_free_bytes", "dynakv_disk_free_bytes",

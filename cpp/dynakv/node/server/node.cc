@@ -7,6 +7,7 @@
 
 #include "dynakv/adapters/asio/asio_transport.h"
 #include "dynakv/adapters/memory/memory_store.h"
+#include "dynakv/adapters/rocksdb/rocksdb_reader.h"
 #include "dynakv/adapters/rocksdb/rocksdb_store.h"
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/adapters/system/system_identity.h"
@@ -43,6 +44,10 @@ Result<std::unique_ptr<DurableStore>> open_store(const NodeOptions& options,
     return fail(made.error());
   RocksDbOptions store;
   store.directory = store_directory(options.data_dir);
+  if (options.accept_backup) {
+    const Status adopted = RocksDbReader::adopt_checkpoint(store.directory);
+    if (!adopted) return fail(adopted.error());
+  }
   store.boot_id = evidence.boot_id;
   store.block_cache_bytes = options.block_cache_bytes;
   store.memtable_bytes = options.memtable_bytes;

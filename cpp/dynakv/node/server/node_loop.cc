@@ -39,7 +39,7 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
               .handshake_timeout = options.handshake_timeout,
               .wire_version = options.wire_version},
              *this, random.stream("links")),
-      backups_(*store_, backup_directory(options_), [this] { reactor_.wake(); }) {}
+      backups_(*store_, options_, [this] { reactor_.wake(); }) {}
 
 Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   protect_data();
@@ -465,8 +465,10 @@ NodeStatus NodeLoop::status() const {
 }
 
 std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
-  return monitor_.counters(
-      {counters_, reactor_, links_, access_, backpressure_, *runner_, *store_});
+  auto values =
+      monitor_.counters({counters_, reactor_, links_, access_, backpressure_, *runner_, *store_});
+  values["node.last_backup_time"] = backups_.last_backup().started_at();
+  return values;
 }
 
 void NodeLoop::add_own_counters(StatusReply& reply) const {

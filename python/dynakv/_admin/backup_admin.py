@@ -1,0 +1,314 @@
+"""The backup and restore methods of `Admin`."""
+
+from __future__ import annotations
+
+import os
+import secrets
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import asdict, replace
+from datetime import UTC, datetime
+
+from dynakv import _core
+from dynakv._admin.bucket_changes import newest_layout
+from dynakv._admin.restore_report import RestoreReport
+from dynakv._admin.restore_settings import SettingsRestore
+from dynakv._admin.snapshot_source import is_snapshot, open_snapshots
+from dynakv._admin.snapshots import check_admin, make_snapshots, probe, report_backup
+from dynakv._admin.user_admin import UserAdmin
+from dynakv._backup.format import Manifest, Settings
+from dynakv._backup.key_restore import KeyRestore
+from dynakv._backup.requests import Requests
+from dynakv._backup.source import Selection, Source, open_backup
+from dynakv._backup.store import BackupStore
+from dynakv._backup.stored import BackupInfo, OnProgress, no_progress
+from dynakv._backup.writer import claim_backup, write_backup
+from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
+from dynakv._common.clock import monotonic
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError
+from dynakv._common.reading import counted
+from dynakv._core import Member
+from dynakv._data.requests import reworded
+
+Location = str | os.PathLike[str] | BackupStore
+Backups = Location | Iterable[str | os.PathLike[str]]
+
+_HINT_POLL_S = 0.2
+
+
+def _store_at(location: Location) -> BackupStore:
+    return location if isinstance(location, BackupStore) else BackupStore(location)
+
+
+def _open_source(
+    backups: Backups,
+    name: str | None,
+    selection: Selection,
+    on_progress: OnProgress,
+    *,
+    partial: bool,
+) -> Source:
+    if not isinstance(backups, (str, os.PathLike, BackupStore, Iterable)):
+        raise ArgumentTypeError(f"backups is {backups!r}; use a location or a list of directories")
+    if not isinstance(backups, BackupStore):
+        given = [backups] if isinstance(backups, (str, os.PathLike)) else list(backups)
+        if len(given) != 1 or is_snapshot(given[0]):
+            if name is not None:
+                raise ConfigError("a name selects a cluster backup; snapshots are given by path")
+            return open_snapshots(given, selection, on_progress, partial=partial)
+        backups = BackupStore(given[0])
+    return open_backup(backups, name, selection, on_progress, partial=partial)
+
+
+def _selection(buckets: str | Iterable[str] | None, prefix: Key) -> Selection:
+    names = [buckets] if isinstance(buckets, str) else buckets
+    chosen = None if names is None else frozenset(map(bucket_name, names))
+    return Selection(chosen, encode_key(prefix))
+
+
+class BackupAdmin(UserAdmin):
+    """Backups and restores of a cluster, through a client."""
+
+    def backup_to(
+        self,
+        location: Location,
+        name: str | None = None,
+        *,
+        resume: bool = True,
+        timeout: Seconds = 10.0,
+        on_progress: OnProgress | None = None,
+    ) -> BackupInfo:
+        """Write a backup of the whole cluster to a directory or an S3-compatible store.
+
+        It holds each key once, with its siblings, context and expiry, and also the bucket
+        properties, the defaults and the users. Requests continue meanwhile. Each key is read with
+        its bucket's R, so nodes may be down as long as such reads succeed. A write that is
+        acknowledged after the backup has begun may be in it or not.
+
+        Parameters
+        ----------
+        location : str, path or BackupStore
+            A directory on this machine, or ``s3://BUCKET/PREFIX``. The backup is a folder in it.
+        name : str, optional
+            The folder's name. Default: date, time and a random suffix.
+        resume : bool
+            Continue an interrupted backup: the one with this name or, without a name, the cluster's
+            newest if it began less than 12 hours ago.
+        timeout : float, seconds, or timedelta
+            For each request, and for retrying one that has failed.
+        on_progress : callable, optional
+            Called now and then with the current stage, the keys done in it, and an estimate of
+            their total or None. An exception that it raises interrupts the work.
+
+        Raises
+        ------
+        QuorumError
+            If too many nodes are down. The backup stays incomplete, and can be resumed.
+        AuthError
+            If this client is not an admin, or the object store refuses the credentials.
+        StorageError
+            If the location cannot be written; `DiskFull` if it is full.
+        ConfigError
+            If the name is taken, or the location is invalid.
+
+        Examples
+        --------
+        >>> import tempfile
+        >>> _ = kv.put("wish:42", b"milk")
+        >>> with tempfile.TemporaryDirectory() as folder:
+        ...     print(kv.admin.backup_to(folder).state)
+        ...     _ = kv.delete("wish:42")
+        ...     print(kv.admin.restore(folder, prefix="wish:").restored)
+        complete
+        1
+        """
+        store, report = _store_at(location), on_progress or no_progress
+        requests = Requests(self._connection, as_seconds("timeout", timeout))
+        up = self._check_admin()
+        total = self._estimate_keys()
+
+        def begin() -> Manifest:
+            started_at = datetime.now(UTC)
+            warnings = self._await_hints(up, requests.timeout)
+            occupied = requests.buckets_with_keys()
+            settings = Settings.of(self._run(newest_layout(self.layout), timeout))
+            names = sorted({*occupied, *settings.buckets})
+            return Manifest(secrets.token_hex(16), started_at, settings, names, warnings)
+
+        down = [f"{each.name} was down" for each in self.layout().members if each not in up]
+        with claim_backup(store, name, self.layout().cluster, resume=resume) as backup:
+            info = write_backup(
+                requests, backup, begin, down, lambda stage, done, _: report(stage, done, total)
+            )
+        assert info.started_at is not None
+        age = (datetime.now(UTC) - info.started_at).total_seconds()
+        if report_backup(self._connection.native, list(up), age):
+            return info
+        return replace(info, warnings=(*info.warnings, "no node recorded it for the metrics"))
+
+    def backup(
+        self, name: str | None = None, *, timeout: Seconds = 600.0
+    ) -> dict[str, str | DynakvError]:
+        """Have every node make a snapshot of its store, on its own machine.
+
+        This is quick, and requests continue meanwhile. A snapshot shares its files with the node's
+        store, so it is lost with that disk unless it is copied elsewhere. `backup_to` writes one
+        backup of the whole cluster to a safe place.
+
+        Parameters
+        ----------
+        name : str, optional
+            The name of the folder that each node creates. Default: date and time.
+        timeout : float, seconds, or timedelta
+            For a node's snapshot. A node that is down, or goes down, is not waited for.
+
+        Returns
+        -------
+        dict
+            For each member, the directory on its machine, or its error. If fewer than W nodes
+            failed, the others' snapshots hold every acknowledged write.
+
+        Examples
+        --------
+        >>> import tempfile
+        >>> with tempfile.TemporaryDirectory() as folder:
+        ...     with dynakv.LocalCluster(3, data_dir=folder) as old:
+        ...         _ = old.client().put("snapshot:42", b"milk")
+        ...         made = old.client().admin.backup()
+        ...     kv.admin.restore(made.values())
+        1
+        >>> kv.get("snapshot:42").value
+        b'milk'
+        """
+        limit = as_seconds("timeout", timeout)
+        return make_snapshots(self._connection, self.layout().members, name, limit)
+
+    def restore(
+        self,
+        backups: Backups,
+        *,
+        timeout: Seconds = 10.0,
+        progress: Callable[[int], None] | None = None,
+        name: str | None = None,
+        overwrite: bool = False,
+        buckets: str | Iterable[str] | None = None,
+        prefix: Key = b"",
+        dry_run: bool = False,
+        partial: bool = False,
+        users: bool = True,
+        on_progress: OnProgress | None = None,
+    ) -> RestoreReport:
+        """Restore every key of a backup that has no value now; the cluster may have any size.
+
+        A key that was deleted since the backup comes back, however long ago that was. A key that
+        has a value keeps it, and gets no old value beside it. Keys that are not in the backup are
+        never touched. So it is safe to restore while clients write, and to run a restore again.
+
+        The backup is verified before the first write. Buckets without properties of their own get
+        those of the backup, an empty cluster gets its defaults, and a cluster without users gets
+        its users. The report's `notes` name every setting that is left different.
+
+        Parameters
+        ----------
+        backups : str, path, BackupStore, or iterable of paths
+            The location of a backup from `backup_to`, or of a store with several, of which the
+            newest finished one is used. Or the nodes' snapshots from `backup`, or the data
+            directories of stopped nodes.
+        timeout : float, seconds, or timedelta
+            For each request, and for retrying one that has failed.
+        progress : callable, optional
+            Called now and then with the number of keys done.
+        name : str, optional
+            The backup to use from a store.
+        overwrite : bool
+            Also roll back keys that have other values now.
+        buckets : str or iterable of str, optional
+            Only these buckets.
+        prefix : str or bytes
+            Only keys that begin with it.
+        dry_run : bool
+            Change nothing, and report what would happen.
+        partial : bool
+            Restore what an incomplete or damaged backup has, instead of refusing it.
+        users : bool
+            False leaves a cluster without users as it is.
+        on_progress : callable, optional
+            See `backup_to`.
+
+        Raises
+        ------
+        ConfigError
+            If there is no such backup, it is unfinished, too few snapshots are given, or a bucket
+            has another ``conflict`` here. No key was written.
+        CorruptionError
+            If files of the backup are missing or corrupt. No key was written.
+        VersionMismatch
+            If a newer release wrote the backup.
+        AuthError
+            If this client is not an admin, or the object store refuses the credentials.
+        QuorumError
+            If too many nodes are down. Run the restore again when they are back.
+        """
+        report, selection = on_progress or no_progress, _selection(buckets, prefix)
+        requests = Requests(self._connection, as_seconds("timeout", timeout))
+        self._check_admin()
+        source = _open_source(backups, name, selection, report, partial=partial)
+        settings = SettingsRestore(
+            requests, lambda steps: self._run(steps, timeout), source, dry_run=dry_run
+        )
+        settings.restore_properties(selection)
+        keys = KeyRestore(requests, settings.properties, overwrite=overwrite, dry_run=dry_run)
+
+        def count(done: int) -> None:
+            report("comparing" if dry_run else "restoring", done, source.total)
+            if progress is not None:
+                progress(done)
+
+        try:
+            keys.run(source.records, count)
+            outcome = settings.restore_users(wanted=users)
+        except DynakvError as error:
+            advice = f"The restore is incomplete ({counted(keys.counts.keys, 'key')} done)"
+            raise reworded(error, f"{error.message}. {advice}; run it again") from None
+        return RestoreReport(
+            keys.counts.keys,
+            **asdict(keys.counts),
+            users=outcome,
+            missing=source.missing,
+            notes=[*source.notes, *settings.notes],
+            sources=source.locations,
+            dry_run=dry_run,
+        )
+
+    def _members_up(self, members: Sequence[Member]) -> dict[Member, _core.StatusFields]:
+        statuses = zip(members, probe(self._connection.native, members), strict=True)
+        return {member: each for member, each in statuses if not isinstance(each, DynakvError)}
+
+    def _check_admin(self) -> dict[Member, _core.StatusFields]:
+        """Raise `AuthError` before any work is done; return the members that are up."""
+        up = self._members_up(self.layout().members)
+        check_admin(self._connection.native, list(up))
+        return up
+
+    def _await_hints(self, up: dict[Member, _core.StatusFields], timeout: float) -> list[str]:
+        """Wait for hints to reach their owners, since a scan does not see them; return a warning.
+
+        The hints for a node that is down stay, and the key's other owners have those writes.
+        """
+        deadline = monotonic() + timeout
+        while len(up) == len(self.layout().members):
+            if not (hints := sum(each["counters"].get("hints_pending", 0) for each in up.values())):
+                break
+            if monotonic() >= deadline:
+                return [f"{counted(hints, 'hint')} had not been delivered"]
+            self._connection.pause(_HINT_POLL_S)
+            up = self._members_up(list(up))
+        return []
+
+    def _estimate_keys(self) -> int | None:
+        """Return roughly how many keys the cluster has, as the total of a progress display."""
+        layout = self.layout()
+        up = self._members_up(layout.members).values()
+        records = sum(each["counters"].get("node.store_records_estimate", 0) for each in up)
+        if not records:
+            return None
+        return records * len(layout.members) // (len(up) * layout.properties(b"")["n"])

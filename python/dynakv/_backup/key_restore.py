@@ -1,0 +1,200 @@
+"""Restores keys: reads each, merges what is to be restored, and then looks for concurrent writes.
+
+What is written for a key is decided in node/disk/restore_writes.h. A client may write the key
+between the read and the merge, which makes the restored values siblings of a newer one. A second
+read finds those, and the restored values are removed again.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, field
+from functools import partial
+
+from dynakv import _core
+from dynakv._backup.format import Properties, Record
+from dynakv._backup.requests import Pending, Requests
+from dynakv._common.clock import monotonic
+from dynakv._common.options import Quorum
+from dynakv._data.size_estimate import BATCH_BYTES, SizeEstimate
+
+SKIPPED_KEYS_MAX = 100
+# Between a merge and the second read: time for a client that found no value to write its own.
+SETTLE_S = 0.25
+_STAGE_BYTES = 4 << 20
+_STAGE_BATCHES = 3
+_UNSENT_BYTES = 8 << 20
+_RECORD_OVERHEAD_BYTES = 256
+
+
+@dataclass
+class Counts:
+    """The outcomes of the keys so far; see `RestoreReport`."""
+
+    restored: int = 0
+    unchanged: int = 0
+    skipped: int = 0
+    expired: int = 0
+    skipped_keys: list[tuple[bytes, bytes]] = field(default_factory=list)
+
+    @property
+    def keys(self) -> int:
+        return self.restored + self.unchanged + self.skipped + self.expired
+
+    def skip(self, bucket: bytes, keys: list[bytes]) -> None:
+        self.skipped += len(keys)
+        room = SKIPPED_KEYS_MAX - len(self.skipped_keys)
+        self.skipped_keys += [(bucket, key) for key in keys[:room]]
+
+
+class _Bucket:
+    """A bucket's records that wait for a full batch, and how its keys are read."""
+
+    def __init__(self, name: bytes, properties: Properties) -> None:
+        self.name = name
+        self.conflict: str = properties["conflict"]
+        # Enough owners to meet every acknowledged write, even if the bucket's R is smaller.
+        w: str = properties["w"]
+        self.r: Quorum = properties["n"] - int(w) + 1 if w.isdecimal() else "quorum"
+        self.records: list[Record] = []
+        self.bytes = 0
+        self.present = SizeEstimate()
+        """The values in the cluster may be much larger than the saved ones."""
+
+
+class _Stage:
+    """Batches in flight, bounded in number and in bytes."""
+
+    def __init__(self) -> None:
+        self._batches: deque[tuple[int, Callable[[], None]]] = deque()
+        self._bytes = 0
+
+    def add(self, size: int, finish: Callable[[], None]) -> None:
+        self._batches.append((size, finish))
+        self._bytes += size
+        while self._bytes > _STAGE_BYTES or len(self._batches) > _STAGE_BATCHES:
+            self._finish_oldest()
+
+    def drain(self) -> None:
+        while self._batches:
+            self._finish_oldest()
+
+    def _finish_oldest(self) -> None:
+        size, finish = self._batches.popleft()
+        self._bytes -= size
+        finish()
+
+
+@dataclass(frozen=True)
+class _Written:
+    bucket: _Bucket
+    keys: list[bytes]
+    sibling_counts: list[int]
+    size: int
+
+
+class KeyRestore:
+    """One run over the records of a backup."""
+
+    def __init__(
+        self,
+        requests: Requests,
+        properties_of: Callable[[bytes], Properties],
+        *,
+        overwrite: bool,
+        dry_run: bool,
+    ) -> None:
+        self._requests, self._properties_of, self._dry_run = requests, properties_of, dry_run
+        self._writes = _core.RestoreWrites(secrets.randbits(64), overwrite)
+        self._buckets: dict[bytes, _Bucket] = {}
+        self._reading, self._merging, self._checking = _Stage(), _Stage(), _Stage()
+        self._settling: deque[tuple[float, _Written]] = deque()
+        self.counts = Counts()
+
+    def run(self, records: Iterable[Record], report: Callable[[int], None]) -> None:
+        """Restore the records, which have each key once; `report` receives the count so far."""
+        for bucket in self._batches(records):
+            batch, bucket.records = bucket.records, []
+            size, bucket.bytes = bucket.bytes + len(batch) * bucket.present.bytes_per_key, 0
+            read = self._requests.read(bucket.name, [key for _, key, _ in batch], bucket.r)
+            self._reading.add(size, partial(self._plan, bucket, batch, size, read))
+            self._check_settled()
+            report(self.counts.keys)
+        self._reading.drain()
+        self._merging.drain()
+        while self._settling:
+            self._requests.connection.pause(max(0.0, self._settling[0][0] - monotonic()))
+            self._check(self._settling.popleft()[1])
+        self._checking.drain()
+        report(self.counts.keys)
+
+    def _batches(self, records: Iterable[Record]) -> Iterator[_Bucket]:
+        """Sort records by bucket, and yield a bucket whenever its records are to be sent."""
+        unsent = 0
+        bucket: _Bucket | None = None
+        count_max = 1
+        for record in records:
+            if bucket is None or bucket.name != record[0]:
+                bucket = self._bucket(record[0])
+                count_max = self._count_max(bucket)
+            size = len(record[1]) + len(record[2]) + _RECORD_OVERHEAD_BYTES
+            bucket.records.append(record)
+            bucket.bytes += size
+            unsent += size
+            if len(bucket.records) >= count_max or bucket.bytes >= BATCH_BYTES:
+                unsent -= bucket.bytes
+                yield bucket
+                count_max = self._count_max(bucket)
+            elif unsent > _UNSENT_BYTES:
+                unsent = 0
+                yield from (each for each in self._buckets.values() if each.records)
+        yield from (each for each in self._buckets.values() if each.records)
+
+    def _bucket(self, name: bytes) -> _Bucket:
+        if name not in self._buckets:
+            self._buckets[name] = _Bucket(name, self._properties_of(name))
+        return self._buckets[name]
+
+    def _count_max(self, bucket: _Bucket) -> int:
+        return min(self._requests.batch_size, bucket.present.keys_per_batch)
+
+    def _plan(
+        self, bucket: _Bucket, batch: list[Record], size: int, read: Pending[bytes, _core.Got]
+    ) -> None:
+        plan = self._writes.plan(bucket.conflict, batch, read.wait())
+        bucket.present.add(len(batch), plan["bytes_read"])
+        self.counts.unchanged += plan["unchanged"]
+        self.counts.expired += plan["expired"]
+        self.counts.skip(bucket.name, plan["skipped"])
+        if self._dry_run:
+            self.counts.restored += len(plan["restored"])
+        elif plan["merges"]:
+            written = _Written(bucket, plan["restored"], plan["sibling_counts"], size)
+            merge = self._requests.merge(plan["merges"])
+            self._merging.add(size, partial(self._finish_merge, written, merge))
+
+    def _finish_merge(self, written: _Written, merge: Pending[Record, _core.Wrote]) -> None:
+        merge.wait()
+        if written.bucket.conflict == "lww":  # a concurrent write wins by its timestamp
+            self.counts.restored += len(written.keys)
+        else:
+            self._settling.append((monotonic() + SETTLE_S, written))
+
+    def _check_settled(self) -> None:
+        now = monotonic()
+        while self._settling and self._settling[0][0] <= now:
+            self._check(self._settling.popleft()[1])
+
+    def _check(self, written: _Written) -> None:
+        read = self._requests.read(written.bucket.name, written.keys, written.bucket.r)
+        self._checking.add(written.size, partial(self._retract, written, read))
+
+    def _retract(self, written: _Written, read: Pending[bytes, _core.Got]) -> None:
+        name, keys = written.bucket.name, written.keys
+        retractions = self._writes.retractions(name, (keys, written.sibling_counts), read.wait())
+        if retractions:
+            self._requests.merge(retractions).wait()
+            self.counts.skip(name, [key for _, key, _ in retractions])
+        self.counts.restored += len(keys) - len(retractions)

@@ -1,0 +1,110 @@
+"""Batches of requests that run in the background, and are repeated while the cluster recovers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Generic, TypeVar
+
+from dynakv import _core
+from dynakv._backup.format import Record
+from dynakv._common.clock import monotonic
+from dynakv._common.exceptions import DynakvError
+from dynakv._common.options import Quorum, RequestOptions
+from dynakv._data.requests import PART, Connection
+
+Item = TypeVar("Item")
+Outcome = TypeVar("Outcome")
+
+_BACKOFF_S = 0.05
+_BACKOFF_MAX_S = 1.0
+
+
+class Pending(Generic[Item, Outcome]):
+    """One request for each item. They must be idempotent."""
+
+    def __init__(
+        self,
+        requests: Requests,
+        items: Sequence[Item],
+        start: Callable[[Sequence[Item]], _core.Batch],
+        take: Callable[[_core.Batch], list[Any]],
+    ) -> None:
+        self._requests, self._items, self._start, self._take = requests, items, start, take
+        self._batch = start(items)
+
+    def wait(self) -> list[Outcome]:
+        """Return the outcomes, or raise an error that is permanent or outlasts the timeout."""
+        self._batch.wait()
+        outcomes = self._take(self._batch)
+        if not any(issubclass(kind, DynakvError) for kind in set(map(type, outcomes))):
+            return outcomes
+        deadline, backoff = monotonic() + self._requests.timeout, _BACKOFF_S
+        while failed := [at for at, each in enumerate(outcomes) if isinstance(each, DynakvError)]:
+            for at in failed:
+                if not outcomes[at].retryable or monotonic() >= deadline:
+                    raise outcomes[at]
+            self._requests.connection.pause(backoff)
+            backoff = min(2 * backoff, _BACKOFF_MAX_S)
+            batch = self._start([self._items[at] for at in failed])
+            batch.wait()
+            for at, outcome in zip(failed, self._take(batch), strict=True):
+                outcomes[at] = outcome
+        return outcomes
+
+
+def _take_page(batch: _core.Batch) -> list[Any]:
+    try:
+        return [batch.take_scan()]
+    except DynakvError as error:
+        return [error]
+
+
+class Requests:
+    """The requests of a backup or restore. They belong to no session."""
+
+    def __init__(self, connection: Connection, timeout: float) -> None:
+        self.connection, self.timeout = connection, timeout
+        self._native = connection.native
+        # Each stage of a transfer has several batches in flight, within the client's limit.
+        self.batch_size = max(1, min(PART, connection.window // 4))
+
+    def read(
+        self, bucket: bytes, keys: Sequence[bytes], r: Quorum | None = None
+    ) -> Pending[bytes, _core.Got]:
+        """Read from owners alone: a fallback cannot tell that a key has no value."""
+        choices = RequestOptions(r=r, sloppy=False, read_repair="off").read_choices
+        return Pending(
+            self,
+            keys,
+            lambda part: self._native.get(bucket, part, choices, self.timeout, 0, 0),
+            _core.Batch.take_gets,
+        )
+
+    def merge(self, records: Sequence[Record]) -> Pending[Record, _core.Wrote]:
+        return Pending(
+            self,
+            records,
+            lambda part: self._native.merge(part, self.timeout),
+            _core.Batch.take_writes,
+        )
+
+    def pages(self, bucket: bytes, place: bytes = b"") -> Iterator[list[bytes]]:
+        """Yield the keys of a bucket; the next page is fetched while the caller has one."""
+
+        def start(place: bytes) -> Pending[bytes, tuple[list[bytes], bytes]]:
+            def scan(places: Sequence[bytes]) -> _core.Batch:
+                return self._native.scan((bucket, b"", places[0], self.batch_size), self.timeout, 0)
+
+            return Pending(self, [place], scan, _take_page)
+
+        page = start(place)
+        while True:
+            ((names, place),) = page.wait()
+            if place:
+                page = start(place)
+            yield names
+            if not place:
+                return
+
+    def buckets_with_keys(self) -> set[bytes]:
+        return {name for page in self.pages(b"") for name in page}

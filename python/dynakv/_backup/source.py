@@ -1,0 +1,105 @@
+"""What a restore reads from, and the source for a cluster backup."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import chain
+
+from dynakv._backup.format import Manifest, Record, Settings
+from dynakv._backup.store import BackupStore
+from dynakv._backup.stored import OnProgress, StoredBackup, some_of
+from dynakv._common.exceptions import ConfigError, CorruptionError
+from dynakv._common.reading import readable
+
+PARTIAL_ADVICE = "Nothing was restored; --partial (partial=True) restores the keys that are there"
+
+
+@dataclass(frozen=True)
+class Selection:
+    """The keys that a restore is about."""
+
+    buckets: frozenset[bytes] | None = None
+    prefix: bytes = b""
+
+    def has_bucket(self, name: bytes) -> bool:
+        return self.buckets is None or name in self.buckets
+
+    def check_buckets(self, known: set[bytes]) -> None:
+        """Refuse the name of a bucket that the backup does not have: it is probably misspelt."""
+        if unknown := sorted((self.buckets or set()) - known):
+            names = some_of([repr(readable(name)) for name in sorted(known)], ", ")
+            raise ConfigError(
+                f"the backup has no bucket {readable(unknown[0])!r}; it has: {names or 'none'}"
+            )
+
+
+@dataclass(frozen=True)
+class Source:
+    """A backup that has passed its checks, reduced to a selection."""
+
+    locations: Sequence[str]
+    settings: Settings
+    buckets: set[bytes]
+    """Those that have keys."""
+    records: Iterator[Record]
+    """Each key once."""
+    total: int | None
+    """An estimate of the number of records."""
+    missing: Sequence[str]
+    notes: Sequence[str]
+
+
+def open_backup(
+    store: BackupStore,
+    name: str | None,
+    selection: Selection,
+    on_progress: OnProgress,
+    *,
+    partial: bool,
+) -> Source:
+    """Check the selected part of a cluster backup, and open it."""
+    backup, newer = store._choose(name)
+    manifest, where = backup.manifest, backup.folder.location
+    if backup.unsupported:
+        raise backup.unsupported
+    if manifest is None:
+        raise CorruptionError(f"the backup {where} cannot be read: {some_of(backup.problems)}")
+    selection.check_buckets({*manifest.bucket_names, *manifest.settings.buckets})
+    chunks = backup.check(on_progress, wanted=selection.has_bucket)
+    missing = list(backup.problems) if backup.has_lost(selection.has_bucket) else []
+    if backup.is_resumable:
+        missing = [_unfinished(backup, manifest)]
+    if missing and not partial:
+        kind = ConfigError if backup.is_resumable else CorruptionError
+        raise kind(f"the backup {where} is incomplete: {some_of(missing)}. {PARTIAL_ADVICE}")
+    pages = (page for chunk in chunks for page in _pages_of(backup, chunk.file))
+    records: Iterator[Record] = chain.from_iterable(pages)
+    if selection.prefix:
+        records = (record for record in records if record[1].startswith(selection.prefix))
+    notes = [f"the backup began at {manifest.started_at:%Y-%m-%d %H:%M:%S} UTC"]
+    notes += [f"the newer backup {each} is unfinished, and was not used" for each in newer]
+    return Source(
+        [where],
+        manifest.settings,
+        {chunk.bucket for chunk in chunks},
+        records,
+        None if selection.prefix else sum(chunk.keys for chunk in chunks),
+        missing,
+        notes,
+    )
+
+
+def _pages_of(backup: StoredBackup, file: str) -> Iterator[list[Record]]:
+    yield from backup.read(file)[1]
+
+
+def _unfinished(backup: StoredBackup, manifest: Manifest) -> str:
+    """Say where an unfinished backup ends."""
+    chunks, _ = backup.unbroken_chain(lambda *_: None)
+    last = chunks[-1].bucket if chunks else b""
+    names = [repr(readable(name)) for name in manifest.bucket_names if name >= last]
+    return (
+        f"it has not finished and has no manifest.json; after {sum(c.keys for c in chunks):,} "
+        f"keys, the rest of these buckets is missing: {some_of(names, ', ') or 'none'}"
+    )

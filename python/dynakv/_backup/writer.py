@@ -1,0 +1,204 @@
+"""Writes a cluster backup: scans each bucket, reads its keys, and stores them in chunks."""
+
+from __future__ import annotations
+
+import secrets
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+from dynakv import _core
+from dynakv._backup.format import (
+    MANIFEST_FILE,
+    STARTED_FILE,
+    Chunk,
+    ChunkHeader,
+    Manifest,
+    encode_chunk,
+    encode_manifest,
+)
+from dynakv._backup.requests import Pending, Requests
+from dynakv._backup.s3 import LEASE_FILE
+from dynakv._backup.storage import PARTIAL_SUFFIX
+from dynakv._backup.store import BackupStore, check_backup_name
+from dynakv._backup.stored import BackupInfo, OnProgress, StoredBackup, some_of
+from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError
+from dynakv._common.reading import readable
+from dynakv._data.requests import reworded
+
+CHUNK_BYTES = 4 << 20
+# Less than the interval of a daily schedule, whose next run should save that day's data.
+RESUME_AGE_MAX = timedelta(hours=12)
+# A node ends a page of a scan at 512 KiB of objects, so only a large object makes it larger.
+_LARGE_PAGE_BYTES = 2 << 20
+_PAGES_AHEAD = 3
+
+
+@contextmanager
+def claim_backup(
+    store: BackupStore, name: str | None, cluster: str, *, resume: bool
+) -> Iterator[StoredBackup]:
+    """Lock the folder to write to: that of an interrupted backup, or a new one."""
+    existing = store._backups()
+    if store._itself().exists:
+        raise ConfigError(f"{store.location} is itself a backup; give the location that holds it")
+    if name is None and resume and (interrupted := _interrupted(existing, cluster)):
+        with interrupted.folder.lock() as is_held:
+            if is_held and (backup := store._backup(interrupted.name)).is_resumable:
+                yield backup
+                return
+    if name is None:
+        name = f"{datetime.now(UTC):%Y-%m-%dT%H%M%SZ}-{secrets.token_hex(3)}"
+    folder = store._folder.child(check_backup_name(name))
+    with folder.lock() as is_held:
+        if not is_held:
+            raise ConfigError(f"another process is writing {folder.location}")
+        try:
+            backup = store._backup(name)
+            _check_writable(backup, cluster, resume=resume)
+            yield backup
+        finally:
+            folder.remove_if_empty()
+
+
+def _interrupted(backups: Sequence[StoredBackup], cluster: str) -> StoredBackup | None:
+    """Return the cluster's newest backup, if it is unfinished and recent."""
+    for backup in reversed(backups):
+        if backup.manifest and backup.manifest.settings.cluster == cluster:
+            is_recent = datetime.now(UTC) - backup.manifest.started_at < RESUME_AGE_MAX
+            return backup if backup.is_resumable and is_recent else None
+    return None
+
+
+def _check_writable(backup: StoredBackup, cluster: str, *, resume: bool) -> None:
+    folder = backup.folder
+    if backup.manifest is not None and backup.is_resumable and resume:
+        if backup.manifest.settings.cluster != cluster:
+            raise ConfigError(f"{folder.location} is a backup of another cluster; use another name")
+    elif folder.folders() or folder.files().keys() - {LEASE_FILE, STARTED_FILE + PARTIAL_SUFFIX}:
+        raise ConfigError(f"{folder.location} exists; choose another name")
+
+
+class _ChunkWriter:
+    """Collects records. A second thread compresses and stores one chunk while the next fills."""
+
+    def __init__(self, backup: StoredBackup, backup_id: str, chunks: list[Chunk]) -> None:
+        self._folder, self._id, self.chunks = backup.chunk_folder, backup_id, chunks
+        self._thread = ThreadPoolExecutor(1, "dynakv backup")
+        self._storing: Future[None] | None = None
+        self._pages: list[bytes] = []
+        self._bucket = self._last_key = b""
+        self._bytes = self._keys = 0
+
+    def add(self, bucket: bytes, page: bytes, keys: int, last_key: bytes) -> None:
+        if bucket != self._bucket or self._bytes + len(page) > CHUNK_BYTES:
+            self._submit()
+        self._pages.append(page)
+        self._bucket, self._last_key = bucket, last_key
+        self._bytes += len(page)
+        self._keys += keys
+
+    def close(self) -> None:
+        """Store what is left. After a failed write, raise its error and store nothing more."""
+        with self._thread:
+            self._submit()
+            self._wait()
+
+    def _wait(self) -> None:
+        if self._storing is not None:
+            self._storing.result()
+
+    def _submit(self) -> None:
+        if not self._pages:
+            return
+        self._wait()
+        previous = self.chunks[-1].file if self.chunks else ""
+        header = ChunkHeader(self._id, previous, self._bucket, self._keys, self._last_key)
+        pages, self._pages, self._bytes, self._keys = self._pages, [], 0, 0
+        self._storing = self._thread.submit(self._store, header, pages)
+
+    def _store(self, header: ChunkHeader, pages: list[bytes]) -> None:
+        chunk, content = encode_chunk(len(self.chunks), header, pages)
+        pages.clear()
+        self._folder.write(chunk.file, content)
+        self.chunks.append(chunk)
+
+
+def _read_bucket(
+    requests: Requests, bucket: bytes, after: bytes | None
+) -> Iterator[tuple[bytes, int, bytes]]:
+    """Yield pages of records, each with its number of keys and the last key that was read."""
+    reads: deque[tuple[list[bytes], Pending[bytes, _core.Got]]] = deque()
+    ahead = 0
+
+    def finish_oldest() -> tuple[bytes, int, bytes]:
+        nonlocal ahead
+        keys, read = reads.popleft()
+        page, count = _core.pack_records(bucket, keys, read.wait())
+        ahead = 0 if len(page) > _LARGE_PAGE_BYTES else min(ahead + 1, _PAGES_AHEAD)
+        return page, count, keys[-1]
+
+    try:
+        for keys in requests.pages(bucket, _core.place_behind(bucket, after) if after else b""):
+            if keys:
+                reads.append((keys, requests.read(bucket, keys)))
+            while len(reads) > ahead:
+                yield finish_oldest()
+        while reads:
+            yield finish_oldest()
+    except DynakvError as error:
+        raise reworded(error, f"cannot read bucket {readable(bucket)!r}: {error.message}") from None
+
+
+def write_backup(
+    requests: Requests,
+    backup: StoredBackup,
+    begin: Callable[[], Manifest],
+    warnings: Sequence[str],
+    on_progress: OnProgress,
+) -> BackupInfo:
+    """Fill a claimed folder. `begin` describes the cluster, unless the backup is resumed."""
+    started = backup.manifest or begin()
+    if backup.manifest is None:
+        backup.folder.write(STARTED_FILE, encode_manifest(started))
+    try:
+        chunks = _save_keys(requests, backup, started, on_progress)
+        sizes = backup.chunk_folder.files()
+        if lost := [chunk.file for chunk in chunks if sizes.get(chunk.file) != chunk.size]:
+            raise CorruptionError(f"chunks were deleted or changed meanwhile: {some_of(lost)}")
+        all_warnings = list(dict.fromkeys([*started.warnings, *warnings]))
+        final = replace(
+            started, warnings=all_warnings, finished_at=datetime.now(UTC), chunks=chunks
+        )
+        backup.folder.write(MANIFEST_FILE, encode_manifest(final))
+    except DynakvError as error:
+        advice = f"The backup {backup.name} is incomplete; run it again to resume"
+        raise reworded(error, f"{error.message}. {advice}") from None
+    info = StoredBackup(backup.name, backup.folder).info()
+    if info.state != "complete":
+        raise CorruptionError(f"{info.location} cannot be read back: {some_of(info.problems)}")
+    return replace(info, resumed=backup.manifest is not None)
+
+
+def _save_keys(
+    requests: Requests, backup: StoredBackup, started: Manifest, on_progress: OnProgress
+) -> list[Chunk]:
+    chunks, last_key = backup.unbroken_chain(on_progress)
+    last_bucket = chunks[-1].bucket if chunks else b""
+    done = sum(chunk.keys for chunk in chunks)
+    writer = _ChunkWriter(backup, started.id, chunks)
+    try:
+        for bucket in (name for name in started.bucket_names if name >= last_bucket):
+            on_progress("backing up", done, None)
+            after = last_key if bucket == last_bucket else None
+            for page, count, key in _read_bucket(requests, bucket, after):
+                if count:
+                    writer.add(bucket, page, count, key)
+                done += count
+                on_progress("backing up", done, None)
+    finally:
+        writer.close()
+    return writer.chunks
