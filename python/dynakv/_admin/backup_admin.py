@@ -17,6 +17,7 @@ from dynakv._admin.snapshots import check_admin, make_snapshots, probe, report_b
 from dynakv._admin.user_admin import UserAdmin
 from dynakv._backup.format import Manifest, Settings
 from dynakv._backup.key_restore import KeyRestore
+from dynakv._backup.quorums import overlapping_r, replicas_of
 from dynakv._backup.requests import Requests
 from dynakv._backup.source import Selection, Source, open_backup
 from dynakv._backup.store import BackupStore
@@ -25,7 +26,7 @@ from dynakv._backup.writer import claim_backup, write_backup
 from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError
-from dynakv._common.reading import counted
+from dynakv._common.reading import counted, readable
 from dynakv._core import Member
 from dynakv._data.requests import reworded
 
@@ -81,7 +82,7 @@ class BackupAdmin(UserAdmin):
 
         It holds each key once, with its siblings, context and expiry, and also the bucket
         properties, the defaults and the users. Requests continue meanwhile. Each key is read with
-        its bucket's R, so nodes may be down as long as such reads succeed. A write that is
+        a strict quorum, so nodes may be down as long as such reads succeed. A write that is
         acknowledged after the backup has begun may be in it or not.
 
         Parameters
@@ -124,7 +125,7 @@ class BackupAdmin(UserAdmin):
         store, report = _store_at(location), on_progress or no_progress
         requests = Requests(self._connection, as_seconds("timeout", timeout))
         up = self._check_admin()
-        total = self._estimate_keys()
+        total = self._estimate_keys(up)
 
         def begin() -> Manifest:
             started_at = datetime.now(UTC)
@@ -132,12 +133,22 @@ class BackupAdmin(UserAdmin):
             occupied = requests.buckets_with_keys()
             settings = Settings.of(self._run(newest_layout(self.layout), timeout))
             names = sorted({*occupied, *settings.buckets})
+            warnings += [
+                f"bucket {readable(each)!r} has R + W <= N, so recent writes may be missing"
+                for each in names
+                if replicas_of(it := settings.properties(each), "r") < overlapping_r(it)
+            ]
             return Manifest(secrets.token_hex(16), started_at, settings, names, warnings)
 
-        down = [f"{each.name} was down" for each in self.layout().members if each not in up]
+        def finish() -> list[str]:
+            still_up = self._members_up(list(up))
+            return [
+                f"{each.name} was down" for each in self.layout().members if each not in still_up
+            ]
+
         with claim_backup(store, name, self.layout().cluster, resume=resume) as backup:
             info = write_backup(
-                requests, backup, begin, down, lambda stage, done, _: report(stage, done, total)
+                requests, backup, begin, finish, lambda stage, done, _: report(stage, done, total)
             )
         assert info.started_at is not None
         age = (datetime.now(UTC) - info.started_at).total_seconds()
@@ -304,11 +315,13 @@ class BackupAdmin(UserAdmin):
             up = self._members_up(list(up))
         return []
 
-    def _estimate_keys(self) -> int | None:
+    def _estimate_keys(self, up: dict[Member, _core.StatusFields] | None = None) -> int | None:
         """Return roughly how many keys the cluster has, as the total of a progress display."""
         layout = self.layout()
-        up = self._members_up(layout.members).values()
-        records = sum(each["counters"].get("node.store_records_estimate", 0) for each in up)
+        up = up or self._members_up(layout.members)
+        records = sum(
+            each["counters"].get("node.store_records_estimate", 0) for each in up.values()
+        )
         if not records:
             return None
         return records * len(layout.members) // (len(up) * layout.properties(b"")["n"])

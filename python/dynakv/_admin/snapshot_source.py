@@ -16,6 +16,7 @@ from pathlib import Path
 from dynakv import _core
 from dynakv._admin.verify import newest_of, node_dirs
 from dynakv._backup.format import MANIFEST_FILE, STARTED_FILE, Record, Settings
+from dynakv._backup.quorums import replicas_of
 from dynakv._backup.source import PARTIAL_ADVICE, Selection, Source
 from dynakv._backup.store import is_url
 from dynakv._backup.stored import OnProgress, some_of
@@ -96,14 +97,6 @@ def _examine(path: Path, now_ms: int, before: int, on_progress: OnProgress) -> _
     return snapshot
 
 
-def _write_count(properties: dict[str, str | int]) -> int:
-    """Return the fewest replicas that a write is acknowledged with."""
-    n, w = int(properties["n"]), str(properties["w"])
-    if w.isdecimal():
-        return int(w)
-    return {"all": n, "quorum": n // 2 + 1}.get(w, min(2, n // 2 + 1))
-
-
 def _gaps(
     layout: Layout, settings: Settings, intact: Sequence[_Snapshot], selection: Selection
 ) -> list[str]:
@@ -118,7 +111,7 @@ def _gaps(
     quorums: dict[tuple[int, int], bytes] = {}
     for name in names:
         properties = settings.properties(name)
-        quorums.setdefault((properties["n"], _write_count(properties)), name)
+        quorums.setdefault((properties["n"], replicas_of(properties, "w")), name)
     gaps = []
     for (_, w), name in quorums.items():
         slots = layout.slot_owners(name)

@@ -10,14 +10,16 @@ from __future__ import annotations
 import secrets
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
 from dynakv import _core
 from dynakv._backup.format import Properties, Record
+from dynakv._backup.quorums import overlapping_r
 from dynakv._backup.requests import Pending, Requests
 from dynakv._common.clock import monotonic
-from dynakv._common.options import Quorum
+from dynakv._common.exceptions import DynakvError
 from dynakv._data.size_estimate import BATCH_BYTES, SizeEstimate
 
 SKIPPED_KEYS_MAX = 100
@@ -55,9 +57,7 @@ class _Bucket:
     def __init__(self, name: bytes, properties: Properties) -> None:
         self.name = name
         self.conflict: str = properties["conflict"]
-        # Enough owners to meet every acknowledged write, even if the bucket's R is smaller.
-        w: str = properties["w"]
-        self.r: Quorum = properties["n"] - int(w) + 1 if w.isdecimal() else "quorum"
+        self.r = overlapping_r(properties)
         self.records: list[Record] = []
         self.bytes = 0
         self.present = SizeEstimate()
@@ -115,20 +115,32 @@ class KeyRestore:
 
     def run(self, records: Iterable[Record], report: Callable[[int], None]) -> None:
         """Restore the records, which have each key once; `report` receives the count so far."""
-        for bucket in self._batches(records):
-            batch, bucket.records = bucket.records, []
-            size, bucket.bytes = bucket.bytes + len(batch) * bucket.present.bytes_per_key, 0
-            read = self._requests.read(bucket.name, [key for _, key, _ in batch], bucket.r)
-            self._reading.add(size, partial(self._plan, bucket, batch, size, read))
-            self._check_settled()
-            report(self.counts.keys)
-        self._reading.drain()
+        try:
+            for bucket in self._batches(records):
+                self._read(bucket)
+                self._check_settled()
+                report(self.counts.keys)
+            self._reading.drain()
+        except BaseException as error:
+            if not isinstance(error, DynakvError):  # interrupted: leave no merge unchecked
+                with suppress(DynakvError):
+                    self._finish_writes()
+            raise
+        self._finish_writes()
+        report(self.counts.keys)
+
+    def _read(self, bucket: _Bucket) -> None:
+        batch, bucket.records = bucket.records, []
+        size, bucket.bytes = bucket.bytes + len(batch) * bucket.present.bytes_per_key, 0
+        read = self._requests.read(bucket.name, [key for _, key, _ in batch], bucket.r)
+        self._reading.add(size, partial(self._plan, bucket, batch, size, read))
+
+    def _finish_writes(self) -> None:
         self._merging.drain()
         while self._settling:
             self._requests.connection.pause(max(0.0, self._settling[0][0] - monotonic()))
             self._check(self._settling.popleft()[1])
         self._checking.drain()
-        report(self.counts.keys)
 
     def _batches(self, records: Iterable[Record]) -> Iterator[_Bucket]:
         """Sort records by bucket, and yield a bucket whenever its records are to be sent."""

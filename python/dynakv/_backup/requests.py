@@ -65,8 +65,8 @@ class Requests:
     def __init__(self, connection: Connection, timeout: float) -> None:
         self.connection, self.timeout = connection, timeout
         self._native = connection.native
-        # Each stage of a transfer has several batches in flight, within the client's limit.
-        self.batch_size = max(1, min(PART, connection.window // 4))
+        # A restore has up to 12 batches in flight, which must fit the client's limit.
+        self.batch_size = max(1, min(PART, connection.window // 16))
 
     def read(
         self, bucket: bytes, keys: Sequence[bytes], r: Quorum | None = None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import fcntl
 import os
+import stat
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
@@ -60,7 +61,7 @@ def _reporting(action: str, path: Path) -> Iterator[None]:
             kind = DiskFull
         elif error.errno in (errno.ENOTDIR, errno.EEXIST, errno.ENAMETOOLONG):
             kind = ConfigError
-        raise kind(f"cannot {action} {path}: {error.strerror}") from None
+        raise kind(f"cannot {action} {path}: {error.strerror}") from error
 
 
 @contextmanager
@@ -110,11 +111,10 @@ class Directory:
 
     def folders(self) -> list[str]:
         # A link such as "latest" would count its backup twice, and prune would delete through it.
-        # Others' folders, such as lost+found, cannot be read.
         return [
             each.name
             for each in self._entries()
-            if each.is_dir(follow_symlinks=False) and os.access(each.path, os.R_OK | os.X_OK)
+            if each.is_dir(follow_symlinks=False) and each.name != "lost+found"
         ]
 
     def files(self) -> dict[str, int]:
@@ -127,11 +127,12 @@ class Directory:
 
     def read(self, name: str, bytes_max: int) -> bytes | None:
         path = self._path / name
-        with _reporting("read", path):
-            if not path.is_file():
-                return None
-            with path.open("rb") as file:
-                return file.read(min(bytes_max, os.fstat(file.fileno()).st_size))
+        with _reporting("read", path), suppress(FileNotFoundError, NotADirectoryError):
+            status = path.stat()
+            if stat.S_ISREG(status.st_mode):
+                with path.open("rb") as file:
+                    return file.read(min(bytes_max, status.st_size))
+        return None
 
     def write(self, name: str, content: bytes) -> None:
         path, partial = self._path / name, self._path / (name + PARTIAL_SUFFIX)

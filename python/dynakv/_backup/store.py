@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -13,7 +13,7 @@ from dynakv._backup.s3 import open_s3
 from dynakv._backup.storage import Directory, Folder
 from dynakv._backup.stored import BackupInfo, OnProgress, StoredBackup, no_progress, some_of
 from dynakv._common.arguments import Seconds, as_seconds, check_number
-from dynakv._common.exceptions import ConfigError
+from dynakv._common.exceptions import ConfigError, CorruptionError, StorageError
 from dynakv._common.paths import absolute_path
 
 _AGE_MAX_S = 100 * 365 * 86400.0
@@ -147,6 +147,11 @@ class BackupStore:
             Only return what would be deleted.
         on_progress : callable, optional
             See `Admin.backup_to`.
+
+        Raises
+        ------
+        CorruptionError
+            If the newest complete backup fails its checksums. Its cluster's backups all stay.
         """
         if keep is None and older_than is None:
             raise ConfigError("say which backups to keep: give keep, older_than, or both")
@@ -154,7 +159,11 @@ class BackupStore:
         check_number("keep", count, 1, 1_000_000)
         age = None if older_than is None else as_seconds("older_than", older_than, most=_AGE_MAX_S)
         now = datetime.now(UTC)
-        backups = [each for each in self._backups() if each.manifest and not each.unsupported]
+        backups = [
+            each
+            for each in self._backups(skip_denied=True)
+            if each.manifest and not each.unsupported
+        ]
         deleted = []
         for cluster in dict.fromkeys(map(_cluster, backups)):
             own = [each for each in backups if _cluster(each) == cluster]
@@ -174,11 +183,18 @@ class BackupStore:
     def _backup(self, name: str) -> StoredBackup:
         return StoredBackup(name, self._folder.child(name))
 
-    def _backups(self) -> _Stored:
+    def _backups(self, *, skip_denied: bool = False) -> _Stored:
         names = self._folder.folders()  # first, as it gives the clearest errors
         if (itself := self._itself()).exists:
             return [itself]
-        found = [backup for backup in map(self._backup, names) if backup.exists]
+        found = []
+        for name in names:
+            try:
+                if (backup := self._backup(name)).exists:
+                    found.append(backup)
+            except StorageError as error:
+                if not (skip_denied and isinstance(error.__cause__, PermissionError)):
+                    raise
         return sorted(found, key=lambda each: (_started_at(each), each.name))
 
     def _choose(self, name: str | None) -> tuple[StoredBackup, Sequence[str]]:
@@ -200,19 +216,20 @@ class BackupStore:
         return finished[-1], [each.name for each in backups[backups.index(finished[-1]) + 1 :]]
 
 
-def _obsolete(
-    backups: _Stored, old: _Stored, keep: int, on_progress: OnProgress
-) -> Iterator[StoredBackup]:
-    """Yield those of `old` that a newer, verified backup makes unnecessary."""
-    while complete := [each for each in backups if each.is_complete]:
+def _obsolete(backups: _Stored, old: _Stored, keep: int, on_progress: OnProgress) -> _Stored:
+    """Return those of `old` that a newer, verified backup makes unnecessary."""
+    complete = [each for each in backups if each.is_complete]
+    before = backups[: backups.index(complete[-1])] if complete else []
+    obsolete = [each for each in before if each in old and each not in complete[-keep:]]
+    if obsolete:
         newest = complete[-1]
-        before = backups[: backups.index(newest)]
-        obsolete = [each for each in before if each in old and each not in complete[-keep:]]
-        if obsolete:
-            newest.check(on_progress)
-        if newest.is_complete:
-            yield from obsolete
-            return
+        newest.check(on_progress)
+        if newest.problems:
+            raise CorruptionError(
+                f"the newest backup, {newest.folder.location}, is damaged: "
+                f"{some_of(newest.problems)}. No older one was deleted; make a new backup"
+            )
+    return obsolete
 
 
 def _delete(backup: StoredBackup) -> bool:

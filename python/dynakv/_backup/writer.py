@@ -20,6 +20,7 @@ from dynakv._backup.format import (
     encode_chunk,
     encode_manifest,
 )
+from dynakv._backup.quorums import raised_r
 from dynakv._backup.requests import Pending, Requests
 from dynakv._backup.s3 import LEASE_FILE
 from dynakv._backup.storage import PARTIAL_SUFFIX
@@ -42,7 +43,7 @@ def claim_backup(
     store: BackupStore, name: str | None, cluster: str, *, resume: bool
 ) -> Iterator[StoredBackup]:
     """Lock the folder to write to: that of an interrupted backup, or a new one."""
-    existing = store._backups()
+    existing = store._backups(skip_denied=True)
     if store._itself().exists:
         raise ConfigError(f"{store.location} is itself a backup; give the location that holds it")
     if name is None and resume and (interrupted := _interrupted(existing, cluster)):
@@ -128,7 +129,7 @@ class _ChunkWriter:
 
 
 def _read_bucket(
-    requests: Requests, bucket: bytes, after: bytes | None
+    requests: Requests, bucket: bytes, after: bytes | None, r: int | None
 ) -> Iterator[tuple[bytes, int, bytes]]:
     """Yield pages of records, each with its number of keys and the last key that was read."""
     reads: deque[tuple[list[bytes], Pending[bytes, _core.Got]]] = deque()
@@ -144,7 +145,7 @@ def _read_bucket(
     try:
         for keys in requests.pages(bucket, _core.place_behind(bucket, after) if after else b""):
             if keys:
-                reads.append((keys, requests.read(bucket, keys)))
+                reads.append((keys, requests.read(bucket, keys, r)))
             while len(reads) > ahead:
                 yield finish_oldest()
         while reads:
@@ -157,10 +158,13 @@ def write_backup(
     requests: Requests,
     backup: StoredBackup,
     begin: Callable[[], Manifest],
-    warnings: Sequence[str],
+    finish: Callable[[], Sequence[str]],
     on_progress: OnProgress,
 ) -> BackupInfo:
-    """Fill a claimed folder. `begin` describes the cluster, unless the backup is resumed."""
+    """Fill a claimed folder.
+
+    `begin` describes the cluster, unless the backup is resumed. `finish` returns more warnings.
+    """
     started = backup.manifest or begin()
     if backup.manifest is None:
         backup.folder.write(STARTED_FILE, encode_manifest(started))
@@ -169,7 +173,7 @@ def write_backup(
         sizes = backup.chunk_folder.files()
         if lost := [chunk.file for chunk in chunks if sizes.get(chunk.file) != chunk.size]:
             raise CorruptionError(f"chunks were deleted or changed meanwhile: {some_of(lost)}")
-        all_warnings = list(dict.fromkeys([*started.warnings, *warnings]))
+        all_warnings = list(dict.fromkeys([*started.warnings, *finish()]))
         final = replace(
             started, warnings=all_warnings, finished_at=datetime.now(UTC), chunks=chunks
         )
@@ -194,7 +198,8 @@ def _save_keys(
         for bucket in (name for name in started.bucket_names if name >= last_bucket):
             on_progress("backing up", done, None)
             after = last_key if bucket == last_bucket else None
-            for page, count, key in _read_bucket(requests, bucket, after):
+            r = raised_r(started.settings.properties(bucket))
+            for page, count, key in _read_bucket(requests, bucket, after, r):
                 if count:
                     writer.add(bucket, page, count, key)
                 done += count

@@ -58,6 +58,7 @@ def _print_snapshots(made: dict[str, str | DynakvError], *, as_json: bool) -> No
 
 @reports_errors
 def backup(
+    context: typer.Context,
     name: Annotated[
         str | None, typer.Argument(metavar="NAME", help="Default: date and time.")
     ] = None,
@@ -98,7 +99,8 @@ def backup(
         return
     if name in ("list", "verify", "prune"):
         raise typer.BadParameter(f"did you mean dynakv backups {name} PLACE?")
-    limit = _REQUEST_TIMEOUT_S if timeout == _SNAPSHOT_TIMEOUT_S else timeout
+    is_default = getattr(context.get_parameter_source("timeout"), "name", "") == "DEFAULT"
+    limit = _REQUEST_TIMEOUT_S if is_default else timeout
     store = BackupStore(to, endpoint_url=endpoint_url)
     with connect(at, sessions=False) as client, Progress("backing up") as progress:
         info = client.admin.backup_to(

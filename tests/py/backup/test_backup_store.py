@@ -143,8 +143,27 @@ def test_prune_keeps_the_last_backup_that_is_intact(filled, tmp_path):
     flip(chunk(tmp_path / "3"))
     (tmp_path / "latest").symlink_to("2")
     store = dynakv.BackupStore(tmp_path)
+    with pytest.raises(dynakv.CorruptionError, match="No older one was deleted"):
+        store.prune(keep=1)
+    chunk(tmp_path / "3").unlink()
     assert [each.name for each in store.prune(keep=1)] == ["1"]
     assert store.verify("2").state == "complete"
+
+
+def test_a_folder_that_cannot_be_read_is_not_passed_over(filled, tmp_path, monkeypatch):
+    for name in ("older", "denied"):
+        filled.admin.backup_to(tmp_path, name)
+    stat = Path.stat
+
+    def denying(path, **more):
+        if path.parent.name == "denied":
+            raise PermissionError(13, "Permission denied")
+        return stat(path, **more)
+
+    monkeypatch.setattr(Path, "stat", denying)
+    with pytest.raises(dynakv.StorageError, match="Permission denied"):
+        filled.admin.restore(tmp_path)
+    assert filled.admin.backup_to(tmp_path).state == "complete"
 
 
 def test_the_sample_of_format_1_restores(new_cluster):

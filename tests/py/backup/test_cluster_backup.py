@@ -61,6 +61,16 @@ def test_without_a_quorum_it_stays_incomplete_and_resumes(new_cluster, tmp_path)
     assert recorded == pytest.approx(info.started_at.timestamp(), abs=10)
 
 
+def test_a_bucket_with_weak_quorums_needs_a_majority(new_cluster, tmp_path):
+    cluster, kv = new_cluster(3, r=1, w=1)
+    kv.put("k", b"v", w="all")
+    assert "R + W <= N" in kv.admin.backup_to(tmp_path).warnings[0]
+    cluster.kill(1)
+    cluster.kill(2)
+    with pytest.raises(dynakv.QuorumError):
+        kv.admin.backup_to(tmp_path, timeout=0.5)
+
+
 def test_resuming_keeps_intact_chunks_and_replaces_a_torn_one(filled, tmp_path, interrupt):
     interrupt(filled, tmp_path)
     first, second = sorted(tmp_path.glob("*/chunks/*"))

@@ -96,6 +96,28 @@ def test_a_write_between_read_and_merge_wins(
     assert conflict == "lww" or counts(report) == (0, 0, 1, 0)
 
 
+def test_an_interrupted_restore_leaves_no_siblings(filled, new_cluster, tmp_path, monkeypatch):
+    filled.admin.backup_to(tmp_path)
+    _, kv = new_cluster()
+    newer = {f"k{i}": b"new" for i in range(700)}
+    before_the_first_merge(monkeypatch, lambda: kv.put_many(newer))
+
+    def interrupt(_done):
+        if kv.get("k0").exists:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        kv.admin.restore(tmp_path, progress=interrupt)
+    assert [found.values for found in kv.scan()] == [[b"new"]] * 700
+
+
+def test_a_client_with_a_low_limit_of_requests(filled, new_cluster, tmp_path, content):
+    filled.admin.backup_to(tmp_path)
+    cluster, kv = new_cluster()
+    cluster.client(max_in_flight=20).admin.restore(tmp_path)
+    assert content(kv) == content(filled)
+
+
 def test_two_restores_at_once_leave_the_value(new_cluster, tmp_path, monkeypatch):
     _, kv = new_cluster()
     kv.put("k", b"old")
