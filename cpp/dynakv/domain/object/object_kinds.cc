@@ -3,13 +3,22 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/base/check.h"
+
 namespace dynakv {
 namespace {
+
+/// REQUIRES: the parts are valid for the kind.
+Object assemble(ObjectKind kind, Context context, std::vector<Sibling> siblings) {
+  std::optional<Object> object = Object::from_parts(kind, std::move(context), std::move(siblings));
+  DYNAKV_CHECK(object.has_value());
+  return std::move(*object);
+}
 
 Object as_siblings(const Object& object) {
   std::vector<Sibling> values = object.siblings();
   std::erase_if(values, [](const Sibling& sibling) { return sibling.deleted; });
-  return *Object::from_parts(ObjectKind::siblings, object.context(), std::move(values));
+  return assemble(ObjectKind::siblings, object.context(), std::move(values));
 }
 
 Object as_register(const Object& object) {
@@ -17,7 +26,7 @@ Object as_register(const Object& object) {
   for (const Sibling& sibling : object.siblings()) {
     Context own;
     own.add_isolated(sibling.dot);
-    latest.join(*Object::from_parts(ObjectKind::last_write_wins, std::move(own), {sibling}));
+    latest.join(assemble(ObjectKind::last_write_wins, std::move(own), {sibling}));
   }
   return latest;
 }

@@ -80,7 +80,8 @@ Status prepare_store_format(DurableStore& store, const NodeOptions& options) {
   if (Status known = check_record_versions(store, options.data_dir); !known) return known;
   const auto identity = store.get(Space::node_state, kIdentityKey);
   if (!identity) return fail(identity.error());
-  if (!identity->has_value() || !is_v1_identity(**identity)) return {};
+  const std::optional<Bytes>& record = *identity;
+  if (!record || !is_v1_identity(*record)) return {};
   return migrate_with_log(store, options);
 }
 

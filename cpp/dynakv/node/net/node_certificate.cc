@@ -25,7 +25,7 @@ Status check_node_certificate(const ProvenPeer& certificate, const Bytes& name) 
 }
 
 Status check_own_certificate(const ProvenPeer& certificate, const Bytes& name) {
-  if (const Status is_node = check_node_certificate(certificate, name); !is_node) return is_node;
+  if (Status is_node = check_node_certificate(certificate, name); !is_node) return is_node;
   if (certificate.may_dial) return {};
   return fail(ErrorCode::auth,
               "the certificate cannot be used to connect to other nodes: its extendedKeyUsage must "

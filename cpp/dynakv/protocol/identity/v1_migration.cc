@@ -34,7 +34,7 @@ Result<Bytes> migrated_hint(BytesView stored) {
   in.fixed<std::uint64_t>();
   const BytesView object = in.string();
   if (!in.finished()) return fail(ErrorCode::corruption, "a stored hint is malformed");
-  const Result<Bytes> upgraded = object.empty() ? Bytes() : migrated_object(object);
+  Result<Bytes> upgraded = object.empty() ? Bytes() : migrated_object(object);
   if (!upgraded) return upgraded;
   ByteWriter out(hint);
   out.fixed(std::uint64_t{0});
@@ -110,7 +110,9 @@ class V1Migration {
       if (*record == stored) continue;
       store_.put(space, key, *record);
       if (space == Space::objects) {
-        tombstones_.note(parse_object_key(key)->slot, *decode_outline(*record));
+        const auto parts = parse_object_key(key);
+        if (!parts) return fail(ErrorCode::corruption, "the key of a stored object is malformed");
+        tombstones_.note(parts->slot, *decode_outline(*record));
       }
     }
     if (Status written = store_.write_step(); !written) return written;
@@ -153,8 +155,9 @@ Status migrate_v1_store(DurableStore& store, const ReapOptions& reap,
                         const MigrationProgress& progress) {
   auto identity = store.get(Space::node_state, kIdentityKey);
   if (!identity) return fail(identity.error());
-  DYNAKV_CHECK(identity->has_value() && is_v1_identity(**identity) && !store.has_pending());
-  return V1Migration(store, reap, progress).run(std::move(**identity));
+  Bytes record = std::move(*identity).value_or(Bytes());
+  DYNAKV_CHECK(is_v1_identity(record) && !store.has_pending());
+  return V1Migration(store, reap, progress).run(std::move(record));
 }
 
 }  // namespace dynakv

@@ -160,7 +160,9 @@ class V1MigrationTest : public ::testing::Test {
     return migrate_v1_store(store, {}, [](std::uint64_t, std::uint64_t) {});
   }
 
-  static Bytes identity_of(Store& store) { return **store.get(Space::node_state, kIdentityKey); }
+  static Bytes identity_of(Store& store) {
+    return store.get(Space::node_state, kIdentityKey)->value_or("absent");
+  }
 
   static bool have_equal_records(const MemoryStore& a, const MemoryStore& b) {
     return std::ranges::all_of(kSpaces, [&](Space s) { return a.written(s) == b.written(s); });
@@ -208,7 +210,10 @@ TEST_F(V1MigrationTest, TheReaperLearnsOfTombstonesAndExpiringValues) {
   ASSERT_TRUE(slots.load());
   for (int key = 0; key < kObjectCount; ++key) {
     if (v1_sample_of(key) < V1Sample::tombstone) continue;
-    const Slot slot = parse_object_key(v1_key(key))->slot;
+    const Bytes stored_key = v1_key(key);
+    const auto parts = parse_object_key(stored_key);
+    if (!parts) FAIL() << key;
+    const Slot slot = parts->slot;
     ASSERT_EQ(slots.next(to_number(slot)), slot) << key;
   }
 }
