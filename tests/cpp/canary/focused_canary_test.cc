@@ -66,7 +66,7 @@ TEST_F(FocusedCanary, I12ASessionThatIsRefusedAfterItsKeyWasReapedAndMoved) {
   // The writer's next read is the final one, after the tombstone was reaped and the slot moved.
   adjust = [](Plan& plan) {
     plan.faults.clear();
-    plan.operations = {{.at = Instant{} + seconds(5), .client = 0, .kind = PlannedKind::blind_put},
+    plan.operations = {{.at = Instant{} + seconds(5), .client = 0, .kind = PlannedKind::put},
                        {.at = Instant{} + seconds(7), .client = 1, .kind = PlannedKind::get},
                        {.at = Instant{} + seconds(9), .client = 1, .kind = PlannedKind::remove}};
     plan.layout_changes = {

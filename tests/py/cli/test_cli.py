@@ -225,7 +225,7 @@ def test_ring_tells_what_a_move_changes() -> None:
         assert data["heaviest_of_fair"] == 1
         text = cli.run("ring").stdout
         assert re.search(rf"n3 .* 0 +0 +{planned.moved:,} ", text)
-        assert f"In {planned.moved:,} slots owners change" in text
+        assert f"In {planned.moved:,} slots ownership is changing" in text
         cluster.resume(3)
 
 

@@ -87,7 +87,7 @@ TEST(FirstLayout, EachRefusalSaysWhatToDo) {
   expect_refused(first_layout(members(3), {}, {{"", {}}}), "must have 1 to 255 bytes");
   BucketProperties five;
   five.n = 5;
-  expect_refused(first_layout(members(3), {}, {{"b\n", five}}), "bucket 'b\\x0a': N=5 needs");
+  expect_refused(first_layout(members(3), {}, {{"b\n", five}}), "bucket 'b\\x0a': N=5 requires");
 }
 
 TEST(Layout, Finds) {
