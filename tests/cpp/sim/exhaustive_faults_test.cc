@@ -90,7 +90,7 @@ constexpr Row kRows[] = {
 };
 
 class ExhaustiveFaults : public ::testing::TestWithParam<Row> {};
-class ExhaustiveFaultsSlow : public ::testing::TestWithParam<Row> {};
+class ExhaustiveFaultsExtended : public ::testing::TestWithParam<Row> {};
 
 void check(const Row& row, std::uint64_t step) {
   const RunResult clean = run_plan(fixed_workload());
@@ -105,11 +105,13 @@ void check(const Row& row, std::uint64_t step) {
 }
 
 TEST_P(ExhaustiveFaults, KeepEveryPromiseInASample) { check(GetParam(), kSampleStep); }
-TEST_P(ExhaustiveFaultsSlow, KeepEveryPromiseAllAlong) { check(GetParam(), GetParam().slow_step); }
+TEST_P(ExhaustiveFaultsExtended, KeepEveryPromiseAllAlong) {
+  check(GetParam(), GetParam().slow_step);
+}
 
 const auto kName = [](const auto& row) { return std::string(row.param.name); };
 INSTANTIATE_TEST_SUITE_P(Each, ExhaustiveFaults, ::testing::ValuesIn(kRows), kName);
-INSTANTIATE_TEST_SUITE_P(Each, ExhaustiveFaultsSlow, ::testing::ValuesIn(kRows), kName);
+INSTANTIATE_TEST_SUITE_P(Each, ExhaustiveFaultsExtended, ::testing::ValuesIn(kRows), kName);
 
 // The faults are real: a failed write ends the process, a lost message is missing.
 TEST(SingleFaults, HappenAndAreSurvived) {

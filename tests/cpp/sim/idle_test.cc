@@ -38,7 +38,7 @@ void write(Simulation& simulation, WriteKind kind, int key) {
   simulation.run_for(milliseconds(20));
 }
 
-TEST(Idle, I19NothingIsRepairedInTenHours) {
+TEST(IdleExtended, I19NothingIsRepairedInTenHours) {
   SimulationOptions options;
   options.node_count = kNodeCount;
   options.seed = 3;

@@ -50,7 +50,7 @@ TEST(Perturbations, EachIsOnInAQuarterOfThePerturbedPlansAndHalfOfThePlansAreNon
   }
 }
 
-TEST(Perturbations, EachChangesSomeRunAndBreaksNone) {
+TEST(PerturbationsExtended, EachChangesSomeRunAndBreaksNone) {
   std::set<std::uint64_t> plain;
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed)
     plain.insert(run_plan(small_plan(seed)).trace_hash);

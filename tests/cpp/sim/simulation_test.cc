@@ -186,7 +186,7 @@ TEST(Simulation, SeedsThatOnceFailedPass) {
 }
 
 // Beyond the loss budget acknowledged writes are really lost, and the cluster still does not lie.
-TEST(Simulation, PlansBeyondTheLossBudgetLoseWritesAndStayHonest) {
+TEST(SimulationExtended, PlansBeyondTheLossBudgetLoseWritesAndStayHonest) {
   PlanLimits limits;
   limits.operation_count = 400;
   limits.length = seconds(30);
@@ -286,7 +286,7 @@ void expect_good(int node_count) {
 }
 
 TEST(Simulation, AHundredNodesFormServeAndSurviveCrashes) { expect_good(100); }
-TEST(SimulationSlow, AThousandNodesFormServeAndSurviveCrashes) { expect_good(1000); }
+TEST(SimulationExtended, AThousandNodesFormServeAndSurviveCrashes) { expect_good(1000); }
 
 }  // namespace
 }  // namespace dynakv

@@ -44,7 +44,7 @@ Plan plan_with_crashes(std::uint64_t seed) {
   return plan;
 }
 
-TEST(RocksDbSeeds, AreCleanAndSomeRecoverATornLog) {
+TEST(RocksDbSeedsExtended, AreCleanAndSomeRecoverATornLog) {
   std::uint64_t torn = 0;
   std::uint64_t acked = 0;
   for (std::uint64_t seed = 1; seed <= 2 * kSeeds; ++seed) {  // about one in three tears a log
@@ -88,7 +88,7 @@ Plan plan_without_room(std::uint64_t seed) {
   return plan;
 }
 
-TEST(RocksDbSeeds, DisksFullToTheLastByteCostNothing) {
+TEST(RocksDbSeedsExtended, DisksFullToTheLastByteCostNothing) {
   std::uint64_t ended = 0;
   std::uint64_t refused = 0;
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {

@@ -241,5 +241,6 @@ def test_under_load_nobody_alive_is_suspected() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.extended
 def test_half_a_minute_of_chaos() -> None:
     run_chaos("--seconds", "30", timeout=500)  # most machines need a fifth of it

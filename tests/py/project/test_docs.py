@@ -104,6 +104,7 @@ def test_the_examples_of_a_page_run_one_after_the_other(
 
 
 @pytest.mark.slow
+@pytest.mark.extended
 def test_the_site_is_built_without_a_warning() -> None:
     built = subprocess.run(
         [sys.executable, ROOT / "docs/build.py"], capture_output=True, text=True, timeout=300

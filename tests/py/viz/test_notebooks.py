@@ -68,7 +68,13 @@ def build(*arguments: object) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", NOTEBOOKS)
+@pytest.mark.parametrize(
+    "name",
+    [
+        name if name[:2] in ("00", "03", "06") else pytest.param(name, marks=pytest.mark.extended)
+        for name in NOTEBOOKS
+    ],
+)
 def test_a_notebook_runs(name: str, tmp_path: Path) -> None:
     for module in ("nbclient", "nbconvert", "ipykernel"):
         assert importlib.util.find_spec(module), f"{module}: the extra notebooks is missing"

@@ -128,7 +128,7 @@ TEST(CausalityExhaustive, ThreeReplicasTwoClientsOneKeyI3I4I5) {
   expect_all_schedules_hold({3, 2, 1, false}, 6);
 }
 
-TEST(CausalityExhaustive, TwoReplicasTwoClientsOneKeyI3I4I5) {
+TEST(CausalityExhaustiveExtended, TwoReplicasTwoClientsOneKeyI3I4I5) {
   expect_all_schedules_hold({2, 2, 1, false}, 7);
 }
 
