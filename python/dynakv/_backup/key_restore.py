@@ -16,6 +16,7 @@ from functools import partial
 
 from dynakv import _core
 from dynakv._backup.format import Properties, Record
+from dynakv._backup.largest_values import is_too_large, put_largest
 from dynakv._backup.quorums import overlapping_r
 from dynakv._backup.requests import Pending, Requests
 from dynakv._common.clock import monotonic
@@ -175,20 +176,33 @@ class KeyRestore:
     def _plan(
         self, bucket: _Bucket, batch: list[Record], size: int, read: Pending[bytes, _core.Got]
     ) -> None:
-        plan = self._writes.plan(bucket.conflict, batch, read.wait())
+        present = read.wait()
+        plan = self._writes.plan(bucket.conflict, batch, present)
+        if len(batch[-1][2]) >= BATCH_BYTES and not self._dry_run:  # such a record ends its batch
+            self._put_largest(plan, batch[-1][1], present[-1].context)
         bucket.present.add(len(batch), plan["bytes_read"])
         self.counts.unchanged += plan["unchanged"]
         self.counts.expired += plan["expired"]
         self.counts.skip(bucket.name, plan["skipped"])
         if self._dry_run:
             self.counts.restored += len(plan["restored"])
-        elif plan["merges"]:
+        elif plan["restored"]:
             written = _Written(bucket, plan["restored"], plan["sibling_counts"], size)
-            merge = self._requests.merge(plan["merges"])
+            merge = self._requests.merge(plan["merges"]) if plan["merges"] else None
             self._merging.add(size, partial(self._finish_merge, written, merge))
 
-    def _finish_merge(self, written: _Written, merge: Pending[Record, _core.Wrote]) -> None:
-        merge.wait()
+    def _put_largest(self, plan: _core._RestorePlan, key: bytes, context: _core.Context) -> None:
+        """Write the key's values that no merge can carry, and take them out of the plan."""
+        largest = list(filter(is_too_large, plan["merges"]))
+        plan["merges"] = [each for each in plan["merges"] if not is_too_large(each)]
+        if largest and not put_largest(self._requests, largest, context):
+            plan["merges"] = [each for each in plan["merges"] if each[1] != key]
+            plan["skipped"].append(plan["restored"].pop())
+            plan["sibling_counts"].pop()
+
+    def _finish_merge(self, written: _Written, merge: Pending[Record, _core.Wrote] | None) -> None:
+        if merge is not None:
+            merge.wait()
         if written.bucket.conflict == "lww":  # a concurrent write wins by its timestamp
             self.counts.restored += len(written.keys)
         else:

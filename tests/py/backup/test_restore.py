@@ -9,6 +9,7 @@ from dataclasses import replace
 
 import dynakv
 import pytest
+from dynakv._backup.largest_values import put_largest
 from dynakv._backup.requests import Requests
 
 KINDS = pytest.mark.parametrize("conflict", ["siblings", "lww"])
@@ -150,6 +151,27 @@ def test_large_siblings_exceed_the_limit_of_a_put(new_cluster, tmp_path, content
     _, new = new_cluster(value_bytes_max=1024)
     assert new.admin.restore(tmp_path).restored == 1
     assert content(new) == content(kv)
+
+
+@KINDS
+def test_a_value_of_the_largest_size(new_cluster, tmp_path, content, monkeypatch, conflict):
+    _, kv = new_cluster(value_bytes_max=16 << 20, conflict=conflict)
+    texts = kv.bucket("default", codec=dynakv.str_codec)
+    texts.put("largest", "x" * (16 << 20), ttl=3600)
+    before = content(kv)
+    kv.admin.backup_to(tmp_path)
+    kv.put("largest", b"newer")
+    assert counts(kv.admin.restore(tmp_path, overwrite=True, timeout=60)) == (1, 0, 0, 0)
+    assert content(kv) == before
+
+    def after_a_write(*arguments):
+        kv.put("largest", b"concurrent", overwrite=True)
+        return put_largest(*arguments)
+
+    kv.delete("largest", context=kv.get("largest").context)
+    monkeypatch.setattr("dynakv._backup.key_restore.put_largest", after_a_write)
+    assert counts(kv.admin.restore(tmp_path, timeout=60)) == (0, 0, 1, 0)
+    assert values(kv, "largest") == [[b"concurrent"]]
 
 
 def test_an_empty_cluster_gets_defaults_and_properties(new_cluster, tmp_path):

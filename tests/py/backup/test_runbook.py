@@ -118,6 +118,7 @@ def test_a_node_is_dead(site):
     site.assert_whole(*FIRST)
 
 
+@pytest.mark.extended
 def test_a_machine_is_lost(site):
     site.kill("n3")
     site.follow("A machine is lost")
@@ -136,6 +137,7 @@ def test_a_disk_is_full(site):
     site.assert_whole(*FIRST, "n4")
 
 
+@pytest.mark.extended
 def test_a_majority_is_lost(site):
     site.run("dynakv backup --to /mnt/backups")
     site.kill("n2", "n3")
@@ -143,6 +145,7 @@ def test_a_majority_is_lost(site):
     site.assert_whole("n1", "n4", "n5")
 
 
+@pytest.mark.extended
 def test_a_change_is_stuck(site):
     site.serve("n4")
     site.kill("n3")
