@@ -328,6 +328,13 @@ class Client:
         tag: int,
         context: Context | None,
     ) -> Batch: ...
+    # terms: choices, timeout, flow.
+    def delete_many(
+        self,
+        bucket: bytes,
+        items: Sequence[tuple[bytes, Context]],
+        terms: tuple[_Choices, float, int],
+    ) -> Batch: ...
     def status(
         self, nodes: list[str], bucket: bytes, key: bytes, timeout: float, tag: int
     ) -> Batch: ...

@@ -129,6 +129,30 @@ SharedBatch remove(const SharedClient& client, const py::bytes& bucket, const py
   return client->submit(std::move(operations), {"delete", {scope}, timeout, tag});
 }
 
+/// (choices, timeout, flow), as for a single request.
+using Terms = std::tuple<Choices, double, std::uint64_t>;
+
+/// `items`: pairs of a key and the context that its delete covers.
+SharedBatch remove_many(const SharedClient& client, const py::bytes& bucket,
+                        const py::sequence& items, const Terms& terms) {
+  const auto& [choices, timeout, flow] = terms;
+  WriteOperation form;
+  form.kind = WriteKind::remove;
+  form.bucket = Bytes(view_of(bucket));
+  form.options = options_from(choices, timeout, flow);
+  std::vector<Operation> operations;
+  std::vector<std::uint64_t> scopes;
+  for (const py::handle item : items) {
+    const auto pair = py::reinterpret_borrow<py::tuple>(item);
+    WriteOperation write = form;
+    write.key = Bytes(view_of(pair[0]));
+    scopes.push_back(context_scope(form.bucket, write.key));
+    set_context(write, pair[1].cast<const ContextToken*>(), scopes.back());
+    operations.emplace_back(std::move(write));
+  }
+  return client->submit(std::move(operations), {"delete", std::move(scopes), timeout, 0});
+}
+
 NodeId node_from(const std::string& id) {
   const std::optional<NodeId> node = parse_node_id(id);
   if (!node) raise_error({ErrorCode::invalid_argument, "'" + id + "' is not a node ID"});
@@ -287,6 +311,7 @@ void bind_client(py::module_& module) {
            py::arg("expires_at_ms") = 0)
       .def("delete", &remove, py::arg("bucket"), py::arg("key"), py::arg("choices"),
            py::arg("timeout"), py::arg("flow"), py::arg("tag"), py::arg("context").none(true))
+      .def("delete_many", &remove_many, py::arg("bucket"), py::arg("items"), py::arg("terms"))
       .def("status", &status, py::arg("nodes"), py::arg("bucket"), py::arg("key"),
            py::arg("timeout"), py::arg("tag"))
       .def("ranges", &ranges, py::arg("questions"), py::arg("timeout"), py::arg("tag"))

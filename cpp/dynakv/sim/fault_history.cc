@@ -31,7 +31,7 @@ void FaultHistory::note_recognised() {
     const SimNode& where = simulation_.node(node);
     if (loss.recognised_at || !loss.can_be_recognised || !where.is_running()) continue;
     // Recovery of a few corrupt slots does not show that the node detected the loss.
-    const Counters counters = where.core().counters();
+    const auto counters = where.core().counters();
     const bool knows = counters.at("rollbacks_found") != 0 || counters.at("rejoins") != 0 ||
                        counters.at("slots_to_copy") > kDamagedSlotsMax;
     if (knows && where.run() > loss.run) loss.recognised_at = simulation_.now();

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
+from itertools import islice
 from typing import TypeVar, Unpack
 
 from dynakv import _core
@@ -154,6 +155,19 @@ class BucketMany(BucketBase[V]):
                 yield from self._existing(keys, values)
             if not place:
                 return
+
+    def _delete_scanned(self, results: Iterator[GetResult[V]]) -> Iterator[bytes]:
+        """Delete the values that a scan returned, in batches, and yield each deleted key."""
+        options = self._options
+        while part := list(islice(results, min(PART, self._connection.window))):
+            terms = (options.write_choices, self._time(options), self._flow().number)
+            items = [(each.key, each.context) for each in part]
+            batch = self._connection.native.delete_many(self._name, items, terms)
+            batch.wait()
+            for each, outcome in zip(part, batch.take_writes(), strict=True):
+                if isinstance(outcome, DynakvError):
+                    raise outcome
+                yield each.key
 
     def _in_parts(
         self, items: Sequence[Item], start: Callable[[Sequence[Item]], _core.Batch]

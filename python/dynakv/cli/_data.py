@@ -309,8 +309,7 @@ def delete(
             bucket, w=as_quorum(w), sloppy=sloppy, timeout=timeout
         )
         if key is None:
-            found = values.scan(text_as_bytes(prefix or ""))
-            keys = delete_all(found, values, really=yes)
+            keys = delete_all(values, text_as_bytes(prefix or ""), really=yes)
             _show_deleted(keys, really=yes, null=null, as_json=as_json)
             return
         wrote = values.delete(text_as_bytes(key), context=context_from_token(context))

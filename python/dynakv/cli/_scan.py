@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Iterator
 from itertools import islice
 from typing import Annotated, Any
 
@@ -26,6 +25,7 @@ from dynakv.cli._output import (
     text_as_bytes,
     writes_utf8,
 )
+from dynakv.cli._progress import Progress
 
 __all__ = ["delete_all", "scan"]
 
@@ -121,12 +121,13 @@ def scan(
 
 
 def delete_all(
-    found: Iterator[dynakv.GetResult[bytes]], bucket: dynakv.Bucket[bytes], *, really: bool
+    bucket: dynakv.Bucket[bytes], prefix: bytes, *, really: bool, total: int | None = None
 ) -> list[bytes]:
-    """Delete what a scan has found, and nothing that came since; return the keys."""
-    keys = []
-    for each in found:
-        keys.append(each.key)
-        if really:
-            bucket.delete(each.key, context=each.context)
+    """Delete what a scan finds, and nothing that was written since; return the keys."""
+    found = bucket.scan(prefix)
+    keys: list[bytes] = []
+    with Progress("deleting" if really else "listing", total) as progress:
+        for key in bucket._delete_scanned(found) if really else (each.key for each in found):
+            keys.append(key)
+            progress(len(keys))
     return keys

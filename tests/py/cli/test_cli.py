@@ -129,6 +129,12 @@ def test_scan_shows_keys_and_goes_on(cli: Cli, key: str) -> None:
     assert "after" not in rest
 
 
+def test_del_with_a_prefix_deletes_several_batches(cli: Cli, kv: dynakv.Client, key: str) -> None:
+    kv.bucket(key).put_many({f"{letter}{i}": b"v" for letter in "ab" for i in range(300)})
+    assert len(cli.data("del", "--prefix", "a", "--bucket", key, "--yes")["keys"]) == 300
+    assert {found.key for found in kv.bucket(key).scan()} == {b"b%d" % i for i in range(300)}
+
+
 def test_del_with_a_prefix_shows_first_what_it_would_delete(cli: Cli, key: str) -> None:
     for name in ("a1", "a2", "b1"):
         cli.data("put", name, "v", "--bucket", key)

@@ -133,6 +133,31 @@ Context decode_context(ByteReader& in) {
   return context;
 }
 
+ObjectShape shape_of(BytesView encoded) {
+  if (encoded.empty()) return {};
+  ObjectShape shape{.bytes = static_cast<std::uint32_t>(encoded.size())};
+  ByteReader in(encoded);
+  in.fixed<std::uint16_t>();  // format and kind
+  for (std::size_t dots = in.count(kDotBytesMin); dots > 0; --dots) decode_dot(in);
+  for (std::size_t runs = in.count(kRunBytesMin); runs > 0; --runs) {
+    decode_dot(in);
+    in.varint();
+  }
+  const std::size_t count = in.count(kSiblingBytesMin);
+  if (count == 1) {
+    decode_dot(in);
+    shape.has_value = (in.fixed<std::uint8_t>() & kFlagDeleted) == 0;
+  } else if (count > 1) {
+    shape.has_value = true;
+    const std::uint64_t write_id = read_sibling(in).write_id;
+    for (std::size_t i = 1; i < count && !shape.has_siblings; ++i) {
+      shape.has_siblings = write_id == 0 || read_sibling(in).write_id != write_id;
+    }
+  }
+  shape.has_value = shape.has_value || !in.ok();
+  return shape;
+}
+
 Bytes encode_object(const Object& object) {
   std::size_t room = room_for_head(object.context());
   for (const Sibling& sibling : object.siblings()) room += room_for_sibling(sibling.payload.value);

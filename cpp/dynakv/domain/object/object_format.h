@@ -58,6 +58,19 @@ Result<ObjectHead> decode_object_head(BytesView bytes);
 /// is.
 Bytes without_values(BytesView encoded);
 
+/// What bucket statistics need to know of a stored object.
+struct ObjectShape {
+  /// Of the encoding; 0 for an absent object.
+  std::uint32_t bytes = 0;
+  bool has_value = false;
+  /// It has values of more than one write.
+  bool has_siblings = false;
+
+  bool operator==(const ObjectShape&) const = default;
+};
+/// Allocates nothing and does not validate. A malformed object counts as one value.
+ObjectShape shape_of(BytesView encoded);
+
 /// A sibling whose strings are somebody else's.
 struct SiblingView {
   Dot dot;

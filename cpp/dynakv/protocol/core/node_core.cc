@@ -86,6 +86,7 @@ void NodeCore::Parts::follow_request(Now now, Outbox& out) {
   // Whoever kept a hint, it goes home some time; and a tombstone goes some time.
   handoff.arm(now, out);
   reaper.arm(now, out);
+  census_taker.arm(now, out);
 }
 
 void NodeCore::Parts::begin_left_alone(Now now, Outbox& out) {
@@ -231,7 +232,8 @@ void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusReq
   if (!request.key.empty() && view.has_layout()) {
     reply.holding = reaper.holding_of(now, {request.bucket, request.key}, keys_in_flight());
   } else if (!request.bucket.empty()) {
-    const auto has_any = has_objects_of(store, request.bucket);
+    const auto counted = objects.census().has_objects_of(request.bucket);
+    const auto has_any = counted ? Result<bool>(*counted) : has_objects_of(store, request.bucket);
     reply.holding.copy = !has_any   ? CopyState::damaged
                          : *has_any ? CopyState::value
                                     : CopyState::none;

@@ -26,6 +26,7 @@
 #include "dynakv/protocol/membership/node_greeter.h"
 #include "dynakv/protocol/membership/rejoin.h"
 #include "dynakv/protocol/repair/anti_entropy.h"
+#include "dynakv/protocol/repair/census_taker.h"
 #include "dynakv/protocol/repair/handover.h"
 #include "dynakv/protocol/repair/hinted_handoff.h"
 #include "dynakv/protocol/repair/reaper.h"
@@ -260,6 +261,7 @@ struct NodeCore::Parts {
       .accepts_backup = options.accept_backup,
       .options = options.protocol.reaping,
   });
+  CensusTaker& census_taker = add<CensusTaker>(objects.census());
 
   ReadPrefetcher prefetcher{{
       .view = view,

@@ -104,6 +104,7 @@ std::optional<ReadAhead> ReadPrefetcher::reads_of(Now now, const NodeId& from,
   if (request != nullptr) return recovery_.reads_of(now, from, *request);
   const auto* status = std::get_if<StatusRequest>(&message.body);
   if (status != nullptr && status->key.empty() && !status->bucket.empty()) {
+    if (objects_.census().has_objects_of(status->bucket).has_value()) return std::nullopt;
     return ReadAhead{
         [bucket = status->bucket](Scanner& store) { (void)has_objects_of(store, bucket); }};
   }

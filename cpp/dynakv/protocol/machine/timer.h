@@ -38,6 +38,8 @@ enum class TimerKind : std::uint8_t {
   scan_deadline = 14,
   /// The earliest time at which many gets at once are not waited for any longer.
   multi_get_deadline = 15,
+  /// When the next objects are counted by bucket.
+  census = 16,
 };
 
 /// Setting a timer that is set already replaces it.

@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include <map>
+#include <vector>
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/object/merkle_tree.h"
 #include "dynakv/domain/object/object_format.h"
@@ -35,19 +37,68 @@ Result<bool> shows_value(BytesView encoded, WallTime wall) {
                      [wall](const Sibling& sibling) { return is_visible(sibling, wall); });
 }
 
+/// The slots that a scan must read. It is a copy, because read-ahead uses it on another thread.
+class WantedSlots {
+ public:
+  WantedSlots(const BucketCensus& census, const ScanQuestion& question)
+      : uncounted_(census.uncounted()) {
+    const BucketCensus::Buckets& all = census.buckets();
+    const bool is_one = !question.bucket.empty();
+    auto at = all.lower_bound(is_one ? question.bucket : question.prefix);
+    for (; at != all.end(); ++at) {
+      if (is_one ? at->first != question.bucket : !at->first.starts_with(question.prefix)) break;
+      if (at->second.counts.keys == 0) continue;
+      if (buckets_.size() == kBucketsMax) {
+        buckets_.clear();
+        uncounted_.set();
+        break;
+      }
+      buckets_.emplace(at->first, at->second.slots);
+    }
+  }
+
+  /// The first one from this number on; kSlotCount if there is none.
+  std::uint32_t next(std::uint32_t from) const {
+    std::uint32_t slot = next_slot(uncounted_, from);
+    for (const auto& [name, slots] : buckets_) {
+      const auto at = std::lower_bound(slots.begin(), slots.end(), from);
+      if (at != slots.end()) slot = std::min<std::uint32_t>(slot, *at);
+    }
+    return slot;
+  }
+  /// The list of buckets needs nothing more of this one.
+  void note_listed(BytesView bucket) { buckets_.erase(Bytes(bucket)); }
+
+ private:
+  /// More buckets than this fill a page before any slot could be skipped.
+  static constexpr std::size_t kBucketsMax = 256;
+
+  SlotSet uncounted_;
+  std::map<Bytes, std::vector<std::uint16_t>> buckets_;
+};
+
+/// What a Lister works on.
+struct ScanTask {
+  ReplicaScan request;
+  WantedSlots wanted;
+};
+
 /// Collects names while a cursor advances through the store. The cursor never moves back, because
 /// records that were read ahead are returned only once.
 class Lister {
  public:
-  Lister(Scanner& store, const ReplicaScan& request, const ScanOptions& options, WallTime wall)
+  Lister(Scanner& store, ScanTask task, const ScanOptions& options, WallTime wall)
       : store_(store),
-        question_(request.question),
-        slot_end_(request.slot_end),
+        question_(std::move(task.request.question)),
+        slot_end_(task.request.slot_end),
+        wanted_(std::move(task.wanted)),
         wall_(wall),
-        place_(request.question.from),
+        place_(question_.from),
         limit_(std::min<std::size_t>(question_.count_max, options.record_count),
                options.page_bytes),
-        steps_left_(options.step_count) {}
+        steps_left_(options.step_count) {
+    skip_unwanted();
+  }
 
   bool is_done() const {
     return limit_.is_reached() || steps_left_ == 0 || slot_of_place(place_) >= slot_end_;
@@ -58,8 +109,9 @@ class Lister {
     --steps_left_;
     damaged_nearby_.reset();
     looked_at_ = slot_of_place(place_);
-    const Status listed = question_.bucket.empty() ? list_bucket() : list_keys();
+    Status listed = question_.bucket.empty() ? list_bucket() : list_keys();
     if (!listed) place_ = begin_of_slot(looked_at_ + 1);
+    skip_unwanted();
     return listed;
   }
   std::uint32_t damaged() const { return looked_at_; }
@@ -69,6 +121,13 @@ class Lister {
   ReplicaScanPage take() { return {std::move(names_), std::move(place_), {}}; }
 
  private:
+  void skip_unwanted() {
+    const std::uint32_t slot = slot_of_place(place_);
+    if (slot >= slot_end_) return;
+    const std::uint32_t wanted = std::min(wanted_.next(slot), slot_end_);
+    if (wanted != slot) place_ = begin_of_slot(wanted);
+  }
+
   Status list_keys() {
     if (stride_ > 1) return list_across_slots();
     const std::uint32_t slot = looked_at_;
@@ -79,7 +138,7 @@ class Lister {
       const auto records = store_.scan(Space::objects, first, last, limit_);
       if (!records) return fail(records.error());
       for (const auto& record : *records) {
-        if (const Status listed = list_key(record); !listed) return listed;
+        if (Status listed = list_key(record); !listed) return listed;
       }
       has_keys = !records->empty();
       place_ = limit_.is_reached() ? records->back().first + '\0' : last;
@@ -102,7 +161,7 @@ class Lister {
       if (!parts || parts->bucket != question_.bucket) {
         has_met_other_buckets_ = true;
         limit_.take_bytes_of(record);
-      } else if (const Status listed = list_key(record); !listed) {
+      } else if (Status listed = list_key(record); !listed) {
         return listed;
       }
     }
@@ -138,7 +197,10 @@ class Lister {
     const bool is_wanted = name.starts_with(question_.prefix);
     const bool is_known = std::any_of(names_.begin(), names_.end(),
                                       [name](const ListedName& each) { return each.name == name; });
-    if (is_wanted && !is_known && shown->is_shown) names_.push_back({Bytes(name)});
+    if (is_wanted && !is_known && shown->is_shown) {
+      names_.push_back({Bytes(name)});
+      wanted_.note_listed(name);
+    }
     // A live key of the bucket may follow a deleted one.
     const bool is_told = !is_wanted || is_known || shown->is_shown;
     place_ = is_told ? end_of_bucket(name, shown->parts.slot) : next->front().first + '\0';
@@ -171,8 +233,9 @@ class Lister {
   }
 
   Scanner& store_;
-  const ScanQuestion& question_;
+  const ScanQuestion question_;
   const std::uint32_t slot_end_;
+  WantedSlots wanted_;
   const WallTime wall_;
   Bytes place_;
   /// The slot of the last record examined.
@@ -198,7 +261,7 @@ Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& reque
   if (!has_slots(request)) {
     return fail(ErrorCode::invalid_argument, "invalid slot range for a scan");
   }
-  Lister lister(store_, request, options_, now.wall);
+  Lister lister(store_, {request, {objects_.census(), request.question}}, options_, now.wall);
   SlotSet incomplete;
   while (!lister.is_done()) {
     const Status listed = lister.step();
@@ -230,8 +293,9 @@ std::optional<ReadAhead> ScanReplica::reads_of(Now now, const Message& message) 
   if (!has_slots(request) || request.question.bucket.size() > kBucketNameBytesMax) {
     return std::nullopt;
   }
-  return ReadAhead{[request = std::move(request), options = options_, now](Scanner& store) {
-    Lister lister(store, request, options, now.wall);
+  ScanTask task{request, {objects_.census(), request.question}};
+  return ReadAhead{[task = std::move(task), options = options_, now](Scanner& store) {
+    Lister lister(store, task, options, now.wall);
     while (!lister.is_done()) {
       if (!lister.step()) return;
     }

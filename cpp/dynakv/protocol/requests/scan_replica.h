@@ -2,7 +2,8 @@
 // ScanCoordinator merges the pages of several owners.
 //
 // The work for a page is bounded (ScanOptions), so a page may be empty before the scan ends. Slots
-// that are corrupt or still being recovered are reported as incomplete.
+// that are corrupt or still being recovered are reported as incomplete. The BucketCensus tells
+// which slots can be skipped.
 #pragma once
 
 #include <optional>

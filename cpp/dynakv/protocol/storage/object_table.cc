@@ -63,6 +63,7 @@ Result<BytesView> ObjectTable::read(Place& place) {
   if (*stored) read = std::move(**stored);
   last_read_key_ = place.store_key;
   last_digest_ = digest_of_object(read);
+  last_shape_ = shape_of(read);
   if (*stored) remember(place, read, last_digest_);
   return BytesView(read);
 }
@@ -157,6 +158,7 @@ void ObjectTable::note_recovered(Slot slot) {
   }
   if (!damaged_[to_number(slot)]) return;
   damaged_.reset(to_number(slot));
+  if (census_.uncounted()[to_number(slot)]) census_.recount(slot);
   if (can_be_scanned(slot)) return;
   given_up_.set(to_number(slot));
   // So that it differs from an owner that has the object, or gets it later.
@@ -195,6 +197,27 @@ Result<Object> ObjectTable::decode(const KeyRef& key, ObjectKind kind,
   return object;
 }
 
+Result<ObjectShape> ObjectTable::stored_shape(const Place& place) {
+  if (place.recent != nullptr) return shape_of(place.recent->encoded());
+  if (place.store_key == last_read_key_) return last_shape_;
+  if (const auto shape = versions_.find_shape(place.key)) return *shape;
+  const auto stored = store_.get(Space::objects, place.store_key);
+  if (!stored) return fail(stored.error());
+  return shape_of(stored->value_or(Bytes()));
+}
+
+void ObjectTable::count_change(const Place& place, BytesView encoded) {
+  const ObjectShape after = shape_of(encoded);
+  if (census_.follows(place.key.slot(), place.store_key)) {
+    if (const auto before = stored_shape(place)) {
+      census_.note_change(place.key, *before, after);
+    } else {
+      census_.recount(place.key.slot());
+    }
+  }
+  if (place.recent == nullptr && place.store_key == last_read_key_) last_shape_ = after;
+}
+
 Hash128 ObjectTable::note_change(const Place& place, BytesView encoded) {
   const KeyRef& key = place.key;
   const bool is_followed = trees_.follows(key.slot(), place.store_key);
@@ -228,6 +251,7 @@ Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded
 
 void ObjectTable::erase(const KeyRef& key) {
   const Place place = find(key);
+  count_change(place, {});
   note_change(place, {});
   store_.erase(Space::objects, place.store_key);
   versions_.forget(key);
@@ -238,6 +262,7 @@ void ObjectTable::erase(const KeyRef& key) {
 void ObjectTable::erase(const KeyRef& key, BytesView stored) {
   last_read_key_ = object_key(key);
   last_digest_ = digest_of_object(stored);
+  last_shape_ = shape_of(stored);
   erase(key);
 }
 
@@ -245,6 +270,7 @@ void ObjectTable::save(Place& place, const NewObject& object) {
   const KeyRef& key = place.key;
   const BytesView encoded = object.encoded;
   tombstones_.note(key.slot(), object.outline);
+  count_change(place, encoded);
   const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));

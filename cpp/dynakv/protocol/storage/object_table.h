@@ -26,6 +26,7 @@
 #include "dynakv/domain/object/object.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/storage/actor_table.h"
+#include "dynakv/protocol/storage/bucket_census.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/storage/recent_objects.h"
@@ -136,6 +137,8 @@ class ObjectTable {
 
   StoreCondition condition() const { return store_.condition(); }
 
+  BucketCensus& census() { return census_; }
+
  private:
   enum class Demand : std::uint8_t { soon, rare };
 
@@ -156,6 +159,10 @@ class ObjectTable {
   Result<Context> join(Place& place, ObjectKind kind, const Result<BytesView>& stored,
                        const NewObject& incoming);
   bool can_be_scanned(Slot slot);
+  /// Tells the census of an object that is about to be stored, or erased (empty).
+  void count_change(const Place& place, BytesView encoded);
+  /// Errors: corruption, storage.
+  Result<ObjectShape> stored_shape(const Place& place);
   /// Tells the trees of an object that is about to be stored, or erased (empty). Returns its
   /// digest, or zero when the trees do not follow it.
   Hash128 note_change(const Place& place, BytesView encoded);
@@ -169,6 +176,7 @@ class ObjectTable {
   TombstoneSlots& tombstones_;
   RecentObjects recent_;
   VersionMap versions_;
+  BucketCensus census_{store_};
   Bytes store_key_;
   /// Slots that a scan made incomplete, and those that it could not read after a recovery either.
   SlotSet damaged_;
@@ -179,6 +187,7 @@ class ObjectTable {
   /// What was last read from the store and is not in memory, because it is absent or too large.
   Bytes last_read_key_;
   Hash128 last_digest_;
+  ObjectShape last_shape_;
 };
 
 }  // namespace dynakv

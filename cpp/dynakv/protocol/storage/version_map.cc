@@ -25,6 +25,14 @@ std::optional<VersionMap::Version> VersionMap::find(const KeyRef& key) const {
   return version;
 }
 
+std::optional<ObjectShape> VersionMap::find_shape(const KeyRef& key) const {
+  const auto version = find(key);
+  if (!version) return std::nullopt;
+  const std::optional<SiblingView>& sibling = version->object.sibling;
+  if (!sibling) return shape_of(encode_object(version->object));
+  return ObjectShape{static_cast<std::uint32_t>(sibling->written_at.packed), true};
+}
+
 void VersionMap::note(RecentObject& object) {
   if (object.encoded().size() <= small_bytes_max_) return;
   const ObjectKeyParts parts = parse_object_key(object.store_key()).value();
@@ -39,7 +47,10 @@ void VersionMap::replace(const KeyRef& key, BytesView encoded, const Hash128& di
     if (known != nullptr && !canary(Canary::version_outlives_object)) versions_.erase(known);
     return;
   }
-  if (object.sibling) object.sibling->value = object.sibling->content_type = {};
+  if (object.sibling) {
+    object.sibling->value = object.sibling->content_type = {};
+    object.sibling->written_at.packed = encoded.size();
+  }
   versions_.set(known, key, encode_object(object),
                 digest != Hash128{} ? digest : digest_of_object(encoded));
 }

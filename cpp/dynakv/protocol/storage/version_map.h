@@ -23,7 +23,7 @@ namespace dynakv {
 class VersionMap {
  public:
   struct Version {
-    /// Its value and content type are empty.
+    /// Its value and content type are empty, and `written_at` holds the size of the whole one.
     SimpleObject object;
     /// digest_of_object() the whole one.
     Hash128 digest;
@@ -36,6 +36,8 @@ class VersionMap {
   bool contains(const KeyRef& key) const { return !is_empty() && versions_.find(key) != nullptr; }
   /// Empty says nothing about the key.
   std::optional<Version> find(const KeyRef& key) const;
+  /// shape_of() the whole object, if its version is here.
+  std::optional<ObjectShape> find_shape(const KeyRef& key) const;
 
   /// The key has this object now; empty: none. A zero `digest` is not known yet.
   void note(const KeyRef& key, BytesView encoded, const Hash128& digest) {

@@ -207,6 +207,11 @@ class ScanOfOneOwner : public ::testing::Test {
       store_->put(Space::objects, object_key({bucket, key}), object);
     }
     EXPECT_TRUE(store_->write_step());
+    // The node must count what was stored behind its back.
+    cluster_.crash(0);
+    cluster_.start(0);
+    cluster_.connect(0);
+    cluster_.run();
   }
 
   /// The answer. The store then tells what it took, which must be just what was rehearsed.

@@ -1,0 +1,41 @@
+// Runs the background counting of a BucketCensus, in steps that are short enough not to delay
+// requests. A timer is armed only while slots are scheduled.
+#pragma once
+
+#include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/storage/bucket_census.h"
+
+namespace dynakv {
+
+class CensusTaker final : public Machine {
+ public:
+  explicit CensusTaker(BucketCensus& census) : census_(census) {}
+
+  /// Call after anything that may have scheduled a slot.
+  void arm(Now now, Outbox& out) {
+    if (is_armed_ || !census_.has_work()) return;
+    is_armed_ = true;
+    out.set_timer({TimerKind::census, 0}, now.steady + kInterval);
+  }
+
+  MachineInputs inputs() const override { return {.timers = {TimerKind::census}}; }
+  Status start(Now now, Outbox& out) override {
+    census_.begin();
+    handle_timer(now, {}, out);
+    return {};
+  }
+  void handle_timer(Now now, TimerId, Outbox& out) override {
+    is_armed_ = false;
+    census_.count_some(kStep);
+    arm(now, out);
+  }
+
+ private:
+  static constexpr ScanLimit kStep{512, 1u << 20};
+  static constexpr Duration kInterval = milliseconds(3);
+
+  BucketCensus& census_;
+  bool is_armed_ = false;
+};
+
+}  // namespace dynakv

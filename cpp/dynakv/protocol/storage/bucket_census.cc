@@ -1,0 +1,156 @@
+#include "dynakv/protocol/storage/bucket_census.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/base/hash.h"
+#include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/protocol/storage/store_scan.h"
+
+namespace dynakv {
+namespace {
+
+BucketCounts counts_of_object(const KeyRef& key, const ObjectShape& shape) {
+  if (shape.bytes == 0) return {};
+  return {.keys = shape.has_value ? 1u : 0u,
+          .bytes = key.key.size() + shape.bytes,
+          .tombstones = shape.has_value ? 0u : 1u,
+          .keys_with_siblings = shape.has_siblings ? 1u : 0u};
+}
+
+}  // namespace
+
+void BucketCensus::begin() {
+  scheduled_.set();
+  has_work_ = true;
+}
+
+void BucketCensus::recount(Slot slot) {
+  give_up(slot);
+  scheduled_.set(to_number(slot));
+  has_work_ = true;
+}
+
+void BucketCensus::give_up(Slot slot) {
+  while (!cells_of(slot).empty()) remove_cell(slot, cells_of(slot).size() - 1);
+  uncounted_.set(to_number(slot));
+  scheduled_.reset(to_number(slot));
+  if (slot_of_place(cursor_) == to_number(slot)) cursor_.clear();
+}
+
+bool BucketCensus::is_behind_cursor(Slot slot, BytesView store_key) const {
+  return store_key < cursor_ && slot_of_place(cursor_) == to_number(slot);
+}
+
+void BucketCensus::count_some(ScanLimit limit) {
+  const std::uint32_t first = cursor_.empty() ? next_slot(scheduled_, 0) : slot_of_place(cursor_);
+  has_work_ = first < kSlotCount;
+  if (!has_work_) return;
+  const ScanStart start{.first = cursor_.empty() ? begin_of_slot(first) : cursor_,
+                        .slot_end = next_slot(~scheduled_, first)};
+  auto page = scan_round_damage(store_, start, limit);
+  if (!page) return;  // the store has failed
+  for (const auto& [store_key, object] : page->records) {
+    const auto slot = static_cast<Slot>(slot_of_place(store_key));
+    if (!scheduled_[to_number(slot)]) continue;
+    if (const auto parts = parse_object_key(store_key)) {
+      note_change({parts->bucket, parts->key}, {}, shape_of(object));
+    } else {
+      give_up(slot);
+    }
+  }
+  const std::uint32_t reached = slot_of_place(page->next);
+  if (page->has_damage) give_up(static_cast<Slot>(reached - 1));
+  for (std::uint32_t slot = first; slot < reached; ++slot) {
+    if (scheduled_[slot]) uncounted_.reset(slot);
+    scheduled_.reset(slot);
+  }
+  const bool is_within_slot = !page->is_last && !page->has_damage && scheduled_[reached];
+  cursor_ = is_within_slot ? std::move(page->next) : Bytes();
+  has_work_ = scheduled_.any();
+  if (is_within_slot) {
+    store_.read_ahead(reads_of_ranges({{cursor_, begin_of_slot(start.slot_end)}}, limit));
+  }
+}
+
+BucketCensus::Cells& BucketCensus::cells_of(Slot slot) {
+  std::unique_ptr<Page>& page = pages_[to_number(slot) / kSlotsPerPage];
+  if (!page) page = std::make_unique<Page>();
+  return (*page)[to_number(slot) % kSlotsPerPage];
+}
+
+std::size_t BucketCensus::find(const Cells& cells, BytesView bucket, std::uint64_t bucket_hash) {
+  const auto hash = static_cast<std::uint32_t>(bucket_hash);
+  auto at = std::ranges::lower_bound(cells, hash, {}, &Cell::hash);
+  for (; at != cells.end() && at->hash == hash; ++at) {
+    if (at->bucket->name == bucket) return static_cast<std::size_t>(at - cells.begin());
+  }
+  return cells.size();
+}
+
+std::optional<std::size_t> BucketCensus::add_cell(const KeyRef& key) {
+  if (cell_count_ >= kCellsMax) return std::nullopt;
+  auto known = buckets_.find(key.bucket);
+  if (known == buckets_.end()) {
+    if (buckets_.size() >= kBucketsMax) return std::nullopt;
+    known = buckets_.emplace(key.bucket, Bucket{}).first;
+    known->second.name = known->first;
+  }
+  std::vector<std::uint16_t>& slots = known->second.slots;
+  slots.insert(std::ranges::lower_bound(slots, to_number(key.slot())), to_number(key.slot()));
+  ++cell_count_;
+  Cells& cells = cells_of(key.slot());
+  const Cell cell{.bucket = &known->second, .hash = static_cast<std::uint32_t>(key.bucket_hash)};
+  const auto at = cells.insert(std::ranges::lower_bound(cells, cell.hash, {}, &Cell::hash), cell);
+  return static_cast<std::size_t>(at - cells.begin());
+}
+
+void BucketCensus::remove_cell(Slot slot, std::size_t index) {
+  Cells& cells = cells_of(slot);
+  Bucket& bucket = *cells[index].bucket;
+  bucket.counts -= cells[index].counts();
+  total_ -= cells[index].counts();
+  cells.erase(cells.begin() + static_cast<std::ptrdiff_t>(index));
+  --cell_count_;
+  bucket.slots.erase(std::ranges::lower_bound(bucket.slots, to_number(slot)));
+  if (bucket.slots.empty()) buckets_.erase(buckets_.find(bucket.name));
+}
+
+void BucketCensus::note_change(const KeyRef& key, const ObjectShape& before,
+                               const ObjectShape& after) {
+  if (before == after) return;
+  Cells& cells = cells_of(key.slot());
+  std::size_t index = find(cells, key.bucket, key.bucket_hash);
+  if (index == cells.size()) {
+    if (before.bytes != 0) return recount(key.slot());  // the store changed by other means
+    const auto added = add_cell(key);
+    if (!added) return give_up(key.slot());
+    index = *added;
+  }
+  // Negative differences wrap around, and the additions wrap back.
+  BucketCounts difference = counts_of_object(key, after);
+  difference -= counts_of_object(key, before);
+  Cell& cell = cells[index];
+  cell.bytes += difference.bytes;
+  cell.keys += static_cast<std::uint32_t>(difference.keys);
+  cell.tombstones += static_cast<std::uint32_t>(difference.tombstones);
+  cell.keys_with_siblings += static_cast<std::uint32_t>(difference.keys_with_siblings);
+  cell.bucket->counts += difference;
+  total_ += difference;
+  if (cell.keys == 0 && cell.tombstones == 0) remove_cell(key.slot(), index);
+}
+
+BucketCounts BucketCensus::counts_in(const Bucket& bucket, Slot slot) const {
+  const std::unique_ptr<Page>& page = pages_[to_number(slot) / kSlotsPerPage];
+  if (!page) return {};
+  const Cells& cells = (*page)[to_number(slot) % kSlotsPerPage];
+  const std::size_t index = find(cells, bucket.name, hash64(bucket.name));
+  return index < cells.size() ? cells[index].counts() : BucketCounts{};
+}
+
+std::optional<bool> BucketCensus::has_objects_of(BytesView bucket) const {
+  if (buckets_.contains(bucket)) return true;
+  return uncounted_.any() ? std::nullopt : std::optional(false);
+}
+
+}  // namespace dynakv
