@@ -107,3 +107,14 @@ groups:
         annotations:
           summary: "No backup of {{ $labels.job }} that began in the last 26 hours is complete"
           description: "`dynakv backups list PLACE` shows the backups. Run `dynakv backup --to PLACE`."
+
+      # The comparison needs an old sample from a node that had finished counting after its start.
+      - alert: DynakvSiblingsGrow
+        expr: >-
+          dynakv_bucket_keys_with_siblings > 100
+          and dynakv_bucket_keys_with_siblings > 1.1 * dynakv_bucket_keys_with_siblings offset 1h
+          and on (instance) dynakv_slots_uncounted offset 1h == 0
+        for: 2h
+        annotations:
+          summary: "Bucket {{ $labels.bucket }} has {{ $value }} keys with siblings, and more every hour"
+          description: "`dynakv scan --siblings --bucket NAME` lists them. Read before writing, and merge."

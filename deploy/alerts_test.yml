@@ -251,3 +251,25 @@ tests:
         exp_samples:
           - {labels: '{job="never"}', value: 1}
           - {labels: '{job="stale"}', value: 1}
+
+  - name: DynakvSiblingsGrow
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_bucket_keys_with_siblings{instance="growing", bucket="b"}', values: 200+5x300}
+      - {series: 'dynakv_slots_uncounted{instance="growing"}', values: 0x300}
+      - {series: 'dynakv_bucket_keys_with_siblings{instance="ok-steady", bucket="b"}', values: 5000x300}
+      - {series: 'dynakv_slots_uncounted{instance="ok-steady"}', values: 0x300}
+      - {series: 'dynakv_bucket_keys_with_siblings{instance="ok-burst", bucket="b"}', values: 0x70 5000x230}
+      - {series: 'dynakv_slots_uncounted{instance="ok-burst"}', values: 0x300}
+      - {series: 'dynakv_bucket_keys_with_siblings{instance="ok-few", bucket="b"}', values: 0+0.3x300}
+      - {series: 'dynakv_slots_uncounted{instance="ok-few"}', values: 0x300}
+      - {series: 'dynakv_bucket_keys_with_siblings{instance="ok-counting", bucket="b"}', values: 200+5x300}
+      - {series: 'dynakv_slots_uncounted{instance="ok-counting"}', values: 16000-50x300}
+    promql_expr_test:
+      - eval_time: 170m
+        expr: count by (instance) (ALERTS{alertname="DynakvSiblingsGrow", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 195m
+        expr: count by (instance) (ALERTS{alertname="DynakvSiblingsGrow", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="growing"}', value: 1}

@@ -31,6 +31,11 @@ class HoldingFields(TypedDict):
     hinted: list[str]
     in_flight: bool
 
+class ReportFields(TypedDict):
+    buckets: dict[bytes, tuple[int, int, int, int]]  # keys, bytes, tombstones, keys with siblings
+    slots_by_position: list[int]
+    slots_missing: int
+
 class StatusFields(TypedDict):
     ready: bool
     recovering: bool
@@ -41,6 +46,7 @@ class StatusFields(TypedDict):
     counters: dict[str, int]
     incomplete_slots: NotRequired[bytes]  # one bit for each slot, or empty
     holding: NotRequired[HoldingFields]
+    report: NotRequired[ReportFields]
 
 class RangeFields(TypedDict):
     digests: list[int]
@@ -337,6 +343,10 @@ class Client:
     ) -> Batch: ...
     def status(
         self, nodes: list[str], bucket: bytes, key: bytes, timeout: float, tag: int
+    ) -> Batch: ...
+    # question: the nodes to ask, a bucket or none, and the owners that count no slot.
+    def bucket_reports(
+        self, question: tuple[list[str], bytes, list[str]], timeout: float, tag: int
     ) -> Batch: ...
     def ranges(
         self, questions: list[tuple[str, str, int, int, bool]], timeout: float, tag: int

@@ -172,6 +172,25 @@ SharedBatch status(const SharedClient& client, const std::vector<std::string>& n
   return client->submit(std::move(operations), {"status", {}, timeout, tag});
 }
 
+/// (nodes to ask, bucket or empty, skipped nodes).
+using ReportQuestion = std::tuple<std::vector<std::string>, py::bytes, std::vector<std::string>>;
+
+SharedBatch bucket_reports(const SharedClient& client, const ReportQuestion& question,
+                           double timeout, std::uint64_t tag) {
+  const auto& [nodes, bucket, skipped] = question;
+  std::vector<NodeId> without(skipped.size());
+  std::ranges::transform(skipped, without.begin(), node_from);
+  std::vector<Operation> operations;
+  operations.reserve(nodes.size());
+  for (const std::string& id : nodes) {
+    operations.emplace_back(StatusOperation{.node = node_from(id),
+                                            .bucket = Bytes(view_of(bucket)),
+                                            .options = options_from(timeout),
+                                            .report_without = without});
+  }
+  return client->submit(std::move(operations), {"status", {}, timeout, tag});
+}
+
 /// What a node is asked of its Merkle trees: (node, other, range, bits, wants_objects).
 using RangeQuestion = std::tuple<std::string, std::string, std::uint32_t, std::uint8_t, bool>;
 
@@ -314,6 +333,8 @@ void bind_client(py::module_& module) {
       .def("delete_many", &remove_many, py::arg("bucket"), py::arg("items"), py::arg("terms"))
       .def("status", &status, py::arg("nodes"), py::arg("bucket"), py::arg("key"),
            py::arg("timeout"), py::arg("tag"))
+      .def("bucket_reports", &bucket_reports, py::arg("question"), py::arg("timeout"),
+           py::arg("tag"))
       .def("ranges", &ranges, py::arg("questions"), py::arg("timeout"), py::arg("tag"))
       .def("merge", &merge, py::arg("objects"), py::arg("timeout"))
       .def("backup", &backup, py::arg("nodes"), py::arg("name"), py::arg("timeout"))

@@ -97,6 +97,19 @@ class RealBatch final : public BatchHandle {
   Owned<Batch> batch_;
 };
 
+py::dict to_object(const BucketReport& report) {
+  py::dict buckets;
+  for (const auto& [name, counts] : report.buckets) {
+    buckets[py::bytes(name)] =
+        py::make_tuple(counts.keys, counts.bytes, counts.tombstones, counts.keys_with_siblings);
+  }
+  py::dict fields;
+  fields["buckets"] = buckets;
+  fields["slots_by_position"] = report.slots_by_position;
+  fields["slots_missing"] = report.slots_missing;
+  return fields;
+}
+
 py::object to_object(StatusReply& reply, const Layout* layout) {
   py::dict fields =
       status_fields(reply.ready, reply.layout, reply.incarnation, reply.peers, layout);
@@ -113,6 +126,7 @@ py::object to_object(StatusReply& reply, const Layout* layout) {
   holding["hinted"] = hinted;
   holding["in_flight"] = reply.holding.is_in_flight;
   fields["holding"] = holding;
+  if (reply.has_report) fields["report"] = to_object(reply.report);
   return fields;
 }
 

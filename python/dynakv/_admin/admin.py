@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from dynakv import _core
 from dynakv._admin.backup_admin import BackupAdmin
+from dynakv._admin.bucket_admin import BucketAdmin
 from dynakv._admin.bucket_changes import (
     change_bucket,
     check_patience,
@@ -32,7 +33,7 @@ from dynakv._server.status import (
 )
 
 
-class Admin(BackupAdmin):
+class Admin(BackupAdmin, BucketAdmin):
     """The administrative API for membership, buckets, users and health; use ``client.admin``."""
 
     def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import secrets
 from collections.abc import Callable, Iterable, Sequence
@@ -10,6 +11,7 @@ from datetime import UTC, datetime
 
 from dynakv import _core
 from dynakv._admin.bucket_changes import newest_layout
+from dynakv._admin.bucket_stats import bucket_stats
 from dynakv._admin.restore_report import RestoreReport
 from dynakv._admin.restore_settings import SettingsRestore
 from dynakv._admin.snapshot_source import is_snapshot, open_snapshots
@@ -317,6 +319,9 @@ class BackupAdmin(UserAdmin):
 
     def _estimate_keys(self, up: dict[Member, _core.StatusFields] | None = None) -> int | None:
         """Return roughly how many keys the cluster has, as the total of a progress display."""
+        with contextlib.suppress(DynakvError):  # older nodes, or no right to read all buckets
+            stats = self._run(bucket_stats(self.layout, None), 5.0)
+            return sum(each.keys for each in stats.values()) or None
         layout = self.layout()
         up = up or self._members_up(layout.members)
         records = sum(

@@ -26,6 +26,7 @@ Steps = Generator[Question, _core.Batch, Result]
 DEFAULTS = b""
 # Members that have a newer layout tell the client of it a moment after they are asked.
 LAYOUT_PATIENCE_S = 10.0
+_ANY_NODE = "0" * 32
 
 
 def check_patience(since: float) -> None:
@@ -106,6 +107,20 @@ def newest_layout(latest: Callable[[], Layout]) -> Steps[Layout]:
         if all(answer["layout_version"] <= layout.version for answer in answers):
             return layout
         check_patience(begun)
+
+
+def responsive_members(latest: Callable[[], Layout]) -> Steps[list[str]]:
+    """Return the IDs of the members that one node can reach, or of all if no node answers.
+
+    A request to a member that is down would take its whole timeout.
+    """
+    batch = yield lambda native, timeout, tag: native.status(
+        [_ANY_NODE], b"", b"", min(timeout, 1.0), tag
+    )
+    (answer,) = batch.take_statuses()
+    peers = [] if isinstance(answer, DynakvError) else answer["peers"]
+    down = {peer["id"] for peer in peers if not peer["connected"] or peer["state"] != "alive"}
+    return [member.id for member in latest().members if member.id not in down]
 
 
 def _ask_members(layout: Layout) -> Question:

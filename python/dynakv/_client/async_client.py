@@ -20,6 +20,7 @@ from dynakv._admin.bucket_changes import (
     newest_layout,
     properties_of,
 )
+from dynakv._admin.bucket_stats import BucketStats, bucket_stats
 from dynakv._admin.member_changes import (
     begin_change,
     give_up_move,
@@ -204,6 +205,12 @@ class AsyncAdmin:
     async def buckets(self, *, timeout: Seconds = 1.0) -> dict[str, BucketProperties]:
         """Return the buckets that have explicit properties; see `Admin.buckets`."""
         return properties_of(await self._run(newest_layout(self.layout), timeout))
+
+    async def bucket_stats(
+        self, bucket: str | None = None, *, timeout: Seconds = 5.0
+    ) -> dict[str, BucketStats]:
+        """Estimate the size of every bucket; see `Admin.bucket_stats`."""
+        return await self._run(bucket_stats(self.layout, bucket), timeout)
 
     async def create_bucket(
         self, name: str, *, timeout: Seconds = 10.0, **properties: str | int

@@ -239,12 +239,14 @@ class AsyncBucket(BucketBase[V]):
         *,
         after: Key | None = None,
         page_size: int = PART,
+        siblings: bool = False,
         **options: Unpack[OptionArguments],
     ) -> AsyncIterator[GetResult[V]]:
         """Iterate over the bucket's keys and values, with ``async for``; see `Bucket.scan`."""
         merged = self._merged(options)
         bucket = self._in_current_flow()
-        return bucket._scan(Scan(encode_key(prefix), page_size, merged), self._place_behind(after))
+        scan = Scan(encode_key(prefix), page_size, merged, only_siblings=siblings)
+        return bucket._scan(scan, self._place_behind(after))
 
     async def _scan(self, scan: Scan, place: bytes) -> AsyncIterator[GetResult[V]]:
         while True:
@@ -254,7 +256,7 @@ class AsyncBucket(BucketBase[V]):
             if keys:
                 values = self._start_peek(keys, scan.options, self._wakeup.next_tag())
                 await self._wakeup.finished(values)
-                for found in self._existing(keys, values):
+                for found in self._existing(scan, keys, values):
                     yield found
             if not place:
                 return

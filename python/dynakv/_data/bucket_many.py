@@ -109,6 +109,7 @@ class BucketMany(BucketBase[V]):
         *,
         after: Key | None = None,
         page_size: int = PART,
+        siblings: bool = False,
         **options: Unpack[OptionArguments],
     ) -> Iterator[GetResult[V]]:
         """Iterate over the bucket's keys and values, in the order of the keys' hashes.
@@ -128,6 +129,9 @@ class BucketMany(BucketBase[V]):
         page_size : int
             The number of keys examined per page, from 1 to 256. Lower it if you need only a few
             results or the values are large.
+        siblings : bool
+            Return only keys with several concurrent values. Every key is still read, because
+            siblings may become visible only when replicas are compared.
 
         Raises
         ------
@@ -142,7 +146,8 @@ class BucketMany(BucketBase[V]):
         [b'basket:1', b'basket:2']
         """
         merged = self._merged(options)
-        return self._scan(Scan(encode_key(prefix), page_size, merged), self._place_behind(after))
+        scan = Scan(encode_key(prefix), page_size, merged, only_siblings=siblings)
+        return self._scan(scan, self._place_behind(after))
 
     def _scan(self, scan: Scan, place: bytes) -> Iterator[GetResult[V]]:
         while True:
@@ -152,7 +157,7 @@ class BucketMany(BucketBase[V]):
             if keys:
                 values = self._start_peek(keys, scan.options, 0)
                 values.wait()
-                yield from self._existing(keys, values)
+                yield from self._existing(scan, keys, values)
             if not place:
                 return
 

@@ -100,6 +100,7 @@ class Scan:
     prefix: bytes
     page_size: int
     options: RequestOptions
+    only_siblings: bool = False
 
     def __post_init__(self) -> None:
         check_number("page_size", self.page_size, 1, PART)
@@ -307,12 +308,14 @@ class BucketBase(Generic[V]):
         """Where a scan begins that goes on behind a key."""
         return b"" if key is None else _core.place_behind(self._name, encode_key(key))
 
-    def _existing(self, keys: Sequence[bytes], batch: _core.Batch) -> Iterable[GetResult[V]]:
+    def _existing(
+        self, scan: Scan, keys: Sequence[bytes], batch: _core.Batch
+    ) -> Iterable[GetResult[V]]:
         """Give out what a scan has found, without what was deleted meanwhile."""
         for _, got in self._got_many(keys, batch):
             if isinstance(got, DynakvError):
                 raise got
-            if got.exists:
+            if got.exists and (not scan.only_siblings or len(got.siblings) > 1):
                 self._hand_over((got,))
                 yield got
 

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import time
+from dataclasses import asdict
 from typing import Annotated
 
 import typer
+from rich.filesize import decimal
 
 import dynakv
 from dynakv._admin.obstacles import obstacles
@@ -21,7 +23,7 @@ from dynakv.cli._output import (
     say,
 )
 
-__all__ = ["app"]
+__all__ = ["app", "stats_if_available"]
 
 app = typer.Typer(help="View and change bucket properties.", no_args_is_help=True)
 
@@ -68,9 +70,30 @@ def _given(**options: str | int | None) -> dict[str, str | int]:
 @app.command("list")
 @reports_errors
 def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = False) -> None:
-    """List the buckets that have their own properties, and the defaults for all others."""
+    """List the buckets that have data or their own properties, with estimates of their size.
+
+    Each key counts once, however many replicas it has. The last row shows the default properties.
+    """
     with connect(at, timeout) as client:
-        _print(client.layout, as_json=as_json)
+        try:
+            stats = client.admin.bucket_stats(timeout=timeout)
+        except (dynakv.AuthError, dynakv.VersionMismatch) as error:
+            say(f"Only buckets with their own properties are listed: {error}", stderr=True)
+            stats = None
+        _print(client.layout, as_json=as_json, stats=stats)
+    partial = [name for name, each in (stats or {}).items() if each.coverage < 1]
+    if partial and not as_json:
+        say("~ extrapolated: some owners are down, recovering or still counting", stderr=True)
+
+
+def stats_if_available(
+    client: dynakv.Client, bucket: str, timeout: float
+) -> dict[str, dynakv.BucketStats]:
+    """Return `Admin.bucket_stats` of one bucket, or nothing if the cluster cannot tell."""
+    try:
+        return client.admin.bucket_stats(bucket, timeout=timeout)
+    except dynakv.DynakvError:
+        return {}
 
 
 @app.command()
@@ -150,30 +173,51 @@ def _now_and_then(now: int, then: int) -> str:
     return str(now) if now == then else f"{now}, changing to {then}"
 
 
-def _print(layout: dynakv.Layout, *, as_json: bool, without: list[str] | None = None) -> None:
+def _size_cells(stats: dynakv.BucketStats | None) -> list[str]:
+    if stats is None:
+        return [""] * 4
+    counts = [f"{each:,}" for each in (stats.keys, stats.tombstones, stats.keys_with_siblings)]
+    counts.insert(1, decimal(stats.bytes))
+    return [f"~{each}" if stats.coverage < 1 else each for each in counts]
+
+
+def _property_cells(layout: dynakv.Layout, bucket: bytes) -> list[str]:
+    has = layout.properties(bucket)
+    return [
+        _now_and_then(has["n"], layout.coming_properties(bucket)["n"]),
+        has["r"],
+        has["w"],
+        has["conflict"],
+        "sloppy" if has["sloppy"] else "strict",
+        has["read_repair"],
+    ]
+
+
+def _print(
+    layout: dynakv.Layout,
+    *,
+    as_json: bool,
+    without: list[str] | None = None,
+    stats: dict[str, dynakv.BucketStats] | None = None,
+) -> None:
     buckets = {name: layout.properties(name.encode()) for name in sorted(layout.buckets)}
-    others = layout.properties(b"")
     if as_json:
+        others = layout.properties(b"")
         data = {"layout_version": layout.version, "buckets": buckets, "others": others}
+        if stats is not None:
+            data["stats"] = {name: asdict(each) for name, each in stats.items()}
         print_data(data if without is None else data | {"not_told": without})
         return
-    rows = [(name, name.encode(), has) for name, has in buckets.items()]
-    rows.append(("(all others)", b"", others))
-    print_table(
-        ["bucket", ">n", ">r", ">w", "conflict", "quorum", "read repair"],
-        [
-            [
-                name,
-                _now_and_then(has["n"], layout.coming_properties(key)["n"]),
-                has["r"],
-                has["w"],
-                has["conflict"],
-                "sloppy" if has["sloppy"] else "strict",
-                has["read_repair"],
-            ]
-            for name, key, has in rows
-        ],
-    )
+    columns = ["bucket", ">n", ">r", ">w", "conflict", "quorum", "read repair"]
+    rows = [
+        [name, *_property_cells(layout, name.encode() if name in buckets else b"")]
+        for name in sorted({*buckets, *(stats or ())})
+    ]
+    if stats:
+        columns += [">keys", ">size", ">tombstones", ">siblings"]
+        rows = [[*row, *_size_cells(stats.get(row[0]))] for row in rows]
+    defaults = ["(all others)", *_property_cells(layout, b"")]
+    print_table(columns, [*rows, defaults + (_size_cells(None) if stats else [])])
 
 
 def _report(client: dynakv.Client, layout: dynakv.Layout, timeout: float, *, as_json: bool) -> None:

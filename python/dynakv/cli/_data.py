@@ -12,6 +12,7 @@ import typer
 import dynakv
 from dynakv._common.options import Quorum
 from dynakv._common.reading import counted
+from dynakv.cli._buckets import stats_if_available
 from dynakv.cli._escapes import printable, quoted
 from dynakv.cli._output import (
     CONFLICT,
@@ -309,7 +310,9 @@ def delete(
             bucket, w=as_quorum(w), sloppy=sloppy, timeout=timeout
         )
         if key is None:
-            keys = delete_all(values, text_as_bytes(prefix or ""), really=yes)
+            stats = {} if prefix else stats_if_available(client, bucket, timeout)
+            total = stats[bucket].keys if stats else None
+            keys = delete_all(values, text_as_bytes(prefix or ""), really=yes, total=total)
             _show_deleted(keys, really=yes, null=null, as_json=as_json)
             return
         wrote = values.delete(text_as_bytes(key), context=context_from_token(context))

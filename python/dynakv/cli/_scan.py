@@ -89,6 +89,9 @@ def scan(
         int, typer.Option("--limit", min=1, help="Maximum number of keys to list.")
     ] = 1000,
     values: Annotated[bool, typer.Option("--values", help="Also print the values.")] = False,
+    siblings: Annotated[
+        bool, typer.Option("--siblings", help="List only keys with several concurrent values.")
+    ] = False,
     null: Null = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
@@ -103,7 +106,9 @@ def scan(
         raise typer.BadParameter("-0 and --json are mutually exclusive")
     behind = _start_key(after, after_base64)
     with connect(at, timeout) as client:
-        found = client.bucket(bucket).scan(text_as_bytes(prefix), after=behind, timeout=timeout)
+        found = client.bucket(bucket).scan(
+            text_as_bytes(prefix), after=behind, siblings=siblings, timeout=timeout
+        )
         last = b""
         shown = []
         for each in islice(found, limit):

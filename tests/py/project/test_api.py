@@ -127,7 +127,7 @@ dynakv\._core\..*\.__init__
 dynakv\._core\..*\.__new__
 dynakv\._core\..*\._pybind11_conduit_v1_
 dynakv\._core\..*\.__(lt|le|gt|ge|ne|setstate|getstate)__
-dynakv\._core\.(HoldingFields|PeerFields|RangeFields|SiblingFields|StatusFields)
+dynakv\._core\.(HoldingFields|ReportFields|PeerFields|RangeFields|SiblingFields|StatusFields)
 dynakv\._core\.(Batch|Client|Context|Got|Layout|Member|Node|SimSnapshot|Simulation)
 dynakv\._core\.(RestoreWrites|StoredCopies|Wrote)
 """

@@ -114,6 +114,8 @@ struct WireBytesMin<ObjectMark> : std::integral_constant<std::size_t, 12> {};
 template <>
 struct WireBytesMin<HeldObject> : std::integral_constant<std::size_t, 10> {};
 template <>
+struct WireBytesMin<CountedBucket> : std::integral_constant<std::size_t, 33> {};
+template <>
 struct WireBytesMin<ListedName> : std::integral_constant<std::size_t, 1> {};
 template <>
 struct WireBytesMin<AskedKey> : std::integral_constant<std::size_t, 1> {};

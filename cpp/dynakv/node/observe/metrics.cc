@@ -45,6 +45,11 @@ constexpr MetricRow kRows[] = {
     {"recoveries", "dynakv_recoveries_total", "Recoveries completed."},
     {"slots_to_copy", "dynakv_slots_to_copy",
      "Slots still to be copied to this node; they do not count towards read quorums."},
+    // Stored data.
+    {"buckets", "dynakv_buckets", "Buckets that have objects on this node."},
+    {"keys", "dynakv_keys", "Keys with a value on this node."},
+    {"keys_with_siblings", "dynakv_keys_with_siblings", "Keys with siblings on this node."},
+    {"slots_uncounted", "dynakv_slots_uncounted", "Slots missing from the bucket statistics."},
     // Deletes.
     {"tombstones", "dynakv_tombstones", "Tombstones not yet reaped."},
     {"tombstones_blocked", "dynakv_tombstones_blocked",
@@ -182,6 +187,38 @@ void add_requests(std::string& text, const RequestMeter& requests) {
   }
 }
 
+/// A name as a label value. Control characters, backslashes and non-ASCII bytes appear as \xNN.
+std::string label_value(BytesView name) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string value;
+  for (const char each : name) {
+    const auto byte = static_cast<unsigned char>(each);
+    if (byte < 0x20 || byte > 0x7e || each == '\\') {
+      value += {'\\', '\\', 'x', kDigits[byte >> 4], kDigits[byte & 0xf]};
+      continue;
+    }
+    if (each == '"') value += '\\';
+    value += each;
+  }
+  return value;
+}
+
+void add_buckets(std::string& text, const std::vector<CountedBucket>& buckets) {
+  const auto add = [&](const std::string& name, const char* help, auto measure) {
+    describe(text, name, "gauge", help);
+    for (const auto& [bucket, counts] : buckets) {
+      text += name + "{bucket=\"" + label_value(bucket) + "\"} ";
+      text += std::to_string(counts.*measure) + "\n";
+    }
+  };
+  add("dynakv_bucket_keys", "Keys of the bucket with a value on this node.", &BucketCounts::keys);
+  add("dynakv_bucket_bytes", "Uncompressed size of the bucket on this node.", &BucketCounts::bytes);
+  add("dynakv_bucket_tombstones", "Tombstones of the bucket on this node.",
+      &BucketCounts::tombstones);
+  add("dynakv_bucket_keys_with_siblings", "Keys of the bucket with siblings on this node.",
+      &BucketCounts::keys_with_siblings);
+}
+
 }  // namespace
 
 std::span<const MetricRow> metric_rows() { return kRows; }
@@ -218,6 +255,7 @@ std::string metrics_text(const NodeStatus& status, const RequestMeter& requests)
             std::to_string(members[state]) + "\n";
   }
   add_requests(text, requests);
+  add_buckets(text, status.buckets);
   for (const MetricRow& row : kRows) {
     const auto counter = status.counters.find(row.counter);
     if (counter == status.counters.end()) continue;

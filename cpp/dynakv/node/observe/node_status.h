@@ -11,6 +11,9 @@
 
 namespace dynakv {
 
+/// Bounds the `bucket` label of the metrics to twice this number of values.
+inline constexpr std::size_t kTopBucketCount = 25;
+
 struct NodeStatus {
   NodeId id;
   std::string name;
@@ -29,6 +32,8 @@ struct NodeStatus {
   std::map<NodeId, std::uint32_t> slots;
   /// The core's counters and the driver's ("node." in front), in the order of their names.
   std::map<std::string, std::uint64_t> counters;
+  /// NodeCore::top_buckets() of kTopBucketCount.
+  std::vector<CountedBucket> buckets;
 };
 
 }  // namespace dynakv

@@ -457,7 +457,8 @@ NodeStatus NodeLoop::status() const {
                     .recovering = core().lacks_what_is_read(),
                     .running = true,
                     .slots = core().slots_owned(),
-                    .counters = core().counters()};
+                    .counters = core().counters(),
+                    .buckets = core().top_buckets(kTopBucketCount)};
   if (const Layout* layout = core().layout()) status.layout = layout->version;
   status.peers = core().peer_statuses(system_now());
   status.counters.merge(own_counters());

@@ -72,6 +72,8 @@ struct StatusOperation {
   std::optional<Bytes> next_layout;
   /// Wishes a backup of the node's store instead.
   std::optional<BackupRequest> backup;
+  /// Asks for a BucketReport on `bucket` in which these owners are skipped.
+  std::optional<std::vector<NodeId>> report_without;
 };
 
 /// Asks for one page of keys or buckets.

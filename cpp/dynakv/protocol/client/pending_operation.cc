@@ -73,6 +73,7 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
   if (status.range) return *status.range;
   if (status.backup) return *status.backup;
   if (status.next_layout) return LayoutChange{*status.next_layout, time_left};
+  if (status.report_without) return StatusRequest{status.bucket, {}, true, *status.report_without};
   return StatusRequest{status.bucket, status.key};
 }
 

@@ -7,6 +7,7 @@
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/core/node_core_parts.h"
+#include "dynakv/protocol/requests/bucket_statistics.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/storage/store_scan.h"
 
@@ -229,7 +230,10 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
 void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusRequest& request,
                                     Outbox& out) {
   StatusReply reply = status(now);
-  if (!request.key.empty() && view.has_layout()) {
+  if (request.wants_report) {
+    reply.has_report = view.has_layout();
+    if (reply.has_report) reply.report = report(request);
+  } else if (!request.key.empty() && view.has_layout()) {
     reply.holding = reaper.holding_of(now, {request.bucket, request.key}, keys_in_flight());
   } else if (!request.bucket.empty()) {
     const auto counted = objects.census().has_objects_of(request.bucket);
@@ -239,6 +243,10 @@ void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusReq
                                     : CopyState::none;
   }
   out.answer(from, std::move(reply));
+}
+
+BucketReport NodeCore::Parts::report(const StatusRequest& request) {
+  return report_buckets(objects.census(), view, identity, request);
 }
 
 void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, Outbox& out) {
@@ -423,6 +431,10 @@ Counters NodeCore::Parts::counters() const {
 }
 
 std::map<std::string, std::uint64_t> NodeCore::counters() const { return parts_->counters(); }
+
+std::vector<CountedBucket> NodeCore::top_buckets(std::size_t count) const {
+  return dynakv::top_buckets(parts_->objects.census(), count);
+}
 
 StatusReply NodeCore::Parts::status(Now now) const {
   StatusReply reply;

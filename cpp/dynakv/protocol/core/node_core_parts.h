@@ -99,6 +99,7 @@ struct NodeCore::Parts {
   Counters counters() const;
   std::vector<PeerStatus> peer_statuses(Now now) const;
   StatusReply status(Now now) const;
+  BucketReport report(const StatusRequest& request);
 
   /// See NodeCore::note_waiting_bytes().
   std::size_t waiting_bytes = 0;

@@ -103,7 +103,8 @@ std::optional<ReadAhead> ReadPrefetcher::reads_of(Now now, const NodeId& from,
   const auto* request = std::get_if<RecoveryRequest>(&message.body);
   if (request != nullptr) return recovery_.reads_of(now, from, *request);
   const auto* status = std::get_if<StatusRequest>(&message.body);
-  if (status != nullptr && status->key.empty() && !status->bucket.empty()) {
+  if (status != nullptr && !status->wants_report && status->key.empty() &&
+      !status->bucket.empty()) {
     if (objects_.census().has_objects_of(status->bucket).has_value()) return std::nullopt;
     return ReadAhead{
         [bucket = status->bucket](Scanner& store) { (void)has_objects_of(store, bucket); }};

@@ -362,6 +362,7 @@ void serialize(Archive& ar, LayoutVote& v) {
 template <class Archive>
 void serialize(Archive& ar, StatusRequest& v) {
   ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax));
+  if (has_version(ar, 6)) ar(v.wants_report, v.skipped);
 }
 template <class Archive>
 void serialize(Archive& ar, BackupRequest& v) {
@@ -376,9 +377,20 @@ void serialize(Archive& ar, KeyHolding& v) {
   ar(v.copy, v.digest, v.hinted, v.is_in_flight);
 }
 template <class Archive>
+void serialize(Archive& ar, CountedBucket& v) {
+  ar(bounded(v.name, kBucketNameBytesMax), v.counts.keys, v.counts.bytes, v.counts.tombstones,
+     v.counts.keys_with_siblings);
+}
+template <class Archive>
+void serialize(Archive& ar, BucketReport& v) {
+  ar(v.buckets, v.slots_by_position, v.slots_missing);
+}
+template <class Archive>
 void serialize(Archive& ar, StatusReply& v) {
   ar(v.node, bounded(v.name, kNameBytesMax), v.layout, v.incarnation, v.ready, v.peers, v.counters,
      bounded(v.incomplete_slots, kSlotCount / 8), v.holding);
+  if (has_version(ar, 6)) ar(v.has_report);
+  if (has_version(ar, 6) && v.has_report) ar(v.report);
 }
 template <class Archive>
 void serialize(Archive& ar, MemberState& v) {

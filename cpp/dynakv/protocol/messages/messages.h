@@ -25,6 +25,7 @@
 #include "dynakv/domain/membership/membership.h"
 #include "dynakv/domain/object/context.h"
 #include "dynakv/domain/object/key_ref.h"
+#include "dynakv/protocol/messages/bucket_report.h"
 #include "dynakv/protocol/messages/clock_reading.h"
 #include "dynakv/protocol/messages/envelope.h"
 #include "dynakv/protocol/messages/explain.h"
@@ -334,6 +335,10 @@ struct StatusRequest {
   /// Asks also what the node has of this key; without a key, whether it has any of the bucket.
   Bytes bucket;
   Bytes key;
+  /// Asks for a BucketReport instead: of that bucket, or of all if it is empty.
+  bool wants_report = false;
+  /// Owners that count no slot in the report.
+  std::vector<NodeId> skipped;
 };
 
 /// Asks a node for a backup of its store (node/disk/backups.h).
@@ -410,6 +415,9 @@ struct StatusReply {
   Bytes incomplete_slots;
   /// Of the key that was asked for. Of a bucket: a value, or none.
   KeyHolding holding;
+  /// False if none was requested, and from older nodes.
+  bool has_report = false;
+  BucketReport report;
 };
 
 /// What both messages of gossip begin with; nil and zero before the sender has a layout.

@@ -24,7 +24,7 @@ struct RightsByMessage {
     return {Right::read, request.question.bucket};
   }
   NeededRight operator()(const StatusRequest& request) const {
-    if (request.bucket.empty()) return {};
+    if (request.bucket.empty() && !request.wants_report) return {};
     return {Right::read, request.bucket};
   }
   NeededRight operator()(const RangeRequest&) const { return {Right::read, {}}; }

@@ -29,6 +29,12 @@ class CensusTaker final : public Machine {
     census_.count_some(kStep);
     arm(now, out);
   }
+  void add_to(Counters& counters) const override {
+    counters["buckets"] += census_.buckets().size();
+    counters["keys"] += census_.total().keys;
+    counters["keys_with_siblings"] += census_.total().keys_with_siblings;
+    counters["slots_uncounted"] += census_.uncounted().count();
+  }
 
  private:
   static constexpr ScanLimit kStep{512, 1u << 20};

@@ -1,0 +1,81 @@
+#include "dynakv/protocol/requests/bucket_statistics.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace dynakv {
+namespace {
+
+constexpr std::uint8_t kCountedElsewhere = 0xff;
+
+/// For each slot: this node's position among the owners if it counts the slot.
+std::vector<std::uint8_t> counting_positions(const ClusterView& view, const NodeId& self,
+                                             const std::vector<NodeId>& skipped) {
+  const Ring& ring = view.ring();
+  std::vector<bool> is_skipped(ring.member_count());
+  for (const NodeId& node : skipped) {
+    if (const auto member = ring.index_of(node)) is_skipped[*member] = true;
+  }
+  std::vector<std::uint8_t> positions(kSlotCount, kCountedElsewhere);
+  const auto own = ring.index_of(self);
+  const int n = view.layout().copies_max();
+  for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
+    const auto owners = ring.owners(static_cast<Slot>(slot), n);
+    const auto first = std::ranges::find_if(owners, [&](auto owner) { return !is_skipped[owner]; });
+    if (first == owners.end() || *first != own) continue;
+    positions[slot] = static_cast<std::uint8_t>(first - owners.begin());
+  }
+  return positions;
+}
+
+}  // namespace
+
+BucketReport report_buckets(const BucketCensus& census, const ClusterView& view,
+                            const Identity& identity, const StatusRequest& request) {
+  BucketReport report;
+  report.slots_by_position.resize(kReplicasMax);
+  std::vector<std::uint8_t> positions = counting_positions(view, identity.id(), request.skipped);
+  for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
+    if (positions[slot] == kCountedElsewhere) continue;
+    if (census.uncounted()[slot] || !identity.copy_counts(static_cast<Slot>(slot))) {
+      positions[slot] = kCountedElsewhere;
+      ++report.slots_missing;
+    } else {
+      ++report.slots_by_position[positions[slot]];
+    }
+  }
+  const BucketCensus::Buckets& all = census.buckets();
+  const auto [first, last] =
+      request.bucket.empty() ? std::pair(all.begin(), all.end()) : all.equal_range(request.bucket);
+  for (auto at = first; at != last; ++at) {
+    const int n = view.layout().properties_of(at->first).n;
+    BucketCounts counts;
+    for (const std::uint16_t slot : at->second.slots) {
+      if (positions[slot] < n) counts += census.counts_in(at->second, static_cast<Slot>(slot));
+    }
+    report.buckets.push_back({at->first, counts});
+  }
+  return report;
+}
+
+std::vector<CountedBucket> top_buckets(const BucketCensus& census, std::size_t count) {
+  std::map<BytesView, BucketCounts> chosen;
+  for (const auto measure : {&BucketCounts::bytes, &BucketCounts::keys_with_siblings}) {
+    std::vector<const BucketCensus::Bucket*> ranked;
+    for (const auto& [name, bucket] : census.buckets()) {
+      if (bucket.counts.*measure != 0) ranked.push_back(&bucket);
+    }
+    const auto end = ranked.begin() + static_cast<std::ptrdiff_t>(std::min(count, ranked.size()));
+    std::partial_sort(ranked.begin(), end, ranked.end(), [&](const auto* a, const auto* b) {
+      return std::pair(b->counts.*measure, a->name) < std::pair(a->counts.*measure, b->name);
+    });
+    for (auto at = ranked.begin(); at != end; ++at) chosen[(*at)->name] = (*at)->counts;
+  }
+  std::vector<CountedBucket> top;
+  top.reserve(chosen.size());
+  for (const auto& [name, counts] : chosen) top.push_back({Bytes(name), counts});
+  return top;
+}
+
+}  // namespace dynakv
