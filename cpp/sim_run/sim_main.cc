@@ -44,6 +44,8 @@ struct Arguments {
   bool rocksdb = false;
   /// No slot gets other owners: nobody joins or leaves, and nobody is called dead.
   bool fixed_members = false;
+  /// Every plan without older nodes clears a bucket.
+  bool clears = false;
 };
 
 bool parse(int argc, char** argv, Arguments& arguments) {
@@ -56,7 +58,8 @@ bool parse(int argc, char** argv, Arguments& arguments) {
   const std::map<std::string, bool*> switches = {
       {"--verbose", &arguments.verbose}, {"--trace", &arguments.trace},
       {"--shrink", &arguments.shrink},   {"--points", &arguments.points},
-      {"--rocksdb", &arguments.rocksdb}, {"--fixed-members", &arguments.fixed_members}};
+      {"--rocksdb", &arguments.rocksdb}, {"--fixed-members", &arguments.fixed_members},
+      {"--clears", &arguments.clears}};
   bool good = true;
   for (int i = 1; i < argc && good; ++i) {
     if (const auto number = numbers.find(argv[i]); number != numbers.end() && i + 1 < argc) {
@@ -73,7 +76,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
   std::fprintf(stderr,
                "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
                "                      [--points] [--verbose] [--trace] [--shrink] [--rocksdb]\n"
-               "                      [--fixed-members]\n"
+               "                      [--fixed-members] [--clears]\n"
                "       dynakv_sim_run --nodes N [--first S]\n");
   return false;
 }
@@ -89,6 +92,7 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
     limits.slot_moves_percent = limits.resizes_percent = limits.called_dead_percent =
         limits.datacenters_percent = limits.scans_percent = limits.mixed_releases_percent = 0;
   }
+  if (arguments.clears) limits.clears_percent = 100;
   SeedRun run{dynakv::draw_plan(seed, limits), {}};
   run.plan.simulation.tracing = arguments.trace;
   if (run.plan.wants_real_store || arguments.rocksdb) {

@@ -21,6 +21,7 @@ from importlib.metadata import version as _version
 # The first comes first: it refuses interpreters in which the native module would hang.
 from dynakv import _interpreter, _renamed, resolvers  # noqa: F401
 from dynakv._admin.admin import Admin
+from dynakv._admin.bucket_clears import ClearResult
 from dynakv._admin.bucket_stats import BucketStats
 from dynakv._admin.data_loss import DataLoss, DataLossWarning
 from dynakv._admin.merkle import SlotComparison, SlotTree, UnevenLeaf
@@ -99,6 +100,7 @@ __all__ = [
     "Bucket",
     "BucketProperties",
     "BucketStats",
+    "ClearResult",
     "Client",
     "ClockSkewError",
     "ClosedError",

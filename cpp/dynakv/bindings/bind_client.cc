@@ -74,7 +74,8 @@ void remember(ClientHandle& client, std::uint64_t flow, const py::iterable& resu
     const Got& got = result.cast<const Got&>();
     ObjectOutline outline = got.outline();
     if (!traits_of(outline.kind).has_sessions || outline.is_absent()) continue;
-    keys.push_back({got.scope(), {std::move(outline.context), std::move(outline.dots)}});
+    keys.push_back(
+        {got.scope(), {std::move(outline.context), std::move(outline.dots)}, got.reply().origin});
   }
   if (!keys.empty()) client.remember(static_cast<FlowId>(flow), std::move(keys));
 }

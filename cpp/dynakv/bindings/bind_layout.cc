@@ -12,6 +12,7 @@
 #include "dynakv/base/hash.h"
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/layout_view.h"
+#include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/bucket_copies.h"
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/next_layout.h"
@@ -171,6 +172,18 @@ std::shared_ptr<LayoutView> change_bucket(const LayoutView& view, const py::byte
   const bool must_copy = has_keys && wanted.n != before.n;
   auto next = must_copy ? with_copies(layout, name, wanted) : with_bucket(layout, name, wanted);
   return std::make_shared<LayoutView>(std::make_shared<const Layout>(unwrap(std::move(next))));
+}
+
+std::shared_ptr<LayoutView> clear_bucket(const LayoutView& view, const py::bytes& bucket, bool drop,
+                                         std::uint64_t known_to_all) {
+  const ClearRequest request{bucket.cast<std::string>(), drop,
+                             static_cast<LayoutVersion>(known_to_all)};
+  return std::make_shared<LayoutView>(
+      std::make_shared<const Layout>(unwrap(with_clear(view.layout(), request))));
+}
+
+std::uint64_t cleared_in(const LayoutView& view, const py::bytes& bucket) {
+  return to_number(view.layout().clears.version_of(bucket.cast<std::string_view>()));
 }
 
 /// Rights by name, with the buckets that they are for.
@@ -345,6 +358,10 @@ void bind_changes(py::class_<LayoutView, std::shared_ptr<LayoutView>>& layout) {
       .def("with_bucket", &change_bucket, py::arg("bucket"), py::arg("changes"),
            py::arg("has_keys") = false,
            "The next layout, which changes a bucket's properties or starts a change of its n.")
+      .def("with_clear", &clear_bucket, py::arg("bucket"), py::arg("drop"), py::arg("known_to_all"),
+           "The next layout, in which the bucket is cleared or dropped.")
+      .def("cleared_in", &cleared_in, py::arg("bucket"),
+           "The version that last cleared or dropped the bucket; 0 if none is recorded.")
       .def("users", &users_of, "Each user's rights, and the buckets they apply to.")
       .def("password_digests", &password_digests_of,
            "The password digests of the users that have a password.")

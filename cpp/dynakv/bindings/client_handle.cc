@@ -107,6 +107,8 @@ py::dict to_object(const BucketReport& report) {
   fields["buckets"] = buckets;
   fields["slots_by_position"] = report.slots_by_position;
   fields["slots_missing"] = report.slots_missing;
+  fields["slots_to_erase"] = report.slots_to_erase;
+  fields["slots_unerasable"] = report.slots_unerasable;
   return fields;
 }
 

@@ -31,6 +31,18 @@ struct Evidence {
   std::vector<Violation>& violations;
 };
 
+/// A get or put of kClearedBucket, which the history does not record.
+struct ClearedAccess {
+  Bytes key;
+  /// Of a put: unique in the run. Empty for a get.
+  Bytes value;
+  FlowId flow{};
+  /// The last clear that the client knew of when it began.
+  LayoutVersion cleared{};
+  /// A read of all owners after the faults have ended.
+  bool is_final = false;
+};
+
 class Checker {
  public:
   explicit Checker(const Evidence& evidence) : evidence_(evidence) {}
@@ -56,6 +68,9 @@ class Checker {
   virtual void on_object_sent(const SimKey&, const Object&) {}
   /// A host sends any message.
   virtual void on_message(int /*from*/, const Message&) {}
+  /// A host sends a request or an object of kClearedBucket. on_message() does not see these.
+  virtual void on_cleared_message(const Message&) {}
+  virtual void on_cleared_access(const ClearedAccess&, const Reply&) {}
 
   // The phases of a run; the methods of Oracle with the same names say when each is due.
   virtual void check_disks() {}
@@ -79,6 +94,7 @@ class Checker {
 };
 
 std::unique_ptr<Checker> make_causality_checker(const Evidence& evidence);
+std::unique_ptr<Checker> make_clear_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_convergence_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_coverage_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_durability_checker(const Evidence& evidence);

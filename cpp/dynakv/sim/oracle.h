@@ -31,6 +31,13 @@ class Oracle {
   void operation_started(OperationId id, Started operation);
   void message_sent(int from, int to, const Message& message);
   void reply_came(const Reply& reply);
+  /// The same two for kClearedBucket.
+  void cleared_message_sent(const Message& message) {
+    notify(&checks::Checker::on_cleared_message, message);
+  }
+  void cleared_access_ended(const checks::ClearedAccess& access, const Reply& reply) {
+    notify(&checks::Checker::on_cleared_access, access, reply);
+  }
   /// A node's disk lost data that it had acknowledged: it no longer counts as one of I9's holders.
   void node_lost_data(int node, FaultKind how) { faults_.node_lost_data(node, how); }
   void process_ended(int node, ProcessEnd how) { faults_.process_ended(node, how); }

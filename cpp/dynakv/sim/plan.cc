@@ -353,6 +353,14 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
       plan.simulation.wire_versions.push_back(is_old ? kWireVersionOldest : kWireVersion);
     }
   }
+  Random clears = random.stream("clears");
+  if (plan.simulation.wire_versions.empty() && clears.chance(limits.clears_percent, 100)) {
+    for (std::int64_t left = clears.between(1, 4); left > 0; --left) {
+      plan.clears.push_back(Instant{clears.between(1'000'000'000, plan.length.nanoseconds)});
+    }
+    // A slow erasure overlaps with writes and crashes.
+    if (clears.chance(2, 3)) plan.simulation.protocol.erasure = {1, milliseconds(500)};
+  }
   plan.simulation.clients_are_told =
       !random.stream("told").chance(limits.untold_clients_percent, 100);
   plan.simulation.protocol.anti_entropy.is_on =
@@ -406,6 +414,7 @@ std::string describe_setup(const Plan& plan) {
          (plan.hostile_connection_count > 0 ? " hostile client" : "") +
          (options.wire_versions.empty() ? "" : " mixed releases") +
          (plan.kind_change_at ? " conflict policy changes" : "") +
+         (plan.clears.empty() ? "" : " clears=" + std::to_string(plan.clears.size())) +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
          (plan.exceeds_loss_budget ? " beyond the loss budget" : "") + odd;
 }

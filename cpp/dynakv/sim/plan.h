@@ -119,6 +119,8 @@ struct PlannedScan {
 
 /// The bucket whose conflict policy changes under writes (sim/kind_changer.h).
 inline constexpr BytesView kRetypedBucket = "retyped";
+/// The bucket that is cleared and dropped under writes (sim/bucket_clearer.h).
+inline constexpr BytesView kClearedBucket = "cleared";
 
 /// One failure at one place, for going through all places: the k-th call of a store, or the k-th
 /// message. 0 = none.
@@ -146,6 +148,8 @@ struct Plan {
   std::vector<PlannedScan> scans;
   /// When kRetypedBucket becomes an `lww` bucket.
   std::optional<Instant> kind_change_at;
+  /// When kClearedBucket is cleared or dropped.
+  std::vector<Instant> clears;
   SingleFault single_fault;
   /// How often a hostile client comes (sim/hostile_client.h).
   int hostile_connection_count = 0;
@@ -225,6 +229,8 @@ struct PlanLimits {
   std::uint32_t mixed_releases_percent = 15;
   /// Of all plans: in how many a bucket changes its conflict policy. 0: as recorded seeds.
   std::uint32_t kind_changes_percent = 15;
+  /// Of all plans: in how many a bucket is cleared and dropped. 0: as recorded seeds.
+  std::uint32_t clears_percent = 15;
   /// Of all plans: how many are perturbed.
   std::uint32_t perturbed_percent = 50;
 };

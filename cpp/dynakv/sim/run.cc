@@ -6,6 +6,7 @@
 
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/protocol/messages/messages.h"
+#include "dynakv/sim/bucket_clearer.h"
 #include "dynakv/sim/fault_injector.h"
 #include "dynakv/sim/hostile_client.h"
 #include "dynakv/sim/kind_changer.h"
@@ -58,6 +59,7 @@ class Run {
         hostile_(plan_, simulation_),
         changer_(plan_, simulation_),
         kinds_(plan_, simulation_, oracle_),
+        clears_(plan_, simulation_, oracle_),
         scans_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
   }
@@ -88,6 +90,7 @@ class Run {
   HostileClient hostile_;
   LayoutChanger changer_;
   KindChanger kinds_;
+  BucketClearer clears_;
   ScanChecker scans_;
   std::vector<SimKey> keys_;
   std::uint64_t value_count_ = 0;
@@ -98,12 +101,14 @@ class Run {
 
 RunResult Run::run(const std::function<bool()>& goes_on) {
   simulation_.on_reply = [this](int, const Reply& reply) {
-    const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || scans_.take(reply) ||
-                               questions_.erase(reply.operation) != 0;
+    const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || clears_.take(reply) ||
+                               scans_.take(reply) || questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
   };
   simulation_.on_end = [this](int node, ProcessEnd how) { oracle_.process_ended(node, how); };
   simulation_.on_send = [this](int from, int to, const Message& message) {
+    if (written_bucket_of(message.body) == kClearedBucket)
+      return oracle_.cleared_message_sent(message);
     const bool is_judged_elsewhere =
         HostileClient::is_of_own_key(message) || written_bucket_of(message.body) == kRetypedBucket;
     if (!is_judged_elsewhere) oracle_.message_sent(from, to, message);
@@ -127,6 +132,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   oracle_.check_settled();
   final_reads();
   kinds_.check_end();
+  clears_.read_at_end();
   check_membership();
   simulation_.run_for(kReapTime);
   oracle_.check_reaped();
@@ -164,6 +170,7 @@ void Run::schedule() {
   hostile_.schedule();
   changer_.schedule();
   kinds_.schedule();
+  clears_.schedule();
   scans_.schedule();
 }
 

@@ -78,6 +78,7 @@ class Shrinker {
     std::erase_if(plan.layout_changes, [&](const auto& change) { return change.at > end; });
     std::erase_if(plan.scans, [&](const auto& scan) { return scan.at > end; });
     if (plan.kind_change_at > end) plan.kind_change_at.reset();
+    std::erase_if(plan.clears, [&](Instant at) { return at > end; });
     try_plan(std::move(plan));
   }
 

@@ -45,6 +45,7 @@ namespace dynakv {
   X(bucket_got_more_copies,     "a bucket with keys was given a larger N, and read so")           \
   X(bucket_got_fewer_copies,    "a bucket with keys was given a smaller N, and read so")          \
   X(bucket_changed_kind,        "a bucket changed its conflict policy while it was written to")   \
+  X(bucket_was_cleared,         "a bucket was cleared or dropped while it was written to")        \
   X(member_called_dead,         "others took the places of a member that was called dead")        \
   /* what clients saw of it */                                                                    \
   X(unknown_put_visible,        "a write that ended in doubt was read later")                     \

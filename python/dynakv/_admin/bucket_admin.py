@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import time
+from collections.abc import Callable
+
+from dynakv._admin.bucket_clears import Clearing, ClearResult
 from dynakv._admin.bucket_stats import BucketStats, bucket_stats
 from dynakv._admin.user_admin import UserAdmin
-from dynakv._common.arguments import Seconds
+from dynakv._common.arguments import Seconds, as_seconds
 
 
 class BucketAdmin(UserAdmin):
@@ -40,3 +44,81 @@ class BucketAdmin(UserAdmin):
         2
         """
         return self._run(bucket_stats(self.layout, bucket), timeout)
+
+    def drop_bucket(
+        self,
+        name: str,
+        *,
+        force: bool = False,
+        timeout: Seconds = 10.0,
+        progress: Callable[[int, int], None] | None = None,
+    ) -> ClearResult:
+        """Permanently remove all keys of a bucket, and its properties.
+
+        The call returns when every member that responds has erased its data. A member that is down
+        erases its data when it reconnects. The name can be used again at once. A write that
+        overlaps the call takes effect either before or after it. Dropping a bucket that does not
+        exist is not an error. Requires the admin right and a majority of the members.
+
+        Parameters
+        ----------
+        name : str
+        force : bool
+            Proceed although ``w`` or more members are unreachable. If they are running behind a
+            partition, the writes to this bucket that they acknowledge until it heals are lost.
+        timeout : float, seconds, or timedelta
+            The timeout of each request, and the longest wait without progress.
+        progress : callable, optional
+            Called with the number of slots erased so far and the total, over all nodes.
+
+        Raises
+        ------
+        QuorumUnavailable
+            If too many members are unreachable; see `force`. Nothing was removed.
+        QuorumTimeout
+            If a majority of the members did not respond. The drop may still take effect.
+        RequestTimeout, CorruptionError
+            If the drop took effect, but a node did not finish erasing.
+        ConfigError
+            If the bucket's ``n`` is part of a change in progress.
+        VersionMismatch
+            If a node runs a release that cannot drop buckets.
+
+        Examples
+        --------
+        >>> _ = kv.admin.create_bucket("votse", conflict="lww")
+        >>> _ = kv.admin.drop_bucket("votse")
+        >>> "votse" in kv.admin.buckets()
+        False
+        """
+        return self._clear(Clearing(self.layout, name, drop=True, force=force), timeout, progress)
+
+    def clear_bucket(
+        self,
+        name: str,
+        *,
+        force: bool = False,
+        timeout: Seconds = 10.0,
+        progress: Callable[[int, int], None] | None = None,
+    ) -> ClearResult:
+        """Permanently remove all keys of a bucket, and keep its properties; see `drop_bucket`.
+
+        Examples
+        --------
+        >>> _ = kv.bucket("scratch").put("a", b"1")
+        >>> _ = kv.admin.clear_bucket("scratch")
+        >>> kv.bucket("scratch").get("a").exists
+        False
+        """
+        return self._clear(Clearing(self.layout, name, drop=False, force=force), timeout, progress)
+
+    def _clear(
+        self, clearing: Clearing, timeout: Seconds, progress: Callable[[int, int], None] | None
+    ) -> ClearResult:
+        limit = as_seconds("timeout", timeout)
+        self._run(clearing.begin(), timeout)
+        while (result := self._run(clearing.poll(limit), timeout)) is None:
+            if progress is not None:
+                progress(*clearing.progress)
+            time.sleep(clearing.interval)
+        return result

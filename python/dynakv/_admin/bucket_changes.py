@@ -7,7 +7,7 @@ ended, and returns the result. So blocking clients and asyncio share it.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator
 from typing import TypeVar
 
 from dynakv import _core
@@ -40,6 +40,13 @@ def properties_of(layout: Layout) -> dict[str, BucketProperties]:
     return {name: BucketProperties(**layout.properties(name.encode())) for name in layout.buckets}
 
 
+def write_quorum(layout: Layout, bucket: bytes) -> int:
+    """Return the number of nodes that acknowledge a write with the bucket's ``w``."""
+    properties = layout.properties(bucket)
+    n: int = properties["n"]
+    return {"all": n, "quorum": n // 2 + 1}.get(properties["w"]) or int(properties["w"])
+
+
 def change_bucket(
     latest: Callable[[], Layout], name: str | None, changes: BucketChanges, *, is_new: bool
 ) -> Steps[Layout]:
@@ -54,13 +61,15 @@ def change_bucket(
         layout = (yield from newest_layout(latest)) if "n" in texts else latest()
         if is_new and name in layout.buckets and not has_keys:
             raise ConfigError(f"bucket {name!r} already exists; use set_bucket to change it")
+        if is_new and _needs_two_steps(layout, bucket, texts):
+            yield from change_bucket(latest, name, {"conflict": texts["conflict"]}, is_new=True)
+            return (yield from change_bucket(latest, name, changes, is_new=False))
         wish = layout.with_bucket(bucket, texts, has_keys)
         before, wanted = layout.properties(bucket), wish.coming_properties(bucket)
         is_other = before["n"] != wanted["n"] or before["conflict"] != wanted["conflict"]
         # Where more or fewer owners copy first, it may have keys.
         if is_other and wish.stage != "moving":
-            batch = yield _ask_for_keys(layout, bucket)
-            has_keys = _has_keys(layout, batch.take_statuses())
+            has_keys = yield from _has_keys(layout, bucket)
             if has_keys and before["conflict"] != wanted["conflict"]:
                 raise ConfigError(
                     f"bucket {name!r} already has keys, so its conflict policy cannot change; "
@@ -77,9 +86,18 @@ def change_bucket(
         # top of it.
 
 
-def _ask_for_keys(layout: Layout, bucket: bytes) -> Question:
-    ids = [member.id for member in layout.members]
-    return lambda native, timeout, tag: native.status(ids, bucket, b"", timeout, tag)
+def _needs_two_steps(layout: Layout, bucket: bytes, texts: dict[str, str]) -> bool:
+    """Whether a new bucket has another conflict mode and more replicas than any other bucket.
+
+    One layout cannot change both. Raises ConfigError if the second step would be refused.
+    """
+    if texts.get("conflict") in (None, layout.properties(bucket)["conflict"]):
+        return False
+    n_max = max(layout.properties(each.encode())["n"] for each in ("", *layout.buckets))
+    if not texts.get("n", "").isdecimal() or int(texts["n"]) <= n_max:
+        return False
+    layout.with_bucket(bucket, {"conflict": texts["conflict"]}).with_bucket(bucket, texts)
+    return True
 
 
 def propose(wish: Layout) -> Question:
@@ -87,12 +105,26 @@ def propose(wish: Layout) -> Question:
     return lambda native, timeout, tag: native.change_layout(wish, timeout, tag)
 
 
-def _has_keys(layout: Layout, answers: Sequence[_core.StatusFields | DynakvError]) -> bool:
-    """Return whether some node has a key of the bucket; each of them must say so."""
-    for _member, answer in zip(layout.members, answers, strict=True):
+def _has_keys(layout: Layout, bucket: bytes) -> Steps[bool]:
+    """Return whether some node has a key of the bucket; each of them must say so.
+
+    After a drop, members may be missing if they are too few to have acknowledged a write alone.
+    """
+    dropped_in = layout.cleared_in(bucket)
+    ids = [member.id for member in layout.members]
+    may_miss = write_quorum(layout, bucket) - 1 if dropped_in else 0
+    if may_miss:
+        responsive = yield from responsive_members(lambda: layout)
+        if len(ids) - len(responsive) <= may_miss:
+            may_miss -= len(ids) - len(responsive)
+            ids = responsive
+    batch = yield lambda native, timeout, tag: native.status(ids, bucket, b"", timeout, tag)
+    for answer in batch.take_statuses():
         if isinstance(answer, DynakvError):
-            raise answer
-        if answer["holding"]["copy"] != "none":
+            if may_miss == 0:
+                raise answer
+            may_miss -= 1
+        elif answer["holding"]["copy"] != "none" and answer["layout_version"] >= dropped_in:
             return True
     return False
 

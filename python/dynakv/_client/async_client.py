@@ -20,6 +20,7 @@ from dynakv._admin.bucket_changes import (
     newest_layout,
     properties_of,
 )
+from dynakv._admin.bucket_clears import Clearing, ClearResult
 from dynakv._admin.bucket_stats import BucketStats, bucket_stats
 from dynakv._admin.member_changes import (
     begin_change,
@@ -224,6 +225,18 @@ class AsyncAdmin:
         """Change the properties of a bucket; see `Admin.set_bucket`."""
         return await self._change(name, properties, timeout, is_new=False)
 
+    async def drop_bucket(
+        self, name: str, *, force: bool = False, timeout: Seconds = 10.0
+    ) -> ClearResult:
+        """Permanently remove a bucket's keys and properties; see `Admin.drop_bucket`."""
+        return await self._clear(Clearing(self.layout, name, drop=True, force=force), timeout)
+
+    async def clear_bucket(
+        self, name: str, *, force: bool = False, timeout: Seconds = 10.0
+    ) -> ClearResult:
+        """Permanently remove all keys of a bucket; see `Admin.clear_bucket`."""
+        return await self._clear(Clearing(self.layout, name, drop=False, force=force), timeout)
+
     async def set_defaults(self, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
         """Change the default bucket properties; see `Admin.set_defaults`."""
         return await self._change(None, properties, timeout, is_new=False)
@@ -399,6 +412,14 @@ class AsyncAdmin:
             users=users,
         )
         return await run_cancellable(work, on_progress)
+
+    async def _clear(self, clearing: Clearing, timeout: Seconds) -> ClearResult:
+        limit = as_seconds("timeout", timeout)
+        await self._run(clearing.begin(), timeout)
+        while True:
+            if result := await self._run(clearing.poll(limit), timeout):
+                return result
+            await asyncio.sleep(clearing.interval)
 
     async def _compare(self, asking: Asking[Result], timeout: Seconds) -> Result:
         wakeup = self._client._wakeup

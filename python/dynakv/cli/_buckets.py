@@ -1,7 +1,8 @@
-"""bucket list, create, set and defaults: the properties of buckets in a running cluster."""
+"""The bucket commands: list, create, set, defaults, clear and drop."""
 
 from __future__ import annotations
 
+import sys
 import time
 from dataclasses import asdict
 from typing import Annotated
@@ -11,8 +12,10 @@ from rich.filesize import decimal
 
 import dynakv
 from dynakv._admin.obstacles import obstacles
-from dynakv._common.reading import by_name
+from dynakv._common.reading import by_name, counted
+from dynakv.cli._escapes import printable
 from dynakv.cli._output import (
+    FAILED,
     At,
     Json,
     Timeout,
@@ -22,10 +25,11 @@ from dynakv.cli._output import (
     reports_errors,
     say,
 )
+from dynakv.cli._progress import Progress
 
 __all__ = ["app", "stats_if_available"]
 
-app = typer.Typer(help="View and change bucket properties.", no_args_is_help=True)
+app = typer.Typer(help="List, configure, clear and drop buckets.", no_args_is_help=True)
 
 _LOOK_EVERY_S = 0.05
 
@@ -59,6 +63,15 @@ _Repair = Annotated[
     typer.Option(
         "--read-repair",
         help="Read repair mode: off, background (after the reply) or blocking (before the reply).",
+    ),
+]
+_Yes = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
+_Force = Annotated[
+    bool,
+    typer.Option(
+        "--force",
+        help="Proceed although the unreachable members could form a write quorum. Use it only if "
+        "they are really down.",
     ),
 ]
 
@@ -167,6 +180,81 @@ def defaults(
     with connect(at, timeout) as client:
         layout = client.admin.set_defaults(timeout=timeout, **changes)
         _report(client, layout, timeout, as_json=as_json)
+
+
+@app.command()
+@reports_errors
+def clear(
+    bucket: _Name,
+    *,
+    yes: _Yes = False,
+    force: _Force = False,
+    at: At = "127.0.0.1:7400",
+    timeout: Timeout = 10.0,
+    as_json: Json = False,
+) -> None:
+    """Permanently remove all keys of a bucket, and keep its properties.
+
+    A node that is down erases its data when it reconnects.
+    """
+    _require_terminal(yes=yes)
+    with connect(at, timeout) as client:
+        if not yes:
+            _confirm(client, "clear", bucket, timeout)
+        with Progress("erasing", unit="slots") as progress:
+            result = client.admin.clear_bucket(
+                bucket, force=force, timeout=timeout, progress=progress
+            )
+    _report_removal("cleared", bucket, result, as_json=as_json)
+
+
+@app.command()
+@reports_errors
+def drop(
+    bucket: _Name,
+    *,
+    yes: _Yes = False,
+    force: _Force = False,
+    at: At = "127.0.0.1:7400",
+    timeout: Timeout = 10.0,
+    as_json: Json = False,
+) -> None:
+    """Permanently remove all keys of a bucket, and its properties.
+
+    The name can be used again at once. A node that is down erases its data when it reconnects.
+    """
+    _require_terminal(yes=yes)
+    with connect(at, timeout) as client:
+        if not yes:
+            _confirm(client, "drop", bucket, timeout)
+        with Progress("erasing", unit="slots") as progress:
+            result = client.admin.drop_bucket(
+                bucket, force=force, timeout=timeout, progress=progress
+            )
+    _report_removal("dropped", bucket, result, as_json=as_json)
+
+
+def _require_terminal(*, yes: bool) -> None:
+    if not yes and not sys.stdin.isatty():
+        raise typer.BadParameter("cannot ask for confirmation without a terminal; add --yes")
+
+
+def _confirm(client: dynakv.Client, verb: str, bucket: str, timeout: float) -> None:
+    stats = stats_if_available(client, bucket, timeout)
+    keys = f"about {counted(stats[bucket].keys, 'key')}" if stats else "all keys"
+    say(f"This permanently removes {keys} from bucket '{printable(bucket)}'.", stderr=True)
+    if not typer.confirm(f"{verb.capitalize()} the bucket?", err=True):
+        say("Nothing was removed.", stderr=True)
+        raise typer.Exit(FAILED)
+
+
+def _report_removal(done: str, bucket: str, result: dynakv.ClearResult, *, as_json: bool) -> None:
+    if as_json:
+        print_data({done: bucket, **asdict(result)})
+        return
+    say(f"{done} bucket '{printable(bucket)}'")
+    if result.pending:
+        say(f"{', '.join(result.pending)} will erase the data after reconnecting", stderr=True)
 
 
 def _now_and_then(now: int, then: int) -> str:

@@ -125,6 +125,9 @@ const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(Canary::late_write_is_applied),
     &row_of(Canary::reaped_keys_do_not_move),
     &row_of(Canary::other_kind_is_refused),
+    &row_of(Canary::hints_outlive_clear),
+    &row_of(Canary::clear_erases_new_writes),
+    &row_of(Canary::cache_outlives_clear),
 };
 
 std::vector<const CanaryRow*> caught_by_runs() {

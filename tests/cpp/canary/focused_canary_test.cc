@@ -80,5 +80,23 @@ TEST_F(FocusedCanary, AKeyThatIsUnusableAfterItsBucketChangedKind) {
   expect_caught(Canary::other_kind_is_refused, "is unusable");
 }
 
+TEST_F(FocusedCanary, I29AHintThatOutlivesTheClearOfItsBucket) {
+  limits.clears_percent = 100;
+  limits.operation_count = 20;
+  expect_caught(Canary::hints_outlive_clear, "from before a clear");
+}
+
+TEST_F(FocusedCanary, I29ACachedObjectThatOutlivesTheClearOfItsBucket) {
+  limits.clears_percent = 100;
+  limits.operation_count = 20;
+  expect_caught(Canary::cache_outlives_clear, "from before a clear");
+}
+
+TEST_F(FocusedCanary, I29AWriteThatTheErasureOfItsBucketTakesAlong) {
+  limits.clears_percent = 100;
+  limits.operation_count = 20;
+  expect_caught(Canary::clear_erases_new_writes, "is lost");
+}
+
 }  // namespace
 }  // namespace dynakv

@@ -18,6 +18,7 @@ inline void ask_plainly(PlanLimits& limits) {
   limits.datacenters_percent = 0;
   limits.scans_percent = 0;
   limits.kind_changes_percent = 0;
+  limits.clears_percent = 0;
   limits.mixed_releases_percent = 0;
 }
 

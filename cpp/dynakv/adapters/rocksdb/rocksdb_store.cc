@@ -10,6 +10,7 @@
 #include <mutex>
 #include <utility>
 
+#include <rocksdb/utilities/table_properties_collectors.h>
 #include "dynakv/adapters/rocksdb/rocksdb_batch.h"
 #include "dynakv/adapters/rocksdb/rocksdb_compat.h"
 #include "dynakv/adapters/rocksdb/rocksdb_health.h"
@@ -40,6 +41,8 @@ void stop_counting_on_this_thread() {
 
 /// Between the sizes that were measured: 100 bytes, and 4,000.
 constexpr std::size_t kSmallObjectBytes = 512;
+/// After reclaim_space(), a file with this share of deletions is compacted.
+constexpr double kReclaimDeletionRatio = 0.2;
 
 }  // namespace
 
@@ -75,6 +78,11 @@ struct RocksDbStore::Parts {
   std::unique_ptr<RocksDbMark> mark;
   std::shared_ptr<RocksDbHealth> health;
   std::shared_ptr<rocksdb::Cache> block_cache;
+  /// Marks no file until reclaim_space() gives it a ratio.
+  std::shared_ptr<rocksdb::CompactOnDeletionCollectorFactory> deletions =
+      rocksdb::NewCompactOnDeletionCollectorFactory(0, 0);
+  /// The pending batch is to be flushed once it is written.
+  bool must_flush = false;
   /// Null when nothing bounds compactions.
   std::shared_ptr<RocksDbPace> pace;
   /// False while the mark must stay as it was found.
@@ -127,7 +135,11 @@ Status RocksDbStore::Parts::open_database() {
   setup.env = &writing_env();
   setup.wal_filter = &log_gaps;
   block_cache = new_block_cache(options.block_cache_bytes);
-  const std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
+  std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
+  for (const Space space : {Space::objects, Space::hints}) {
+    spaces[static_cast<std::size_t>(space)].options.table_properties_collector_factories = {
+        deletions};
+  }
   if (options.compaction_rate_max > 0) {
     pace = std::make_shared<RocksDbPace>(options.compaction_rate_max);
     setup.rate_limiter = pace;
@@ -218,6 +230,11 @@ bool RocksDbStore::read_ahead(ReadAhead wish) {
   return parts_->ahead->add(std::move(wish), parts_->pending);
 }
 
+void RocksDbStore::reclaim_space() {
+  parts_->deletions->SetDeletionRatio(kReclaimDeletionRatio);
+  parts_->must_flush = true;
+}
+
 bool RocksDbStore::has_reads() const { return parts_->ahead->has_waiting(); }
 
 void RocksDbStore::finish_reads() { parts_->ahead->read_waiting(); }
@@ -293,6 +310,8 @@ Status RocksDbStore::write_step() {
   health.note_step(batch.GetDataSize());
   if (parts_->pace) parts_->pace->note_written(batch.GetDataSize());
   parts_->flush_large_early(objects);
+  // A failure that matters reaches `health`.
+  if (std::exchange(parts_->must_flush, false)) (void)begin_flush();
   parts_->pending.clear();
   parts_->batch.shrink();
   return {};

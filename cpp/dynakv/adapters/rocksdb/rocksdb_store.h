@@ -85,6 +85,8 @@ class RocksDbStore final : public DurableStore {
                                                     ScanLimit limit) override;
 
   bool read_ahead(ReadAhead wish) override;
+  /// Flushes, and from now on compacts each new file that consists largely of deletions.
+  void reclaim_space() override;
   bool has_reads() const override;
   /// May be called from another thread.
   void finish_reads() override;

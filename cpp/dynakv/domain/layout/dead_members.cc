@@ -194,7 +194,7 @@ bool lets_members_leave(const Layout& parent, const Layout& next) {
 /// A layout that removes dead members, renumbered as the successor of `parent`.
 Layout rebased(Layout layout, const Layout& parent) {
   layout.version = static_cast<LayoutVersion>(to_number(parent.version) + 1);
-  layout.parent = digest_of(parent);
+  layout.parent = link_of(parent);
   layout.move.begun_from = parent.version;
   return layout;
 }

@@ -22,12 +22,16 @@ constexpr std::uint8_t kLayoutFormatOldest = 1;
 /// Beside the format: users stand at the end.
 constexpr std::uint8_t kLayoutHasUsers = 0x80;
 constexpr std::uint8_t kLayoutHasPasswords = 0x40;
+constexpr std::uint8_t kLayoutHasClears = 0x20;
+constexpr std::uint8_t kLayoutFlags = kLayoutHasUsers | kLayoutHasPasswords | kLayoutHasClears;
+constexpr std::size_t kClearBytesMin = 3;
 constexpr std::size_t kMemberBytesMin = 23;
 constexpr std::size_t kBucketBytesMin = 7;
 
 std::uint8_t flags_of(const Layout& layout) {
-  if (layout.users.empty()) return 0;
-  return kLayoutHasUsers | (has_passwords(layout.users) ? kLayoutHasPasswords : 0);
+  const std::uint8_t clears = layout.clears.empty() ? 0 : kLayoutHasClears;
+  if (layout.users.empty()) return clears;
+  return clears | kLayoutHasUsers | (has_passwords(layout.users) ? kLayoutHasPasswords : 0);
 }
 
 bool has_flag(BytesView encoded_layout, std::uint8_t flag) {
@@ -211,6 +215,29 @@ void read_buckets(std::size_t member_count, std::uint8_t format, ByteReader& in,
   }
 }
 
+void write_clears(const BucketClears& clears, ByteWriter& out) {
+  out.varint(to_number(clears.pruned_until));
+  out.varint(clears.versions.size());
+  for (const auto& [bucket, version] : clears.versions) {
+    out.string(bucket);
+    out.varint(to_number(version));
+  }
+}
+
+BucketClears read_clears(LayoutVersion newest, ByteReader& in) {
+  BucketClears clears;
+  clears.pruned_until = static_cast<LayoutVersion>(in.varint());
+  for (std::size_t left = in.count(kClearBytesMin); left > 0 && in.ok(); --left) {
+    const BytesView bucket = in.string();
+    const auto version = static_cast<LayoutVersion>(in.varint());
+    const bool is_in_order = clears.empty() || bucket > clears.versions.rbegin()->first;
+    const bool is_in_range = version > clears.pruned_until && version <= newest;
+    if (!is_in_order || !is_in_range || !validate_bucket_name(bucket)) in.refuse();
+    clears.versions.emplace_hint(clears.versions.end(), bucket, version);
+  }
+  return clears;
+}
+
 Bytes encode(const Layout& layout, bool with_addresses) {
   Bytes bytes;
   bytes.reserve(2 * layout.assignment.owners.size());
@@ -238,6 +265,7 @@ Bytes encode(const Layout& layout, bool with_addresses) {
   if (format >= kLayoutFormatOwned) write_assignment(layout, out);
   if (format >= kLayoutFormatMoved) write_move(layout, out);
   if (!layout.users.empty()) write_users(layout.users, out);
+  if (!layout.clears.empty()) write_clears(layout.clears, out);
   return bytes;
 }
 
@@ -338,6 +366,13 @@ Result<Layout> first_layout(std::vector<Member> members, BucketProperties defaul
 
 Hash128 digest_of(const Layout& layout) { return hash128(encode(layout, false)); }
 
+Hash128 link_of(const Layout& layout) {
+  if (layout.clears.empty()) return digest_of(layout);
+  Layout older = layout;
+  older.clears = {};
+  return digest_of(older);
+}
+
 bool have_same_digest(const Layout& a, const Layout& b) {
   const auto is_alike = [](const Member& one, const Member& other) {
     return one.id == other.id && one.name == other.name && one.zone == other.zone &&
@@ -345,7 +380,7 @@ bool have_same_digest(const Layout& a, const Layout& b) {
   };
   return a.version == b.version && a.parent == b.parent && a.cluster == b.cluster &&
          a.buckets == b.buckets && a.users == b.users && a.assignment == b.assignment &&
-         a.move == b.move &&
+         a.move == b.move && a.clears == b.clears &&
          std::equal(a.members.begin(), a.members.end(), b.members.begin(), b.members.end(),
                     is_alike);
 }
@@ -358,11 +393,20 @@ bool has_passwords(BytesView encoded_layout) {
   return has_flag(encoded_layout, kLayoutHasPasswords);
 }
 
+bool has_clears(BytesView encoded_layout) { return has_flag(encoded_layout, kLayoutHasClears); }
+
+Bytes without_clears(BytesView encoded_layout) {
+  auto layout = decode_layout(encoded_layout);
+  if (!layout) return Bytes(encoded_layout);
+  layout->clears = {};
+  return encode_layout(*layout);
+}
+
 Result<Layout> decode_layout(BytesView bytes) {
   ByteReader in(bytes);
   Layout layout;
   const auto head = in.fixed<std::uint8_t>();
-  const auto flags = static_cast<std::uint8_t>(head & (kLayoutHasUsers | kLayoutHasPasswords));
+  const auto flags = static_cast<std::uint8_t>(head & kLayoutFlags);
   const auto format = static_cast<std::uint8_t>(head & ~flags);
   if (format < kLayoutFormatOldest || format > kLayoutFormatCopies) in.refuse();
   layout.version = static_cast<LayoutVersion>(in.fixed<std::uint64_t>());
@@ -394,6 +438,7 @@ Result<Layout> decode_layout(BytesView bytes) {
   if (format >= kLayoutFormatOwned) layout.assignment = read_assignment(layout, in);
   if (format >= kLayoutFormatMoved) layout.move = read_move(layout, in);
   if (has_users(bytes)) layout.users = read_users(has_passwords(bytes), in);
+  if (has_clears(bytes)) layout.clears = read_clears(layout.version, in);
   if (flags != flags_of(layout)) in.refuse();
   const bool has_its_format =
       format == kLayoutFormatOldest ? to_number(layout.version) <= 1 : format == format_of(layout);

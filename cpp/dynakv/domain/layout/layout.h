@@ -73,9 +73,25 @@ struct SlotMove {
   bool operator==(const SlotMove&) const = default;
 };
 
+/// The buckets that were dropped or cleared (bucket_clears.h).
+struct BucketClears {
+  /// The layout version that last cleared each one.
+  std::map<Bytes, LayoutVersion, std::less<>> versions;
+  /// The latest version among the entries that were pruned; 0 if none were.
+  LayoutVersion pruned_until{};
+
+  bool empty() const { return versions.empty(); }
+  /// 0 if the bucket has no entry.
+  LayoutVersion version_of(BytesView bucket) const {
+    const auto at = versions.find(bucket);
+    return at != versions.end() ? at->second : LayoutVersion{};
+  }
+  bool operator==(const BucketClears&) const = default;
+};
+
 struct Layout {
   LayoutVersion version{};
-  /// Digest of the layout that this one was made from; zero for the first.
+  /// link_of() the layout that this one was made from; zero for the first.
   Hash128 parent;
   /// Made at bootstrap; messages from another cluster are refused.
   NodeId cluster;
@@ -88,6 +104,7 @@ struct Layout {
   Assignment assignment;
   SlotMove move;
   Users users;
+  BucketClears clears;
 
   const Member* find(const NodeId& id) const;
   const Member* find_by_name(const std::string& name) const;
@@ -149,6 +166,9 @@ Result<Layout> first_layout(std::vector<Member> members, BucketProperties defaul
 
 /// Covers all but the addresses, which say nothing about the data.
 Hash128 digest_of(const Layout& layout);
+/// The digest without `clears`. Older clients never see those, and must still be able to name the
+/// parent of a layout that they propose.
+Hash128 link_of(const Layout& layout);
 /// Their digests are the same. Comparing them costs less than a digest.
 bool have_same_digest(const Layout& a, const Layout& b);
 
@@ -161,6 +181,8 @@ bool have_same_digest(const Layout& a, const Layout& b);
 ///               (stage:u8 begun_from:u64 moves?)?       no moves when it is settled
 ///               users?                                  users.h; format | 0x80: there are some,
 ///                                                       | 0x40: with passwords
+///               (pruned_until:varint count:varint clear*)?   format | 0x20
+/// clear      := bucket:string version:varint
 /// moves      := (gap:varint owners)* 0:u8               slots that have other owners too
 /// owners     := owner*                                  places among the members: u8, or u16
 ///                                                       when there are more than 256
@@ -175,6 +197,10 @@ Bytes encode_layout(const Layout& layout);
 /// read such a layout.
 bool has_users(BytesView encoded_layout);
 bool has_passwords(BytesView encoded_layout);
+/// The same for Layout::clears.
+bool has_clears(BytesView encoded_layout);
+/// The layout as older clients can read it. Malformed input is returned unchanged.
+Bytes without_clears(BytesView encoded_layout);
 /// Errors: corruption.
 Result<Layout> decode_layout(BytesView bytes);
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/bucket_copies.h"
 #include "dynakv/domain/layout/datacenters.h"
 #include "dynakv/domain/layout/slot_moves.h"
@@ -75,7 +76,7 @@ Status check_bucket(const Layout& parent, const Bytes& bucket, const BucketPrope
 Layout successor_of(const Layout& parent) {
   Layout next = parent;
   next.version = static_cast<LayoutVersion>(to_number(parent.version) + 1);
-  next.parent = digest_of(parent);
+  next.parent = link_of(parent);
   return next;
 }
 
@@ -113,7 +114,8 @@ Result<Layout> next_layout(const Layout& parent, std::vector<Member> members) {
   next->cluster = parent.cluster;
   next->users = parent.users;
   next->version = static_cast<LayoutVersion>(to_number(parent.version) + 1);
-  next->parent = digest_of(parent);
+  next->parent = link_of(parent);
+  next->clears = parent.clears;
   next->assignment = plan_owners(assignment_of(parent), next->members,
                                  static_cast<std::size_t>(next->copies_max()));
   return next;
@@ -165,11 +167,12 @@ Layout with_life(const Layout& parent, const NodeId& member, std::uint64_t life)
 
 Status check_next(const Layout& parent, const Layout& next, const Ring* ring) {
   const auto refuse = [](const char* reason) { return fail(ErrorCode::invalid_argument, reason); };
-  const bool follows = next.cluster == parent.cluster && next.parent == digest_of(parent) &&
+  const bool follows = next.cluster == parent.cluster && next.parent == link_of(parent) &&
                        to_number(next.version) == to_number(parent.version) + 1;
   if (!follows)
     return refuse("the proposed layout is not the successor of the cluster's current layout");
   if (const Status valid = validate(next.users); !valid) return valid;
+  if (next.clears != parent.clears) return check_clear(parent, next, ring);
   if (!has_same_places(parent, next)) {
     if (next.users != parent.users)
       return refuse("users and slot owners cannot change in the same layout version");

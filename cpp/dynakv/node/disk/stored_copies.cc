@@ -53,8 +53,20 @@ Result<std::unique_ptr<StoredCopies>> StoredCopies::open(const std::string& data
   if (!name) return fail(name.error());
   auto layout = decode_layout(**encoded);
   if (!layout) return fail(layout.error());
-  return std::unique_ptr<StoredCopies>(
+  std::unique_ptr<StoredCopies> copies(
       new StoredCopies(std::move(*reader), std::move(*name), std::move(*layout), wall));
+  if (const Status loaded = copies->load_clears(); !loaded) return fail(loaded.error());
+  return copies;
+}
+
+Status StoredCopies::load_clears() {
+  for (Bytes next(kClearingPrefix);;) {
+    const auto records = reader_->scan(Space::node_state, next, 1, kStoredPageBytes);
+    if (!records) return fail(records.error());
+    if (records->empty() || !records->front().first.starts_with(kClearingPrefix)) return {};
+    if (Status added = add_pending_clear(records->front(), clears_); !added) return added;
+    next = records->front().first + '\0';
+  }
 }
 
 Result<StoredCopy> StoredCopies::copy_of(const Bytes& place, Bytes object) const {
@@ -72,16 +84,21 @@ Result<StoredCopy> StoredCopies::copy_of(const Bytes& place, Bytes object) const
 }
 
 Result<std::vector<StoredCopy>> StoredCopies::next(std::size_t count_max) {
-  auto records = reader_->scan(Space::objects, next_, count_max, kStoredPageBytes);
-  if (!records) return fail(records.error());
   std::vector<StoredCopy> copies;
-  copies.reserve(records->size());
-  for (auto& [place, object] : *records) {
-    auto copy = copy_of(place, std::move(object));
-    if (!copy) return fail(copy.error());
-    copies.push_back(std::move(*copy));
+  while (copies.empty()) {
+    auto records = reader_->scan(Space::objects, next_, count_max, kStoredPageBytes);
+    if (!records) return fail(records.error());
+    if (records->empty()) break;
+    next_ = records->back().first + '\0';
+    for (auto& [place, object] : *records) {
+      const auto is_hidden = is_cleared(clears_, *reader_, Space::objects, place);
+      if (!is_hidden) return fail(is_hidden.error());
+      if (*is_hidden) continue;
+      auto copy = copy_of(place, std::move(object));
+      if (!copy) return fail(copy.error());
+      copies.push_back(std::move(*copy));
+    }
   }
-  if (!copies.empty()) next_ = copies.back().place + '\0';
   return copies;
 }
 
@@ -116,6 +133,9 @@ Result<std::vector<StoredCopy>> StoredCopies::next_hints(const NodeId& owner,
       next = store_key + '\0';
       // A delivered hint leaves a record that holds only its actor.
       if (object->empty()) continue;
+      const auto is_hidden = is_cleared(clears_, *reader_, Space::hints, store_key);
+      if (!is_hidden) return fail(is_hidden.error());
+      if (*is_hidden) continue;
       auto copy = copy_of(object_key({parsed->bucket, parsed->key}), Bytes(*object));
       if (!copy) return fail(copy.error());
       copies.push_back(std::move(*copy));

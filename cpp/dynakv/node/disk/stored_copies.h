@@ -15,6 +15,7 @@
 #include "dynakv/base/time.h"
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/protocol/messages/repair_messages.h"
+#include "dynakv/protocol/storage/pending_clears.h"
 
 namespace dynakv {
 
@@ -53,6 +54,7 @@ class StoredCopies {
   Result<std::vector<SlotRange>> incomplete_slots();
 
  private:
+  Status load_clears();
   /// Errors: corruption.
   Result<StoredCopy> copy_of(const Bytes& place, Bytes object) const;
 
@@ -63,6 +65,8 @@ class StoredCopies {
   WallTime wall_;
   std::string name_;
   Layout layout_;
+  /// What they hide is left out.
+  PendingClears clears_;
   Bytes next_;
   /// By owner.
   std::map<NodeId, Bytes> next_hint_;

@@ -47,6 +47,14 @@ void AccessControl::follow_users(const Layout* layout) {
 Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, const Body& body,
                                 const Links& links) {
   if (const auto* change = std::get_if<LayoutChange>(&body)) {
+    // Once the layout has clears, older nodes are refused at the handshake.
+    const bool is_first_clear =
+        has_clears(change->layout) && layout != nullptr && layout->clears.empty();
+    if (is_first_clear && links.lowest_version_seen() < kClearsSince) {
+      return fail(ErrorCode::invalid_argument,
+                  "some nodes run an older release that cannot drop or clear buckets; upgrade "
+                  "them first");
+    }
     const std::uint8_t since = has_passwords(change->layout) ? kPasswordsSince
                                : has_users(change->layout)   ? kUsersSince
                                                              : kWireVersionOldest;

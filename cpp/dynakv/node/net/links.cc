@@ -267,6 +267,7 @@ bool Links::handle_message(Link& link, Message&& message) {
 void Links::handle_ready(Link& link, const Hello& hello) {
   link.reader.accept(sender_of(hello.role));
   link.is_client = hello.role == Role::client;
+  peers_[link.peer()].is_client = link.is_client;
   peers_[link.peer()].wire_version =
       std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
   handshakes_.cancel(link.connection);
@@ -424,6 +425,20 @@ std::uint8_t Links::lowest_version() const {
     if (peer.up) lowest = std::min(lowest, peer.wire_version);
   }
   return lowest;
+}
+
+std::uint8_t Links::lowest_version_seen() const {
+  std::uint8_t lowest = lowest_version();
+  for (const auto& [id, peer] : peers_) {
+    if (peer.is_client || peer.wire_version == kWireVersionOldest) continue;
+    lowest = std::min(lowest, peer.wire_version);
+  }
+  return lowest;
+}
+
+bool Links::is_client_before(std::uint8_t version, const NodeId& peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.is_client && found->second.wire_version < version;
 }
 
 bool Links::send(std::span<const NodeId> to, const Message& message) {

@@ -140,6 +140,9 @@ class Links final : private TransportHandler {
   std::uint8_t version_with(const NodeId& peer) const;
   /// The lowest that any node speaks to which this side is connected.
   std::uint8_t lowest_version() const;
+  /// The same, but also of nodes that are down now and have said their version before.
+  std::uint8_t lowest_version_seen() const;
+  bool is_client_before(std::uint8_t version, const NodeId& peer) const;
   /// Where to append frames for this peer; nullptr when it is not connected. One frame at a time,
   /// because each may meet a fault of its own.
   Bytes* output(const NodeId& peer);
@@ -191,6 +194,7 @@ class Links final : private TransportHandler {
     bool settled = false;
     /// What it speaks, by its last Hello.
     std::uint8_t wire_version = kWireVersionOldest;
+    bool is_client = false;
 
     /// Where to send; 0: nowhere.
     ConnectionId outgoing() const {

@@ -50,6 +50,7 @@ constexpr MetricRow kRows[] = {
     {"keys", "dynakv_keys", "Keys with a value on this node."},
     {"keys_with_siblings", "dynakv_keys_with_siblings", "Keys with siblings on this node."},
     {"slots_uncounted", "dynakv_slots_uncounted", "Slots missing from the bucket statistics."},
+    {"slots_to_erase", "dynakv_slots_to_erase", "Slots of cleared buckets that await erasure."},
     // Deletes.
     {"tombstones", "dynakv_tombstones", "Tombstones not yet reaped."},
     {"tombstones_blocked", "dynakv_tombstones_blocked",

@@ -279,6 +279,12 @@ void NodeLoop::send(Send& effect) {
   });
   effect.to.erase(unsent, effect.to.end());
   if (effect.to.empty()) return;
+  // Never for an older node: it would adopt the layout and keep the data of cleared buckets.
+  auto* told = std::get_if<LayoutReply>(&effect.message.body);
+  if (told != nullptr && has_clears(told->layout) &&
+      links_.is_client_before(kClearsSince, effect.to.front())) {
+    told->layout = without_clears(told->layout);
+  }
   if (!links_.send(effect.to, effect.message)) return answer_too_large(effect);
   note_reply(effect, record);
 }

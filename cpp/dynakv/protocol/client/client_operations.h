@@ -34,6 +34,7 @@ struct SeenKey {
   /// context_scope() of the key.
   std::uint64_t scope = 0;
   SeenVersion version;
+  ReadOrigin origin;
 };
 
 struct GetOperation {

@@ -299,7 +299,12 @@ void ClientSession::wait_and_retry(Now now, PendingOperation& pending, Duration 
 }
 
 void ClientSession::retry_under_layout(Now now, Outbox& out) {
+  sessions_.follow_clears();
   for (auto& [operation, pending] : operations_) {
+    if (pending.attempts > 0 || pending.waits_for_layout || pending.has_asked_owners) {
+      const ReadOrigin sent{pending.hashes.bucket_hash, pending.layout};
+      if (view_.has_layout() && sessions_.is_outdated(sent)) pending.seen_before = {};
+    }
     if (!std::exchange(pending.waits_for_layout, false) || !pending.retry_at) continue;
     retries_.remove(*pending.retry_at, as_request(operation));
     const bool is_news = pending.layout < view_.version();

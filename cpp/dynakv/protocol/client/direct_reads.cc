@@ -37,6 +37,7 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   if (!is_usual || !std::all_of(route.owners.begin(), route.owners.end(), may_ask)) return false;
 
   pending.has_asked_owners = true;
+  pending.layout = view_.version();
   pending.request = ids_.next();
   for (const NodeId& owner : route.owners) {
     silence_.note_asked(now.steady, owner);

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include <algorithm>
+#include <set>
+#include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
@@ -56,10 +59,30 @@ bool SessionGuarantees::is_tracked(const PendingOperation& pending, FlowId flow)
   return flow != FlowId{} && traits_of(view_.layout().properties_of(bucket).kind).has_sessions;
 }
 
+void SessionGuarantees::follow_clears() {
+  if (!view_.has_layout()) return;
+  const LayoutVersion known = std::exchange(followed_, view_.version());
+  if (known < view_.layout().clears.pruned_until) return memory_.forget_all();
+  std::set<std::uint64_t> hashes;
+  for (const Bytes& bucket : cleared_after(view_.layout(), known)) hashes.insert(hash64(bucket));
+  if (!hashes.empty()) memory_.forget_buckets(hashes);
+}
+
+bool SessionGuarantees::is_outdated(const ReadOrigin& origin) const {
+  if (origin.layout == view_.version()) return false;
+  const BucketClears& clears = view_.layout().clears;
+  return origin.layout < clears.pruned_until ||
+         std::ranges::any_of(clears.versions, [&](const auto& clear) {
+           return clear.second > origin.layout && hash64(clear.first) == origin.bucket_hash;
+         });
+}
+
 Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOperation& pending,
                                                                      GetReply& reply) {
   const GetOperation& get = std::get<GetOperation>(pending.what);
   const FlowId flow = get.options.flow;
+  reply.origin = {pending.hashes.bucket_hash, pending.layout};
+  if (is_outdated(reply.origin)) return ReadVerdict::overtaken;
   if (!is_tracked(pending, flow)) return ReadVerdict::accepted;
   auto read = SeenVersion::of_object(reply.object);
   if (!read) return fail(read.error());
@@ -88,7 +111,9 @@ Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOper
     return ReadVerdict::stale;
   }
   if (!get.options.is_provisional) {
-    if (seen == nullptr || *seen != *read) memory_.set(flow, pending.scope, std::move(*read));
+    if (seen == nullptr || *seen != *read) {
+      memory_.set(flow, pending.scope, std::move(*read), pending.hashes.bucket_hash);
+    }
   } else if (seen != nullptr && (goes_back || !read->context.descends(seen->context))) {
     // remember() only adds, but a value that this read lacks no longer exists.
     memory_.set(flow, pending.scope, {});
@@ -99,7 +124,7 @@ Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOper
 void SessionGuarantees::note_write(const PendingOperation& pending, const WriteReply& reply) {
   const auto& write = std::get<WriteOperation>(pending.what);
   const FlowId flow = write.options.flow;
-  if (is_tracked(pending, flow)) {
+  if (is_tracked(pending, flow) && !is_outdated({pending.hashes.bucket_hash, pending.layout})) {
     const SeenVersion* seen = memory_.find(flow, pending.scope);
     // The write has replaced everything else that its reply covers.
     SeenVersion known{reply.context, {}};
@@ -108,7 +133,7 @@ void SessionGuarantees::note_write(const PendingOperation& pending, const WriteR
     sometimes(Sometimes::flow_wrote_concurrently, has_seen_more);
     // Keep what the session has seen since the write started.
     if (has_seen_more) known.join(*seen);
-    memory_.set(flow, pending.scope, std::move(known));
+    memory_.set(flow, pending.scope, std::move(known), pending.hashes.bucket_hash);
   }
 }
 
@@ -118,13 +143,14 @@ void SessionGuarantees::discard(const GetOperation& get) {
 }
 
 void SessionGuarantees::remember(FlowId flow, std::span<const SeenKey> keys) {
-  for (const auto& [scope, version] : keys) {
+  for (const auto& [scope, version, origin] : keys) {
+    if (is_outdated(origin)) continue;
     const SeenVersion* seen = memory_.find(flow, scope);
     if (seen != nullptr && *seen == version) continue;
     // The session may have read or written the key since.
     SeenVersion known = version;
     if (seen != nullptr) known.join(*seen);
-    memory_.set(flow, scope, std::move(known));
+    memory_.set(flow, scope, std::move(known), origin.bucket_hash);
   }
 }
 

@@ -37,6 +37,11 @@ class SessionGuarantees {
   Result<ReadVerdict> check_read(PendingOperation& pending, GetReply& reply);
   void note_write(const PendingOperation& pending, const WriteReply& reply);
 
+  /// Forgets the buckets that were cleared since the last call. Call when the layout has changed.
+  void follow_clears();
+  /// Whether the bucket may have been cleared after the read.
+  bool is_outdated(const ReadOrigin& origin) const;
+
   // See the methods of the same names in ClientSession.
   void forget_flow(FlowId flow) { memory_.forget(flow); }
   void discard(const GetOperation& get);
@@ -69,6 +74,8 @@ class SessionGuarantees {
 
   const ClusterView& view_;
   SessionMemory memory_;
+  /// The layout of the last follow_clears().
+  LayoutVersion followed_{};
 };
 
 }  // namespace dynakv

@@ -71,7 +71,8 @@ void SessionMemory::expect(std::span<const Name> names) const {
   }
 }
 
-void SessionMemory::set(FlowId flow, std::uint64_t scope, SeenVersion seen) {
+void SessionMemory::set(FlowId flow, std::uint64_t scope, SeenVersion seen,
+                        std::uint64_t bucket_hash) {
   if (flow == FlowId{} || count_max_ == 0) return;
   grow_index();
   const Place known = index_[index_of(flow, scope)].place;
@@ -89,6 +90,7 @@ void SessionMemory::set(FlowId flow, std::uint64_t scope, SeenVersion seen) {
   Entry& entry = entries_[place];
   entry.flow = flow;
   entry.scope = scope;
+  entry.bucket = static_cast<std::uint32_t>(bucket_hash);
   entry.was_used = false;
   // What was evicted may have moved its cell.
   index_[index_of(flow, scope)] = {place, hash_of(flow, scope)};
@@ -213,6 +215,14 @@ void SessionMemory::erase(Place place) {
   entry = Entry{};
   --size_;
   free_.push_back(place);
+}
+
+void SessionMemory::forget_buckets(const std::set<std::uint64_t>& bucket_hashes) {
+  std::set<std::uint32_t> buckets;
+  for (const std::uint64_t hash : bucket_hashes) buckets.insert(static_cast<std::uint32_t>(hash));
+  for (Place place = 0; place < entries_.size(); ++place) {
+    if (entries_[place].flow != FlowId{} && buckets.contains(entries_[place].bucket)) erase(place);
+  }
 }
 
 void SessionMemory::forget(FlowId flow) {

@@ -19,6 +19,7 @@
 #include <span>
 #include <vector>
 
+#include <set>
 #include "dynakv/domain/object/context.h"
 #include "dynakv/protocol/client/client_operations.h"
 #include "dynakv/protocol/client/seen_version.h"
@@ -46,9 +47,13 @@ class SessionMemory {
   bool is_worth_expecting(std::size_t count) const { return count > 1 && size_ > 0; }
 
   /// Replaces what the flow saw. An empty context forgets it.
-  void set(FlowId flow, std::uint64_t scope, SeenVersion seen);
+  void set(FlowId flow, std::uint64_t scope, SeenVersion seen, std::uint64_t bucket_hash = 0);
 
   void forget(FlowId flow);
+  /// Forgets the keys of these buckets in all flows. It takes time for each entry of any bucket.
+  void forget_buckets(const std::set<std::uint64_t>& bucket_hashes);
+
+  void forget_all() { *this = SessionMemory(count_max_); }
 
   std::size_t size() const { return size_; }
 
@@ -67,6 +72,8 @@ class SessionMemory {
     /// The other entries of its flow.
     Place previous = kNone;
     Place next = kNone;
+    /// The low half of the hash of the bucket's name. A collision only forgets more.
+    std::uint32_t bucket = 0;
     Form form = Form::vector_dot;
     /// Of one dot: it is the live value. Otherwise there is none.
     bool is_live = false;

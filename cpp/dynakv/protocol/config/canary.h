@@ -66,6 +66,9 @@ namespace dynakv {
   X(gained_slot_is_complete,    "DESIGN 5: a new owner counts before it has copied")              \
   X(moved_copies_are_dropped,   "DESIGN 5: a former owner erases what it has not handed over")    \
   X(amnesic_copy_counts,        "B36: a wiped or rolled back copy counts in R before its repair") \
+  X(hints_outlive_clear,        "I29: hints of a cleared bucket are still delivered")             \
+  X(clear_erases_new_writes,    "I29: the erasure of a cleared bucket takes later writes")        \
+  X(cache_outlives_clear,       "I29: cached objects of a cleared bucket stay")                   \
   X(recovery_from_one_copy,     "B31: a recovery ends after the first copy that was merged")
 // clang-format on
 

@@ -213,6 +213,13 @@ struct ScanOptions {
   std::size_t step_count = 256;
 };
 
+/// How the records of cleared buckets are erased (BucketEraser).
+struct ErasureOptions {
+  /// Records and slots of one step. A step always erases whole slots.
+  std::size_t record_count = 512;
+  Duration interval = milliseconds(3);
+};
+
 /// How a node gives away what it does not own any more (Handover).
 struct HandoverOptions {
   /// Copies on their way to the owners at a time.
@@ -279,6 +286,7 @@ struct ProtocolOptions {
   ScanOptions scans;
   GossipOptions gossip;
   ElectionOptions elections;
+  ErasureOptions erasure;
 };
 
 /// Errors: invalid_argument.

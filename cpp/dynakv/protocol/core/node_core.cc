@@ -103,6 +103,7 @@ void NodeCore::Parts::follow_layout(Now now, const LayoutNews& news, Outbox& out
   leftovers.may_exist = leftovers.may_exist || news.has_new_places;
   // Before anybody compares trees under this layout.
   if (news.has_new_copies) trees.read_all_anew();
+  eraser.apply(now, news, out);
   for (const auto& machine : machines) machine->handle_new_layout(now, news, out);
   for (auto& [from, message] : early.take()) {
     sometimes(Sometimes::early_request_waited);
@@ -142,7 +143,9 @@ Status NodeCore::Parts::take_up_past(const StartEvidence& evidence, Now now) {
   if (const Status loaded = tombstones.load(); !loaded) return loaded;
   if (const Status loaded = fence.load(); !loaded) return loaded;
   if (*loss != PastLoss::none && !canary(Canary::actor_outlives_power_loss)) actors.retire_all();
-  return hints.load(now, identity.progress().run, *loss == PastLoss::none);
+  // Before the store hides any hint, because the totals include hidden hints until they are erased.
+  const Status loaded_hints = hints.load(now, identity.progress().run, *loss == PastLoss::none);
+  return loaded_hints ? store.load() : loaded_hints;
 }
 
 Status NodeCore::start(Now now, const StartEvidence& evidence, Outbox& out) {
@@ -246,7 +249,9 @@ void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusReq
 }
 
 BucketReport NodeCore::Parts::report(const StatusRequest& request) {
-  return report_buckets(objects.census(), view, identity, request);
+  BucketReport counted = report_buckets(objects.census(), view, identity, request);
+  eraser.add_to(counted, request.bucket);
+  return counted;
 }
 
 void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, Outbox& out) {
@@ -316,7 +321,8 @@ void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
 
 void NodeCore::end_step() {
   parts_->actors.end_step();
-  parts_->identity.end_step(parts_->store.has_pending());
+  parts_->store.end_step();
+  parts_->identity.end_step(parts_->disk.has_pending());
 }
 
 std::vector<Member> NodeCore::peers() const { return contacts_of(parts_->known()); }
@@ -425,7 +431,7 @@ Counters NodeCore::Parts::counters() const {
   const InFlight all = in_flight();
   Counters counters{{"in_flight", all.requests},
                     {"in_flight_bytes", all.bytes},
-                    {"object_bytes", store.object_bytes()}};
+                    {"object_bytes", disk.object_bytes()}};
   for (const auto& machine : machines) machine->add_to(counters);
   return counters;
 }

@@ -26,6 +26,7 @@
 #include "dynakv/protocol/membership/node_greeter.h"
 #include "dynakv/protocol/membership/rejoin.h"
 #include "dynakv/protocol/repair/anti_entropy.h"
+#include "dynakv/protocol/repair/bucket_eraser.h"
 #include "dynakv/protocol/repair/census_taker.h"
 #include "dynakv/protocol/repair/handover.h"
 #include "dynakv/protocol/repair/hinted_handoff.h"
@@ -50,7 +51,7 @@ namespace dynakv {
 
 struct NodeCore::Parts {
   Parts(NodeCoreOptions node_options, DurableStore& durable_store, Random node_random)
-      : options(std::move(node_options)), store(durable_store), random(node_random) {
+      : options(std::move(node_options)), disk(durable_store), random(node_random) {
     for (const auto& machine : machines) route_to(*machine);
   }
 
@@ -106,7 +107,8 @@ struct NodeCore::Parts {
 
   // What machines share.
   NodeCoreOptions options;
-  DurableStore& store;
+  DurableStore& disk;
+  ClearingStore store{disk, BucketEraser::callbacks(&hints, &fence)};
   Random random;
   Identity identity{store};
   ActorTable actors{store, random.stream("actors")};
@@ -261,6 +263,13 @@ struct NodeCore::Parts {
       .leftovers = leftovers,
       .accepts_backup = options.accept_backup,
       .options = options.protocol.reaping,
+  });
+  BucketEraser& eraser = add<BucketEraser>(BucketEraser::Dependencies{
+      .store = store,
+      .objects = objects,
+      .hints = hints,
+      .trees = trees,
+      .options = options.protocol.erasure,
   });
   CensusTaker& census_taker = add<CensusTaker>(objects.census());
 

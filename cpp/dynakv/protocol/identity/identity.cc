@@ -236,8 +236,8 @@ void Identity::note_left() {
 void Identity::note_outdated() {
   is_outdated_ = true;
   failure_ = Error{ErrorCode::storage,
-                   "this data directory is a backup that predates deletes whose tombstones the "
-                   "cluster has since reaped; start the node with an empty directory to recover "
+                   "this data directory is a backup that predates deletes or drops that the "
+                   "cluster no longer records; start the node with an empty directory to recover "
                    "its data from its peers; or, if all nodes are restored from backups, start "
                    "them with accept_backup (deleted values may reappear)"};
 }

@@ -40,6 +40,8 @@ enum class TimerKind : std::uint8_t {
   multi_get_deadline = 15,
   /// When the next objects are counted by bucket.
   census = 16,
+  /// When the next records of cleared buckets are erased.
+  bucket_erasure = 17,
 };
 
 /// Setting a timer that is set already replaces it.

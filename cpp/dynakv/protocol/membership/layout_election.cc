@@ -235,14 +235,16 @@ void LayoutElection::handle_message(Now now, const Origin& from, const LayoutCha
     return refuse(ErrorCode::not_ready,
                   "only members can change the layout; send the request to a member");
   }
-  const auto next = decode_layout(change.layout);
+  auto next = decode_layout(change.layout);
   if (!next || next->cluster != view_.layout().cluster) {
     return refuse(ErrorCode::invalid_argument, "the layout does not belong to this node's cluster");
   }
-  if (next->parent != view_.digest()) {
+  if (next->parent != link_of(view_.layout())) {
     if (to_number(next->version) <= to_number(view_.version()) + 1) return waiting_.push_back(from);
     return refuse(ErrorCode::stale_layout, "this node has not received the current layout yet");
   }
+  // Older clients receive layouts without these.
+  if (next->clears.empty()) next->clears = view_.layout().clears;
   if (const Status valid = check_wish(*next); !valid) {
     return out.answer(from, refused(valid.error()));
   }

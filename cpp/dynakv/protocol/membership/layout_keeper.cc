@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/layout_difference.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/membership/contacts.h"
@@ -61,6 +62,7 @@ void LayoutKeeper::keep(Layout layout) {
                                view_.layout().move.stage != MoveStage::settled &&
                                layout.move.stage == MoveStage::settled;
   if (view_.has_layout()) {
+    for (Bytes& bucket : cleared_after(layout, view_.version())) cleared_.insert(std::move(bucket));
     for (const Member& member : view_.layout().members) {
       if (layout.find(member.id) == nullptr) left_.push_back(member.id);
     }
@@ -94,7 +96,8 @@ void LayoutKeeper::note_gained_slots(const Ring* before, const std::set<Copies>&
 std::optional<LayoutNews> LayoutKeeper::take_adopted() {
   if (!std::exchange(is_adopted_, false)) return std::nullopt;
   return LayoutNews{view_, std::exchange(has_new_places_, false),
-                    std::exchange(has_new_copies_, false), std::exchange(left_, {})};
+                    std::exchange(has_new_copies_, false), std::exchange(left_, {}),
+                    std::exchange(cleared_, {})};
 }
 
 Status LayoutKeeper::adopt(const Layout& layout) {
@@ -128,6 +131,12 @@ bool LayoutKeeper::learn(BytesView encoded) {
   const bool is_clash = namesake != self;
   const bool may_join = self != nullptr || view_.has_layout() || !options_.contact_points.empty();
   if (!is_newer || is_clash || !may_join) return false;
+  // Only a restored snapshot is this old. Nothing says any more which of its buckets were dropped.
+  if (self != nullptr && view_.has_member(identity_.id()) &&
+      view_.version() < layout->clears.pruned_until && !options_.accept_backup) {
+    identity_.note_outdated();
+    return false;
+  }
   ++learned_count_;
   keep(std::move(*layout));
   return true;

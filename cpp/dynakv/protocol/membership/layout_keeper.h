@@ -86,6 +86,7 @@ class LayoutKeeper final : public Machine {
   bool has_new_copies_ = false;
   /// Members that the new layout lacks.
   std::vector<NodeId> left_;
+  std::set<Bytes, std::less<>> cleared_;
   std::uint64_t learned_count_ = 0;
 };
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/protocol/messages/hello_padding.h"
+
 namespace dynakv {
 
 Hello NodeGreeter::hello_for(const NodeId& peer) const {
@@ -38,6 +40,12 @@ Status NodeGreeter::check(const Hello& hello) const {
   if (hello.role == Role::client) return {};
   if (hello.sender == known_.identity.id()) {
     return fail(ErrorCode::auth, "the sender is using this node's ID");
+  }
+  const std::uint8_t wire_version = decode_padding(hello.padding).wire_version;
+  if (wire_version != 0 && wire_version < kClearsSince && !view.layout().clears.empty()) {
+    return fail(ErrorCode::version_mismatch,
+                "this cluster has dropped or cleared buckets, which the release of '" +
+                    printable(hello.name) + "' does not support; upgrade that node");
   }
   if (const Status life = check_life(hello); !life) return life;
   return check_name(hello);

@@ -19,6 +19,10 @@ struct BucketReport {
   std::vector<std::uint16_t> slots_by_position;
   /// Slots that it should count but cannot: they are incomplete, or not counted yet.
   std::uint16_t slots_missing = 0;
+  /// If one bucket was requested: the slots that still hold records from before its last clear, and
+  /// those in which corruption has prevented the erasure.
+  std::uint16_t slots_to_erase = 0;
+  std::uint16_t slots_unerasable = 0;
 };
 
 }  // namespace dynakv

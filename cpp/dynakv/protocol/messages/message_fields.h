@@ -383,7 +383,7 @@ void serialize(Archive& ar, CountedBucket& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, BucketReport& v) {
-  ar(v.buckets, v.slots_by_position, v.slots_missing);
+  ar(v.buckets, v.slots_by_position, v.slots_missing, v.slots_to_erase, v.slots_unerasable);
 }
 template <class Archive>
 void serialize(Archive& ar, StatusReply& v) {

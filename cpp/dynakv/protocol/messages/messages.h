@@ -128,6 +128,12 @@ struct StandIn {
   bool operator==(const StandIn&) const = default;
 };
 
+/// When a client read a key, to compare with the clears of its bucket.
+struct ReadOrigin {
+  std::uint64_t bucket_hash = 0;
+  LayoutVersion layout{};
+};
+
 struct GetReply {
   /// The joined object in its byte form; empty when the key was never written.
   Bytes object;
@@ -142,6 +148,8 @@ struct GetReply {
   /// What reaped tombstones of the key had seen: who read the key before need not miss it.
   Context forgotten;
   ExplainRecord explain;
+  /// Not on the wire: the client sets it.
+  ReadOrigin origin;
 };
 
 /// One of many gets. Its id is the one that it would have alone, and it may be answered alone.

@@ -289,7 +289,11 @@ void GetCoordinator::handle_new_layout(Now now, const LayoutNews& news, Outbox& 
     if (at == in_flight_.end()) continue;
     Flight& flight = at->second;
     const bool is_over = flight.deadline <= now.steady;
-    if (flight.stage == Stage::replied && news.has_new_places) {
+    if (news.cleared.contains(BytesView(flight.request.head.bucket))) {
+      // What it has read must neither be returned nor used for a repair.
+      if (flight.stage != Stage::replied) out.answer(flight.client, moved_away());
+      forget(at);
+    } else if (flight.stage == Stage::replied && news.has_new_places) {
       // Those that it would repair may own the key no more.
       forget(at);
     } else if (flight.stage == Stage::replied) {

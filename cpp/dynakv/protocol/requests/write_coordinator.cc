@@ -210,6 +210,12 @@ void WriteCoordinator::handle_new_layout(Now now, const LayoutNews& news, Outbox
     const auto at = in_flight_.find(id);
     if (at == in_flight_.end()) continue;
     Flight& flight = at->second;
+    if (news.cleared.contains(BytesView(flight.request.head.bucket))) {
+      // Whatever it has stored is erased everywhere, so the client may send it again.
+      if (!flight.is_replied) reply(now, flight, moved_away(), out);
+      forget(at);
+      continue;
+    }
     const bool is_over = flight.deadline <= now.steady;
     if (!flight.reading) {
       const bool goes_on = !is_over && send_copies_again(now, at, news.view, out);

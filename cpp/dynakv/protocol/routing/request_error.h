@@ -21,7 +21,7 @@ ErrorReply refused(ErrorCode code, std::string message);
 Error too_old_error();
 
 /// The layout changed while the request was open, and others coordinate it now: the client asks one
-/// of them. REQUIRES: no write was stored or sent for it.
+/// of them. REQUIRES: no write was stored or sent for it, or its bucket was cleared since.
 ErrorReply moved_away();
 
 /// Fewer owners are reachable than the quorum needs, known before anything was done.

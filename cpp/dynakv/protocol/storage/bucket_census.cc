@@ -148,6 +148,22 @@ BucketCounts BucketCensus::counts_in(const Bucket& bucket, Slot slot) const {
   return index < cells.size() ? cells[index].counts() : BucketCounts{};
 }
 
+void BucketCensus::forget(BytesView bucket) {
+  const std::uint64_t hash = hash64(bucket);
+  for (auto at = buckets_.find(bucket); at != buckets_.end(); at = buckets_.find(bucket)) {
+    const auto slot = static_cast<Slot>(at->second.slots.back());
+    remove_cell(slot, find(cells_of(slot), bucket, hash));
+  }
+}
+
+SlotSet BucketCensus::slots_of(BytesView bucket) const {
+  SlotSet slots = uncounted_;
+  if (const auto known = buckets_.find(bucket); known != buckets_.end()) {
+    for (const std::uint16_t slot : known->second.slots) slots.set(slot);
+  }
+  return slots;
+}
+
 std::optional<bool> BucketCensus::has_objects_of(BytesView bucket) const {
   if (buckets_.contains(bucket)) return true;
   return uncounted_.any() ? std::nullopt : std::optional(false);

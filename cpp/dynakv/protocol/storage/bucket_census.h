@@ -53,12 +53,16 @@ class BucketCensus {
     return !uncounted_[to_number(slot)] || is_behind_cursor(slot, store_key);
   }
   void note_change(const KeyRef& key, const ObjectShape& before, const ObjectShape& after);
+  /// All objects of the bucket have gone.
+  void forget(BytesView bucket);
 
   /// Slots that may hold objects of any bucket, whatever buckets() says.
   const SlotSet& uncounted() const { return uncounted_; }
   const Buckets& buckets() const { return buckets_; }
   const BucketCounts& total() const { return total_; }
   BucketCounts counts_in(const Bucket& bucket, Slot slot) const;
+  /// The slots that may hold objects of the bucket.
+  SlotSet slots_of(BytesView bucket) const;
   /// Whether the bucket has any object; nothing if uncounted slots leave that open.
   std::optional<bool> has_objects_of(BytesView bucket) const;
 

@@ -286,6 +286,30 @@ void HintTable::erase_if_unchanged(Now now, const NodeId& owner, const Hint& hin
   if (--totals->second.count == 0) totals_.erase(totals);
 }
 
+SlotSet HintTable::slots_of(BytesView bucket) {
+  SlotSet slots;
+  if (totals_.empty()) return slots;
+  const auto records = store_.scan(Space::hints, {}, {}, kLoadPage);
+  if (!records || kLoadPage.is_reached_by(*records)) return slots.set();
+  for (const auto& [key, value] : *records) {
+    const auto parts = parse_hint_key(key);
+    if (parts && parts->bucket == bucket) slots.set(to_number(KeyRef(bucket, parts->key).slot()));
+  }
+  return slots;
+}
+
+void HintTable::note_erased(const ScanLimit::Record& stored) {
+  const auto parts = parse_hint_key(stored.first);
+  const auto record = decode_record(stored.second);
+  const auto totals = parts && record ? totals_.find(parts->owner) : totals_.end();
+  if (totals == totals_.end()) return;
+  const std::uint64_t size = stored.first.size() + stored.second.size();
+  totals->second.ages.remove(record->accepted);
+  bytes_ -= size;
+  totals->second.bytes -= size;
+  if (--totals->second.count == 0) totals_.erase(totals);
+}
+
 std::uint64_t HintTable::total_count() const {
   std::uint64_t count = 0;
   for (const auto& [owner, totals] : totals_) count += totals.count;

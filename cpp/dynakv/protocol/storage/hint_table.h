@@ -30,6 +30,7 @@
 #include "dynakv/domain/object/object.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/storage/hint_age.h"
+#include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
@@ -105,6 +106,10 @@ class HintTable {
   Result<HintPage> page(const NodeId& owner, BytesView first, ScanLimit limit);
   /// Forgets a delivered hint, unless it changed meanwhile: then what is left is as old as that.
   void erase_if_unchanged(Now now, const NodeId& owner, const Hint& hint);
+  /// The slots in which the bucket may have hints: all, if there are too many hints to check.
+  SlotSet slots_of(BytesView bucket);
+  /// Deducts a record that ClearingStore erases from the totals.
+  void note_erased(const ScanLimit::Record& stored);
   /// Stores the clock, if it is time and any hints are kept.
   void save_clock(Now now);
 

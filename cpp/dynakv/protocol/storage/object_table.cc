@@ -249,6 +249,17 @@ Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded
   return after;
 }
 
+void ObjectTable::forget(const std::set<Bytes, std::less<>>& buckets) {
+  if (!canary(Canary::cache_outlives_clear)) recent_.erase_buckets(buckets);
+  versions_.forget(buckets);
+  last_read_key_.clear();
+  for (const Bytes& bucket : buckets) census_.forget(bucket);
+  std::erase_if(unreadable_, [&](const auto& each) {
+    const auto parts = parse_object_key(each.first);
+    return parts && buckets.contains(parts->bucket);
+  });
+}
+
 void ObjectTable::erase(const KeyRef& key) {
   const Place place = find(key);
   count_change(place, {});

@@ -135,6 +135,9 @@ class ObjectTable {
   /// in a damaged file, or nobody else had it: scans begin no recovery any more, only lose() does.
   void note_recovered(Slot slot);
 
+  /// The store shows no object of these buckets any more: discards what is in memory.
+  void forget(const std::set<Bytes, std::less<>>& buckets);
+
   StoreCondition condition() const { return store_.condition(); }
 
   BucketCensus& census() { return census_; }

@@ -128,6 +128,17 @@ std::vector<RecentObject*> RecentObjects::all_of(Slot slot) const {
   return objects;
 }
 
+void RecentObjects::erase_buckets(const std::set<Bytes, std::less<>>& buckets) {
+  for (const Segment& segment : segments_) {
+    for (std::size_t at = 0; at < segment.end; at += segment.at(at)->block_bytes()) {
+      RecentObject* object = segment.at(at);
+      if (object->is_erased_) continue;
+      const auto parts = parse_object_key(object->store_key());
+      if (parts && buckets.contains(parts->bucket)) erase(object);
+    }
+  }
+}
+
 void RecentObjects::make_room(std::size_t block_bytes) {
   const std::size_t size =
       std::max(block_bytes, std::min(kSegmentBytesMax, bytes_max_ / kSegmentCountMin));

@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include <set>
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/base/hash_index.h"
@@ -110,6 +111,8 @@ class RecentObjects {
   RecentObject* set(RecentObject* known, const KeyRef& key, BytesView encoded,
                     const Hash128& digest);
   void erase(RecentObject* object);
+  /// It takes time for each object of any bucket.
+  void erase_buckets(const std::set<Bytes, std::less<>>& buckets);
 
   /// In no order that means anything. It looks at those of all slots; erase() keeps them valid.
   std::vector<RecentObject*> all_of(Slot slot) const;

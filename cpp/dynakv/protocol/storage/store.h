@@ -105,6 +105,9 @@ class Store : public Scanner {
     return false;
   }
 
+  /// Many records were erased: their disk space should be freed soon, in the background.
+  virtual void reclaim_space() {}
+
   /// Whether get() of this object would wait for the disk.
   virtual bool is_slow(BytesView object_key) {
     (void)object_key;

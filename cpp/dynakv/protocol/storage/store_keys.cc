@@ -88,12 +88,16 @@ Bytes object_place(BytesView bucket, Token token) {
   return object_key(KeyRef::position(bucket, token));
 }
 
-Bytes end_of_bucket(BytesView bucket, Slot slot) {
+Bytes prefix_of_bucket(BytesView bucket, Slot slot) {
   Bytes prefix;
   append_big_endian(prefix, to_number(slot));
   append_big_endian(prefix, static_cast<std::uint8_t>(bucket.size()));
   prefix.append(bucket);
-  Bytes end = end_of_prefix(prefix);
+  return prefix;
+}
+
+Bytes end_of_bucket(BytesView bucket, Slot slot) {
+  Bytes end = end_of_prefix(prefix_of_bucket(bucket, slot));
   // Behind the very last name, the carry may go into the slot. A place needs both of its bytes.
   if (end.size() < sizeof(std::uint16_t)) end.push_back('\0');
   return end;

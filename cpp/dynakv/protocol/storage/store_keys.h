@@ -15,6 +15,8 @@
 //               | "incomplete"
 //               | "tombstones/" slot:u32
 //               | "forgotten/" cell:u32
+//               | "clearing/" bucket
+//               | "kept/" slot:u16 bucket_length:u8 bucket space:u8 store_key
 //
 //   object_key := slot:u16 bucket_length:u8 bucket token:u64 key
 //
@@ -41,6 +43,8 @@ inline constexpr BytesView kReapKey = "reap";
 inline constexpr BytesView kIncompleteKey = "incomplete";
 inline constexpr BytesView kTombstonePrefix = "tombstones/";
 inline constexpr BytesView kForgottenPrefix = "forgotten/";
+inline constexpr BytesView kClearingPrefix = "clearing/";
+inline constexpr BytesView kKeptPrefix = "kept/";
 
 /// REQUIRES: the bucket's name is not longer than kBucketNameBytesMax.
 Bytes object_key(const KeyRef& key);
@@ -53,6 +57,8 @@ bool is_object_key_of(const KeyRef& key, BytesView store_key);
 Bytes place_behind(const KeyRef& key);
 /// The first key that an object of the bucket with this token can have.
 Bytes object_place(BytesView bucket, Token token);
+/// The prefix of all object keys of the bucket in this slot.
+Bytes prefix_of_bucket(BytesView bucket, Slot slot);
 /// The first key behind all objects of the bucket in this slot.
 Bytes end_of_bucket(BytesView bucket, Slot slot);
 

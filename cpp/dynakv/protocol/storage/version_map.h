@@ -48,6 +48,7 @@ class VersionMap {
   void forget(const KeyRef& key) { note(key, {}, {}); }
   /// It takes time for each version of any slot.
   void forget(Slot slot);
+  void forget(const std::set<Bytes, std::less<>>& buckets) { versions_.erase_buckets(buckets); }
 
  private:
   void replace(const KeyRef& key, BytesView encoded, const Hash128& digest);

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "dynakv/domain/layout/bucket_clears.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -19,6 +20,21 @@ std::string scan(Client& client, std::set<Bytes>& found) {
     from = page->next;
   } while (!from.empty());
   return {};
+}
+
+TEST(Upgrade, BucketsCannotBeClearedBesideAnOlderNode) {
+  TestCluster cluster(3, StorageKind::rocksdb);
+  cluster.options[2].wire_version = kClearsSince - 1;
+  cluster.start();
+  const auto client = cluster.client();
+  const auto clear = [&] {
+    const Layout next = with_clear(*client->layout(), {"default"}).value();
+    return text_of(run(*client, {StatusOperation{.next_layout = encode_layout(next)}}).front());
+  };
+  EXPECT_NE(clear().find("older release"), std::string::npos);
+  cluster.options[2].wire_version = kWireVersion;
+  cluster.restart(2);
+  EXPECT_TRUE(wait_until([&] { return clear() == "no error"; }));
 }
 
 TEST(Upgrade, GoesNodeByNodeWhileRequestsGoOn) {

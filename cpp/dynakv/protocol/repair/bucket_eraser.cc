@@ -1,0 +1,100 @@
+#include "dynakv/protocol/repair/bucket_eraser.h"
+
+#include <algorithm>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+
+namespace dynakv {
+namespace {
+
+constexpr TimerId kErasureTimer{TimerKind::bucket_erasure, 0};
+constexpr std::size_t kErasureStepBytes = 4u << 20;
+constexpr Duration kDamageRetryInterval = seconds(30);
+/// Each slot that is rebuilt alone takes a step, so for more of them one full pass is faster.
+constexpr std::size_t kSlotsRebuiltMax = 128;
+
+/// Older clients cannot see clears, and would report reads as stale that lack what their sessions
+/// have seen. They accept an object's absence if it was reaped, so it is recorded as such.
+void record_as_reaped(ReapFence& fence, const ObjectKeyParts& parts, BytesView object) {
+  const auto head = decode_object_head(object);
+  if (!head || !traits_of(head->kind).has_sessions) return;
+  fence.note_forgotten({parts.bucket, parts.key}, head->context);
+}
+
+}  // namespace
+
+ClearingStore::Callbacks BucketEraser::callbacks(HintTable* hints, ReapFence* fence) {
+  const auto hint_owners = [hints] {
+    std::vector<NodeId> owners;
+    owners.reserve(hints->totals().size());
+    for (const auto& [owner, totals] : hints->totals()) owners.push_back(owner);
+    return owners;
+  };
+  const auto erased = [hints, fence](Space space, const ScanLimit::Record& record) {
+    BytesView object = record.second;
+    if (space == Space::hints) {
+      hints->note_erased(record);
+      object = object_of_hint(record.second).value_or(BytesView());
+    }
+    if (const auto parts = parse_stored_key(space, record.first)) {
+      record_as_reaped(*fence, *parts, object);
+    }
+  };
+  return {hint_owners, erased};
+}
+
+Status BucketEraser::start(Now now, Outbox& out) {
+  if (!store_.pending().empty()) out.set_timer(kErasureTimer, now.steady + options_.interval);
+  return {};
+}
+
+void BucketEraser::apply(Now now, const LayoutNews& news, Outbox& out) {
+  if (news.cleared.empty()) return;
+  SlotSet with_objects;
+  for (const Bytes& bucket : news.cleared) {
+    const SlotSet slots = objects_.census().slots_of(bucket);
+    with_objects |= slots;
+    store_.clear(bucket, news.view.version(), slots | hints_.slots_of(bucket));
+  }
+  objects_.forget(news.cleared);
+  rebuild_trees(with_objects);
+  out.sync();
+  erase_next(now, out);
+}
+
+void BucketEraser::rebuild_trees(const SlotSet& slots) {
+  if (slots.count() > kSlotsRebuiltMax) return trees_.read_all_anew();
+  for (std::uint32_t slot = next_slot(slots, 0); slot < kSlotCount;
+       slot = next_slot(slots, slot + 1)) {
+    trees_.read_anew(static_cast<Slot>(slot));
+  }
+}
+
+void BucketEraser::handle_timer(Now now, TimerId, Outbox& out) {
+  if (!store_.has_scheduled()) store_.retry_damaged();
+  erase_next(now, out);
+}
+
+void BucketEraser::erase_next(Now now, Outbox& out) {
+  store_.erase_some({options_.record_count, kErasureStepBytes});
+  const auto is_unfinished = [](const auto& clear) { return clear.second.hidden.any(); };
+  if (std::ranges::none_of(store_.pending(), is_unfinished)) return;
+  const Duration interval = store_.has_scheduled() ? options_.interval : kDamageRetryInterval;
+  out.set_timer(kErasureTimer, now.steady + interval);
+}
+
+void BucketEraser::add_to(BucketReport& report, BytesView bucket) const {
+  const auto clear = store_.pending().find(bucket);
+  if (clear == store_.pending().end()) return;
+  const PendingClear& state = clear->second;
+  report.slots_to_erase = static_cast<std::uint16_t>(state.scheduled.count());
+  report.slots_unerasable = static_cast<std::uint16_t>((state.hidden & ~state.scheduled).count());
+}
+
+void BucketEraser::add_to(Counters& counters) const {
+  std::uint64_t& slots = counters["slots_to_erase"];
+  for (const auto& [bucket, clear] : store_.pending()) slots += clear.hidden.count();
+}
+
+}  // namespace dynakv

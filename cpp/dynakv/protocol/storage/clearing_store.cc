@@ -1,0 +1,183 @@
+#include "dynakv/protocol/storage/clearing_store.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "dynakv/protocol/config/canary.h"
+
+namespace dynakv {
+namespace {
+
+constexpr ScanLimit kErasePage{1024, 1u << 20};
+constexpr ScanLimit kNoLimit{std::numeric_limits<std::size_t>::max()};
+/// Less than this is left to ordinary compactions, so that small clears create no files.
+constexpr std::uint64_t kReclaimBytesMin = 1u << 20;
+
+}  // namespace
+
+Status ClearingStore::load() {
+  const auto records =
+      store_.scan(Space::node_state, kClearingPrefix, end_of_prefix(kClearingPrefix), kNoLimit);
+  if (!records) return fail(records.error());
+  for (const auto& record : *records) {
+    if (Status added = add_pending_clear(record, clears_); !added) return added;
+  }
+  return {};
+}
+
+void ClearingStore::clear(BytesView bucket, LayoutVersion version, const SlotSet& slots) {
+  if (slots.none() && !clears_.contains(bucket)) return;
+  PendingClear& clear = clears_[Bytes(bucket)];
+  clear.version = version;
+  clear.hidden |= slots;
+  clear.scheduled = clear.hidden;
+  clear.is_unsaved = has_unsaved_ = true;
+}
+
+bool ClearingStore::has_scheduled() const {
+  return std::ranges::any_of(clears_, [](const auto& each) { return each.second.scheduled.any(); });
+}
+
+void ClearingStore::retry_damaged() {
+  for (auto& [bucket, clear] : clears_) clear.scheduled = clear.hidden;
+}
+
+void ClearingStore::erase_some(ScanLimit limit) {
+  for (auto& clear : clears_) {
+    const SlotSet& scheduled = clear.second.scheduled;
+    for (std::uint32_t slot = next_slot(scheduled, 0); slot < kSlotCount && !limit.is_reached();
+         slot = next_slot(scheduled, slot + 1)) {
+      limit.take({});
+      erase_slot(clear, static_cast<Slot>(slot), limit);
+    }
+  }
+}
+
+void ClearingStore::erase_slot(PendingClears::value_type& clear, Slot slot, ScanLimit& budget) {
+  auto& [bucket, state] = clear;
+  const Bytes prefix = prefix_of_bucket(bucket, slot);
+  bool is_erased = erase_range(Space::objects, prefix, budget).has_value();
+  for (const NodeId& owner : callbacks_.hint_owners()) {
+    if (canary(Canary::hints_outlive_clear)) break;
+    is_erased = erase_range(Space::hints, hint_key(owner, prefix), budget).has_value() && is_erased;
+  }
+  if (is_erased && state.damaged[to_number(slot)]) {
+    // A marker that is left is harmless: the next clear has another version.
+    (void)erase_range(Space::node_state, kept_prefix(bucket, slot), budget);
+  }
+  state.hidden[to_number(slot)] = !is_erased;
+  state.damaged[to_number(slot)] = !is_erased;
+  state.scheduled.reset(to_number(slot));
+  state.is_unsaved = has_unsaved_ = true;
+}
+
+Status ClearingStore::erase_range(Space space, const Bytes& prefix, ScanLimit& budget) {
+  const Bytes end = end_of_prefix(prefix);
+  for (Bytes next = prefix;;) {
+    const auto records = store_.scan(space, next, end, kErasePage);
+    if (!records) return fail(records.error());
+    for (const auto& record : *records) {
+      if (space != Space::node_state) {
+        const auto is_old = is_cleared(clears_, store_, space, record.first);
+        if (!is_old) return fail(is_old.error());
+        if (!*is_old) continue;
+        callbacks_.erased(space, record);
+      }
+      store_.erase(space, record.first);
+      erased_bytes_ += record.first.size() + record.second.size();
+      if (!budget.is_reached()) budget.take(record);
+    }
+    if (!kErasePage.is_reached_by(*records)) return {};
+    next = records->back().first + '\0';
+  }
+}
+
+void ClearingStore::save() {
+  has_unsaved_ = false;
+  for (auto& [bucket, clear] : clears_) {
+    if (!std::exchange(clear.is_unsaved, false)) continue;
+    const Bytes key = Bytes(kClearingPrefix) + bucket;
+    if (clear.hidden.any()) {
+      store_.put(Space::node_state, key, encode_pending_clear(clear));
+    } else {
+      store_.erase(Space::node_state, key);
+    }
+  }
+  std::erase_if(clears_, [](const auto& each) { return each.second.hidden.none(); });
+  // Once early, so that the store treats the deletions as they come, and once after the last.
+  const bool has_finished = !has_scheduled();
+  if (is_reclaiming_ ? has_finished : erased_bytes_ >= kReclaimBytesMin) {
+    store_.reclaim_space();
+    erased_bytes_ = 0;
+    is_reclaiming_ = !has_finished;
+  }
+}
+
+Result<std::optional<Bytes>> ClearingStore::get(Space space, BytesView key) {
+  if (clears_.empty()) return store_.get(space, key);
+  const auto is_hidden = is_cleared(clears_, store_, space, key);
+  if (!is_hidden) return fail(is_hidden.error());
+  if (*is_hidden) return std::optional<Bytes>();
+  return store_.get(space, key);
+}
+
+void ClearingStore::put(Space space, BytesView key, BytesView value) {
+  if (!clears_.empty() && !canary(Canary::clear_erases_new_writes)) prepare_put(space, key);
+  store_.put(space, key, value);
+}
+
+void ClearingStore::prepare_put(Space space, BytesView key) {
+  const auto parts = parse_stored_key(space, key);
+  if (!parts) return;
+  const auto clear = clears_.find(parts->bucket);
+  const std::size_t slot = to_number(parts->slot);
+  if (clear == clears_.end() || !clear->second.hidden[slot]) return;
+  ScanLimit budget = kNoLimit;
+  if (!clear->second.damaged[slot]) erase_slot(*clear, parts->slot, budget);
+  if (!clear->second.damaged[slot]) return;
+  // The new record takes the place of a hidden one, which no erasure will find any more.
+  if (is_cleared(clears_, store_, space, key).value_or(false)) {
+    const auto old = store_.get(space, key).value_or(std::nullopt);
+    if (old) callbacks_.erased(space, {Bytes(key), *old});
+  }
+  store_.put(Space::node_state, kept_key(*parts, space, key), kept_value(clear->second.version));
+}
+
+Bytes ClearingStore::skip_hidden(Space space, const Bytes& key) const {
+  const auto parts = parse_stored_key(space, key);
+  if (!parts || clears_.find(parts->bucket)->second.damaged[to_number(parts->slot)]) {
+    return key + '\0';
+  }
+  const std::size_t owner_bytes = space == Space::hints ? sizeof(NodeId) : 0;
+  return key.substr(0, owner_bytes) + end_of_bucket(parts->bucket, parts->slot);
+}
+
+Result<std::vector<ScanLimit::Record>> ClearingStore::scan(Space space, BytesView first,
+                                                           BytesView last, ScanLimit limit) {
+  if (clears_.empty() || space == Space::node_state) return store_.scan(space, first, last, limit);
+  std::vector<ScanLimit::Record> found;
+  Bytes next(first);
+  // Few records are read at a time near hidden ones, which are skipped slot by slot.
+  std::size_t stride = 8;
+  while (!limit.is_reached() && (last.empty() || next < last)) {
+    const ScanLimit asked = limit.at_most(stride);
+    auto records = store_.scan(space, next, last, asked);
+    if (!records) return records;
+    const bool is_last = !asked.is_reached_by(*records);
+    stride = std::min<std::size_t>(stride * 2, 1024);
+    for (auto& record : *records) {
+      const auto is_hidden = is_cleared(clears_, store_, space, record.first);
+      if (!is_hidden) return fail(is_hidden.error());
+      next = *is_hidden ? skip_hidden(space, record.first) : record.first + '\0';
+      if (*is_hidden) {
+        stride = 1;
+      } else {
+        limit.take(found.emplace_back(std::move(record)));
+      }
+    }
+    if (is_last) break;
+  }
+  return found;
+}
+
+}  // namespace dynakv
