@@ -4,7 +4,6 @@
 // A write counts as before a clear if its last attempt was sent under an earlier layout.
 #include <algorithm>
 #include <map>
-#include <optional>
 #include <set>
 
 #include "dynakv/domain/object/object_format.h"
@@ -69,7 +68,8 @@ class ClearChecker final : public Checker {
  private:
   struct ClearedWrite {
     LayoutVersion last_layout{};
-    std::optional<ClearedAccess> acknowledged;
+    /// Its key is empty until the write is acknowledged.
+    ClearedAccess acknowledged;
   };
 
   /// Beyond the loss budget, writes may be lost and the chain of layouts may fork.
@@ -107,12 +107,11 @@ class ClearChecker final : public Checker {
     const Object object = decode_object(encoded).value_or(Object());
     const bool keeps_siblings = last_lww_ == LayoutVersion{} || last_lww_ < cleared;
     for (const auto& [value, write] : writes_) {
-      const auto& access = write.acknowledged;
-      if (!access || access->key != key || write.last_layout < cleared) continue;
-      const bool may_be_replaced = access->flow != FlowId{} || !keeps_siblings;
-      const Bytes& written = access->value;
+      const ClearedAccess& access = write.acknowledged;
+      if (access.key != key || write.last_layout < cleared) continue;
+      const bool may_be_replaced = access.flow != FlowId{} || !keeps_siblings;
       const bool is_kept = std::ranges::any_of(object.siblings(), [&](const Sibling& sibling) {
-        return may_be_replaced || sibling.payload.value == written;
+        return may_be_replaced || sibling.payload.value == access.value;
       });
       if (!is_kept) report("I29", "'" + value + "' was written after the last clear and is lost");
     }
