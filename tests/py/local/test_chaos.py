@@ -235,6 +235,7 @@ def run_chaos(*arguments: str, timeout: float) -> str:
 
 
 @pytest.mark.slow
+@pytest.mark.extended
 def test_under_load_nobody_alive_is_suspected() -> None:
     printed = run_chaos("--calm", "--seconds", "15", timeout=200)
     assert "live nodes suspected           0" in printed

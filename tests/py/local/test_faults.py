@@ -18,7 +18,7 @@ import pytest
 from dynakv._local.cluster_waits import _owners_are_equal
 from dynakv._server import process as _process
 
-MODES = ["thread", pytest.param("process", marks=pytest.mark.slow)]
+MODES = ["thread", pytest.param("process", marks=pytest.mark.extended)]
 WaitUntil = Callable[..., None]
 
 
