@@ -8,6 +8,30 @@
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
+namespace {
+
+/// Locates the objects of one multi-get. Probing the store costs half as much as a read, so once
+/// the first objects are found on disk, all other uncached ones are assumed to be there too.
+class ObjectSearch {
+ public:
+  explicit ObjectSearch(ReadPrefetcher& prefetcher) : prefetcher_(prefetcher) {}
+
+  Whereabouts look_for(const KeyRef& key) {
+    if (lead_ >= kLeadEnough && !prefetcher_.has_in_memory(key)) return {.is_on_disk = true};
+    const Whereabouts found = prefetcher_.look_for(key);
+    lead_ += found.is_on_disk ? 1 : -1;
+    return found;
+  }
+
+ private:
+  static constexpr int kLeadEnough = 2;
+
+  ReadPrefetcher& prefetcher_;
+  /// Objects found on disk, minus those found elsewhere.
+  int lead_ = 0;
+};
+
+}  // namespace
 
 std::vector<Bytes> ReadScheduler::slow_objects_of(const Message& message) {
   if (!store_.is_on_disk() || fetching_object_count_ >= kFetchCountMax) return {};
@@ -22,9 +46,10 @@ std::vector<Bytes> ReadScheduler::slow_objects_of(const ReplicaMultiGet& request
   constexpr std::size_t kLeadMax = 2;
   std::vector<Bytes> slow;
   std::size_t others = 0;
+  ObjectSearch search(prefetcher_);
   for (const AskedKey& each : request.keys) {
     const KeyRef key(request.bucket, each.name);
-    if (prefetcher_.look_for(key).is_on_disk) {
+    if (search.look_for(key).is_on_disk) {
       slow.push_back(object_key(key));
     } else if (++others > slow.size() + kLeadMax) {
       break;
@@ -76,9 +101,10 @@ void ReadScheduler::split_gets(const Step& step, const NodeId& from, MultiGet&& 
     wait_for(std::exchange(keys, {}), from, {{}, MultiGet{request.terms, std::exchange(cold, {})}});
   };
   prefetcher_.prefetch(request);
+  ObjectSearch search(prefetcher_);
   std::erase_if(request.gets, [&](SingleGet& get) {
     const KeyRef key(request.terms.head.bucket, get.key);
-    const Whereabouts object = prefetcher_.look_for(key);
+    const Whereabouts object = search.look_for(key);
     if (object.recent != nullptr) return false;
     if (object.is_on_disk && cold_gets == ColdGets::together &&
         fetching_object_count_ < kFetchCountMax) {

@@ -444,10 +444,10 @@ TEST_F(ColdGetsTest, WaitTogetherAndHoldUpNoneThatIsInMemory) {
   EXPECT_EQ(runner_->in_flight_bytes(), 0u);
 }
 
-TEST_F(ColdGetsTest, AskTheStoreOnceForEachUncachedKey) {
+TEST_F(ColdGetsTest, AreTakenToBeOnTheDiskWhereTheFirstOnesAre) {
   store_.slow_questions = 0;
   get_all();
-  EXPECT_EQ(store_.slow_questions, static_cast<int>(kCold));
+  EXPECT_EQ(store_.slow_questions, 2);
 }
 
 TEST_F(ColdGetsTest, EndAlsoWhereTheStoreKeepsNothingThatWasFetched) {
