@@ -199,8 +199,7 @@ def clear(
     """
     _require_terminal(yes=yes)
     with connect(at, timeout) as client:
-        if not yes:
-            _confirm(client, "clear", bucket, timeout)
+        _announce(client, "clear", bucket, timeout, yes=yes)
         with Progress("erasing", unit="slots") as progress:
             result = client.admin.clear_bucket(
                 bucket, force=force, timeout=timeout, progress=progress
@@ -225,8 +224,7 @@ def drop(
     """
     _require_terminal(yes=yes)
     with connect(at, timeout) as client:
-        if not yes:
-            _confirm(client, "drop", bucket, timeout)
+        _announce(client, "drop", bucket, timeout, yes=yes)
         with Progress("erasing", unit="slots") as progress:
             result = client.admin.drop_bucket(
                 bucket, force=force, timeout=timeout, progress=progress
@@ -239,8 +237,14 @@ def _require_terminal(*, yes: bool) -> None:
         raise typer.BadParameter("cannot ask for confirmation without a terminal; add --yes")
 
 
-def _confirm(client: dynakv.Client, verb: str, bucket: str, timeout: float) -> None:
+def _announce(client: dynakv.Client, verb: str, bucket: str, timeout: float, *, yes: bool) -> None:
+    """Warn if the name looks misspelt, and ask for confirmation unless `yes` is set."""
     stats = stats_if_available(client, bucket, timeout)
+    is_empty = bool(stats) and stats[bucket].coverage == 1 and stats[bucket].bytes == 0
+    if is_empty and bucket not in client.layout.buckets:
+        say(f"warning: bucket '{printable(bucket)}' has no data and no properties", stderr=True)
+    if yes:
+        return
     keys = f"about {counted(stats[bucket].keys, 'key')}" if stats else "all keys"
     say(f"This permanently removes {keys} from bucket '{printable(bucket)}'.", stderr=True)
     if not typer.confirm(f"{verb.capitalize()} the bucket?", err=True):

@@ -169,3 +169,10 @@ def test_the_commands_need_confirmation(cluster, kv, key, monkeypatch):
     assert not kv.bucket(key).get("k").exists
     dropped = CliRunner().invoke(app, ["bucket", "drop", key, "--yes", "--json", *at])
     assert json.loads(dropped.stdout).items() >= {"dropped": key}.items()
+
+
+def test_dropping_a_misspelt_name_warns(cluster, kv, key, run_cli):
+    kv.bucket(key).put("k", b"v", w="all")
+    command = ("--yes", "--at", cluster.addresses[0])
+    assert "has no data" in run_cli("bucket", "drop", f"{key}x", *command).stderr
+    assert "has no data" not in run_cli("bucket", "drop", key, *command).stderr
