@@ -121,12 +121,13 @@ std::optional<Object> ClusterProbe::copy_of(int node, const SimKey& key) const {
 Object ClusterProbe::hint_of(int node, const NodeId& owner, const SimKey& key) const {
   const Bytes store_key = hint_key(owner, object_key({key.bucket, key.name}));
   const Bytes* record = record_of(node, Space::hints, store_key);
-  const Object nothing(bucket_of(key).kind);
+  Object nothing(bucket_of(key).kind);
   if (record == nullptr) return nothing;
   const auto encoded = object_of_hint(*record);
   if (!encoded || encoded->empty()) return nothing;
   auto object = decode_object(*encoded);
-  return object ? std::move(*object) : nothing;
+  if (!object) return nothing;
+  return std::move(*object);
 }
 
 Object ClusterProbe::joined(const SimKey& key) const {

@@ -37,6 +37,7 @@ std::vector<Group> groups_of(const Ring& ring, const Nodes& owners, QuorumSize s
     const auto here = place ? parts.find(ring.datacenter_of(*place)) : parts.end();
     return {group(here == parts.end() ? owners : here->second)};
   }
+  groups.reserve(parts.size());
   for (const auto& [datacenter, part] : parts) groups.push_back(group(part));
   return groups;
 }
