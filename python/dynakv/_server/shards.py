@@ -27,6 +27,8 @@ _SHARDS_MAX = 64
 class _StoredNode:
     name: str
     members: frozenset[str]
+    cluster: str
+    layout_version: int
 
 
 def check_node_directory(config: NodeConfig) -> None:
@@ -121,16 +123,27 @@ def _stored_node(directory: Path) -> _StoredNode | None:
         stored = _core.StoredCopies(os.fsencode(directory), 0)
     except ConfigError:
         return None
-    return _StoredNode(stored.node, frozenset(member.name for member in stored.layout.members))
+    layout = stored.layout
+    members = frozenset(member.name for member in layout.members)
+    return _StoredNode(stored.node, members, str(layout.cluster), layout.version)
 
 
 def _member_shards(directory: Path, numbers: Iterable[int]) -> dict[int, str]:
     """Return the names of those shards that have joined their cluster and not left it."""
-    nodes = {number: _stored_node(directory / str(number)) for number in numbers}
+    asked = list(numbers)
+    if not asked:
+        return {}
+    nodes = {number: _stored_node(directory / str(number)) for number in _shard_numbers(directory)}
+
+    def is_member(node: _StoredNode) -> bool:
+        # A shard that leaves may stop before it stores the layout that removes it.
+        peers = [other for other in nodes.values() if other and other.cluster == node.cluster]
+        return node.name in max(peers, key=lambda other: other.layout_version).members
+
     return {
         number: node.name
-        for number, node in nodes.items()
-        if node and node.name in node.members and node.name.endswith(f"/{number}")
+        for number in asked
+        if (node := nodes.get(number)) and node.name.endswith(f"/{number}") and is_member(node)
     }
 
 
