@@ -271,7 +271,7 @@ struct NodeCore::Parts {
       .trees = trees,
       .options = options.protocol.erasure,
   });
-  CensusTaker& census_taker = add<CensusTaker>(objects.census());
+  CensusTaker& census_taker = add<CensusTaker>(objects);
 
   ReadPrefetcher prefetcher{{
       .view = view,

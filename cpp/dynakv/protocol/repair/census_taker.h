@@ -3,13 +3,13 @@
 #pragma once
 
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/storage/bucket_census.h"
+#include "dynakv/protocol/storage/object_table.h"
 
 namespace dynakv {
 
 class CensusTaker final : public Machine {
  public:
-  explicit CensusTaker(BucketCensus& census) : census_(census) {}
+  explicit CensusTaker(ObjectTable& objects) : objects_(objects), census_(objects.census()) {}
 
   /// Call after anything that may have scheduled a slot.
   void arm(Now now, Outbox& out) {
@@ -26,7 +26,7 @@ class CensusTaker final : public Machine {
   }
   void handle_timer(Now now, TimerId, Outbox& out) override {
     is_armed_ = false;
-    census_.count_some(kStep);
+    if (const auto damaged = census_.count_some(kStep)) objects_.note_damage(*damaged);
     arm(now, out);
   }
   void add_to(Counters& counters) const override {
@@ -40,6 +40,7 @@ class CensusTaker final : public Machine {
   static constexpr ScanLimit kStep{512, 1u << 20};
   static constexpr Duration kInterval = milliseconds(3);
 
+  ObjectTable& objects_;
   BucketCensus& census_;
   bool is_armed_ = false;
 };

@@ -42,14 +42,14 @@ bool BucketCensus::is_behind_cursor(Slot slot, BytesView store_key) const {
   return store_key < cursor_ && slot_of_place(cursor_) == to_number(slot);
 }
 
-void BucketCensus::count_some(ScanLimit limit) {
+std::optional<Slot> BucketCensus::count_some(ScanLimit limit) {
   const std::uint32_t first = cursor_.empty() ? next_slot(scheduled_, 0) : slot_of_place(cursor_);
   has_work_ = first < kSlotCount;
-  if (!has_work_) return;
+  if (!has_work_) return std::nullopt;
   const ScanStart start{.first = cursor_.empty() ? begin_of_slot(first) : cursor_,
                         .slot_end = next_slot(~scheduled_, first)};
   auto page = scan_round_damage(store_, start, limit);
-  if (!page) return;  // the store has failed
+  if (!page) return std::nullopt;  // the store has failed
   for (const auto& [store_key, object] : page->records) {
     const auto slot = static_cast<Slot>(slot_of_place(store_key));
     if (!scheduled_[to_number(slot)]) continue;
@@ -60,7 +60,11 @@ void BucketCensus::count_some(ScanLimit limit) {
     }
   }
   const std::uint32_t reached = slot_of_place(page->next);
-  if (page->has_damage) give_up(static_cast<Slot>(reached - 1));
+  std::optional<Slot> damaged;
+  if (page->has_damage) {
+    damaged = static_cast<Slot>(reached - 1);
+    give_up(*damaged);
+  }
   for (std::uint32_t slot = first; slot < reached; ++slot) {
     if (scheduled_[slot]) uncounted_.reset(slot);
     scheduled_.reset(slot);
@@ -71,6 +75,7 @@ void BucketCensus::count_some(ScanLimit limit) {
   if (is_within_slot) {
     store_.read_ahead(reads_of_ranges({{cursor_, begin_of_slot(start.slot_end)}}, limit));
   }
+  return damaged;
 }
 
 BucketCensus::Cells& BucketCensus::cells_of(Slot slot) {

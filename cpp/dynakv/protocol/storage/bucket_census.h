@@ -45,8 +45,9 @@ class BucketCensus {
   /// Discards the slot's counts and schedules it for counting.
   void recount(Slot slot);
   bool has_work() const { return has_work_; }
-  /// Counts the next scheduled objects, up to the limit.
-  void count_some(ScanLimit limit);
+  /// Counts the next scheduled objects, up to the limit. Returns the slot in which it met a corrupt
+  /// record; the caller must have that slot repaired.
+  std::optional<Slot> count_some(ScanLimit limit);
 
   /// Whether note_change() must be called when this object changes.
   bool follows(Slot slot, BytesView store_key) const {

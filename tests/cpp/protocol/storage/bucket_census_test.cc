@@ -6,6 +6,7 @@
 #include <string>
 
 #include "dynakv/base/random.h"
+#include "dynakv/protocol/repair/census_taker.h"
 #include "dynakv/protocol/requests/scan_replica.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -104,6 +105,16 @@ TEST_F(Census, ASlotWithACorruptRecordStaysUncounted) {
   EXPECT_EQ(census.uncounted(), SlotSet().set(to_number(bad.slot())));
   EXPECT_EQ(census.total().keys, 1u);
   EXPECT_EQ(census.has_objects_of("other"), std::nullopt);
+}
+
+TEST_F(Census, ACorruptRecordThatItMeetsIsFetchedAgain) {
+  const KeyRef bad("b", "bad");
+  store.put(Space::objects, object_key(bad), "damaged");
+  CensusTaker taker(table);
+  Outbox out;
+  ASSERT_TRUE(taker.start({}, out));
+  while (census.has_work()) taker.handle_timer({}, {}, out);
+  EXPECT_TRUE(incomplete.contains(bad.slot()));
 }
 
 TEST_F(Census, ScansSkipTheSlotsOfOtherBuckets) {
