@@ -42,6 +42,10 @@ class CountingStore final : public DurableStore {
                                                     ScanLimit limit) override {
     return store_.scan(space, first, last, limit);
   }
+  Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView first, BytesView last,
+                                                             ScanLimit limit) override {
+    return store_.scan_backward(first, last, limit);
+  }
   bool read_ahead(ReadAhead wish) override { return store_.read_ahead(std::move(wish)); }
   bool has_reads() const override { return store_.has_reads(); }
   void finish_reads() override { store_.finish_reads(); }

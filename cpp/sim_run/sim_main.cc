@@ -46,6 +46,8 @@ struct Arguments {
   bool fixed_members = false;
   /// Every plan without older nodes clears a bucket.
   bool clears = false;
+  /// Every plan has collections.
+  bool collections = false;
 };
 
 bool parse(int argc, char** argv, Arguments& arguments) {
@@ -59,7 +61,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       {"--verbose", &arguments.verbose}, {"--trace", &arguments.trace},
       {"--shrink", &arguments.shrink},   {"--points", &arguments.points},
       {"--rocksdb", &arguments.rocksdb}, {"--fixed-members", &arguments.fixed_members},
-      {"--clears", &arguments.clears}};
+      {"--clears", &arguments.clears},   {"--collections", &arguments.collections}};
   bool good = true;
   for (int i = 1; i < argc && good; ++i) {
     if (const auto number = numbers.find(argv[i]); number != numbers.end() && i + 1 < argc) {
@@ -76,7 +78,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
   std::fprintf(stderr,
                "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
                "                      [--points] [--verbose] [--trace] [--shrink] [--rocksdb]\n"
-               "                      [--fixed-members] [--clears]\n"
+               "                      [--fixed-members] [--clears] [--collections]\n"
                "       dynakv_sim_run --nodes N [--first S]\n");
   return false;
 }
@@ -93,6 +95,10 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
         limits.datacenters_percent = limits.scans_percent = limits.mixed_releases_percent = 0;
   }
   if (arguments.clears) limits.clears_percent = 100;
+  if (arguments.collections) {
+    limits.collections_percent = 100;
+    limits.mixed_releases_percent = 0;
+  }
   SeedRun run{dynakv::draw_plan(seed, limits), {}};
   run.plan.simulation.tracing = arguments.trace;
   if (run.plan.wants_real_store || arguments.rocksdb) {

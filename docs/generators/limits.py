@@ -37,6 +37,7 @@ def _days(number: float) -> str:
 _OPTIONS = "protocol/config/options.h"
 _NODE = "node/support/node_options.h"
 _BUCKET = "domain/bucket/bucket.h"
+_ITEM_KEY = "domain/object/item_key.h"
 _USERS = "domain/bucket/users.h"
 _LAYOUT = "domain/layout/layout.h"
 _HTTP = "node/http/http_door.h"
@@ -49,6 +50,8 @@ LIMITS = {
     "Keys and values": [
         Limit("Key, scan prefix", size, _OPTIONS, "kKeyBytesMax",
               "`KeyTooLarge`. A key cannot be empty."),
+        Limit("Partition key", size, _ITEM_KEY, "kPartitionKeyBytesMax", "As for keys."),
+        Limit("Sort key", size, _ITEM_KEY, "kSortKeyBytesMax", "As for keys."),
         Limit("Value, by default", size, _OPTIONS, "AdmissionOptions::value_bytes_max",
               "`ValueTooLarge`. Setting: `value_bytes_max`."),
         Limit("Value, with any setting", size, _OPTIONS, "kValueBytesHardMax"),
@@ -95,6 +98,7 @@ LIMITS = {
               "ClientOptions::session_context_count_max",
               "Fewer if contexts are long. A put of a forgotten key adds a sibling."),
         Limit("Keys in a page of a scan", count, "_data/requests.py", "PART"),
+        Limit("Items in a page of a range", count, "_data/ranges.py", "PAGE_SIZE_MAX"),
         Limit("Events in an `explain` record", count, "protocol/messages/explain.h",
               "kEventCountMax"),
     ],
@@ -168,6 +172,7 @@ INTERNAL = frozenset(
     kFirstFrameBodyBytesMax kFrameBodyBytesMax kFrameBytesMax kHelloPaddingBytesMax kIncarnationMax
     kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
+    kKeyspaceBytesMax kSortKeyBoundBytesMax
     """.split()  # noqa: SIM905
 )
 

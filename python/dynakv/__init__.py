@@ -66,8 +66,8 @@ from dynakv._common.exceptions import (
 from dynakv._common.explain import Explain, ExplainEvent
 from dynakv._common.options import Quorum, ReadRepair, RequestOptions, RetryPolicy, deadline
 from dynakv._core import Context, Layout, Member
-from dynakv._data.async_bucket import AsyncBucket
-from dynakv._data.bucket import Bucket
+from dynakv._data.async_bucket import AsyncBucket, AsyncCollection
+from dynakv._data.bucket import Bucket, Collection
 from dynakv._data.requests import BucketProperties
 from dynakv._local.async_cluster import AsyncLocalCluster
 from dynakv._local.cluster import LocalCluster
@@ -92,6 +92,7 @@ __all__ = [
     "AsyncAdmin",
     "AsyncBucket",
     "AsyncClient",
+    "AsyncCollection",
     "AsyncLocalCluster",
     "AsyncSession",
     "AuthError",
@@ -105,6 +106,7 @@ __all__ = [
     "ClockSkewError",
     "ClosedError",
     "Codec",
+    "Collection",
     "ConditionFailed",
     "ConfigError",
     "Context",

@@ -280,6 +280,7 @@ class Batch:
     def take_ranges(self) -> list[RangeFields | DynakvError]: ...
     def take_layout(self) -> Layout: ...
     def take_backups(self) -> list[bytes | DynakvError]: ...
+    def take_items(self) -> tuple[list[tuple[bytes, Got]], bytes]: ...  # and the cursor
     def take_scan(self) -> tuple[list[bytes], bytes]: ...  # names, and where the next page begins
 
 @final
@@ -344,6 +345,7 @@ class Client:
         bucket: bytes,
         items: Sequence[tuple[bytes, Context]],
         terms: tuple[_Choices, float, int],
+        tag: int = 0,
     ) -> Batch: ...
     def status(
         self, nodes: list[str], bucket: bytes, key: bytes, timeout: float, tag: int
@@ -352,8 +354,16 @@ class Client:
     def bucket_reports(
         self, question: tuple[list[str], bytes, list[str]], timeout: float, tag: int
     ) -> Batch: ...
+    def item_range(
+        self,
+        keyspace: bytes,
+        collection: bytes,
+        bounds: tuple[bytes, bytes, bool, int],  # start, stop, reversed, the most items
+        terms: tuple[_Choices, float, int],
+        tag: int,
+    ) -> Batch: ...
     def ranges(
-        self, questions: list[tuple[str, str, int, int, bool]], timeout: float, tag: int
+        self, questions: list[tuple[str, str, int, int, bool, bytes]], timeout: float, tag: int
     ) -> Batch: ...
     def merge(self, objects: Sequence[tuple[bytes, bytes, bytes]], timeout: float) -> Batch: ...
     def backup(self, nodes: list[str], name: bytes, timeout: float) -> Batch: ...

@@ -135,7 +135,7 @@ using Terms = std::tuple<Choices, double, std::uint64_t>;
 
 /// `items`: pairs of a key and the context that its delete covers.
 SharedBatch remove_many(const SharedClient& client, const py::bytes& bucket,
-                        const py::sequence& items, const Terms& terms) {
+                        const py::sequence& items, const Terms& terms, std::uint64_t tag) {
   const auto& [choices, timeout, flow] = terms;
   WriteOperation form;
   form.kind = WriteKind::remove;
@@ -151,7 +151,24 @@ SharedBatch remove_many(const SharedClient& client, const py::bytes& bucket,
     set_context(write, pair[1].cast<const ContextToken*>(), scopes.back());
     operations.emplace_back(std::move(write));
   }
-  return client->submit(std::move(operations), {"delete", std::move(scopes), timeout, 0});
+  return client->submit(std::move(operations), {"delete", std::move(scopes), timeout, tag});
+}
+
+/// The fields of ItemRange.
+using Bounds = std::tuple<py::bytes, py::bytes, bool, std::uint32_t>;
+
+SharedBatch item_range(const SharedClient& client, const py::bytes& keyspace,
+                       const py::bytes& collection, const Bounds& bounds, const Terms& terms,
+                       std::uint64_t tag) {
+  const auto& [choices, timeout, flow] = terms;
+  const auto& [start, stop, is_reversed, count_max] = bounds;
+  std::vector<Operation> operations;
+  operations.emplace_back(
+      RangeOperation{Bytes(view_of(keyspace)),
+                     Bytes(view_of(collection)),
+                     {Bytes(view_of(start)), Bytes(view_of(stop)), is_reversed, count_max},
+                     options_from(choices, timeout, flow)});
+  return client->submit(std::move(operations), {"range", {}, timeout, tag});
 }
 
 NodeId node_from(const std::string& id) {
@@ -192,15 +209,16 @@ SharedBatch bucket_reports(const SharedClient& client, const ReportQuestion& que
   return client->submit(std::move(operations), {"status", {}, timeout, tag});
 }
 
-/// What a node is asked of its Merkle trees: (node, other, range, bits, wants_objects).
-using RangeQuestion = std::tuple<std::string, std::string, std::uint32_t, std::uint8_t, bool>;
+/// What a node is asked of its Merkle trees: (node, other, range, bits, wants_objects, from).
+using RangeQuestion =
+    std::tuple<std::string, std::string, std::uint32_t, std::uint8_t, bool, Bytes>;
 
 SharedBatch ranges(const SharedClient& client, const std::vector<RangeQuestion>& questions,
                    double timeout, std::uint64_t tag) {
   std::vector<Operation> operations;
-  for (const auto& [node, other, range, bits, wants_objects] : questions) {
+  for (const auto& [node, other, range, bits, wants_objects, from] : questions) {
     StatusOperation operation{.node = node_from(node), .options = options_from(timeout)};
-    operation.range = RangeRequest{{range}, node_from(other), bits, wants_objects};
+    operation.range = RangeRequest{{range}, node_from(other), bits, wants_objects, from};
     operations.emplace_back(std::move(operation));
   }
   return client->submit(std::move(operations), {"merkle", {}, timeout, tag});
@@ -303,6 +321,7 @@ void bind_batch(py::module_& module) {
       .def("take_ranges", &BatchHandle::take_all)
       .def("take_layout", &BatchHandle::take_one)
       .def("take_scan", &BatchHandle::take_one)
+      .def("take_items", &BatchHandle::take_one)
       .def("take_backups", &BatchHandle::take_all);
 }
 
@@ -331,7 +350,10 @@ void bind_client(py::module_& module) {
            py::arg("expires_at_ms") = 0)
       .def("delete", &remove, py::arg("bucket"), py::arg("key"), py::arg("choices"),
            py::arg("timeout"), py::arg("flow"), py::arg("tag"), py::arg("context").none(true))
-      .def("delete_many", &remove_many, py::arg("bucket"), py::arg("items"), py::arg("terms"))
+      .def("delete_many", &remove_many, py::arg("bucket"), py::arg("items"), py::arg("terms"),
+           py::arg("tag") = 0)
+      .def("item_range", &item_range, py::arg("keyspace"), py::arg("collection"), py::arg("bounds"),
+           py::arg("terms"), py::arg("tag"))
       .def("status", &status, py::arg("nodes"), py::arg("bucket"), py::arg("key"),
            py::arg("timeout"), py::arg("tag"))
       .def("bucket_reports", &bucket_reports, py::arg("question"), py::arg("timeout"),

@@ -19,6 +19,7 @@
 #include "dynakv/domain/layout/plan_report.h"
 #include "dynakv/domain/layout/shares.h"
 #include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/domain/object/item_key.h"
 #include "dynakv/protocol/config/options.h"
 
 namespace dynakv {
@@ -440,7 +441,9 @@ void bind_layout(py::module_& module) {
           "owners",
           [](LayoutView& v, const py::bytes& key, const py::bytes& bucket) {
             const int n = v.layout().properties_of(bucket.cast<std::string_view>()).n;
-            return walk_of(v, key, static_cast<std::size_t>(n));
+            const bool is_item = is_item_keyspace(bucket.cast<std::string_view>());
+            const BytesView partition = split_item_key(key.cast<std::string_view>()).partition_key;
+            return walk_of(v, is_item ? py::bytes(partition) : key, static_cast<std::size_t>(n));
           },
           py::arg("key"), py::arg("bucket") = py::bytes("default"),
           "The names of a key's owners, in order of preference.")

@@ -144,6 +144,24 @@ py::object to_object(const RangeReply& reply) {
   return fields;
 }
 
+/// The page as a list of (sort key, Got), and its cursor.
+py::object to_object(ItemRangeReply& page, const std::shared_ptr<const Layout>& layout,
+                     std::optional<WallTime> wall) {
+  const ReadOrigin origin{hash64(page.keyspace), page.asked_under};
+  py::list items;
+  for (auto& [sort_key, object] : page.items) {
+    GetReply reply{.object = std::move(object),
+                   .answered = page.answered,
+                   .all_answered = page.all_answered,
+                   .is_strict = true,
+                   .explain = page.explain,
+                   .origin = origin};
+    const std::uint64_t scope = context_scope(page.keyspace, page.collection + sort_key);
+    items.append(py::make_tuple(py::bytes(sort_key), Got(std::move(reply), scope, layout, wall)));
+  }
+  return py::make_tuple(items, py::bytes(page.next));
+}
+
 }  // namespace
 
 py::object reply_to_python(Reply reply, const char* verb, std::uint64_t scope,
@@ -163,6 +181,9 @@ py::object reply_to_python(Reply reply, const char* verb, std::uint64_t scope,
     py::list names;
     for (const auto& [name] : scanned->names) names.append(py::bytes(name));
     return py::make_tuple(names, py::bytes(scanned->next));
+  }
+  if (auto* page = std::get_if<ItemRangeReply>(&reply.outcome)) {
+    return to_object(*page, layout, wall);
   }
   if (const auto* backup = std::get_if<BackupReply>(&reply.outcome)) {
     return py::bytes(backup->directory);

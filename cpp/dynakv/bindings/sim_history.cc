@@ -36,6 +36,15 @@ Asked asked(const ScanOperation& scan) {
   return fields;
 }
 
+Asked asked(const RangeOperation& read) {
+  Asked fields;
+  fields.verb = "range";
+  fields.flow = read.options.flow;
+  fields.bucket = py::bytes(read.bucket);
+  fields.key = py::bytes(read.key);
+  return fields;
+}
+
 Asked asked(const GetOperation& get) {
   Asked fields;
   fields.verb = "get";

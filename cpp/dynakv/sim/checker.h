@@ -54,6 +54,9 @@ class Checker {
   virtual void on_write_sent(const WriteRequest&, const Write&) {}
   /// A read returned this object.
   virtual void on_read(const Started&, const GetReply&, const Object&) {}
+  /// A page of a range read returned this item, or covered its key without returning it.
+  virtual void on_item_listed(const Started&, const GetReply&, const Object&) {}
+  virtual void on_item_skipped(const Started&, const GetReply&) {}
   /// A sibling was observed. Its event is recorded, its timestamp and expiry are not yet.
   virtual void on_sibling(const SimKey&, const Sibling&) {}
 

@@ -42,11 +42,11 @@ bool ClusterProbe::was_resized(const Bytes& bucket) const {
 }
 
 std::vector<NodeId> ClusterProbe::owners_of(const SimKey& key) const {
-  return simulation_.ring().preference_list(slot_of(token_of_key(key.name)), bucket_of(key).n);
+  return simulation_.ring().preference_list(key.slot(), bucket_of(key).n);
 }
 
 bool ClusterProbe::owns_now(const NodeId& node, const SimKey& key) const {
-  const Slot slot = slot_of(token_of_key(key.name));
+  const Slot slot = key.slot();
   return simulation_.ring().owns(node, slot, placed().copies_of(key.bucket));
 }
 
@@ -199,7 +199,7 @@ bool ClusterProbe::has_lasting_damage() const {
 bool ClusterProbe::is_behind_damage(int node, const SimKey& key) const {
   const std::set<Bytes>& damage = simulation_.node(node).disk().known_damage();
   return std::any_of(damage.begin(), damage.end(), [&](const Bytes& damaged) {
-    return slot_of_place(damaged) == to_number(slot_of(token_of_key(key.name)));
+    return slot_of_place(damaged) == to_number(key.slot());
   });
 }
 

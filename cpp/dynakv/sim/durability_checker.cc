@@ -12,6 +12,10 @@ class DurabilityChecker final : public Checker {
  public:
   using Checker::Checker;
 
+  void on_item_listed(const Started& started, const GetReply& reply, const Object& item) override {
+    on_read(started, reply, item);
+  }
+
   void on_read(const Started& started, const GetReply&, const Object& object) override {
     check_not_back(started.key, object, started.at, "a read");
   }

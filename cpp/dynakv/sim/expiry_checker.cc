@@ -11,6 +11,10 @@ class ExpiryChecker final : public Checker {
  public:
   using Checker::Checker;
 
+  void on_item_listed(const Started& started, const GetReply& reply, const Object& item) override {
+    on_read(started, reply, item);
+  }
+
   void on_read(const Started& started, const GetReply&, const Object& shown) override {
     for (const auto& [dot, event] : history().of(started.key).events) {
       sometimes(SimSometimes::read_after_lifetime, event.expires_at_ms != 0 &&

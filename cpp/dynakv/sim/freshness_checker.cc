@@ -1,5 +1,6 @@
 // I10, I11: a read sees every earlier write whose quorum it intersects, and with blocking read
 // repair it never returns less than an earlier read. The read of a conditional write counts too.
+// A range read misses no such item and shows no value that such a write removed.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -57,6 +58,24 @@ class FreshnessChecker final : public Checker {
         {simulation().now(), r, in, reached_by_read(started.key, object)});
   }
 
+  void on_item_listed(const Started& started, const GetReply& reply, const Object& item) override {
+    for (const Acked* acked : promised_writes(started, reply)) {
+      if (history().has_reached(started.key, item, acked->reached)) continue;
+      const bool was_removed = acked->reached.find_gone(item) != nullptr;
+      report("I10", "a range read shows " + std::string(was_removed ? "a deleted" : "an old") +
+                        " value of " + started.key.text());
+    }
+  }
+
+  void on_item_skipped(const Started& started, const GetReply& reply) override {
+    const KeyHistory& past = history().of(started.key);
+    for (const Acked* acked : promised_writes(started, reply)) {
+      const auto event = past.events.find(acked->reached.dot);
+      if (event == past.events.end() || history().may_be_gone(past, event->second)) continue;
+      report("I10", "a range read missed " + event->second.value + " of " + started.key.text());
+    }
+  }
+
   // A precondition is not a compare-and-set: two concurrent writes may both pass. But it must not
   // overlook a value that a quorum held before.
   void on_acknowledged(const Started& started, const WriteReply&, const Acked&) override {
@@ -103,6 +122,22 @@ class FreshnessChecker final : public Checker {
     const int default_r = first.r.resolve(first.n).value_or(first.n);
     return acked.is_by_default && read.planned.quorum.is_default() &&
            default_w + default_r > first.n;
+  }
+
+  /// The acknowledged writes that a strict read with this reply must reflect.
+  std::vector<const Acked*> promised_writes(const Started& read, const GetReply& reply) const {
+    std::vector<const Acked*> promised;
+    if (plan().exceeds_loss_budget) return promised;
+    const BucketProperties& bucket = cluster().bucket_of(read.key);
+    const int default_w = bucket.w.resolve(bucket.n).value_or(bucket.n);
+    const Datacenters in = cluster().datacenters_of(read, reply.answered);
+    for (const Acked& acked : history().of(read.key).acked) {
+      if (acked.at >= read.at || !acked.is_strict || !is_promised(read, acked, in)) continue;
+      // Recovery restores only what was acknowledged at the bucket's default W.
+      const bool is_weak = acked.in.empty() && acked.w < default_w;
+      if (!faults().counted_a_forgetful_copy(read, reply, is_weak)) promised.push_back(&acked);
+    }
+    return promised;
   }
 
   Reached reached_by_read(const SimKey& key, const Object& shown) const {

@@ -32,7 +32,7 @@ HostileClient::HostileClient(const Plan& plan, Simulation& simulation)
       simulation_(simulation),
       sampler_(Random(plan.simulation.seed).stream("hostile client")) {
   // In the slot of the first key: what it does to the slot's actors would harm that one.
-  const Slot slot = slot_of(token_of_key(key_of(plan, 0).name));
+  const Slot slot = key_of(plan, 0).slot();
   for (int i = 0; own_key_.empty(); ++i) {
     Bytes key = "h" + std::to_string(i);
     if (slot_of(token_of_key(key)) == slot) own_key_ = std::move(key);

@@ -89,6 +89,15 @@ void Oracle::read_returned(const Started& started, const GetReply& reply) {
   history_.note_read(started, object);
 }
 
+void Oracle::range_covered(const Started& started, const GetReply& reply) {
+  if (reply.object.empty()) return notify(&Checker::on_item_skipped, started, reply);
+  const auto object = decode_object(reply.object);
+  if (!object || object->live_count() == 0) {
+    return report("range", "a page lists " + started.key.text() + " without a value");
+  }
+  notify(&Checker::on_item_listed, started, reply, *object);
+}
+
 void Oracle::write_acknowledged(const Started& started, const WriteReply& reply) {
   if (reply.dot.counter != 0) observe_event(started.key, reply.dot, started.value);
   history_.note_told_read(started, reply);

@@ -38,6 +38,8 @@ class Oracle {
   void cleared_access_ended(const checks::ClearedAccess& access, const Reply& reply) {
     notify(&checks::Checker::on_cleared_access, access, reply);
   }
+  /// A page of a range read covered the key. The reply has no object if the page skipped it.
+  void range_covered(const Started& started, const GetReply& reply);
   /// A node's disk lost data that it had acknowledged: it no longer counts as one of I9's holders.
   void node_lost_data(int node, FaultKind how) { faults_.node_lost_data(node, how); }
   void process_ended(int node, ProcessEnd how) { faults_.process_ended(node, how); }

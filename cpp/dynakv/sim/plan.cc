@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "dynakv/adapters/wire/wire_codec.h"
+#include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/sim/decimal_text.h"
 #include "dynakv/sim/perturbations.h"
 #include "dynakv/sim/plan_buckets.h"
@@ -224,6 +225,26 @@ void draw_scans(Plan& plan, const PlanLimits& limits, Random random) {
   }
 }
 
+/// Pages and the parts of large leaves are often tiny, so that they end between any two items.
+void draw_collections(Plan& plan, const PlanLimits& limits, Random random) {
+  if (!random.chance(limits.collections_percent, 100)) return;
+  if (!plan.simulation.wire_versions.empty()) return;
+  plan.collection_count = static_cast<int>(random.between(1, 3));
+  ProtocolOptions& options = plan.simulation.protocol;
+  if (random.chance(2, 3)) options.scans.range_record_count = 1 + random.below(6);
+  if (random.chance(1, 2))
+    options.anti_entropy.object_count = 2 + random.below(static_cast<unsigned>(plan.key_count));
+  for (const PlannedOperation& operation : plan.operations) {
+    if (!random.chance(1, 10)) continue;
+    PlannedRange range{.at = operation.at, .client = operation.client, .key = operation.key};
+    range.starts_at_key = random.chance(1, 3);
+    range.is_reversed = random.chance(1, 2);
+    range.page_size = static_cast<std::uint32_t>(random.between(1, random.chance(1, 2) ? 4 : 50));
+    range.quorum = operation.quorum;
+    plan.ranges.push_back(range);
+  }
+}
+
 /// A node whose disk is lost stays away so long that an operator gives its places to others.
 void draw_dead_members(Plan& plan, const PlanLimits& limits, Random random) {
   for (PlannedFault& fault : plan.faults) {
@@ -287,13 +308,25 @@ std::string_view operation_name(PlannedKind kind) {
   return kOperationNames[static_cast<std::size_t>(kind)];
 }
 
-std::string SimKey::text() const { return bucket == kDefaultBucket ? name : bucket + "/" + name; }
+std::string SimKey::text() const {
+  if (!is_item_keyspace(bucket)) return bucket == kDefaultBucket ? name : bucket + "/" + name;
+  const auto [partition_key, sort_key] = split_item_key(name);
+  const SimKey collection{Bytes(partition_key), Bytes(bucket_of_keyspace(bucket))};
+  return collection.text() + "[" + Bytes(sort_key) + "]";
+}
 
 SimKey key_of(const Plan& plan, int key) {
   const int count = bucket_count(plan);
   const bool is_in_default = key % count == 0;
-  return {key_name(plan, key / count),
-          is_in_default ? Bytes(kDefaultBucket) : other_bucket(plan, key)->first};
+  Bytes bucket = is_in_default ? Bytes(kDefaultBucket) : other_bucket(plan, key)->first;
+  const int number = key / count;
+  // Every fifth key stays plain.
+  if (plan.collection_count == 0 || number % 5 == 4 ||
+      !traits_of(bucket_of(plan, key).kind).is_reaped) {
+    return {key_name(plan, number), std::move(bucket)};
+  }
+  return {item_key(key_name(plan, number % plan.collection_count), "i" + std::to_string(number)),
+          item_keyspace_of(bucket)};
 }
 
 const BucketProperties& bucket_of(const Plan& plan, int key) {
@@ -361,6 +394,7 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
     // A slow erasure overlaps with writes and crashes.
     if (clears.chance(2, 3)) plan.simulation.protocol.erasure = {1, milliseconds(500)};
   }
+  draw_collections(plan, limits, random.stream("collections"));
   plan.simulation.clients_are_told =
       !random.stream("told").chance(limits.untold_clients_percent, 100);
   plan.simulation.protocol.anti_entropy.is_on =
@@ -416,6 +450,7 @@ std::string describe_setup(const Plan& plan) {
          (plan.kind_change_at ? " conflict policy changes" : "") +
          (plan.clears.empty() ? "" : " clears=" + std::to_string(plan.clears.size())) +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
+         (plan.collection_count == 0 ? "" : " ranges=" + std::to_string(plan.ranges.size())) +
          (plan.exceeds_loss_budget ? " beyond the loss budget" : "") + odd;
 }
 

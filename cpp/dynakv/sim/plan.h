@@ -117,6 +117,18 @@ struct PlannedScan {
   int key = 0;
 };
 
+/// A client reads the collection of this key (sim/range_reader.h).
+struct PlannedRange {
+  Instant at;
+  int client = 0;
+  int key = 0;
+  /// The read begins at the key instead of at an end of the collection.
+  bool starts_at_key = false;
+  bool is_reversed = false;
+  std::uint32_t page_size = 1;
+  QuorumSize quorum = QuorumSize::bucket_default();
+};
+
 /// The bucket whose conflict policy changes under writes (sim/kind_changer.h).
 inline constexpr BytesView kRetypedBucket = "retyped";
 /// The bucket that is cleared and dropped under writes (sim/bucket_clearer.h).
@@ -146,6 +158,9 @@ struct Plan {
   std::vector<PlannedFault> faults;
   std::vector<PlannedChange> layout_changes;
   std::vector<PlannedScan> scans;
+  /// Unless 0, most keys outside `lww` buckets are items of this many collections per bucket.
+  int collection_count = 0;
+  std::vector<PlannedRange> ranges;
   /// When kRetypedBucket becomes an `lww` bucket.
   std::optional<Instant> kind_change_at;
   /// When kClearedBucket is cleared or dropped.
@@ -225,6 +240,8 @@ struct PlanLimits {
   std::uint32_t datacenters_percent = 15;
   /// Of all plans: in how many do clients list keys. 0: as recorded seeds.
   std::uint32_t scans_percent = 25;
+  /// Of all plans without mixed releases: how many have collections. 0: as recorded seeds.
+  std::uint32_t collections_percent = 15;
   /// Of all plans: in how many do some nodes run the last release. 0: as recorded seeds.
   std::uint32_t mixed_releases_percent = 15;
   /// Of all plans: in how many a bucket changes its conflict policy. 0: as recorded seeds.
@@ -241,6 +258,7 @@ struct SimKey {
   Bytes bucket;
 
   auto operator<=>(const SimKey&) const = default;
+  Slot slot() const { return hashes_of(bucket, name).slot(); }
   /// For people: the default bucket goes without saying.
   std::string text() const;
 };

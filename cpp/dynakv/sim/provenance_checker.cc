@@ -10,6 +10,10 @@ class ProvenanceChecker final : public Checker {
  public:
   using Checker::Checker;
 
+  void on_item_listed(const Started& started, const GetReply& reply, const Object& item) override {
+    on_read(started, reply, item);
+  }
+
   void on_event(const SimKey& key, const Dot& dot, const Bytes& value) override {
     const Event& event = history().of(key).events.at(dot);
     if (event.value != value && !value.empty()) {

@@ -56,7 +56,7 @@ bool is_true_of(const Claimed& claimed, const Simulation::Placement& placement,
   const auto& [key, requested, reply] = claimed;
   const auto& [layout, shared_ring] = placement;
   const Ring& ring = *shared_ring;
-  const Slot slot = slot_of(token_of_key(key.name));
+  const Slot slot = key.slot();
   const BucketProperties& bucket = layout.properties_of(key.bucket);
   const BucketProperties& other_bucket = layout.other_properties_of(key.bucket);
   const auto is_owner = [&, copies = layout.copies_of(key.bucket)](const NodeId& node) {
@@ -127,7 +127,7 @@ bool is_true_of(const Answered& answered, const Simulation::Placement& placement
   const Ring& ring = *placement.ring;
   const BucketProperties& bucket = placement.layout.properties_of(answered.key.bucket);
   const QuorumSize r = answered.r.is_default() ? bucket.r : answered.r;
-  const Nodes owners = ring.preference_list(slot_of(token_of_key(answered.key.name)), bucket.n);
+  const Nodes owners = ring.preference_list(answered.key.slot(), bucket.n);
   const auto is_owner = [&](const NodeId& node) {
     return std::find(owners.begin(), owners.end(), node) != owners.end();
   };
@@ -142,6 +142,10 @@ bool is_true_of(const Answered& answered, const Simulation::Placement& placement
 class QuorumChecker final : public Checker {
  public:
   using Checker::Checker;
+
+  void on_item_listed(const Started& started, const GetReply& reply, const Object& item) override {
+    on_read(started, reply, item);
+  }
 
   // R distinct owners answered, or fallbacks where those may count.
   void on_read(const Started& started, const GetReply& reply, const Object&) override {
@@ -165,7 +169,7 @@ class QuorumChecker final : public Checker {
   void on_acknowledged(const Started& started, const WriteReply& reply,
                        const Acked& acked) override {
     const Reached& reached = acked.reached;
-    const Slot slot = slot_of(token_of_key(started.key.name));
+    const Slot slot = started.key.slot();
     const Claimed claimed{started.key, started.planned.quorum, reply};
     std::set<NodeId> distinct(reply.acked.begin(), reply.acked.end());
     for (const StandIn& hint : reply.hinted) distinct.insert(hint.node);

@@ -12,6 +12,7 @@
 #include "dynakv/sim/kind_changer.h"
 #include "dynakv/sim/layout_changer.h"
 #include "dynakv/sim/perturbations.h"
+#include "dynakv/sim/range_reader.h"
 #include "dynakv/sim/scan_checker.h"
 
 namespace dynakv {
@@ -60,7 +61,8 @@ class Run {
         changer_(plan_, simulation_),
         kinds_(plan_, simulation_, oracle_),
         clears_(plan_, simulation_, oracle_),
-        scans_(plan_, simulation_, oracle_) {
+        scans_(plan_, simulation_, oracle_),
+        ranges_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
   }
 
@@ -92,6 +94,7 @@ class Run {
   KindChanger kinds_;
   BucketClearer clears_;
   ScanChecker scans_;
+  RangeReader ranges_;
   std::vector<SimKey> keys_;
   std::uint64_t value_count_ = 0;
   bool is_reading_at_end_ = false;
@@ -102,7 +105,8 @@ class Run {
 RunResult Run::run(const std::function<bool()>& goes_on) {
   simulation_.on_reply = [this](int, const Reply& reply) {
     const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || clears_.take(reply) ||
-                               scans_.take(reply) || questions_.erase(reply.operation) != 0;
+                               scans_.take(reply) || ranges_.take(reply) ||
+                               questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
   };
   simulation_.on_end = [this](int node, ProcessEnd how) { oracle_.process_ended(node, how); };
@@ -172,6 +176,7 @@ void Run::schedule() {
   kinds_.schedule();
   clears_.schedule();
   scans_.schedule();
+  ranges_.schedule();
 }
 
 void Run::perform(const PlannedOperation& planned) {
@@ -325,6 +330,7 @@ void Run::final_reads() {
   let_rounds_end();
   oracle_.check_convergence();
   scans_.check_end();
+  ranges_.check_end();
   std::uint64_t before = 0;
   // A layout that was agreed to may be chosen minutes later, and the cluster is not at rest then.
   for (LayoutVersion known{}; known != newest_layout();) {

@@ -46,12 +46,13 @@ class Shrinker {
     const bool fewer_faults = drop_items(&Plan::faults);
     const bool fewer_changes = drop_items(&Plan::layout_changes);
     const bool fewer_scans = drop_items(&Plan::scans);
+    const bool fewer_ranges = drop_items(&Plan::ranges);
     const bool fewer_oddities = drop_items(&Plan::perturbations);
     const bool fewer_operations = drop_items(&Plan::operations);
     const bool fewer_nodes = drop_nodes();
     const bool fewer_keys = drop_keys();
-    return fewer_faults || fewer_changes || fewer_scans || fewer_oddities || fewer_operations ||
-           fewer_nodes || fewer_keys;
+    return fewer_faults || fewer_changes || fewer_scans || fewer_ranges || fewer_oddities ||
+           fewer_operations || fewer_nodes || fewer_keys;
   }
 
   bool may_run() const { return best_.runs < run_count_max_ && (!goes_on_ || goes_on_()); }
@@ -77,6 +78,7 @@ class Shrinker {
     std::erase_if(plan.faults, [&](const auto& fault) { return fault.at > end; });
     std::erase_if(plan.layout_changes, [&](const auto& change) { return change.at > end; });
     std::erase_if(plan.scans, [&](const auto& scan) { return scan.at > end; });
+    std::erase_if(plan.ranges, [&](const auto& range) { return range.at > end; });
     if (plan.kind_change_at > end) plan.kind_change_at.reset();
     std::erase_if(plan.clears, [&](Instant at) { return at > end; });
     try_plan(std::move(plan));
@@ -197,6 +199,7 @@ class Shrinker {
     for (const auto& operation : best_.plan.operations) numbers[operation.client] = 0;
     for (const auto& change : best_.plan.layout_changes) numbers[change.client] = 0;
     for (const auto& scan : best_.plan.scans) numbers[scan.client] = 0;
+    for (const auto& range : best_.plan.ranges) numbers[range.client] = 0;
     int next = 0;
     for (auto& [client, number] : numbers) number = next++;
     Plan plan = best_.plan;
@@ -205,6 +208,7 @@ class Shrinker {
     for (auto& operation : plan.operations) operation.client = numbers[operation.client];
     for (auto& change : plan.layout_changes) change.client = numbers[change.client];
     for (auto& scan : plan.scans) scan.client = numbers[scan.client];
+    for (auto& range : plan.ranges) range.client = numbers[range.client];
     std::erase_if(plan.faults, [&](PlannedFault& fault) {
       if (fault.b < nodes) return false;
       const auto number = numbers.find(fault.b - nodes);

@@ -82,7 +82,23 @@ Result<std::vector<std::pair<Bytes, Bytes>>> SimDisk::scan(Space space, BytesVie
     if (!is_right) note_broken("scanned wrongly from " + printable(first));
     return found;
   }
-  if (space != Space::objects || damaged_.empty() || !records) return records;
+  if (space != Space::objects) return records;
+  return unless_damaged(std::move(records));
+}
+
+Result<std::vector<std::pair<Bytes, Bytes>>> SimDisk::scan_backward(BytesView first, BytesView last,
+                                                                    ScanLimit limit) {
+  if (call_fails()) return call_failed();
+  auto records = written_.scan_backward(first, last, limit);
+  if (opened_ == nullptr) return unless_damaged(std::move(records));
+  auto found = opened_->scan_backward(first, last, limit);
+  const bool is_right = found ? *found == *records : has_damaged_files_;
+  if (!is_right) note_broken("scanned wrongly back from " + printable(last));
+  return found;
+}
+
+SimDisk::Scanned SimDisk::unless_damaged(Scanned records) {
+  if (damaged_.empty() || !records) return records;
   for (const auto& [key, value] : *records) {
     if (!is_damaged(key)) continue;
     meet_damage(key);
@@ -92,7 +108,9 @@ Result<std::vector<std::pair<Bytes, Bytes>>> SimDisk::scan(Space space, BytesVie
 }
 
 bool SimDisk::read_ahead(ReadAhead wish) {
-  if (opened_ != nullptr) return opened_->read_ahead(std::move(wish));
+  // What a real store has cached must not change the run.
+  const bool is_interactive = wish.is_interactive;
+  if (opened_ != nullptr) return opened_->read_ahead(std::move(wish)) || is_interactive;
   has_reads_ = true;
   return true;
 }

@@ -75,6 +75,8 @@ class SimDisk final : public DurableStore {
   void erase(Space space, BytesView key) override;
   Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
                                                     ScanLimit limit) override;
+  Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView first, BytesView last,
+                                                             ScanLimit limit) override;
   bool read_ahead(ReadAhead wish) override;
   bool has_reads() const override;
   void finish_reads() override;
@@ -136,6 +138,9 @@ class SimDisk final : public DurableStore {
   const std::string& broken_promise() const { return broken_promise_; }
 
  private:
+  using Scanned = Result<std::vector<std::pair<Bytes, Bytes>>>;
+  /// The records, or corruption if one of them is damaged.
+  Scanned unless_damaged(Scanned records);
   /// Errors: disk_full, when the pending batch must wait; storage, when the store fails over it.
   Status take_room();
   bool call_fails() { return calls_ != nullptr && ++calls_->count == calls_->fails_at; }

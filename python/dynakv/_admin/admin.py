@@ -22,8 +22,8 @@ from dynakv._admin.member_changes import (
 )
 from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, uneven_slots
 from dynakv._admin.plan import Newcomer, Plan
-from dynakv._admin.tombstones import TombstoneReport, tombstone_report
-from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
+from dynakv._admin.tombstones import TombstoneReport, stored_name, tombstone_report
+from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
 from dynakv._server.config import BucketChanges
@@ -269,9 +269,16 @@ class Admin(BackupAdmin, BucketAdmin):
         return placement(layout, encoded, bucket, self._ask(layout, members, timeout))
 
     def explain_tombstone(
-        self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
+        self,
+        key: Key,
+        *,
+        bucket: str = "default",
+        timeout: Seconds = 1.0,
+        collection: Key | None = None,
     ) -> TombstoneReport:
         """Report which members hold a deleted key's tombstone, and what blocks its removal.
+
+        For an item, `collection` is its partition key and `key` its sort key.
 
         Examples
         --------
@@ -284,7 +291,8 @@ class Admin(BackupAdmin, BucketAdmin):
         layout = self.layout()
         limit = as_seconds("timeout", timeout)
         ids = [member.id for member in layout.members]
-        batch = self._connection.native.status(ids, bucket_name(bucket), encoded, limit, 0)
+        keyspace, stored_key = stored_name(bucket, collection, encoded)
+        batch = self._connection.native.status(ids, keyspace, stored_key, limit, 0)
         batch.wait()
         said = zip(layout.members, batch.take_statuses(), strict=True)
         return tombstone_report(layout, encoded, bucket, said)

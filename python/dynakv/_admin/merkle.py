@@ -16,15 +16,17 @@ from dynakv import _core
 from dynakv._admin.verify import UnevenKey
 from dynakv._common.arguments import bucket_name, check_number
 from dynakv._common.exceptions import ConfigError, DynakvError
+from dynakv._common.item_keys import is_item_keyspace
 from dynakv._core import Layout, Member
 
 SLOT_COUNT = 1 << 14  # kSlotCount of the core
 _GROUP_BITS = 7  # the ring is compared by 128 groups of 128 slots
 _LEAF_BITS = 10  # as many parts of a slot as a node shows
 
-# (node, another that must own it too, range, parts as a power of two, or else its objects). Ranges
-# have the numbers of TokenRange: 1 is the whole ring, n has the halves 2n and 2n + 1.
-Question = tuple[str, str, int, int, bool]
+# (node, another that must own it too, range, parts as a power of two, or else its objects, from
+# this place on). Ranges have the numbers of TokenRange: 1 is the whole ring, n has the halves 2n
+# and 2n + 1.
+Question = tuple[str, str, int, int, bool, bytes]
 Answer: TypeAlias = "_core.RangeFields | DynakvError"
 Result = TypeVar("Result")
 Asking = Generator[list[Question], Sequence[Answer], Result]
@@ -148,7 +150,7 @@ def compare_slot(
             continue
         keys: tuple[UnevenKey, ...] = ()
         if left > 0:
-            keys = yield from compared.uneven_keys((whole << depth) + number)
+            keys = yield from compared.uneven_keys((whole << depth) + number, left)
         complete = complete and 0 < left >= len(keys)
         uneven.append(UnevenLeaf(number, keys[:left]))
         left -= len(uneven[-1].keys)
@@ -181,14 +183,14 @@ class _Compared:
         return (yield from self._ask_all([number], bits, objects=objects))[0]
 
     def _ask_all(
-        self, numbers: Sequence[int], bits: int, *, objects: bool = False
+        self, numbers: Sequence[int], bits: int, *, objects: bool = False, place: bytes = b""
     ) -> Asking[list[list[_core.RangeFields]]]:
         """Ask each node after each of these ranges; return a list for each range."""
         ids = [member.id for member in self.members]
         # What the last one owns, all before it own too.
         others = [*[ids[-1]] * (len(ids) - 1), ids[0]]
         said = yield [
-            (node, other, number, bits, objects)
+            (node, other, number, bits, objects, place)
             for number in numbers
             for node, other in zip(ids, others, strict=True)
         ]
@@ -211,14 +213,41 @@ class _Compared:
             if len(set(digests)) > 1
         ]
 
-    def uneven_keys(self, number: int) -> Asking[tuple[UnevenKey, ...]]:
-        """Return the keys in a range that not all hold alike."""
+    def uneven_keys(self, number: int, limit: int) -> Asking[tuple[UnevenKey, ...]]:
+        """Return the keys in a range that not all hold alike; it may stop beyond the limit."""
         answers = yield from self.ask(number, 0, objects=True)
-        if any(answer["cut"] for answer in answers):
-            first = yield from self.uneven_keys(2 * number)
-            second = yield from self.uneven_keys(2 * number + 1)
-            return first + second
-        held = [{(bucket, key): digest for bucket, key, digest in a["objects"]} for a in answers]
+        if not any(answer["cut"] for answer in answers):
+            return self._differences([answer["objects"] for answer in answers])
+        if any(is_item_keyspace(each[0]) for answer in answers for each in answer["objects"]):
+            return (yield from self._uneven_keys_by_page(number, answers, limit))
+        first = yield from self.uneven_keys(2 * number, limit)
+        second = yield from self.uneven_keys(2 * number + 1, limit)
+        return first + second
+
+    def _uneven_keys_by_page(
+        self, number: int, answers: list[_core.RangeFields], limit: int
+    ) -> Asking[tuple[UnevenKey, ...]]:
+        """Walk through a range in key order, since halving it cannot split a collection."""
+        uneven: tuple[UnevenKey, ...] = ()
+        while True:
+            ends = [_core.place_behind(*each["objects"][-1][:2]) for each in answers if each["cut"]]
+            end = min(ends, default=None)
+            uneven += self._differences(
+                [
+                    [
+                        one
+                        for one in each["objects"]
+                        if not end or _core.place_behind(*one[:2]) <= end
+                    ]
+                    for each in answers
+                ]
+            )
+            if end is None or len(uneven) > limit:
+                return uneven
+            answers = (yield from self._ask_all([number], 0, objects=True, place=end))[0]
+
+    def _differences(self, pages: list[list[tuple[bytes, bytes, int]]]) -> tuple[UnevenKey, ...]:
+        held = [{(bucket, key): digest for bucket, key, digest in page} for page in pages]
         uneven = []
         for bucket, key in sorted(set().union(*held)):
             digests = [copies.get((bucket, key)) for copies in held]
@@ -229,7 +258,8 @@ class _Compared:
                 for member, digest in zip(self.members, digests, strict=True)
                 if digest is None
             )
-            uneven.append(UnevenKey(bucket, key, lacking, len(set(digests) - {None}) > 1))
+            differing = len(set(digests) - {None}) > 1
+            uneven.append(UnevenKey._from_stored(bucket, key, lacking, differing=differing))
         return tuple(uneven)
 
 

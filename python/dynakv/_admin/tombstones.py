@@ -6,8 +6,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from dynakv import _core
-from dynakv._common.arguments import bucket_name
+from dynakv._common.arguments import Key, bucket_name
 from dynakv._common.exceptions import ConfigError, DynakvError
+from dynakv._common.item_keys import KeyName, encode_partition_key, encode_sort_key
 from dynakv._core import Layout
 
 
@@ -33,6 +34,14 @@ class TombstoneReport:
     bucket: str
     holders: tuple[str, ...]
     reasons: tuple[tuple[str, str], ...]
+
+
+def stored_name(bucket: str, collection: Key | None, key: bytes) -> tuple[bytes, bytes]:
+    """Return the keyspace and the key under which nodes store a key, or an item."""
+    if collection is None:
+        return bucket_name(bucket), key
+    partition_key = encode_partition_key(collection)
+    return KeyName(bucket_name(bucket), partition_key, encode_sort_key(key)).stored()
 
 
 def tombstone_report(

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from dynakv._backup.stored import OnProgress
 from dynakv._common.exceptions import ConfigError
+from dynakv._common.item_keys import KeyName
 from dynakv._common.paths import absolute_path
 from dynakv._core import Layout, StoredCopies
 from dynakv._server.cluster_config import ADDRESSES_FILE
@@ -37,12 +38,22 @@ class UnevenKey:
         The owners that have no replica of the key.
     differing : bool
         Whether the replicas that exist differ from each other.
+    collection : bytes or None
+        For an item of a collection, its partition key; `key` is then its sort key.
     """
 
     bucket: bytes
     key: bytes
     lacking: tuple[str, ...]
     differing: bool
+    collection: bytes | None = None
+
+    @classmethod
+    def _from_stored(
+        cls, keyspace: bytes, key: bytes, lacking: tuple[str, ...], *, differing: bool
+    ) -> UnevenKey:
+        name = KeyName.from_stored(keyspace, key)
+        return cls(name.bucket, name.key, lacking, differing, name.collection)
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,7 +145,7 @@ def verify(
         if differing or (lacking and not is_deleted):
             uneven_bytes += len(bucket) + len(key) + _UNEVEN_KEY_OVERHEAD_BYTES
             if uneven_bytes <= _UNEVEN_BYTES_MAX:
-                uneven.append(UnevenKey(bucket, key, lacking, differing))
+                uneven.append(UnevenKey._from_stored(bucket, key, lacking, differing=differing))
             else:
                 omitted += 1
         if on_progress is not None and keys % _PROGRESS_KEYS == 0:

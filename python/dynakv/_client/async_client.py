@@ -31,7 +31,7 @@ from dynakv._admin.member_changes import (
 from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, uneven_slots
 from dynakv._admin.plan import Newcomer, Plan
 from dynakv._admin.restore_report import RestoreReport
-from dynakv._admin.tombstones import TombstoneReport, tombstone_report
+from dynakv._admin.tombstones import TombstoneReport, stored_name, tombstone_report
 from dynakv._admin.users import (
     Grant,
     Right,
@@ -295,7 +295,12 @@ class AsyncAdmin:
         return placement(layout, encoded, bucket, await self._ask(members, timeout))
 
     async def explain_tombstone(
-        self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
+        self,
+        key: Key,
+        *,
+        bucket: str = "default",
+        timeout: Seconds = 1.0,
+        collection: Key | None = None,
     ) -> TombstoneReport:
         """Report what blocks the removal of a key's tombstone; see `Admin.explain_tombstone`."""
         encoded = encode_key(key)
@@ -304,8 +309,7 @@ class AsyncAdmin:
         limit = as_seconds("timeout", timeout)
         batch = self._client._connection.native.status(
             [member.id for member in layout.members],
-            bucket_name(bucket),
-            encoded,
+            *stored_name(bucket, collection, encoded),
             limit,
             wakeup.next_tag(),
         )

@@ -1,10 +1,10 @@
-"""Bucket operations for asyncio."""
+"""Operations on buckets and collections for asyncio."""
 
 from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Self, TypeVar, Unpack, overload
 
@@ -17,6 +17,7 @@ from dynakv._core import Context
 from dynakv._data.flows import of_caller
 from dynakv._data.loop import Wakeup
 from dynakv._data.many import Items, Keys
+from dynakv._data.ranges import CollectionBase, Range, partition_keys
 from dynakv._data.requests import (
     PART,
     BucketBase,
@@ -35,13 +36,8 @@ V = TypeVar("V")
 D = TypeVar("D")
 
 
-class AsyncBucket(BucketBase[V]):
-    """An asyncio handle on a bucket, a namespace of keys; returned by `AsyncClient.bucket`.
-
-    Use it only from the client's event loop. Operations have the same semantics as those of
-    `Bucket`. A cancelled read has no effect, and a cancelled write may or may not be applied.
-    Cancellation does not affect other requests.
-    """
+class AsyncKeyOperations(BucketBase[V]):
+    """The asyncio operations that buckets and collections have in common."""
 
     _wakeup: Wakeup
 
@@ -281,3 +277,81 @@ class AsyncBucket(BucketBase[V]):
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r}>"
+
+    async def _awaited(self, steps: Iterator[_core.Batch | D]) -> AsyncIterator[D]:
+        """Wait for each batch among the steps, and yield the results."""
+        for step in steps:
+            if isinstance(step, _core.Batch):
+                await self._wakeup.finished(step)
+            else:
+                yield step
+
+
+class AsyncBucket(AsyncKeyOperations[V]):
+    """An asyncio handle on a bucket, a namespace of keys; returned by `AsyncClient.bucket`.
+
+    Use it only from the client's event loop. Operations have the same semantics as those of
+    `Bucket`. A cancelled read has no effect, and a cancelled write may or may not be applied.
+    Cancellation does not affect other requests.
+    """
+
+    def collection(self, partition_key: Key) -> AsyncCollection[V]:
+        """Return a handle on a collection; see `Bucket.collection`."""
+        collection = AsyncCollection._of(self, partition_key)
+        collection._wakeup = self._wakeup
+        return collection
+
+    def collections(self, **options: Unpack[OptionArguments]) -> AsyncIterator[bytes]:
+        """Iterate over the partition keys, with ``async for``; see `Bucket.collections`."""
+        return self._awaited(partition_keys(self, self._merged(options), self._wakeup.next_tag))
+
+
+class AsyncCollection(CollectionBase[V], AsyncKeyOperations[V]):
+    """An asyncio handle on the items of one partition key; see `Collection`."""
+
+    def range(
+        self,
+        start: Key | None = None,
+        stop: Key | None = None,
+        *,
+        prefix: Key = b"",
+        after: Key | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+        page_size: int = PART,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncIterator[GetResult[V]]:
+        """Iterate over items in order, with ``async for``; see `Collection.range`."""
+        wanted = Range(reverse=reverse, limit=limit, page_size=page_size)
+        wanted = wanted.within(start, stop, prefix, after)
+        merged, next_tag = self._merged(options), self._wakeup.next_tag
+        return self._awaited(self._in_current_flow()._items(wanted, merged, next_tag))
+
+    @of_caller
+    async def delete_range(
+        self,
+        start: Key | None = None,
+        stop: Key | None = None,
+        *,
+        prefix: Key = b"",
+        **options: Unpack[OptionArguments],
+    ) -> int:
+        """Delete the items of a range, and return their number; see `Collection.delete_range`."""
+        wanted = Range().within(start, stop, prefix)
+        steps = self._deletions(wanted, self._merged(options), self._wakeup.next_tag)
+        return max([count async for count in self._awaited(steps)], default=0)
+
+    def scan(
+        self,
+        prefix: Key = b"",
+        *,
+        after: Key | None = None,
+        page_size: int = PART,
+        siblings: bool = False,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncIterator[GetResult[V]]:
+        """Iterate over the items in ascending order; see `Collection.scan`."""
+        wanted = Range(page_size=page_size).within(prefix=prefix, after=after)
+        merged, next_tag = self._merged(options), self._wakeup.next_tag
+        steps = self._in_current_flow()._items(wanted, merged, next_tag, siblings=siblings)
+        return self._awaited(steps)

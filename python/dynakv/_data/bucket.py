@@ -1,4 +1,4 @@
-"""Blocking bucket operations."""
+"""Blocking operations on buckets and collections."""
 
 from __future__ import annotations
 
@@ -10,9 +10,11 @@ from dynakv._common.arguments import Key, Seconds, as_seconds, check_number, enc
 from dynakv._common.exceptions import ConditionFailed
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
-from dynakv._core import Context
+from dynakv._core import Batch, Context
 from dynakv._data.bucket_many import BucketMany
+from dynakv._data.ranges import CollectionBase, Range, partition_keys
 from dynakv._data.requests import (
+    PART,
     UpdateTtl,
     backoff,
     expiry_arguments,
@@ -26,14 +28,8 @@ V = TypeVar("V")
 D = TypeVar("D")
 
 
-class Bucket(BucketMany[V]):
-    """A thread-safe handle on a bucket, a namespace of keys; returned by `Client.bucket`.
-
-    Every operation accepts the fields of `RequestOptions` as keyword arguments. Operations raise
-    `ConfigError` or a subclass for invalid arguments; `NoNodesAvailable`, `RequestTimeout`,
-    `QuorumError`, `Overloaded` or `StorageError` if the cluster cannot serve the request; and
-    `ClosedError` if the client is closed.
-    """
+class KeyOperations(BucketMany[V]):
+    """The operations that buckets and collections have in common."""
 
     __iter__ = None  # or the old iteration protocol would read keys 0, 1, …
 
@@ -302,3 +298,147 @@ class Bucket(BucketMany[V]):
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r}>"
+
+
+class Bucket(KeyOperations[V]):
+    """A thread-safe handle on a bucket, a namespace of keys; returned by `Client.bucket`.
+
+    Every operation accepts the fields of `RequestOptions` as keyword arguments. Operations raise
+    `ConfigError` or a subclass for invalid arguments; `NoNodesAvailable`, `RequestTimeout`,
+    `QuorumError`, `Overloaded` or `StorageError` if the cluster cannot serve the request; and
+    `ClosedError` if the client is closed.
+    """
+
+    def collection(self, partition_key: Key) -> Collection[V]:
+        """Return a handle on a collection: items that are stored together, sorted by key.
+
+        A collection exists while it has items. It shares the bucket's properties and this handle's
+        codec, resolver and options. Its items are separate from the bucket's plain keys.
+
+        Raises
+        ------
+        ConfigError
+            If the partition key is empty, or longer than 1024 bytes (`KeyTooLarge`).
+
+        Examples
+        --------
+        >>> inbox = kv.bucket("inbox").collection("ann")
+        >>> _ = inbox.put_many({"2030-01-01": b"hello", "2030-01-02": b"again"})
+        >>> [item.value for item in inbox.range(reverse=True, limit=1)]
+        [b'again']
+        """
+        return Collection._of(self, partition_key)
+
+    def collections(self, **options: Unpack[OptionArguments]) -> Iterator[bytes]:
+        """Iterate over the partition keys of the bucket's collections, in hash order.
+
+        Like `scan`, this is not a snapshot and visits the whole cluster.
+        """
+        return _waited(partition_keys(self, self._merged(options), _no_tag))
+
+
+class Collection(CollectionBase[V], KeyOperations[V]):
+    """A thread-safe handle on the items of one partition key; returned by `Bucket.collection`.
+
+    An item is read and written like a key of a bucket, by its sort key of 1 to 2048 bytes. All
+    items have the same owners, which keep them in byte order. Every operation raises `ConfigError`
+    in an ``lww`` bucket, and `VersionMismatch` while a member runs a release without collections.
+    """
+
+    def range(
+        self,
+        start: Key | None = None,
+        stop: Key | None = None,
+        *,
+        prefix: Key = b"",
+        after: Key | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+        page_size: int = PART,
+        **options: Unpack[OptionArguments],
+    ) -> Iterator[GetResult[V]]:
+        """Iterate over items in the byte order of their sort keys.
+
+        Items are fetched lazily, one page at a time, from R owners. If R + W > N, the result
+        reflects every strict write and delete that was acknowledged before the read began. It is
+        not a snapshot, and it does not see writes that only hints hold, even the session's own.
+
+        Parameters
+        ----------
+        start, stop : str or bytes, optional
+            The bounds, in either direction: `start` is included, and `stop` is excluded.
+        prefix : str or bytes
+            Return only sort keys with this prefix.
+        after : str or bytes, optional
+            Resume after this sort key, in the direction of the read.
+        reverse : bool
+            Begin with the greatest sort key.
+        limit : int, optional
+            The maximum number of items.
+        page_size : int
+            The maximum number of items per request, from 1 to 1024.
+
+        Raises
+        ------
+        QuorumError
+            If fewer than R owners answer. Fallback nodes never count.
+
+        Examples
+        --------
+        >>> scores = kv.collection("scores")
+        >>> _ = scores.put_many({"a": b"1", "b": b"2", "c": b"3"})
+        >>> [item.key for item in scores.range(start="b")]
+        [b'b', b'c']
+        """
+        wanted = Range(reverse=reverse, limit=limit, page_size=page_size)
+        wanted = wanted.within(start, stop, prefix, after)
+        return _waited(self._items(wanted, self._merged(options), _no_tag))
+
+    def delete_range(
+        self,
+        start: Key | None = None,
+        stop: Key | None = None,
+        *,
+        prefix: Key = b"",
+        **options: Unpack[OptionArguments],
+    ) -> int:
+        """Delete the items that `range` finds, and return their number; without bounds, all.
+
+        Only the values that were read are deleted, so a concurrent put survives. The deletion is
+        not atomic. After an error, it is safe to repeat.
+
+        Examples
+        --------
+        >>> log = kv.collection("log")
+        >>> _ = log.put_many({"2029": b"old", "2030": b"new"})
+        >>> log.delete_range(stop="2030")
+        1
+        """
+        wanted = Range().within(start, stop, prefix)
+        return max(_waited(self._deletions(wanted, self._merged(options), _no_tag)), default=0)
+
+    def scan(
+        self,
+        prefix: Key = b"",
+        *,
+        after: Key | None = None,
+        page_size: int = PART,
+        siblings: bool = False,
+        **options: Unpack[OptionArguments],
+    ) -> Iterator[GetResult[V]]:
+        """Iterate over the items in ascending order, with the arguments of `Bucket.scan`."""
+        wanted = Range(page_size=page_size).within(prefix=prefix, after=after)
+        return _waited(self._items(wanted, self._merged(options), _no_tag, siblings=siblings))
+
+
+def _no_tag() -> int:
+    return 0
+
+
+def _waited(steps: Iterator[Batch | D]) -> Iterator[D]:
+    """Wait for each batch among the steps, and yield the results."""
+    for step in steps:
+        if isinstance(step, Batch):
+            step.wait()
+        else:
+            yield step

@@ -231,6 +231,10 @@ class BucketBase(Generic[V]):
         """Seconds that a request may take; raises when a block's deadline is over."""
         return time_left(options.timeout_s or self._connection.timeout)
 
+    def _stored_key(self, key: bytes) -> bytes:
+        """Return the key as nodes know it within `_name`."""
+        return key
+
     def _start_get(self, keys: Sequence[bytes], options: RequestOptions, tag: int) -> _core.Batch:
         return self._connection.native.get(
             self._name, keys, options.read_choices, self._time(options), self._flow().number, tag

@@ -11,6 +11,7 @@ from typing import Any, Literal, cast, overload
 from dynakv import _core
 from dynakv._common.arguments import encode_key
 from dynakv._common.exceptions import ConditionFailed, ConfigError, DynakvError
+from dynakv._common.item_keys import KeyName
 from dynakv._common.reading import readable
 from dynakv._core import Context
 from dynakv._values.siblings import Dot
@@ -53,6 +54,8 @@ class Operation:
         The context that was returned.
     dot : Dot or None
         The identifier of the write.
+    collection : bytes or None
+        For an item, its partition key; `key` is then its sort key. Range reads are not recorded.
     """
 
     client: str
@@ -70,6 +73,7 @@ class Operation:
     siblings: tuple[bytes, ...] = ()
     context: Context | None = None
     dot: Dot | None = None
+    collection: bytes | None = None
 
     def __repr__(self) -> str:
         end = "…" if self.end is None else f"{self.end:.6f}"
@@ -102,10 +106,12 @@ class History(Sequence[Operation]):
     def __init__(self, operations: Iterable[Operation]) -> None:
         self._operations = tuple(operations)
 
-    def of_key(self, key: str | bytes, *, bucket: str = "default") -> History:
-        """Return the operations on one key."""
-        wanted = encode_key(key)
-        return History(op for op in self if op.key == wanted and op.bucket == bucket)
+    def of_key(
+        self, key: str | bytes, *, bucket: str = "default", collection: str | bytes | None = None
+    ) -> History:
+        """Return the operations on one key, or on one item of a collection."""
+        wanted = bucket, None if collection is None else encode_key(collection), encode_key(key)
+        return History(op for op in self if (op.bucket, op.collection, op.key) == wanted)
 
     def to_edn(self, *, form: Literal["siblings", "register", "txn"] = "siblings") -> str:
         """Return the history in Jepsen's EDN format, with one line per invocation or completion.
@@ -291,9 +297,13 @@ def _nanoseconds(seconds: float) -> int:
     return round(seconds * 1e9)
 
 
+def _edn_key(op: Operation) -> bytes | list[bytes]:
+    return op.key if op.collection is None else [op.collection, op.key]
+
+
 def _as_siblings(op: Operation, is_ok: bool) -> dict[str, Any]:  # noqa: FBT001
     value = list(op.siblings) if is_ok and op.verb == "get" else op.value
-    return {"f": Keyword(op.verb), "bucket": op.bucket, "key": op.key, "value": value}
+    return {"f": Keyword(op.verb), "bucket": op.bucket, "key": _edn_key(op), "value": value}
 
 
 def _only(op: Operation, is_ok: bool) -> bytes | None:  # noqa: FBT001
@@ -304,12 +314,12 @@ def _only(op: Operation, is_ok: bool) -> bytes | None:  # noqa: FBT001
 
 def _as_register(op: Operation, is_ok: bool) -> dict[str, Any]:  # noqa: FBT001
     verb = Keyword("read" if op.verb == "get" else "write")
-    return {"f": verb, "value": [op.key, _only(op, is_ok)]}
+    return {"f": verb, "value": [_edn_key(op), _only(op, is_ok)]}
 
 
 def _as_txn(op: Operation, is_ok: bool) -> dict[str, Any]:  # noqa: FBT001
     verb = Keyword("r" if op.verb == "get" else "w")
-    return {"f": Keyword("txn"), "value": [[verb, op.key, _only(op, is_ok)]]}
+    return {"f": Keyword("txn"), "value": [[verb, _edn_key(op), _only(op, is_ok)]]}
 
 
 _FORMS = {"siblings": _as_siblings, "register": _as_register, "txn": _as_txn}
@@ -322,6 +332,7 @@ def _as_json(op: Operation, process: int) -> dict[str, Any]:
         "flow": op.flow,
         "op": op.verb,
         "bucket": op.bucket,
+        **({} if op.collection is None else {"collection": text_of(op.collection)}),
         "key": text_of(op.key),
         "value": None if op.value is None else text_of(op.value),
         "condition": op.condition,
@@ -339,7 +350,7 @@ def _as_json(op: Operation, process: int) -> dict[str, Any]:
 def operation_from(row: _core._HistoryRow, names: Sequence[str]) -> Operation | None:
     """Make an operation of what the native module kept; None for one that is not about data."""
     client, flow, verb, bucket, key, value, based_on, condition, start, end, told = row
-    if verb == "status" or bucket is None or key is None:
+    if verb in ("status", "range") or bucket is None or key is None:
         return None
     outcome: Outcome = "unknown"
     error = context = dot = None
@@ -357,12 +368,13 @@ def operation_from(row: _core._HistoryRow, names: Sequence[str]) -> Operation | 
         outcome, context = "ok", told.context
         actor, counter = told.dot
         dot = Dot(actor, counter) if counter else None
+    name = KeyName.from_stored(bucket, key)
     return Operation(
         client=names[client],
         flow=flow,
         verb=cast(Verb, verb),
-        bucket=readable(bucket),
-        key=key,
+        bucket=readable(name.bucket),
+        key=name.key,
         value=value,
         based_on=based_on,
         condition=_CONDITIONS[condition],
@@ -373,4 +385,5 @@ def operation_from(row: _core._HistoryRow, names: Sequence[str]) -> Operation | 
         siblings=siblings,
         context=context,
         dot=dot,
+        collection=name.collection,
     )

@@ -102,6 +102,28 @@ TYPED_TEST(StoreContract, EraseHidesAWrittenKey) {
   this->write();
 }
 
+TYPED_TEST(StoreContract, ABackwardScanMirrorsAForwardOne) {
+  Random random(5);
+  const auto any_key = [&] {
+    // The first two bytes select a list of the memtable.
+    return Bytes{static_cast<char>(random.below(3)), static_cast<char>(random.below(3) * 100)} +
+           std::to_string(random.below(20));
+  };
+  for (int step = 0; step < 600; ++step) {
+    random.chance(2, 3) ? this->put(any_key(), std::to_string(step)) : this->erase(any_key());
+    if (random.chance(1, 10)) this->write();
+    if (step % 200 == 100) this->reopen();
+    const Bytes first = any_key();
+    const Bytes last = any_key();
+    if (first >= last) continue;
+    Records expected = this->scan(first, last, 1000);
+    std::ranges::reverse(expected);
+    const std::size_t count = 1 + random.below(30);
+    expected.resize(std::min(count, expected.size()));
+    ASSERT_EQ(this->store().scan_backward(first, last, count).value(), expected) << step;
+  }
+}
+
 TYPED_TEST(StoreContract, ScanMergesPendingAndWrittenInOrder) {
   for (const char* key : {"b", "d", "f", "h"}) this->put(key, "old");
   this->write();

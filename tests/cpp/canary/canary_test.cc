@@ -128,6 +128,8 @@ const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(Canary::hints_outlive_clear),
     &row_of(Canary::clear_erases_new_writes),
     &row_of(Canary::cache_outlives_clear),
+    &row_of(Canary::range_passes_short_page),
+    &row_of(Canary::range_omits_tombstones),
 };
 
 std::vector<const CanaryRow*> caught_by_runs() {

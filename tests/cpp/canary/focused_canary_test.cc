@@ -75,6 +75,23 @@ TEST_F(FocusedCanary, I12ASessionThatIsRefusedAfterItsKeyWasReapedAndMoved) {
   expect_caught(Canary::reaped_keys_do_not_move, "as stale");
 }
 
+TEST_F(FocusedCanary, ARangeReadThatMissesAnItemBeyondAShortPage) {
+  limits.collections_percent = 100;
+  expect_caught(Canary::range_passes_short_page, "a range read missed");
+}
+
+TEST_F(FocusedCanary, ARangeReadThatShowsADeletedItemBeyondAShortPage) {
+  limits.collections_percent = 100;
+  limits.chosen_contexts_percent = 100;
+  expect_caught(Canary::range_passes_short_page, "a range read shows a deleted");
+}
+
+TEST_F(FocusedCanary, ARangeReadThatNeverHearsOfTombstones) {
+  limits.collections_percent = 100;
+  limits.chosen_contexts_percent = 100;
+  expect_caught(Canary::range_omits_tombstones, "a range read shows a deleted");
+}
+
 TEST_F(FocusedCanary, AKeyThatIsUnusableAfterItsBucketChangedKind) {
   limits.kind_changes_percent = 100;
   expect_caught(Canary::other_kind_is_refused, "is unusable");

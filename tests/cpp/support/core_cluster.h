@@ -246,10 +246,14 @@ class CoreCluster {
   }
 
   OperationId begin_scan(int k, ScanQuestion question) {
+    return begin(k, ScanOperation{std::move(question), {}});
+  }
+
+  OperationId begin(int k, AnyOperation what) {
     const auto operation = static_cast<OperationId>(++operation_count);
     ClientSession& session = client(k);
     Outbox out;
-    session.start(now, operation, ScanOperation{std::move(question), {}}, out);
+    session.start(now, operation, std::move(what), out);
     take_effects(session.id(), out);
     return operation;
   }

@@ -17,6 +17,7 @@ inline void ask_plainly(PlanLimits& limits) {
   limits.called_dead_percent = 0;
   limits.datacenters_percent = 0;
   limits.scans_percent = 0;
+  limits.collections_percent = 0;
   limits.kind_changes_percent = 0;
   limits.clears_percent = 0;
   limits.mixed_releases_percent = 0;

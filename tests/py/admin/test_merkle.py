@@ -160,7 +160,7 @@ def test_trees_with_other_leaves_are_compared_and_long_answers_asked_for_in_halv
     asked = []
 
     def node(question: Question) -> Answer:
-        name, _, number, _, wants_objects = question
+        name, _, number, _, wants_objects, _ = question
         is_first = name.startswith("1")
         if not wants_objects:
             return answer([1, 2, 4, 8] if is_first else [3, 4])
@@ -180,7 +180,7 @@ def test_trees_with_other_leaves_are_compared_and_long_answers_asked_for_in_halv
 
 def test_the_ring_is_searched_from_the_top() -> None:
     def node(question: Question) -> Answer:
-        name, _, number, bits, _ = question
+        name, _, number, bits, _, _ = question
         assert bits == 7
         digests = [0] * 128
         if number == 1:

@@ -1,5 +1,6 @@
 #include "dynakv/adapters/memory/memory_store.h"
 
+#include <iterator>
 #include <utility>
 
 namespace dynakv {
@@ -35,6 +36,29 @@ Result<std::vector<std::pair<Bytes, Bytes>>> MemoryStore::scan(Space space, Byte
       if (has_record && change.key == record->first) ++record;  // hidden by the change
       if (!change.is_erased) limit.take(found.emplace_back(change.key, change.value));
       changes.pop_front();
+    } else {
+      limit.take(found.emplace_back(record->first, record->second));
+      ++record;
+    }
+  }
+  return found;
+}
+
+Result<std::vector<std::pair<Bytes, Bytes>>> MemoryStore::scan_backward(BytesView first,
+                                                                        BytesView last,
+                                                                        ScanLimit limit) {
+  ChangeRange changes = pending_.range(Space::objects, first, last);
+  const Records& records = written(Space::objects);
+  auto record = std::make_reverse_iterator(records.lower_bound(last));
+  std::vector<std::pair<Bytes, Bytes>> found;
+  while (!limit.is_reached()) {
+    const bool has_record = record != records.rend() && record->first >= first;
+    if (changes.empty() && !has_record) break;
+    if (!changes.empty() && (!has_record || changes.back().key >= record->first)) {
+      const PendingChange& change = changes.back();
+      if (has_record && change.key == record->first) ++record;  // hidden by the change
+      if (!change.is_erased) limit.take(found.emplace_back(change.key, change.value));
+      changes.pop_back();
     } else {
       limit.take(found.emplace_back(record->first, record->second));
       ++record;

@@ -32,6 +32,8 @@ class MemoryStore : public DurableStore {
   void erase(Space space, BytesView key) override;
   Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
                                                     ScanLimit limit) override;
+  Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView first, BytesView last,
+                                                             ScanLimit limit) override;
   StoreCondition condition() const override { return condition_; }
 
   bool has_pending() const override;

@@ -15,6 +15,42 @@ constexpr std::size_t kBytesAtATime = 128u << 10;
 
 Bytes behind(BytesView key) { return Bytes(key) + '\0'; }
 
+/// Runs the scans of an interactive read for their effect on the block cache, or to learn whether
+/// they would wait for the disk. It keeps no records.
+class CachingScanner final : public Scanner {
+ public:
+  CachingScanner(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& objects, CacheUse use)
+      : cursor_(db, objects, 0, use) {}
+
+  /// Returns whether every scan succeeded.
+  bool run(const ReadAhead& reads) {
+    reads.rehearse(*this);
+    return condition_ == StoreCondition::healthy;
+  }
+
+  Result<Records> scan(Space, BytesView first, BytesView last, ScanLimit limit) override {
+    Records found;
+    const Status scanned = cursor_.scan({first, last, limit}, {}, found);
+    return outcome(scanned, std::move(found));
+  }
+  Result<Records> scan_backward(BytesView first, BytesView last, ScanLimit limit) override {
+    Records found;
+    const Status scanned = cursor_.scan_backward({first, last, limit}, {}, found);
+    return outcome(scanned, std::move(found));
+  }
+  StoreCondition condition() const override { return condition_; }
+
+ private:
+  Result<Records> outcome(const Status& scanned, Records found) {
+    if (scanned) return found;
+    condition_ = StoreCondition::failed;
+    return fail(scanned.error());
+  }
+
+  RocksDbCursor cursor_;
+  StoreCondition condition_ = StoreCondition::healthy;
+};
+
 }  // namespace
 
 /// Answers the scans of a wish, and keeps what they find as the pieces of its job.
@@ -57,6 +93,7 @@ class RocksDbReadAhead::Rehearsal final : public Scanner {
 bool RocksDbReadAhead::add(ReadAhead wish, const PendingChanges& pending) {
   collect();
   if (jobs_.size() >= kJobsMax) return false;
+  if (wish.is_interactive && CachingScanner(db_, objects_, CacheUse::only).run(wish)) return false;
   auto job = std::make_unique<Job>(Job{.wish = std::move(wish)});
   for (const PendingChange& change : pending.all(Space::objects))
     job->changed.push_back(change.key);
@@ -78,7 +115,11 @@ void RocksDbReadAhead::read_waiting() {
     Job& job = *waiting_.front();
     waiting_.erase(waiting_.begin());
     lock.unlock();
-    Rehearsal(*this, job).run();
+    if (job.wish.is_interactive) {
+      CachingScanner(db_, objects_, CacheUse::fill).run(job.wish);
+    } else {
+      Rehearsal(*this, job).run();
+    }
     lock.lock();
     job.has_ended = true;
   }

@@ -3,6 +3,7 @@
 
 #include <rocksdb/db.h>
 
+#include <cstdint>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -21,27 +22,34 @@ struct RecordScan {
   ScanLimit limit;
 };
 
+/// How a scan uses RocksDB's block cache. With `only`, it fails on a block that is not cached.
+enum class CacheUse : std::uint8_t { read, fill, only };
+
 /// Scans that share an iterator, and with it the blocks that it has read. They need not see what is
 /// written after the first one.
 class RocksDbCursor {
  public:
   /// `bytes_at_a_time` are read from the disk; 0: RocksDB begins with single blocks.
   RocksDbCursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
-                std::size_t bytes_at_a_time = 0)
-      : db_(db), family_(family), bytes_at_a_time_(bytes_at_a_time) {}
+                std::size_t bytes_at_a_time = 0, CacheUse cache = CacheUse::read)
+      : db_(db), family_(family), bytes_at_a_time_(bytes_at_a_time), cache_(cache) {}
   RocksDbCursor(const RocksDbCursor&) = delete;
   RocksDbCursor& operator=(const RocksDbCursor&) = delete;
 
   /// Adds the records to `found` as they will be after `changes`, which are of the same range.
   /// Errors: corruption, storage.
   Status scan(RecordScan wanted, ChangeRange changes, Records& found);
+  /// The same in descending order, with an iterator of its own. REQUIRES: first < last.
+  Status scan_backward(RecordScan wanted, ChangeRange changes, Records& found);
 
  private:
+  rocksdb::ReadOptions options() const;
   void seek(BytesView first, BytesView last);
 
   rocksdb::DB& db_;
   rocksdb::ColumnFamilyHandle& family_;
   const std::size_t bytes_at_a_time_;
+  const CacheUse cache_;
   /// The iterator points to this. RocksDB lets it change before a seek (IterReseekNewUpperBound).
   rocksdb::Slice end_;
   std::unique_ptr<rocksdb::Iterator> stored_;

@@ -137,6 +137,8 @@ const char* SlotLists::first_from(std::size_t list) const {
 
 const char* SlotLists::last_below(std::size_t list) const {
   while (list-- > 0) {
+    const Group* group = linked_group_of(list);
+    if (group == nullptr) list -= list % kGroupLists;
     const char* head = head_of(list);
     if (head == nullptr) continue;
     Path path;

@@ -226,6 +226,17 @@ Result<std::vector<std::pair<Bytes, Bytes>>> RocksDbStore::scan(Space space, Byt
   return found;
 }
 
+Result<std::vector<std::pair<Bytes, Bytes>>> RocksDbStore::scan_backward(BytesView first,
+                                                                         BytesView last,
+                                                                         ScanLimit limit) {
+  Records found;
+  RocksDbCursor cursor(*parts_->db, parts_->family(Space::objects));
+  const Status scanned = cursor.scan_backward(
+      {first, last, limit}, parts_->pending.range(Space::objects, first, last), found);
+  if (!scanned) return fail(scanned.error());
+  return found;
+}
+
 bool RocksDbStore::read_ahead(ReadAhead wish) {
   return parts_->ahead->add(std::move(wish), parts_->pending);
 }

@@ -83,6 +83,8 @@ class RocksDbStore final : public DurableStore {
   void erase(Space space, BytesView key) override;
   Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
                                                     ScanLimit limit) override;
+  Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView first, BytesView last,
+                                                             ScanLimit limit) override;
 
   bool read_ahead(ReadAhead wish) override;
   /// Flushes, and from now on compacts each new file that consists largely of deletions.

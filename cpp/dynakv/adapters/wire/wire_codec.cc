@@ -1,5 +1,6 @@
 #include "dynakv/adapters/wire/wire_codec.h"
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <utility>
@@ -94,6 +95,44 @@ Result<std::optional<Message>> read_body(const BodyHead& head, BytesView body) {
   return result;
 }
 
+template <typename Records>
+bool has_items(const Records& records) {
+  return std::ranges::any_of(records, [](const auto& one) { return is_item_keyspace(one.bucket); });
+}
+
+/// An older release would take an item for a plain key and place it in the wrong slot.
+template <typename M>
+bool needs_collections(const M& message) {
+  if constexpr (requires { message.head.bucket; }) {
+    return std::is_same_v<M, ItemRangeRequest> || is_item_keyspace(message.head.bucket);
+  } else if constexpr (requires { message.envelope; }) {
+    return std::is_same_v<M, ReplicaItemRange> || is_item_keyspace(message.envelope.bucket);
+  } else if constexpr (requires { message.bucket; }) {
+    return is_item_keyspace(message.bucket);
+  } else if constexpr (std::is_same_v<M, MultiGet>) {
+    return needs_collections(message.terms);
+  } else if constexpr (std::is_same_v<M, ScanRequest>) {
+    return is_item_keyspace(message.question.bucket);
+  } else if constexpr (std::is_same_v<M, ReplicaScan>) {
+    // An older owner rightly lists an item keyspace as empty, if it can decode the name.
+    return message.question.bucket.size() > kBucketNameBytesMax;
+  } else if constexpr (std::is_same_v<M, RecoveryPage>) {
+    return has_items(message.records) || is_item_keyspace(message.next.bucket);
+  } else if constexpr (std::is_same_v<M, LeafPage>) {
+    return has_items(message.records);
+  } else if constexpr (std::is_same_v<M, ReapRequest>) {
+    return has_items(message.items);
+  } else if constexpr (std::is_same_v<M, RangeReply>) {
+    return has_items(message.objects);
+  } else if constexpr (std::is_same_v<M, RangeRequest>) {
+    return !message.from.empty();
+  } else if constexpr (std::is_same_v<M, LeafRequest>) {
+    return !message.part.first.empty();
+  } else {
+    return std::is_same_v<M, ItemRangeReply> || std::is_same_v<M, ReplicaItemPage>;
+  }
+}
+
 }  // namespace
 
 /// REQUIRES: bytes.size() >= kFrameHeaderBytes.
@@ -175,6 +214,7 @@ std::uint8_t first_version_of(const Body& body) {
   return std::visit(
       [](const auto& message) -> std::uint8_t {
         using M = std::decay_t<decltype(message)>;
+        if (needs_collections(message)) return kCollectionsSince;
         if constexpr (std::is_same_v<M, WriteRequest>) {
           return message.kind == WriteKind::merge ? 3 : kWireVersionOldest;
         }

@@ -118,6 +118,8 @@ struct WireBytesMin<CountedBucket> : std::integral_constant<std::size_t, 33> {};
 template <>
 struct WireBytesMin<ListedName> : std::integral_constant<std::size_t, 1> {};
 template <>
+struct WireBytesMin<EncodedItem> : std::integral_constant<std::size_t, 2> {};
+template <>
 struct WireBytesMin<AskedKey> : std::integral_constant<std::size_t, 1> {};
 template <>
 struct WireCountMax<AskedKey> : std::integral_constant<std::size_t, kMultiGetMax> {};

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "dynakv/domain/object/item_key.h"
 #include "dynakv/domain/object/object_kinds.h"
 
 namespace dynakv {
@@ -133,6 +134,9 @@ Status validate_bucket_name(BytesView name) {
     return fail(ErrorCode::invalid_argument,
                 "a bucket name must have 1 to " + std::to_string(kBucketNameBytesMax) +
                     " bytes; this one has " + std::to_string(name.size()));
+  }
+  if (is_item_keyspace(name)) {
+    return fail(ErrorCode::invalid_argument, "a bucket name must not end with the byte 0xff");
   }
   return {};
 }

@@ -47,6 +47,8 @@ using BucketMap = std::map<Bytes, BucketProperties, std::less<>>;
 /// Three in each of three datacenters.
 inline constexpr int kReplicasMax = 9;
 inline constexpr std::size_t kBucketNameBytesMax = 255;
+/// The name of a bucket's item keyspace is one byte longer (domain/object/item_key.h).
+inline constexpr std::size_t kKeyspaceBytesMax = kBucketNameBytesMax + 1;
 inline constexpr BytesView kDefaultBucket = "default";
 /// Under this name a layout keeps the defaults: the properties of all buckets without their own.
 inline constexpr BytesView kOtherBuckets = "";
@@ -61,7 +63,7 @@ Status validate(const BucketProperties& properties, std::size_t member_count);
 
 PropertyList to_property_list(const BucketProperties& properties);
 
-/// Errors: invalid_argument for an empty or too long name.
+/// Errors: invalid_argument for an empty or too long name, or that of an item keyspace.
 Status validate_bucket_name(BytesView name);
 
 /// The same for the names in a layout, so that kOtherBuckets is one, too.

@@ -8,6 +8,7 @@
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/find_sorted.h"
 #include "dynakv/domain/layout/datacenters.h"
+#include "dynakv/domain/object/item_key.h"
 #include "dynakv/domain/object/object_kinds.h"
 
 namespace dynakv {
@@ -302,12 +303,13 @@ std::string name_in(const Layout* layout, const NodeId& id) {
 }
 
 const BucketProperties& Layout::look_up(BytesView bucket) const {
-  const auto at = buckets.find(bucket);
+  const auto at = buckets.find(bucket_of_keyspace(bucket));
   return at != buckets.end() ? at->second : defaults();
 }
 
 const BucketProperties* Layout::look_up_resized(BytesView bucket) const {
-  const auto at = move.buckets.find(buckets.contains(bucket) ? bucket : kOtherBuckets);
+  const BytesView name = bucket_of_keyspace(bucket);
+  const auto at = move.buckets.find(buckets.contains(name) ? name : kOtherBuckets);
   return at != move.buckets.end() ? &at->second : nullptr;
 }
 

@@ -109,7 +109,7 @@ struct Layout {
   const Member* find(const NodeId& id) const;
   const Member* find_by_name(const std::string& name) const;
   const BucketProperties& defaults() const { return buckets.begin()->second; }
-  /// The bucket's own properties, or the defaults.
+  /// The bucket's own properties, or the defaults. These lookups also accept an item keyspace.
   const BucketProperties& properties_of(BytesView bucket) const {
     return buckets.size() == 1 ? defaults() : look_up(bucket);
   }

@@ -1,9 +1,10 @@
-// A bucket and a key with their hashes. A request computes the hashes once, on arrival.
+// A bucket and a key with their hashes. A request computes the hashes once, on arrival. For an item
+// of a collection, `bucket` is the bucket's item keyspace (item_key.h).
 //
 // A key has a placement and an identity, and code must not use one for the other. The token decides
-// the slot, the order in the store and the Merkle leaf; several keys may share it. The key hash
-// distinguishes keys in context scopes, sessions, Merkle entries and hash tables. Both values are
-// part of the stored and wire formats.
+// the slot, the order in the store and the Merkle leaf; a collection's items share it. The key
+// hash distinguishes keys in context scopes, sessions, Merkle entries and hash tables. Both values
+// are part of the stored and wire formats.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/base/types.h"
+#include "dynakv/domain/object/item_key.h"
 
 namespace dynakv {
 
@@ -26,7 +28,10 @@ struct KeyHashes {
 
 inline KeyHashes hashes_of(BytesView bucket, BytesView key) {
   const std::uint64_t key_hash = hash64(key);
-  // Each key is placed by its own hash. This equals token_of_key(key) without hashing twice.
+  if (is_item_keyspace(bucket)) [[unlikely]] {
+    return {token_of_key(split_item_key(key).partition_key), key_hash, hash64(bucket)};
+  }
+  // A plain key is placed by its own hash. This equals token_of_key(key) without hashing twice.
   return {static_cast<Token>(key_hash), key_hash, hash64(bucket)};
 }
 

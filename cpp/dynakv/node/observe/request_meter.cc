@@ -16,7 +16,7 @@ constexpr Duration kForgetAfter = seconds(120);
 
 const char* verb_of(const Body& body) {
   const auto* write = std::get_if<WriteRequest>(&body);
-  if (write == nullptr) return "get";
+  if (write == nullptr) return std::holds_alternative<ItemRangeRequest>(body) ? "range" : "get";
   if (write->kind == WriteKind::merge) return "merge";
   return write->kind == WriteKind::remove ? "delete" : "put";
 }
@@ -42,8 +42,8 @@ void RequestMeter::note_message(Instant now, const NodeId& from, Message& messag
   if (const Envelope* part = keeps_records_ ? part_asked_in(message.body) : nullptr) {
     begun.verb = std::holds_alternative<ReplicaGet>(message.body) ? "get" : "put";
     begun.is_part = true;
-    begun.bucket = part->bucket;
-    begun.slot = slot_of(token_of_key(part->key));
+    begun.bucket = bucket_of_keyspace(part->bucket);
+    begun.slot = hashes_of(part->bucket, part->key).slot();
     return add({from, message.id}, std::move(begun));
   }
   if (auto* multi_get = std::get_if<MultiGet>(&message.body)) {
@@ -51,19 +51,20 @@ void RequestMeter::note_message(Instant now, const NodeId& from, Message& messag
     if (keeps_records_) multi_get->terms.head.explain = true;
     for (const SingleGet& get : multi_get->gets) {
       begun.verb = "get";
-      begun.bucket = multi_get->terms.head.bucket;
-      begun.slot = slot_of(token_of_key(get.key));
+      begun.bucket = bucket_of_keyspace(multi_get->terms.head.bucket);
+      begun.slot = hashes_of(multi_get->terms.head.bucket, get.key).slot();
       add({from, get.id}, Begun(begun));
     }
     return;
   }
-  RequestHead* head = data_head_of(message.body);
+  auto* range = std::get_if<ItemRangeRequest>(&message.body);
+  RequestHead* head = range != nullptr ? &range->head : data_head_of(message.body);
   if (head == nullptr || head->forwarded) return;
   begun.verb = verb_of(message.body);
   if (keeps_records_) {
     begun.is_explained = std::exchange(head->explain, true);
-    begun.bucket = head->bucket;
-    begun.slot = slot_of(token_of_key(head->key));
+    begun.bucket = bucket_of_keyspace(head->bucket);
+    begun.slot = hashes_of(head->bucket, head->key).slot();
   }
   add({from, message.id}, std::move(begun));
 }

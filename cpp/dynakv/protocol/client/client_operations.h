@@ -83,6 +83,17 @@ struct ScanOperation {
   OperationOptions options;
 };
 
-using AnyOperation = std::variant<GetOperation, WriteOperation, StatusOperation, ScanOperation>;
+/// Asks for one page of a collection. The session neither checks nor remembers its items; see
+/// ClientSession::remember().
+struct RangeOperation {
+  /// The item keyspace, and the collection as an item_key() without a sort key.
+  Bytes bucket;
+  Bytes key;
+  ItemRange range;
+  OperationOptions options;
+};
+
+using AnyOperation =
+    std::variant<GetOperation, WriteOperation, StatusOperation, ScanOperation, RangeOperation>;
 
 }  // namespace dynakv

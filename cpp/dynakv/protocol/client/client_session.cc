@@ -109,6 +109,8 @@ void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Out
     const Bytes& from = scan->question.from;
     if (!from.empty())
       pending.hashes.token = range_of(static_cast<Slot>(slot_of_place(from))).first();
+  } else if (const auto* read = std::get_if<RangeOperation>(&pending.what)) {
+    pending.hashes = hashes_of(read->bucket, read->key);
   }
   begin(now, pending, out);
 }
@@ -221,6 +223,10 @@ Status ClientSession::check_new(const PendingOperation& pending, Duration timeou
   if (pending.has_key()) {
     const KeyRef key = pending.key();
     if (Status valid = validate_key(key.bucket, key.key); !valid) return valid;
+  } else if (const auto* read = std::get_if<RangeOperation>(&pending.what)) {
+    if (Status valid = validate_item_range(read->bucket, read->key, read->range); !valid) {
+      return valid;
+    }
   }
   if (operations_.size() <= options_.in_flight_max) return {};
   return fail(ErrorCode::overloaded,
@@ -403,6 +409,10 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
   } else if (auto* scanned = std::get_if<ScanReply>(&body);
              scanned != nullptr && std::holds_alternative<ScanOperation>(pending->what)) {
     finish(*pending, std::move(*scanned), out);
+  } else if (auto* items = std::get_if<ItemRangeReply>(&body);
+             items != nullptr && std::holds_alternative<RangeOperation>(pending->what)) {
+    items->asked_under = pending->layout;
+    finish(*pending, std::move(*items), out);
   } else if (auto* layout = std::get_if<LayoutReply>(&body);
              layout != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     finish(*pending, std::move(*layout), out);

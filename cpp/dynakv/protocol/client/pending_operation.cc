@@ -29,8 +29,11 @@ KeyRef PendingOperation::key() const {
   if (const auto* get = std::get_if<GetOperation>(&what)) {
     return {get->bucket, get->key, hashes};
   }
-  const auto& write = std::get<WriteOperation>(what);
-  return {write.bucket, write.key, hashes};
+  if (const auto* write = std::get_if<WriteOperation>(&what)) {
+    return {write->bucket, write->key, hashes};
+  }
+  const auto& read = std::get<RangeOperation>(what);
+  return {read.bucket, read.key, hashes};
 }
 
 GetRequest PendingOperation::make_get_request(Instant now, LayoutVersion version) const {
@@ -68,6 +71,10 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {
     return ScanRequest{scan->question, time_left};
+  }
+  if (const auto* read = std::get_if<RangeOperation>(&what)) {
+    return ItemRangeRequest{request_head_for(*read, view.version(), time_left), read->range,
+                            read->options.quorum, read->options.read_repair};
   }
   const auto& status = std::get<StatusOperation>(what);
   if (status.range) return *status.range;

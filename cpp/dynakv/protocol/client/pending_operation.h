@@ -64,14 +64,15 @@ struct PendingOperation {
   /// It changes nothing, and any node may be asked.
   bool is_read() const {
     return std::holds_alternative<GetOperation>(what) ||
-           std::holds_alternative<ScanOperation>(what);
+           std::holds_alternative<ScanOperation>(what) ||
+           std::holds_alternative<RangeOperation>(what);
   }
   /// The operation is a get or a write.
   bool has_key() const {
     return std::holds_alternative<GetOperation>(what) ||
            std::holds_alternative<WriteOperation>(what);
   }
-  /// REQUIRES: has_key().
+  /// Of a range read, its collection. REQUIRES: has_key(), or a range read.
   KeyRef key() const;
 
   /// The request for an attempt at `target`.

@@ -37,8 +37,7 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
   if (is_good(preferred)) return preferred;
   if (!std::holds_alternative<ScanOperation>(pending.what)) {
     const ShortList<NodeId> near = view_.near_owners(pending.key());
-    const bool is_read = std::holds_alternative<GetOperation>(pending.what);
-    const auto kind = is_read ? ClientPacer::Kind::read : ClientPacer::Kind::write;
+    const auto kind = pending.is_read() ? ClientPacer::Kind::read : ClientPacer::Kind::write;
     // A lightly loaded client stays with the first owner of each key.
     const NodeId last = concurrency() >= kBurstConcurrencyMin
                             ? pacer_.in_burst_of(now.steady, near, kind)

@@ -64,7 +64,9 @@ void SessionGuarantees::follow_clears() {
   const LayoutVersion known = std::exchange(followed_, view_.version());
   if (known < view_.layout().clears.pruned_until) return memory_.forget_all();
   std::set<std::uint64_t> hashes;
-  for (const Bytes& bucket : cleared_after(view_.layout(), known)) hashes.insert(hash64(bucket));
+  for (const Bytes& bucket : cleared_after(view_.layout(), known)) {
+    hashes.insert({hash64(bucket), hash64(item_keyspace_of(bucket))});
+  }
   if (!hashes.empty()) memory_.forget_buckets(hashes);
 }
 
@@ -73,7 +75,9 @@ bool SessionGuarantees::is_outdated(const ReadOrigin& origin) const {
   const BucketClears& clears = view_.layout().clears;
   return origin.layout < clears.pruned_until ||
          std::ranges::any_of(clears.versions, [&](const auto& clear) {
-           return clear.second > origin.layout && hash64(clear.first) == origin.bucket_hash;
+           return clear.second > origin.layout &&
+                  (hash64(clear.first) == origin.bucket_hash ||
+                   hash64(item_keyspace_of(clear.first)) == origin.bucket_hash);
          });
 }
 

@@ -117,8 +117,9 @@ Status validate(const ElectionOptions& options) {
 }
 
 Status validate(const ScanOptions& options) {
-  const std::size_t least = std::min(
-      {options.in_flight_max, options.record_count, options.page_bytes, options.step_count});
+  const std::size_t least =
+      std::min({options.in_flight_max, options.record_count, options.page_bytes, options.step_count,
+                options.range_record_count});
   if (least == 0 || options.timeout_max <= Duration{} || options.patience <= Duration{}) {
     return invalid("the limits and timeouts of scans must be positive");
   }

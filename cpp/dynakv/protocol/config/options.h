@@ -197,7 +197,7 @@ struct ReapOptions {
   Duration patience = seconds(5);
 };
 
-/// How keys are listed (ScanCoordinator).
+/// How keys are listed (ScanCoordinator) and collections are read (RangeCoordinator).
 struct ScanOptions {
   /// Pages that one node makes at a time; beyond it, `overloaded`.
   std::size_t in_flight_max = 256;
@@ -211,6 +211,8 @@ struct ScanOptions {
   /// Places of the disk that are looked at for one page: a small bucket has none in most slots. So
   /// a page never holds up a step for long.
   std::size_t step_count = 256;
+  /// Objects that an owner examines for one page of a collection, tombstones included.
+  std::size_t range_record_count = 1024;
 };
 
 /// How the records of cleared buckets are erased (BucketEraser).

@@ -9,6 +9,7 @@
 #include "dynakv/protocol/core/node_core_parts.h"
 #include "dynakv/protocol/requests/bucket_statistics.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
+#include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/storage/store_scan.h"
 
 namespace dynakv {
@@ -18,7 +19,8 @@ namespace {
 bool is_part_of_request(const Body& body) {
   return std::holds_alternative<ReplicaPut>(body) || std::holds_alternative<RelayedPut>(body) ||
          std::holds_alternative<ReplicaGet>(body) || std::holds_alternative<MultiGet>(body) ||
-         std::holds_alternative<ReplicaMultiGet>(body);
+         std::holds_alternative<ReplicaMultiGet>(body) ||
+         std::holds_alternative<ReplicaItemRange>(body);
 }
 
 }  // namespace
@@ -227,7 +229,22 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
     p.handle_request(now, from, std::move(message), out);
     return p.follow_request(now, out);
   }
+  if (auto* range = std::get_if<ItemRangeRequest>(&message.body)) {
+    return p.handle_range(now, {from, message.id}, std::move(*range), out);
+  }
   p.receive(now, from, std::move(message), out);
+}
+
+void NodeCore::Parts::handle_range(Now now, const Origin& from, ItemRangeRequest request,
+                                   Outbox& out) {
+  foreground.note_request(now.steady);
+  InFlight so_far = in_flight();
+  so_far.at = now.steady;
+  if (const Status admitted = admission.admit(request, so_far); !admitted) {
+    return out.answer(from, refused(admitted.error()));
+  }
+  ranges.start_read(now, from, std::move(request), out);
+  follow_request(now, out);
 }
 
 void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusRequest& request,

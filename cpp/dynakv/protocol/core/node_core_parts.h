@@ -37,6 +37,7 @@
 #include "dynakv/protocol/requests/forwarder.h"
 #include "dynakv/protocol/requests/get_coordinator.h"
 #include "dynakv/protocol/requests/multi_get_coordinator.h"
+#include "dynakv/protocol/requests/range_coordinator.h"
 #include "dynakv/protocol/requests/replica.h"
 #include "dynakv/protocol/requests/scan_coordinator.h"
 #include "dynakv/protocol/requests/write_coordinator.h"
@@ -74,6 +75,9 @@ struct NodeCore::Parts {
   void handle_request(Now now, const NodeId& from, Message&& message, Outbox& out);
   /// Gets that came together: those that are not so usual are read one by one.
   void handle_multi_get(Now now, const NodeId& from, MultiGet request, Outbox& out);
+  /// Admits a client's range read and coordinates it.
+  [[gnu::noinline]] void handle_range(Now now, const Origin& from, ItemRangeRequest request,
+                                      Outbox& out);
   /// The table of messages says who may send what; only the layout knows members (B49).
   bool may_send(const NodeId& from, const Body& body) const;
   /// No machine sees a message that its sender may not send, or sent under other layouts. A request
@@ -126,6 +130,7 @@ struct NodeCore::Parts {
   }};
   HintTable hints{store, random.stream("hint actors"), options.protocol.hints};
   ScanReplica scan_replica{identity, store, objects, options.protocol.scans};
+  RangeReplica range_replica{{identity, view, store, objects, options.protocol.scans}};
   Membership membership;
   Leftovers leftovers;
   Foreground foreground;
@@ -194,6 +199,14 @@ struct NodeCore::Parts {
       .view = view,
       .admission = admission,
       .replica = scan_replica,
+      .options = options.protocol.scans,
+  });
+  RangeCoordinator& ranges = add<RangeCoordinator>(RangeCoordinator::Dependencies{
+      .identity = identity,
+      .view = view,
+      .replica = range_replica,
+      .objects = objects,
+      .fence = fence,
       .options = options.protocol.scans,
   });
   Replica& replica = add<Replica>(Replica::Needs{
@@ -280,6 +293,7 @@ struct NodeCore::Parts {
       .objects = objects,
       .recovery = recovery_source,
       .scans = scan_replica,
+      .ranges = range_replica,
   }};
 
   std::vector<const Machine*> with_requests;

@@ -6,6 +6,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/repair/recovery_source.h"
+#include "dynakv/protocol/requests/range_replica.h"
 #include "dynakv/protocol/requests/scan_replica.h"
 #include "dynakv/protocol/requests/write_event.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -108,6 +109,10 @@ std::optional<ReadAhead> ReadPrefetcher::reads_of(Now now, const NodeId& from,
     if (objects_.census().has_objects_of(status->bucket).has_value()) return std::nullopt;
     return ReadAhead{
         [bucket = status->bucket](Scanner& store) { (void)has_objects_of(store, bucket); }};
+  }
+  if (std::holds_alternative<ItemRangeRequest>(message.body) ||
+      std::holds_alternative<ReplicaItemRange>(message.body)) {
+    return ranges_.reads_of(now, message);
   }
   return scans_.reads_of(now, message);
 }

@@ -18,6 +18,7 @@ class ActorTable;
 class ClusterView;
 class MerkleTrees;
 class ObjectTable;
+class RangeReplica;
 class RecoverySource;
 class ScanReplica;
 
@@ -30,6 +31,7 @@ class ReadPrefetcher {
     ObjectTable& objects;
     const RecoverySource& recovery;
     const ScanReplica& scans;
+    const RangeReplica& ranges;
   };
   explicit ReadPrefetcher(const Needs& needs)
       : view_(needs.view),
@@ -37,7 +39,8 @@ class ReadPrefetcher {
         trees_(needs.trees),
         objects_(needs.objects),
         recovery_(needs.recovery),
-        scans_(needs.scans) {}
+        scans_(needs.scans),
+        ranges_(needs.ranges) {}
 
   /// Looks up the objects of messages that will be handled next, as one batch.
   void prefetch(std::span<const Message> messages);
@@ -61,6 +64,7 @@ class ReadPrefetcher {
   ObjectTable& objects_;
   const RecoverySource& recovery_;
   const ScanReplica& scans_;
+  const RangeReplica& ranges_;
 };
 
 }  // namespace dynakv

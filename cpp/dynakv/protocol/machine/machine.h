@@ -88,7 +88,8 @@ struct LayoutNews {
   bool has_new_copies = false;
   /// Members until now that have left the cluster for good.
   std::vector<NodeId> left;
-  /// Buckets that were dropped or cleared. Their objects in memory must not be stored or sent.
+  /// Both keyspaces of each bucket that was dropped or cleared. Their objects in memory must not be
+  /// stored or sent.
   std::set<Bytes, std::less<>> cleared;
 };
 

@@ -42,7 +42,7 @@ enum class OperationId : std::uint64_t {};
 /// copies, moves and ends it is compiled once.
 struct Reply {
   using Outcome = std::variant<GetReply, WriteReply, ErrorReply, StatusReply, RangeReply,
-                               LayoutReply, ScanReply, BackupReply>;
+                               LayoutReply, ScanReply, BackupReply, ItemRangeReply>;
 
   Reply();
   Reply(OperationId of, Outcome&& end);

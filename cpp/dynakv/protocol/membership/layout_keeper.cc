@@ -62,7 +62,9 @@ void LayoutKeeper::keep(Layout layout) {
                                view_.layout().move.stage != MoveStage::settled &&
                                layout.move.stage == MoveStage::settled;
   if (view_.has_layout()) {
-    for (Bytes& bucket : cleared_after(layout, view_.version())) cleared_.insert(std::move(bucket));
+    for (const Bytes& bucket : cleared_after(layout, view_.version())) {
+      cleared_.insert({bucket, item_keyspace_of(bucket)});
+    }
     for (const Member& member : view_.layout().members) {
       if (layout.find(member.id) == nullptr) left_.push_back(member.id);
     }

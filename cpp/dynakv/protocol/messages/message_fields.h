@@ -104,7 +104,7 @@ void serialize(Archive& ar, Refusal& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, RequestHead& v) {
-  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.layout, v.time_left,
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.layout, v.time_left,
      v.forwarded, v.mode, v.explain);
 }
 template <class Archive>
@@ -161,7 +161,7 @@ void serialize(Archive& ar, LayoutStamp& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, Envelope& v) {
-  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.layout);
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.layout);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaGet& v) {
@@ -195,7 +195,7 @@ void serialize(Archive& ar, ReplicaPutReply& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ObjectCursor& v) {
-  ar(v.slot, bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax));
+  ar(v.slot, bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax));
 }
 template <typename Archive>
 void serialize(Archive& ar, SlotRange& v) {
@@ -212,7 +212,7 @@ void serialize(Archive& ar, RecoveryRequest& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, RecoveryRecord& v) {
-  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax),
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax),
      bounded(v.object, kMessageBytesMax));
 }
 template <class Archive>
@@ -249,8 +249,13 @@ void serialize(Archive& ar, ObjectMark& v) {
   ar(v.key, v.state);
 }
 template <class Archive>
+void serialize(Archive& ar, LeafPart& v) {
+  ar(bounded(v.first, kPlaceBytesMax), bounded(v.last, kPlaceBytesMax), v.is_summary, v.digest);
+}
+template <class Archive>
 void serialize(Archive& ar, LeafRequest& v) {
   ar(v.layout, v.ranges, v.objects);
+  if (has_version(ar, kCollectionsSince)) ar(v.part);
 }
 template <class Archive>
 void serialize(Archive& ar, LeafPage& v) {
@@ -259,10 +264,11 @@ void serialize(Archive& ar, LeafPage& v) {
 template <class Archive>
 void serialize(Archive& ar, RangeRequest& v) {
   ar(v.range, v.other, v.bits, v.wants_objects);
+  if (has_version(ar, kCollectionsSince)) ar(bounded(v.from, kPlaceBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, HeldObject& v) {
-  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.digest);
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.digest);
 }
 template <class Archive>
 void serialize(Archive& ar, RangeReply& v) {
@@ -270,7 +276,7 @@ void serialize(Archive& ar, RangeReply& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ScanQuestion& v) {
-  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.prefix, kKeyBytesMax),
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.prefix, kKeyBytesMax),
      bounded(v.from, kPlaceBytesMax), v.count_max);
 }
 template <class Archive>
@@ -294,12 +300,38 @@ void serialize(Archive& ar, ReplicaScanPage& v) {
   ar(v.names, bounded(v.next, kPlaceBytesMax), v.incomplete);
 }
 template <class Archive>
+void serialize(Archive& ar, ItemRange& v) {
+  ar(bounded(v.start, kSortKeyBoundBytesMax), bounded(v.stop, kSortKeyBoundBytesMax), v.is_reversed,
+     v.count_max);
+}
+template <class Archive>
+void serialize(Archive& ar, EncodedItem& v) {
+  ar(bounded(v.sort_key, kSortKeyBytesMax), bounded(v.object, kMessageBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, ItemRangeRequest& v) {
+  ar(v.head, v.range, v.r, v.read_repair);
+}
+template <class Archive>
+void serialize(Archive& ar, ItemRangeReply& v) {
+  ar(bounded(v.keyspace, kKeyspaceBytesMax), bounded(v.collection, kKeyBytesMax), v.items,
+     bounded(v.next, kSortKeyBoundBytesMax), v.answered, v.all_answered, v.explain);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaItemRange& v) {
+  ar(v.envelope, v.range, v.known);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaItemPage& v) {
+  ar(v.items, v.is_last, v.is_known, v.is_incomplete, v.reap_epoch);
+}
+template <class Archive>
 void serialize(Archive& ar, AskedKey& v) {
   ar(bounded(v.name, kKeyBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaMultiGet& v) {
-  ar(v.layout, bounded(v.bucket, kBucketNameBytesMax), v.keys);
+  ar(v.layout, bounded(v.bucket, kKeyspaceBytesMax), v.keys);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaMultiGetReply& v) {
@@ -307,7 +339,7 @@ void serialize(Archive& ar, ReplicaMultiGetReply& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ReapItem& v) {
-  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.object, v.context,
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.object, v.context,
      v.lives_on);
 }
 template <class Archive>
@@ -361,7 +393,7 @@ void serialize(Archive& ar, LayoutVote& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, StatusRequest& v) {
-  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax));
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax));
   if (has_version(ar, 6)) ar(v.wants_report, v.skipped);
 }
 template <class Archive>

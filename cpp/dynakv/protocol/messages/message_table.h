@@ -94,6 +94,10 @@ enum class TooLarge : std::uint8_t {
   X(MultiGetReply,   69, nodes,             fits)                             \
   X(ReplicaMultiGet, 70, members,           fails_replica_request)            \
   X(ReplicaMultiGetReply, 71, nodes,        becomes_replica_error)            \
+  X(ItemRangeRequest, 80, clients_and_nodes, fails_request)                   \
+  X(ItemRangeReply,  81, nodes,             becomes_error_reply)              \
+  X(ReplicaItemRange, 82, members,          fails_replica_request)            \
+  X(ReplicaItemPage, 83, nodes,             becomes_replica_error)            \
   X(GossipDigest,    64, nodes,             fits)                             \
   X(GossipDelta,     65, nodes,             fits)
 // clang-format on

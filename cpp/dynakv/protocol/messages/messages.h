@@ -29,6 +29,7 @@
 #include "dynakv/protocol/messages/clock_reading.h"
 #include "dynakv/protocol/messages/envelope.h"
 #include "dynakv/protocol/messages/explain.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
 #include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/message_table.h"
 #include "dynakv/protocol/messages/multi_get_messages.h"
@@ -118,6 +119,15 @@ struct GetRequest {
   ReadRepair read_repair = ReadRepair::bucket_default;
   /// The reply's object may omit its values. Older nodes send them.
   bool context_only = false;
+};
+
+/// Reads one page of a collection. The head names the item keyspace, and the collection as an
+/// item_key() without a sort key. Only owners count towards R, whatever its mode.
+struct ItemRangeRequest {
+  RequestHead head;
+  ItemRange range;
+  QuorumSize r = QuorumSize::bucket_default();
+  ReadRepair read_repair = ReadRepair::bucket_default;
 };
 
 /// A node that holds a hint for an owner, or for several.

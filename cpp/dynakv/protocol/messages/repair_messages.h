@@ -103,11 +103,22 @@ struct ObjectMark {
   auto operator<=>(const ObjectMark&) const = default;
 };
 
+/// The objects of a large leaf whose store keys are in [first, last). An empty `first` means the
+/// whole leaf, and an empty `last` its end.
+struct LeafPart {
+  Bytes first;
+  Bytes last;
+  /// The request has `digest` instead of marks. LeafPage::is_cut says that the part differs.
+  bool is_summary = false;
+  std::uint64_t digest = 0;
+};
+
 /// Anti-entropy: these are all my objects in these ranges. What differs?
 struct LeafRequest {
   LayoutStamp layout;
   std::vector<TokenRange> ranges;
   std::vector<ObjectMark> objects;
+  LeafPart part;
 };
 
 struct LeafPage {
@@ -150,6 +161,8 @@ struct RangeRequest {
   std::uint8_t bits = 0;
   /// Asks for the objects instead. The range is a slot or a part of one.
   bool wants_objects = false;
+  /// The store key at which the objects begin; empty for all. Halving cannot split a collection.
+  Bytes from;
 };
 
 struct HeldObject {

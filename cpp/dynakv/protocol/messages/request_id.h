@@ -33,6 +33,7 @@ enum class Waiter : std::uint8_t {
   handover = 9,
   scan_coordinator = 10,
   multi_get_coordinator = 11,
+  range_coordinator = 20,
 };
 
 class RequestIds {

@@ -20,6 +20,9 @@ struct RightsByMessage {
     if (request.kind == WriteKind::merge) return {Right::admin, {}};
     return {Right::write, request.head.bucket};
   }
+  NeededRight operator()(const ItemRangeRequest& request) const {
+    return {Right::read, request.head.bucket};
+  }
   NeededRight operator()(const ScanRequest& request) const {
     return {Right::read, request.question.bucket};
   }
@@ -74,8 +77,9 @@ Status check_right(const Layout* layout, const ClientProof& proof, const NeededR
     if (const Status known = check_proof(layout, proof); !known) return known;
   }
   if (!needed.right || layout == nullptr || layout->users.empty()) return {};
+  const BytesView bucket = bucket_of_keyspace(needed.bucket);
   const auto is_allowed = [&](const Bytes& name) {
-    return may(layout->users, name, *needed.right, needed.bucket);
+    return may(layout->users, name, *needed.right, bucket);
   };
   // A login names the user; a certificate on the same connection adds no rights.
   if (proof.user.empty() ? std::any_of(proof.names.begin(), proof.names.end(), is_allowed)
@@ -84,12 +88,12 @@ Status check_right(const Layout* layout, const ClientProof& proof, const NeededR
   }
   const std::string user = name_of(proof);
   const std::string what(right_name(*needed.right));
-  return fail(ErrorCode::auth,
-              user + " may not " +
-                  (*needed.right == Right::admin ? "administer the cluster"
-                   : needed.bucket.empty()       ? what + " all buckets"
-                                           : what + " the bucket " + printable(needed.bucket)) +
-                  "; an admin can allow it with: dynakv user grant " + user + " " + what);
+  return fail(ErrorCode::auth, user + " may not " +
+                                   (*needed.right == Right::admin ? "administer the cluster"
+                                    : bucket.empty()              ? what + " all buckets"
+                                                     : what + " the bucket " + printable(bucket)) +
+                                   "; an admin can allow it with: dynakv user grant " + user + " " +
+                                   what);
 }
 
 Status check_right(const Layout* layout, const ClientProof& proof, const Body& body) {

@@ -15,12 +15,12 @@
 namespace dynakv {
 
 /// Of a record's key in the store, or of a place behind one.
-inline constexpr std::size_t kPlaceBytesMax = 2 + 1 + kBucketNameBytesMax + 8 + kKeyBytesMax + 1;
+inline constexpr std::size_t kPlaceBytesMax = 2 + 1 + kKeyspaceBytesMax + 8 + kKeyBytesMax + 1;
 
 /// What is to be listed. The order is that of the store's records (protocol/storage/store_keys.h):
 /// keys come by their tokens, and stay where they are when other nodes own them.
 struct ScanQuestion {
-  /// Whose keys. Empty: the names of the buckets that have any.
+  /// The keyspace to list. Empty: the names of the buckets that have any.
   Bytes bucket;
   /// Only names that begin with this.
   Bytes prefix;

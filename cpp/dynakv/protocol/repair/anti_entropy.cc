@@ -21,6 +21,26 @@ constexpr int kPatienceWithChange = 8;
 /// The most digests that an admin gets at a time, as a power of two: 8 KB.
 constexpr int kShownBitsMax = 10;
 
+/// The size and digest of a part of a large leaf.
+struct PartSize {
+  /// A part is only read, not sent, so it may be larger than a page.
+  static constexpr std::size_t kPagesPerPart = 4;
+
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  std::uint64_t digest = 0;
+
+  void add(const MerkleTrees::Visited& object) {
+    ++count;
+    bytes += object.object.size();
+    digest ^= hash64_of_pair(object.mark.key, object.mark.state);
+  }
+  bool fills(std::size_t parts, const AntiEntropyOptions& options) const {
+    return count >= parts * options.object_count ||
+           bytes >= parts * kPagesPerPart * options.page_bytes;
+  }
+};
+
 /// A range that a node may ask for.
 bool is_sound(const RangeParts& parts) {
   const int depth = parts.range.depth();
@@ -232,7 +252,7 @@ Result<RangeReply> AntiEntropy::look_up(const RangeRequest& request) const {
   }
   if (range.number == 0) return fail(ErrorCode::protocol, "invalid token range");
   const SharedObjects shared = shared_with(request.other);
-  if (request.wants_objects) return objects_in(range, shared);
+  if (request.wants_objects) return objects_in(request, shared);
   const bool is_in_slot = range.depth() >= kSlotBits;
   const int leaf_bits = is_in_slot ? trees_.leaf_bits(slot_of(range.first()), shared) : 0;
   const int bits_left = kSlotBits + leaf_bits - range.depth();
@@ -245,19 +265,22 @@ Result<RangeReply> AntiEntropy::look_up(const RangeRequest& request) const {
   return reply;
 }
 
-Result<RangeReply> AntiEntropy::objects_in(TokenRange range, const SharedObjects& shared) const {
+Result<RangeReply> AntiEntropy::objects_in(const RangeRequest& request,
+                                           const SharedObjects& shared) const {
+  const TokenRange range = request.range;
   if (range.depth() < kSlotBits)
     return fail(ErrorCode::protocol, "the range is larger than a slot");
   RangeReply reply;
   std::size_t bytes = 0;
-  const Status read = trees_.visit(range, shared, [&](const MerkleTrees::Visited& object) {
+  const auto add = [&](const MerkleTrees::Visited& object) {
     reply.is_cut = bytes >= options_.page_bytes;
     if (reply.is_cut) return false;
     // What is read counts, not only what is sent: the node does nothing else meanwhile.
     bytes += object.key.size() + object.object.size();
     reply.objects.push_back({Bytes(object.bucket), Bytes(object.key), object.mark.state});
     return true;
-  });
+  };
+  const Status read = trees_.visit(range, shared, add, {.first = request.from});
   if (!read) return fail(read.error());
   return reply;
 }
@@ -276,6 +299,7 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const TreeReply& r
     // What was written here since it asked has not been compared.
     if (visit->stage == Stage::groups) equal_at_[from.node] = visit->heard_at;
     neighbours_[from.node].differences.clear();
+    if (visit->stage == Stage::groups) neighbours_[from.node].walked.clear();
     return end_visit(now, options_.interval);
   }
   if (visit->stage == Stage::leaves) {
@@ -323,35 +347,112 @@ std::vector<TokenRange> AntiEntropy::confirmed(Now now, const std::vector<RangeD
 
 void AntiEntropy::repair(Now now, Outbox& out) {
   Visit& visit = *visit_;
-  if (!std::exchange(visit.is_unfinished, false)) visit.batch.clear();
-  if (visit.batch.empty() && visit.leaves.empty()) return end_visit(now, options_.interval);
   visit.names.clear();
   visit.pushed_bytes = 0;
   visit.stage = Stage::objects;
-  const SharedObjects shared = shared_with(visit.to);
-  LeafRequest request{view_.stamp(), {}, {}};
-  const auto add = [&](TokenRange leaf) {
-    const std::size_t count_before = request.objects.size();
-    const Status read = trees_.visit(leaf, shared, [&](const MerkleTrees::Visited& object) {
-      visit.names.emplace(object.mark, ObjectName{object.bucket, object.key});
-      request.objects.push_back(object.mark);
-      return true;
-    });
-    if (read) return request.ranges.push_back(leaf);
-    // What cannot be read here must not look as if it were absent.
-    request.objects.resize(count_before);
-    fetch_unreadable(now, slot_of(leaf.first()));
-  };
-  std::for_each(visit.batch.begin(), visit.batch.end(), add);
+  if (!visit.part.first.empty()) return finish_part(now, out);
+  if (!std::exchange(visit.is_unfinished, false)) visit.batch.clear();
+  LeafRequest request{view_.stamp(), {}, {}, {}};
+  for (const TokenRange leaf : visit.batch) add_leaf(now, leaf, request);
   while (!visit.leaves.empty() && request.objects.size() < options_.object_count) {
     visit.batch.push_back(visit.leaves.back());
     visit.leaves.pop_back();
-    add(visit.batch.back());
+    add_leaf(now, visit.batch.back(), request);
   }
-  if (request.ranges.empty()) return end_visit(now, options_.interval);
-  visit.heard_at = now.steady;
-  visit.asked = ids_.next(identity_.progress());
-  out.send(visit.to, visit.asked, std::move(request));
+  if (request.ranges.empty()) return walk_large_leaves(now, out);
+  ask(now, std::move(request), out);
+}
+
+void AntiEntropy::add_leaf(Now now, TokenRange leaf, LeafRequest& request) {
+  Visit& visit = *visit_;
+  if (visit.large.contains(leaf)) return;
+  const std::size_t count_before = request.objects.size();
+  // Only items count: nodes of older releases have none, and cannot compare parts.
+  PartSize items;
+  const auto add = [&](const MerkleTrees::Visited& object) {
+    visit.names.emplace(object.mark, ObjectName{object.bucket, object.key});
+    request.objects.push_back(object.mark);
+    if (is_item_keyspace(object.bucket)) items.add(object);
+    return !items.fills(1, options_);
+  };
+  const Status read = trees_.visit(leaf, shared_with(visit.to), add);
+  if (read && !items.fills(1, options_)) return request.ranges.push_back(leaf);
+  // What cannot be read here must not look as if it were absent.
+  request.objects.resize(count_before);
+  if (!read) return fetch_unreadable(now, slot_of(leaf.first()));
+  visit.large.insert(leaf);
+}
+
+void AntiEntropy::ask(Now now, LeafRequest request, Outbox& out) {
+  visit_->heard_at = now.steady;
+  visit_->asked = ids_.next(identity_.progress());
+  out.send(visit_->to, visit_->asked, std::move(request));
+}
+
+void AntiEntropy::walk_large_leaves(Now now, Outbox& out) {
+  if (visit_->large.empty()) return end_visit(now, options_.interval);
+  const TokenRange leaf = *visit_->large.begin();
+  const Bytes beginning = begin_of_slot(to_number(slot_of(leaf.first())));
+  const auto walked = neighbours_[visit_->to].walked.try_emplace(leaf, beginning).first;
+  compare_part(now, walked->second, true, out);
+}
+
+void AntiEntropy::finish_part(Now now, Outbox& out) {
+  Visit& visit = *visit_;
+  if (std::exchange(visit.is_unfinished, false)) {
+    return compare_part(now, visit.part.first, false, out);
+  }
+  const TokenRange leaf = *visit.large.begin();
+  auto& walked = neighbours_[visit.to].walked;
+  if (visit.part.last.empty()) {
+    walked.erase(leaf);
+    visit.large.erase(leaf);
+  } else {
+    walked[leaf] = visit.part.last;
+  }
+  walk_large_leaves(now, out);
+}
+
+void AntiEntropy::compare_part(Now now, Bytes first, bool is_summary, Outbox& out) {
+  Visit& visit = *visit_;
+  const TokenRange leaf = *visit.large.begin();
+  const LeafPart rest{.first = std::move(first)};
+  LeafRequest request{view_.stamp(), {leaf}, {}, {.first = rest.first, .is_summary = is_summary}};
+  PartSize size;
+  const auto add = [&](const MerkleTrees::Visited& object) {
+    if (size.fills(1, options_)) {
+      request.part.last = object.store_key;
+      return false;
+    }
+    size.add(object);
+    if (!is_summary) {
+      visit.names.emplace(object.mark, ObjectName{object.bucket, object.key});
+      request.objects.push_back(object.mark);
+    }
+    return true;
+  };
+  if (!trees_.visit(leaf, shared_with(visit.to), add, rest)) {
+    fetch_unreadable(now, slot_of(leaf.first()));
+    visit.large.erase(leaf);
+    return walk_large_leaves(now, out);
+  }
+  request.part.digest = size.digest;
+  visit.part = request.part;
+  ask(now, std::move(request), out);
+}
+
+bool AntiEntropy::has_same_part(const LeafRequest& request, const SharedObjects& shared) const {
+  // The sender chose the part by what it holds, and this node may hold far more there.
+  PartSize size;
+  bool is_larger = false;
+  const auto add = [&](const MerkleTrees::Visited& object) {
+    is_larger = size.fills(2, options_);
+    size.add(object);
+    return !is_larger;
+  };
+  if (request.ranges.size() != 1 || request.ranges.front().depth() < kSlotBits) return false;
+  const Status read = trees_.visit(request.ranges.front(), shared, add, request.part);
+  return read && !is_larger && size.digest == request.part.digest;
 }
 
 void AntiEntropy::fetch_unreadable(Now now, Slot slot) {
@@ -366,6 +467,9 @@ void AntiEntropy::fetch_unreadable(Now now, Slot slot) {
 void AntiEntropy::handle_message(Now now, const Origin& from, const LeafRequest& request,
                                  Outbox& out) {
   const SharedObjects shared = shared_with(from.node);
+  if (request.part.is_summary) {
+    return out.answer(from, LeafPage{.is_cut = !has_same_part(request, shared)});
+  }
   std::set<ObjectMark> theirs(request.objects.begin(), request.objects.end());
   LeafPage page;
   page.reap_epoch = fence_.epoch();
@@ -375,15 +479,15 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const LeafRequest&
       return out.answer(from, ReplicaError{{ErrorCode::protocol, "invalid token range"}});
     }
     if (page.is_cut) break;
-    const Status read = trees_.visit(range, shared, [&](const MerkleTrees::Visited& object) {
+    const auto compare_object = [&](const MerkleTrees::Visited& object) {
       if (theirs.erase(object.mark) != 0) return true;
       page.is_cut = bytes >= options_.page_bytes;
       if (page.is_cut) return false;
       bytes += object.key.size() + object.object.size();
       page.records.push_back({Bytes(object.bucket), Bytes(object.key), Bytes(object.object)});
       return true;
-    });
-    if (read) continue;
+    };
+    if (trees_.visit(range, shared, compare_object, request.part)) continue;
     page.unreadable.push_back(range);
     fetch_unreadable(now, slot_of(range.first()));
   }

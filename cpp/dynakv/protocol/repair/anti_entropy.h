@@ -10,7 +10,10 @@
 //   LeafRequest   marks of all objects in some leaves      -> objects, and marks of those wanted
 //   ReplicaPut    what the other one lacks, or the join
 //
-// The cost follows the difference, not the data. The answering node keeps no state.
+// A collection lies in one leaf, however large it is. Such a leaf is walked in parts of consecutive
+// keys: each part is compared by one digest, and only a part that differs by its marks.
+//
+// The traffic follows the difference, not the data. The answering node keeps no state.
 //
 // A node whose trees are still being read takes no part, nor one to which a recovery still brings
 // something: that costs less. One whose recovery cannot go on, because owners are away, does.
@@ -99,6 +102,8 @@ class AntiEntropy final : public Machine {
     Instant due;
     Duration patience;
     std::map<TokenRange, Difference> differences;
+    /// Where interrupted walks over large leaves resume, so that their ends are reached too.
+    std::map<TokenRange, Bytes> walked;
   };
   enum class Stage : std::uint8_t { groups, slots, leaves, objects };
   using ObjectName = std::pair<Bytes, Bytes>;
@@ -117,6 +122,10 @@ class AntiEntropy final : public Machine {
     /// The batch is asked for again: not everything went at once.
     bool is_unfinished = false;
     bool is_refused = false;
+    /// Leaves with too many items for one request. They are repaired last, the first one now.
+    std::set<TokenRange> large;
+    /// The part of that leaf that is being compared; `first` is empty before the walk.
+    LeafPart part;
   };
 
   /// Goes on with crowded trees, and comes back as long as there are any.
@@ -138,11 +147,21 @@ class AntiEntropy final : public Machine {
   std::vector<TokenRange> confirmed(Now now, const std::vector<RangeDigest>& differing);
   /// Goes on with the leaves of the visit.
   void repair(Now now, Outbox& out);
+  /// Adds the leaf's marks to the request, or sets the leaf aside as large.
+  void add_leaf(Now now, TokenRange leaf, LeafRequest& request);
+  /// Compares the next part of a large leaf by its digest, or ends the visit.
+  void walk_large_leaves(Now now, Outbox& out);
+  void finish_part(Now now, Outbox& out);
+  /// Compares the part that begins at `first`, by its digest or by its marks.
+  void compare_part(Now now, Bytes first, bool is_summary, Outbox& out);
+  /// Whether this node's objects in the request's part have its digest.
+  bool has_same_part(const LeafRequest& request, const SharedObjects& shared) const;
+  void ask(Now now, LeafRequest request, Outbox& out);
   void push(const ObjectName& name, Bytes object, Outbox& out);
   /// Another owner differs in a slot of which something cannot be read here, and may have that.
   void fetch_unreadable(Now now, Slot slot);
   Result<RangeReply> look_up(const RangeRequest& request) const;
-  Result<RangeReply> objects_in(TokenRange range, const SharedObjects& shared) const;
+  Result<RangeReply> objects_in(const RangeRequest& request, const SharedObjects& shared) const;
   /// The visit, when it waits for this answer.
   Visit* visit_for(const Origin& from);
   void note_pushed(Now now, Outbox& out);

@@ -85,11 +85,16 @@ void BucketEraser::erase_next(Now now, Outbox& out) {
 }
 
 void BucketEraser::add_to(BucketReport& report, BytesView bucket) const {
-  const auto clear = store_.pending().find(bucket);
-  if (clear == store_.pending().end()) return;
-  const PendingClear& state = clear->second;
-  report.slots_to_erase = static_cast<std::uint16_t>(state.scheduled.count());
-  report.slots_unerasable = static_cast<std::uint16_t>((state.hidden & ~state.scheduled).count());
+  SlotSet scheduled;
+  SlotSet unerasable;
+  for (const Bytes& keyspace : {Bytes(bucket), item_keyspace_of(bucket)}) {
+    const auto clear = store_.pending().find(keyspace);
+    if (clear == store_.pending().end()) continue;
+    scheduled |= clear->second.scheduled;
+    unerasable |= clear->second.hidden & ~clear->second.scheduled;
+  }
+  report.slots_to_erase = static_cast<std::uint16_t>(scheduled.count());
+  report.slots_unerasable = static_cast<std::uint16_t>(unerasable.count());
 }
 
 void BucketEraser::add_to(Counters& counters) const {

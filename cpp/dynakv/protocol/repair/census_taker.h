@@ -30,7 +30,7 @@ class CensusTaker final : public Machine {
     arm(now, out);
   }
   void add_to(Counters& counters) const override {
-    counters["buckets"] += census_.buckets().size();
+    counters["buckets"] += census_.bucket_count();
     counters["keys"] += census_.total().keys;
     counters["keys_with_siblings"] += census_.total().keys_with_siblings;
     counters["slots_uncounted"] += census_.uncounted().count();

@@ -4,8 +4,10 @@
 
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/object/context_token.h"
+#include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
@@ -129,7 +131,47 @@ Status Admission::check_head(RequestHead& head, const InFlight& in_flight) {
   }
   if (in_flight.bytes >= options_.in_flight_bytes_max) return fail(no_room_error());
   head.time_left = std::min(head.time_left, options_.timeout_max);
+  if (is_item_keyspace(head.bucket)) return check_collections(head.bucket);
   return {};
+}
+
+Status Admission::check_collections(BytesView keyspace) const {
+  const KindTraits kind = traits_of(view_.layout().properties_of(keyspace).kind);
+  if (!kind.is_reaped) {
+    return fail(ErrorCode::invalid_argument,
+                title_of_bucket(bucket_of_keyspace(keyspace)) + " has conflict='" +
+                    std::string(kind.name) +
+                    "', which never removes tombstones, so it cannot hold collections; use a "
+                    "bucket with another conflict policy");
+  }
+  for (const NodeId& node : outdated_) {
+    if (!view_.has_member(node)) continue;
+    return fail(ErrorCode::version_mismatch,
+                "node " + name_in(&view_.layout(), node) +
+                    " runs an older release that does not support collections; upgrade all nodes "
+                    "first");
+  }
+  return {};
+}
+
+Status Admission::admit(ItemRangeRequest& request, const InFlight& in_flight) {
+  Status good = validate_item_range(request.head.bucket, request.head.key, request.range);
+  if (good) good = check_head(request.head, in_flight);
+  if (good) {
+    load_.note_admitted();
+  } else {
+    ++refused_count_;
+  }
+  return good;
+}
+
+void Admission::handle_peer_up(Now, const Hello& hello, Outbox&) {
+  // The driver adds the padding, so a Hello that did not cross a wire has none.
+  if (!hello.padding.empty() && decode_padding(hello.padding).wire_version < kCollectionsSince) {
+    outdated_.insert(hello.sender);
+  } else {
+    outdated_.erase(hello.sender);
+  }
 }
 
 void Admission::add_to(Counters& counters) const {

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/config/options.h"
@@ -71,6 +72,8 @@ class Admission final : public Machine {
   bool admit(MultiGet& request, const InFlight& in_flight) {
     return check_head(request.terms.head, in_flight).has_value();
   }
+  /// The same for a range read, which any member coordinates. Errors: why it is refused.
+  Status admit(ItemRangeRequest& request, const InFlight& in_flight);
   void note_admitted(std::size_t count) { load_.note_admitted(count); }
 
   /// Whether this node serves clients at all now. Errors: not_ready, storage.
@@ -79,6 +82,7 @@ class Admission final : public Machine {
   /// Refuses every request from now on: the process is about to end.
   void close() { is_closed_ = true; }
 
+  void handle_peer_up(Now now, const Hello& hello, Outbox& out) override;
   void add_to(Counters& counters) const override;
 
  private:
@@ -86,6 +90,8 @@ class Admission final : public Machine {
   Status decide(Message& message, const InFlight& in_flight, std::optional<Admitted>& admitted);
   Result<Verdict> judge(const RequestHead& head, const Route& route, bool is_write);
   Status check_head(RequestHead& head, const InFlight& in_flight);
+  /// Whether the bucket and all members support collections.
+  [[gnu::noinline]] Status check_collections(BytesView keyspace) const;
 
   const Identity& identity_;
   const ClusterView& view_;
@@ -93,6 +99,8 @@ class Admission final : public Machine {
   const AdmissionOptions& options_;
   RepeatFilter repeats_;
   LoadLimit load_;
+  /// Nodes whose last Hello came from a release without collections.
+  std::set<NodeId> outdated_;
   bool is_closed_ = false;
   std::uint64_t get_count_ = 0;
   std::uint64_t write_count_ = 0;

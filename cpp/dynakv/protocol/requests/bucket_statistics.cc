@@ -46,31 +46,37 @@ BucketReport report_buckets(const BucketCensus& census, const ClusterView& view,
     }
   }
   const BucketCensus::Buckets& all = census.buckets();
-  const auto [first, last] =
-      request.bucket.empty() ? std::pair(all.begin(), all.end()) : all.equal_range(request.bucket);
-  for (auto at = first; at != last; ++at) {
-    const int n = view.layout().properties_of(at->first).n;
-    BucketCounts counts;
+  std::map<BytesView, BucketCounts> sums;
+  for (auto at = all.lower_bound(request.bucket); at != all.end(); ++at) {
+    if (!at->first.starts_with(request.bucket)) break;
+    const BytesView name = bucket_of_keyspace(at->first);
+    if (!request.bucket.empty() && name != request.bucket) continue;
+    const int n = view.layout().properties_of(name).n;
+    BucketCounts& counts = sums[name];
     for (const std::uint16_t slot : at->second.slots) {
       if (positions[slot] < n) counts += census.counts_in(at->second, static_cast<Slot>(slot));
     }
-    report.buckets.push_back({at->first, counts});
   }
+  for (const auto& [name, counts] : sums) report.buckets.push_back({Bytes(name), counts});
   return report;
 }
 
 std::vector<CountedBucket> top_buckets(const BucketCensus& census, std::size_t count) {
+  std::map<BytesView, BucketCounts> all;
+  for (const auto& [keyspace, bucket] : census.buckets()) {
+    all[bucket_of_keyspace(keyspace)] += bucket.counts;
+  }
   std::map<BytesView, BucketCounts> chosen;
   for (const auto measure : {&BucketCounts::bytes, &BucketCounts::keys_with_siblings}) {
-    std::vector<const BucketCensus::Bucket*> ranked;
-    for (const auto& [name, bucket] : census.buckets()) {
-      if (bucket.counts.*measure != 0) ranked.push_back(&bucket);
+    std::vector<const std::pair<const BytesView, BucketCounts>*> ranked;
+    for (const auto& bucket : all) {
+      if (bucket.second.*measure != 0) ranked.push_back(&bucket);
     }
     const auto end = ranked.begin() + static_cast<std::ptrdiff_t>(std::min(count, ranked.size()));
     std::partial_sort(ranked.begin(), end, ranked.end(), [&](const auto* a, const auto* b) {
-      return std::pair(b->counts.*measure, a->name) < std::pair(a->counts.*measure, b->name);
+      return std::pair(b->second.*measure, a->first) < std::pair(a->second.*measure, b->first);
     });
-    for (auto at = ranked.begin(); at != end; ++at) chosen[(*at)->name] = (*at)->counts;
+    for (auto at = ranked.begin(); at != end; ++at) chosen.insert(**at);
   }
   std::vector<CountedBucket> top;
   top.reserve(chosen.size());

@@ -34,7 +34,8 @@ void ScanCoordinator::handle_message(Now now, const NodeId& from, Message&& mess
 Status ScanCoordinator::check(const ScanQuestion& question) const {
   if (const Status open = admission_.check_open(); !open) return open;
   if (!question.bucket.empty()) {
-    if (const Status valid = validate_bucket_name(question.bucket); !valid) return valid;
+    const BytesView bucket = bucket_of_keyspace(question.bucket);
+    if (const Status valid = validate_bucket_name(bucket); !valid) return valid;
   }
   if (question.prefix.size() > kKeyBytesMax || question.count_max == 0) {
     return fail(ErrorCode::invalid_argument,

@@ -26,17 +26,6 @@ Bytes begin_of_bucket(BytesView bucket, std::uint32_t slot) {
   return object_place(bucket, range_of(static_cast<Slot>(slot)).first());
 }
 
-/// Errors: corruption.
-Result<bool> shows_value(BytesView encoded, WallTime wall) {
-  const auto outline = decode_outline(encoded);
-  if (!outline) return fail(outline.error());
-  if (outline->has_lasting || !outline->has_lifetime) return outline->has_lasting;
-  const auto object = decode_object(encoded);
-  if (!object) return fail(object.error());
-  return std::any_of(object->siblings().begin(), object->siblings().end(),
-                     [wall](const Sibling& sibling) { return is_visible(sibling, wall); });
-}
-
 /// The slots that a scan must read. It is a copy, because read-ahead uses it on another thread.
 class WantedSlots {
  public:
@@ -193,17 +182,19 @@ class Lister {
     const auto shown = look_at(next->front());
     if (!shown) return fail(shown.error());
     limit_.take_bytes_of(next->front());
-    const BytesView name = shown->parts.bucket;
+    const BytesView keyspace = shown->parts.bucket;
+    const BytesView name = bucket_of_keyspace(keyspace);
     const bool is_wanted = name.starts_with(question_.prefix);
     const bool is_known = std::any_of(names_.begin(), names_.end(),
                                       [name](const ListedName& each) { return each.name == name; });
     if (is_wanted && !is_known && shown->is_shown) {
       names_.push_back({Bytes(name)});
       wanted_.note_listed(name);
+      wanted_.note_listed(item_keyspace_of(name));
     }
     // A live key of the bucket may follow a deleted one.
     const bool is_told = !is_wanted || is_known || shown->is_shown;
-    place_ = is_told ? end_of_bucket(name, shown->parts.slot) : next->front().first + '\0';
+    place_ = is_told ? end_of_bucket(keyspace, shown->parts.slot) : next->front().first + '\0';
     return {};
   }
 
@@ -256,6 +247,16 @@ bool has_slots(const ReplicaScan& request) {
 
 }  // namespace
 
+Result<bool> shows_value(BytesView encoded, WallTime wall) {
+  const auto outline = decode_outline(encoded);
+  if (!outline) return fail(outline.error());
+  if (outline->has_lasting || !outline->has_lifetime) return outline->has_lasting;
+  const auto object = decode_object(encoded);
+  if (!object) return fail(object.error());
+  return std::any_of(object->siblings().begin(), object->siblings().end(),
+                     [wall](const Sibling& sibling) { return is_visible(sibling, wall); });
+}
+
 Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& request) {
   const std::uint32_t first = slot_of_place(request.question.from);
   if (!has_slots(request)) {
@@ -290,7 +291,7 @@ std::optional<ReadAhead> ScanReplica::reads_of(Now now, const Message& message) 
   ReplicaScan request =
       passed_on != nullptr ? *passed_on : ReplicaScan{{}, asked->question, kSlotCount};
   if (request.question.from.empty()) request.question.from = begin_of_slot(0);
-  if (!has_slots(request) || request.question.bucket.size() > kBucketNameBytesMax) {
+  if (!has_slots(request) || request.question.bucket.size() > kKeyspaceBytesMax) {
     return std::nullopt;
   }
   ScanTask task{request, {objects_.census(), request.question}};

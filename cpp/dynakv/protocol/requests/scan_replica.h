@@ -16,6 +16,9 @@
 
 namespace dynakv {
 
+/// Whether a reader would find a value in the encoded object. Errors: corruption.
+Result<bool> shows_value(BytesView encoded, WallTime wall);
+
 class ScanReplica {
  public:
   ScanReplica(const Identity& identity, Store& store, ObjectTable& objects,

@@ -1,10 +1,46 @@
 #include "dynakv/protocol/routing/request_parameters.h"
 
+#include <algorithm>
 #include <string>
 
 namespace dynakv {
 
+namespace {
+
+Status check_length(const std::string& what, BytesView key, std::size_t bytes_max) {
+  if (!key.empty() && key.size() <= bytes_max) return {};
+  const std::string rule = "; it must have 1 to " + std::to_string(bytes_max) + " bytes";
+  if (key.empty()) return fail(ErrorCode::invalid_argument, "the " + what + " is empty" + rule);
+  return fail(ErrorCode::key_too_large,
+              "the " + what + " has " + std::to_string(key.size()) + " bytes" + rule);
+}
+
+Status validate_partition(BytesView keyspace, BytesView key) {
+  if (Status valid = validate_bucket_name(bucket_of_keyspace(keyspace)); !valid) return valid;
+  return check_length("partition key", split_item_key(key).partition_key, kPartitionKeyBytesMax);
+}
+
+[[gnu::noinline]] Status validate_item_key(BytesView keyspace, BytesView key) {
+  if (Status valid = validate_partition(keyspace, key); !valid) return valid;
+  return check_length("sort key", split_item_key(key).sort_key, kSortKeyBytesMax);
+}
+
+}  // namespace
+
+Status validate_item_range(BytesView keyspace, BytesView collection, const ItemRange& range) {
+  if (Status valid = validate_partition(keyspace, collection); !valid) return valid;
+  if (!is_item_keyspace(keyspace) || !split_item_key(collection).sort_key.empty()) {
+    return fail(ErrorCode::invalid_argument, "a range read must name a collection");
+  }
+  if (std::max(range.start.size(), range.stop.size()) > kSortKeyBoundBytesMax) {
+    return fail(ErrorCode::key_too_large, "a bound of the range is longer than any sort key");
+  }
+  if (range.count_max > 0) return {};
+  return fail(ErrorCode::invalid_argument, "a range read requires a page size of at least 1");
+}
+
 Status validate_key(BytesView bucket, BytesView key) {
+  if (is_item_keyspace(bucket)) return validate_item_key(bucket, key);
   if (const Status valid = validate_bucket_name(bucket); !valid) return fail(valid.error());
   if (key.empty()) {
     return fail(ErrorCode::invalid_argument, "the key is empty; a key must have 1 to 4096 bytes");

@@ -10,6 +10,8 @@ namespace dynakv {
 
 /// Errors: invalid_argument (empty key, invalid bucket name), key_too_large.
 Status validate_key(BytesView bucket, BytesView key);
+/// `collection` is an item_key() without a sort key. Errors: as above.
+Status validate_item_range(BytesView keyspace, BytesView collection, const ItemRange& range);
 
 // Each of these returns the request's own setting, or else the bucket's default.
 

@@ -169,8 +169,14 @@ SlotSet BucketCensus::slots_of(BytesView bucket) const {
   return slots;
 }
 
+std::size_t BucketCensus::bucket_count() const {
+  return static_cast<std::size_t>(std::ranges::count_if(buckets_, [this](const auto& each) {
+    return !is_item_keyspace(each.first) || !buckets_.contains(bucket_of_keyspace(each.first));
+  }));
+}
+
 std::optional<bool> BucketCensus::has_objects_of(BytesView bucket) const {
-  if (buckets_.contains(bucket)) return true;
+  if (buckets_.contains(bucket) || buckets_.contains(item_keyspace_of(bucket))) return true;
   return uncounted_.any() ? std::nullopt : std::optional(false);
 }
 

@@ -59,7 +59,9 @@ class BucketCensus {
 
   /// Slots that may hold objects of any bucket, whatever buckets() says.
   const SlotSet& uncounted() const { return uncounted_; }
+  /// By keyspace: a bucket's items have an entry of their own.
   const Buckets& buckets() const { return buckets_; }
+  std::size_t bucket_count() const;
   const BucketCounts& total() const { return total_; }
   BucketCounts counts_in(const Bucket& bucket, Slot slot) const;
   /// The slots that may hold objects of the bucket.

@@ -30,6 +30,7 @@ void ClearingStore::clear(BytesView bucket, LayoutVersion version, const SlotSet
   PendingClear& clear = clears_[Bytes(bucket)];
   clear.version = version;
   clear.hidden |= slots;
+  clear.resume_at.clear();
   clear.scheduled = clear.hidden;
   clear.is_unsaved = has_unsaved_ = true;
 }
@@ -56,7 +57,15 @@ void ClearingStore::erase_some(ScanLimit limit) {
 void ClearingStore::erase_slot(PendingClears::value_type& clear, Slot slot, ScanLimit& budget) {
   auto& [bucket, state] = clear;
   const Bytes prefix = prefix_of_bucket(bucket, slot);
-  bool is_erased = erase_range(Space::objects, prefix, budget).has_value();
+  bool is_erased = false;
+  if (is_item_keyspace(bucket)) {
+    // A collection may be too large for one step.
+    const auto has_more = erase_items(clear, slot, budget);
+    if (has_more && *has_more) return;
+    is_erased = has_more.has_value();
+  } else {
+    is_erased = erase_range(Space::objects, prefix, budget).has_value();
+  }
   for (const NodeId& owner : callbacks_.hint_owners()) {
     if (canary(Canary::hints_outlive_clear)) break;
     is_erased = erase_range(Space::hints, hint_key(owner, prefix), budget).has_value() && is_erased;
@@ -74,22 +83,43 @@ void ClearingStore::erase_slot(PendingClears::value_type& clear, Slot slot, Scan
 Status ClearingStore::erase_range(Space space, const Bytes& prefix, ScanLimit& budget) {
   const Bytes end = end_of_prefix(prefix);
   for (Bytes next = prefix;;) {
-    const auto records = store_.scan(space, next, end, kErasePage);
-    if (!records) return fail(records.error());
-    for (const auto& record : *records) {
-      if (space != Space::node_state) {
-        const auto is_old = is_cleared(clears_, store_, space, record.first);
-        if (!is_old) return fail(is_old.error());
-        if (!*is_old) continue;
-        callbacks_.erased(space, record);
-      }
-      store_.erase(space, record.first);
-      erased_bytes_ += record.first.size() + record.second.size();
-      if (!budget.is_reached()) budget.take(record);
-    }
-    if (!kErasePage.is_reached_by(*records)) return {};
-    next = records->back().first + '\0';
+    const auto has_more = erase_page(space, next, end, budget);
+    if (!has_more) return fail(has_more.error());
+    if (!*has_more) return {};
   }
+}
+
+Result<bool> ClearingStore::erase_items(PendingClears::value_type& clear, Slot slot,
+                                        ScanLimit& budget) {
+  const Bytes prefix = prefix_of_bucket(clear.first, slot);
+  Bytes& next = clear.second.resume_at.try_emplace(slot, prefix).first->second;
+  for (;;) {
+    auto has_more = erase_page(Space::objects, next, end_of_prefix(prefix), budget);
+    if (!has_more || !*has_more) {
+      clear.second.resume_at.erase(slot);
+      return has_more;
+    }
+    if (budget.is_reached()) return true;
+  }
+}
+
+Result<bool> ClearingStore::erase_page(Space space, Bytes& next, BytesView end, ScanLimit& budget) {
+  const auto records = store_.scan(space, next, end, kErasePage);
+  if (!records) return fail(records.error());
+  for (const auto& record : *records) {
+    if (space != Space::node_state) {
+      const auto is_old = is_cleared(clears_, store_, space, record.first);
+      if (!is_old) return fail(is_old.error());
+      if (!*is_old) continue;
+      callbacks_.erased(space, record);
+    }
+    store_.erase(space, record.first);
+    erased_bytes_ += record.first.size() + record.second.size();
+    if (!budget.is_reached()) budget.take(record);
+  }
+  if (!kErasePage.is_reached_by(*records)) return false;
+  next = records->back().first + '\0';
+  return true;
 }
 
 void ClearingStore::save() {
@@ -132,9 +162,13 @@ void ClearingStore::prepare_put(Space space, BytesView key) {
   const auto clear = clears_.find(parts->bucket);
   const std::size_t slot = to_number(parts->slot);
   if (clear == clears_.end() || !clear->second.hidden[slot]) return;
-  ScanLimit budget = kNoLimit;
-  if (!clear->second.damaged[slot]) erase_slot(*clear, parts->slot, budget);
-  if (!clear->second.damaged[slot]) return;
+  if (!clear->second.damaged[slot]) {
+    ScanLimit budget = kErasePage;
+    erase_slot(*clear, parts->slot, budget);
+    if (!clear->second.hidden[slot]) return;
+    clear->second.damaged.set(slot);
+    clear->second.is_unsaved = has_unsaved_ = true;
+  }
   // The new record takes the place of a hidden one, which no erasure will find any more.
   if (is_cleared(clears_, store_, space, key).value_or(false)) {
     const auto old = store_.get(space, key).value_or(std::nullopt);
@@ -178,6 +212,32 @@ Result<std::vector<ScanLimit::Record>> ClearingStore::scan(Space space, BytesVie
     if (is_last) break;
   }
   return found;
+}
+
+Result<std::vector<ScanLimit::Record>> ClearingStore::scan_backward(BytesView first, BytesView last,
+                                                                    ScanLimit limit) {
+  if (clears_.empty()) return store_.scan_backward(first, last, limit);
+  std::vector<ScanLimit::Record> found;
+  for (Bytes end(last); !limit.is_reached() && first < end;) {
+    const ScanLimit asked = limit;
+    auto records = store_.scan_backward(first, end, asked);
+    if (!records) return records;
+    const bool is_last = !asked.is_reached_by(*records);
+    for (auto& record : *records) {
+      const auto is_hidden = is_cleared(clears_, store_, Space::objects, record.first);
+      if (!is_hidden) return fail(is_hidden.error());
+      end = *is_hidden ? skip_hidden_backward(record.first) : record.first;
+      if (!*is_hidden) limit.take(found.emplace_back(std::move(record)));
+    }
+    if (is_last) break;
+  }
+  return found;
+}
+
+Bytes ClearingStore::skip_hidden_backward(const Bytes& key) const {
+  const auto parts = parse_object_key(key);
+  if (!parts || clears_.find(parts->bucket)->second.damaged[to_number(parts->slot)]) return key;
+  return prefix_of_bucket(parts->bucket, parts->slot);
 }
 
 }  // namespace dynakv

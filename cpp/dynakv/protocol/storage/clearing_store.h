@@ -30,7 +30,8 @@ class ClearingStore final : public Store {
   Status load();
   /// Hides the bucket's records. REQUIRES: all that are visible lie in `slots`.
   void clear(BytesView bucket, LayoutVersion version, const SlotSet& slots);
-  /// Erases whole slots until the limit is reached. Each slot counts as one more record.
+  /// Erases whole slots until the limit is reached, but items page by page. Each slot counts as one
+  /// more record.
   void erase_some(ScanLimit limit);
   /// Schedules the slots again in which an erasure met corruption.
   void retry_damaged();
@@ -47,6 +48,8 @@ class ClearingStore final : public Store {
   void erase(Space space, BytesView key) override { store_.erase(space, key); }
   Result<std::vector<ScanLimit::Record>> scan(Space space, BytesView first, BytesView last,
                                               ScanLimit limit) override;
+  Result<std::vector<ScanLimit::Record>> scan_backward(BytesView first, BytesView last,
+                                                       ScanLimit limit) override;
   StoreCondition condition() const override { return store_.condition(); }
   bool read_ahead(ReadAhead wish) override { return store_.read_ahead(std::move(wish)); }
   bool is_slow(BytesView object_key) override { return store_.is_slow(object_key); }
@@ -58,8 +61,14 @@ class ClearingStore final : public Store {
   void erase_slot(PendingClears::value_type& clear, Slot slot, ScanLimit& budget);
   /// Erases the hidden records with this prefix; in Space::node_state, all of them.
   Status erase_range(Space space, const Bytes& prefix, ScanLimit& budget);
+  /// The same for one page of [next, end). Advances `next`, and returns whether more follows.
+  Result<bool> erase_page(Space space, Bytes& next, BytesView end, ScanLimit& budget);
+  /// Erases the slot's hidden items within the budget. Returns whether some are left.
+  Result<bool> erase_items(PendingClears::value_type& clear, Slot slot, ScanLimit& budget);
   /// The next key at which a visible record can follow this hidden one.
   Bytes skip_hidden(Space space, const Bytes& key) const;
+  /// The key before which a visible object can precede this hidden one.
+  Bytes skip_hidden_backward(const Bytes& key) const;
   void save();
 
   Store& store_;

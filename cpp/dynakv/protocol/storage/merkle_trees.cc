@@ -263,12 +263,14 @@ int MerkleTrees::leaf_bits(Slot slot, const SharedObjects& shared) const {
 }
 
 Status MerkleTrees::visit(TokenRange range, const SharedObjects& shared,
-                          const std::function<bool(const Visited&)>& visitor) const {
+                          const std::function<bool(const Visited&)>& visitor,
+                          const LeafPart& part) const {
   const Slot slot = slot_of(range.first());
   const int n_min = shared.n_min(slot);
-  const Bytes end = begin_of_slot(to_number(slot) + 1u);
-  Bytes next = begin_of_slot(to_number(slot));
-  while (!next.empty()) {
+  Bytes end = begin_of_slot(to_number(slot) + 1u);
+  if (!part.last.empty()) end = std::min(end, part.last);
+  Bytes next = std::max(begin_of_slot(to_number(slot)), part.first);
+  while (!next.empty() && next < end) {
     const auto records = store_.scan(Space::objects, next, end, kVisitChunk);
     if (!records) return fail(records.error());
     const bool has_more = kVisitChunk.is_reached_by(*records);
@@ -286,9 +288,13 @@ Status MerkleTrees::visit(TokenRange range, const SharedObjects& shared,
         next = std::move(place);
         break;
       }
-      if (view_.layout().copies_of(parts->bucket) < n_min) continue;
+      if (view_.layout().copies_of(parts->bucket) < n_min) {
+        if (!has_more || !is_item_keyspace(parts->bucket)) continue;
+        next = end_of_bucket(parts->bucket, slot);  // a collection may have millions of items
+        break;
+      }
       const ObjectMark mark = mark_of(key, digest_of_object(object));
-      if (!visitor({parts->bucket, parts->key, object, mark})) return {};
+      if (!visitor({parts->bucket, parts->key, object, mark, store_key})) return {};
     }
   }
   return {};

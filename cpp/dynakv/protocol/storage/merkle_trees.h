@@ -107,11 +107,13 @@ class MerkleTrees {
     BytesView key;
     BytesView object;
     ObjectMark mark;
+    BytesView store_key;
   };
   /// Visits the shared objects of a range, which is a slot or a part of one, in the order of their
-  /// store keys, until the visitor returns false. Errors: corruption, storage.
+  /// store keys, until the visitor returns false. `part` restricts the store keys.
+  /// Errors: corruption, storage.
   Status visit(TokenRange range, const SharedObjects& shared,
-               const std::function<bool(const Visited&)>& visitor) const;
+               const std::function<bool(const Visited&)>& visitor, const LeafPart& part = {}) const;
 
   std::uint64_t object_count() const;
 

@@ -44,6 +44,8 @@ class ChangeRange {
   bool empty() const { return places_.empty(); }
   const PendingChange& front() const { return changes_[places_.front()]; }
   void pop_front() { places_ = places_.subspan(1); }
+  const PendingChange& back() const { return changes_[places_.back()]; }
+  void pop_back() { places_ = places_.first(places_.size() - 1); }
 
  private:
   std::span<const PendingChange> changes_;

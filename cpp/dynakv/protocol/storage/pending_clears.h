@@ -5,8 +5,8 @@
 //   "kept/" ...        := version:u64
 //
 // A hidden slot holds only old records of the bucket, because it is erased before the first new
-// write. If corruption prevents that, the slot is also `damaged`, and each new record in it has a
-// "kept/" marker with the version of the clear.
+// write. If corruption or a large collection prevents that, the slot is also `damaged`, and each
+// new record in it has a "kept/" marker with the version of the clear.
 #pragma once
 
 #include <functional>
@@ -25,6 +25,8 @@ struct PendingClear {
   SlotSet damaged;
   /// In memory only: the hidden slots that the current pass has not tried yet.
   SlotSet scheduled;
+  /// In memory only: where the erasure of a slot with many items goes on.
+  std::map<Slot, Bytes> resume_at;
   bool is_unsaved = false;
 };
 /// By bucket.

@@ -76,6 +76,12 @@ class Scanner {
   /// view. An empty `last` means "to the end". Errors: corruption, storage.
   virtual Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first,
                                                             BytesView last, ScanLimit limit) = 0;
+  /// As scan(), for objects in descending order. REQUIRES: first < last.
+  virtual Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView /*first*/,
+                                                                     BytesView /*last*/,
+                                                                     ScanLimit /*limit*/) {
+    return fail(ErrorCode::internal, "this store cannot scan backward");
+  }
 
   virtual StoreCondition condition() const = 0;
 };
@@ -87,6 +93,9 @@ struct ReadAhead {
   std::function<void(Scanner&)> rehearse;
   /// Whether they go over whole slots, so that it pays to read much at a time.
   bool is_sequential = false;
+  /// A client waits for the scans and may repeat them: the store caches what they read, and
+  /// declines to read ahead if all of it is cached already.
+  bool is_interactive = false;
 };
 
 class Store : public Scanner {

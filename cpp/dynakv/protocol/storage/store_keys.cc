@@ -59,7 +59,7 @@ Bytes object_key(const KeyRef& key) {
 }
 
 void write_object_key(const KeyRef& key, Bytes& out) {
-  DYNAKV_CHECK(key.bucket.size() <= kBucketNameBytesMax);
+  DYNAKV_CHECK(key.bucket.size() <= kKeyspaceBytesMax);
   const BytesView bucket = stored_bucket_of(key);
   out.resize(kObjectKeyBytesMin + bucket.size() + key.key.size());
   char* at = write_big_endian(out.data(), to_number(key.slot()));
@@ -77,7 +77,7 @@ bool is_object_key_of(const KeyRef& key, BytesView store_key) {
   const BytesView bucket = stored_bucket_of(key);
   // Slot and token follow from the key.
   return store_key.size() == kObjectKeyBytesMin + bucket.size() + key.key.size() &&
-         static_cast<std::uint8_t>(store_key[kBeforeBucket - 1]) == bucket.size() &&
+         store_key[kBeforeBucket - 1] == static_cast<char>(bucket.size()) &&
          std::equal(bucket.begin(), bucket.end(), store_key.begin() + kBeforeBucket) &&
          std::equal(key.key.begin(), key.key.end(), store_key.end() - key.key.size());
 }
@@ -128,7 +128,8 @@ std::optional<ObjectKeyParts> parse_object_key(BytesView bytes) {
   const std::uint64_t slot = read_big_endian(bytes.substr(0, sizeof(std::uint16_t)));
   if (slot >= kSlotCount) return std::nullopt;
   parts.slot = static_cast<Slot>(slot);
-  const auto bucket_bytes = static_cast<std::uint8_t>(bytes[kBeforeBucket - 1]);
+  const auto length = static_cast<std::uint8_t>(bytes[kBeforeBucket - 1]);
+  const std::size_t bucket_bytes = length == 0 ? kKeyspaceBytesMax : length;
   const std::size_t before_key = kBeforeBucket + bucket_bytes + sizeof(std::uint64_t);
   if (bytes.size() < before_key) return std::nullopt;
   parts.bucket = bytes.substr(kBeforeBucket, bucket_bytes);

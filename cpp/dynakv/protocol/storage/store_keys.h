@@ -20,6 +20,8 @@
 //
 //   object_key := slot:u16 bucket_length:u8 bucket token:u64 key
 //
+// `bucket` is a keyspace (domain/object/item_key.h); a bucket_length of 0 stands for 256.
+//
 // So a slot is one contiguous range, and a bucket is one range within each slot (DESIGN §8).
 #pragma once
 
@@ -46,7 +48,7 @@ inline constexpr BytesView kForgottenPrefix = "forgotten/";
 inline constexpr BytesView kClearingPrefix = "clearing/";
 inline constexpr BytesView kKeptPrefix = "kept/";
 
-/// REQUIRES: the bucket's name is not longer than kBucketNameBytesMax.
+/// REQUIRES: the bucket's name is not longer than kKeyspaceBytesMax.
 Bytes object_key(const KeyRef& key);
 /// The same in bytes that have room already, most often.
 void write_object_key(const KeyRef& key, Bytes& out);

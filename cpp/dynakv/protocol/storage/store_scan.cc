@@ -72,7 +72,9 @@ void read_ahead(Store& store, const std::vector<std::uint32_t>& slots, BytesView
   store.read_ahead(reads_of_ranges(std::move(ranges), limit));
 }
 
-Result<bool> has_objects_of(Scanner& store, BytesView bucket) {
+namespace {
+
+Result<bool> has_objects_in(Scanner& store, BytesView bucket) {
   std::uint32_t slot = 0;
   while (slot < kSlotCount) {
     const Bytes place = object_place(bucket, range_of(static_cast<Slot>(slot)).first());
@@ -87,6 +89,14 @@ Result<bool> has_objects_of(Scanner& store, BytesView bucket) {
     slot = std::max<std::uint32_t>(slot + 1, to_number(parts->slot) + (is_past ? 1u : 0u));
   }
   return false;
+}
+
+}  // namespace
+
+Result<bool> has_objects_of(Scanner& store, BytesView bucket) {
+  auto has_keys = has_objects_in(store, bucket);
+  if (!has_keys || *has_keys || is_item_keyspace(bucket)) return has_keys;
+  return has_objects_in(store, item_keyspace_of(bucket));
 }
 
 }  // namespace dynakv

@@ -53,7 +53,7 @@ inline constexpr std::size_t kSlotsAheadMax = 16;
 void read_ahead(Store& store, const std::vector<std::uint32_t>& slots, BytesView first,
                 ScanLimit limit);
 
-/// Whether there is any object of the bucket. It looks for one in each slot, in one go.
+/// Whether the bucket has any key or item. It looks for one in each slot, in one go.
 /// Errors: corruption, storage.
 Result<bool> has_objects_of(Scanner& store, BytesView bucket);
 

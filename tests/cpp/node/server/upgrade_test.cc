@@ -37,6 +37,19 @@ TEST(Upgrade, BucketsCannotBeClearedBesideAnOlderNode) {
   EXPECT_TRUE(wait_until([&] { return clear() == "no error"; }));
 }
 
+TEST(Upgrade, CollectionsAreRefusedBesideAnOlderNode) {
+  TestCluster cluster(3, StorageKind::rocksdb);
+  cluster.options[2].wire_version = kCollectionsSince - 1;
+  cluster.start();
+  const auto client = cluster.client();
+  const WriteOperation item{.bucket = item_keyspace_of("default"), .key = item_key("ann", "m")};
+  const auto put = [&] { return text_of(run(*client, {item}).front()); };
+  EXPECT_NE(put().find("older release"), std::string::npos);
+  cluster.options[2].wire_version = kWireVersion;
+  cluster.restart(2);
+  EXPECT_TRUE(wait_until([&] { return put() == "no error"; }));
+}
+
 TEST(Upgrade, GoesNodeByNodeWhileRequestsGoOn) {
   TestCluster cluster(3, StorageKind::rocksdb);
   for (NodeOptions& node : cluster.options) node.wire_version = kWireVersionOldest;

@@ -22,6 +22,7 @@ const std::map<std::string_view, std::string_view> kNeeded = {{"Hello", ""},
                                                               {"RangeRequest", "read"},
                                                               {"LayoutChange", "admin"},
                                                               {"ScanRequest", "read"},
+                                                              {"ItemRangeRequest", "read"},
                                                               {"BackupRequest", "admin"}};
 
 TEST(Rights, EachMessageOfAClientNeedsItsOwn) {

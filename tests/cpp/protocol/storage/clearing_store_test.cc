@@ -46,6 +46,27 @@ class Clearing : public ::testing::Test {
   std::unique_ptr<ClearingStore> store;
 };
 
+TEST_F(Clearing, ALargeCollectionIsErasedOverSeveralStepsBesideNewItems) {
+  const Bytes keyspace = item_keyspace_of("b");
+  const auto key_of_item = [&](int number) {
+    const Bytes name = item_key("ann", std::to_string(10'000 + number));
+    return object_key({keyspace, name});
+  };
+  for (int number = 0; number < 5000; ++number)
+    disk.put(Space::objects, key_of_item(number), "old");
+  store->clear(keyspace, LayoutVersion{2}, SlotSet().set(slot_of_place(key_of_item(0))));
+  EXPECT_EQ(store->scan_backward(key_of_item(0), key_of_item(9999), 5).value(), Records());
+  store->erase_some(100);
+  store->put(Space::objects, key_of_item(4000), "new");
+  EXPECT_GT(all_of(disk, Space::objects, 1000).size(), 2000U);
+  const Records expected{{key_of_item(4000), "new"}};
+  EXPECT_EQ(store->scan_backward(key_of_item(0), key_of_item(9999), 5).value(), expected);
+  restart();
+  EXPECT_EQ(all_of(*store, Space::objects, 10), expected);
+  finish();
+  EXPECT_EQ(all_of(disk, Space::objects, 10), expected);
+}
+
 TEST_F(Clearing, BehavesAsIfTheRecordsWereErasedAtOnce) {
   Random random(3);
   MemoryStore model;

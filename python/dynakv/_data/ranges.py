@@ -1,0 +1,259 @@
+"""Range reads of collections, shared by the sync and async clients.
+
+The generators here yield results, and between them the native batches that the caller must wait
+for before it continues.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Self, TypeVar
+
+from dynakv import _core
+from dynakv._common.arguments import Key, check_number, key_bytes
+from dynakv._common.exceptions import ArgumentTypeError, DynakvError, KeyTooLarge
+from dynakv._common.expiry import PERMANENT, Expiry
+from dynakv._common.item_keys import (
+    SORT_KEY_BYTES_MAX,
+    KeyName,
+    bucket_of,
+    encode_partition_key,
+    item_key,
+    item_keyspace,
+)
+from dynakv._common.options import RequestOptions
+from dynakv._common.reading import counted, readable
+from dynakv._core import Context
+from dynakv._data.requests import PART, PLAIN, BucketBase, reworded
+from dynakv._values.results import GetResult
+
+V = TypeVar("V")
+NextTag = Callable[[], int]
+
+PAGE_SIZE_MAX = 1024  # ScanOptions::range_record_count
+_LAST_SORT_KEY = b"\xff" * SORT_KEY_BYTES_MAX
+
+
+def _bound(name: str, key: Key) -> bytes:
+    encoded = key_bytes(key)
+    if len(encoded) > SORT_KEY_BYTES_MAX:
+        raise KeyTooLarge(
+            f"{name} has {len(encoded)} bytes; a sort key has at most {SORT_KEY_BYTES_MAX}"
+        )
+    return encoded
+
+
+@dataclass(frozen=True)
+class Range:
+    """The sort keys in [start, stop), and how to read them."""
+
+    start: bytes = b""
+    stop: bytes | None = None
+    reverse: bool = False
+    limit: int | None = None
+    page_size: int = PART
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.reverse, bool):
+            raise ArgumentTypeError(f"reverse is {self.reverse!r}; use True or False")
+        if self.limit is not None:
+            check_number("limit", self.limit, 0, 1 << 63)
+        check_number("page_size", self.page_size, 1, PAGE_SIZE_MAX)
+
+    def within(
+        self,
+        start: Key | None = None,
+        stop: Key | None = None,
+        prefix: Key = b"",
+        after: Key | None = None,
+    ) -> Range:
+        """Return the part of the range that meets all of these conditions.
+
+        Examples
+        --------
+        >>> Range().within(start="a5", prefix="a")
+        Range(start=b'a5', stop=b'b', ...)
+        """
+        first = _bound("prefix", prefix)
+        starts, stops = [self.start, first], [self.stop]
+        if stem := first.rstrip(b"\xff"):
+            stops.append(stem[:-1] + bytes([stem[-1] + 1]))
+        if start is not None:
+            starts.append(_bound("start", start))
+        if stop is not None:
+            stops.append(_bound("stop", stop))
+        if after is not None and self.reverse:
+            stops.append(_bound("after", after))
+        elif after is not None:
+            starts.append(_bound("after", after) + b"\0")
+        end = min((each for each in stops if each is not None), default=None)
+        return replace(self, start=max(starts), stop=end)
+
+
+def _has_value(found: GetResult[Any], got: _core.Got) -> bool:
+    """Return whether an item has not expired by this client's clock; cheap for one value."""
+    return got.only_value() is not None or found.exists
+
+
+class CollectionBase(BucketBase[V]):
+    """A collection as its requests see it: `_name` is the keyspace, and keys get a prefix."""
+
+    _partition_key: bytes
+    _prefix: bytes
+
+    @classmethod
+    def _of(cls, bucket: BucketBase[V], partition_key: Key) -> Self:
+        collection = cls.__new__(cls)
+        collection._become(bucket, bucket._codec)
+        collection._name = item_keyspace(bucket._name)
+        collection._partition_key = encode_partition_key(partition_key)
+        collection._prefix = item_key(collection._partition_key)
+        return collection
+
+    @property
+    def name(self) -> str:
+        """The name of the bucket that holds the collection."""
+        return readable(bucket_of(self._name))
+
+    @property
+    def partition_key(self) -> bytes:
+        """The key that names the collection and determines its owners."""
+        return self._partition_key
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self._partition_key!r} of {self.name!r}>"
+
+    def _stored_key(self, key: bytes) -> bytes:
+        return self._prefix + key
+
+    def _start_get(self, keys: Sequence[bytes], options: RequestOptions, tag: int) -> _core.Batch:
+        return super()._start_get([self._prefix + key for key in keys], options, tag)
+
+    def _start_peek(
+        self,
+        keys: Sequence[bytes],
+        options: RequestOptions,
+        tag: int,
+        timeout: float | None = None,
+    ) -> _core.Batch:
+        return super()._start_peek([self._prefix + key for key in keys], options, tag, timeout)
+
+    def _start_put(
+        self,
+        items: Sequence[tuple[bytes, bytes]],
+        options: RequestOptions,
+        tag: int,
+        context: Context | None = None,
+        condition: int = PLAIN,
+        expiry: Expiry = PERMANENT,
+        timeout: float | None = None,
+    ) -> _core.Batch:
+        stored = [(self._prefix + key, value) for key, value in items]
+        return super()._start_put(stored, options, tag, context, condition, expiry, timeout)
+
+    def _start_delete(
+        self, key: bytes, options: RequestOptions, tag: int, context: Context | None
+    ) -> _core.Batch:
+        return super()._start_delete(self._prefix + key, options, tag, context)
+
+    def _pages(
+        self, wanted: Range, options: RequestOptions, next_tag: NextTag
+    ) -> Iterator[_core.Batch | list[GetResult[V]]]:
+        """Yield the range page by page. The session has not seen these results."""
+        start, stop, left = wanted.start, wanted.stop, wanted.limit
+        codec, resolver = self._codec, self._resolver
+        while left != 0 and (stop is None or start < stop):
+            count = wanted.page_size if left is None else min(wanted.page_size, left)
+            bounds = (start, stop or b"", wanted.reverse, count)
+            terms = (options.read_choices, self._time(options), self._flow().number)
+            native = self._connection.native
+            batch = native.item_range(self._name, self._prefix, bounds, terms, next_tag())
+            yield batch
+            items, cursor = batch.take_items()
+            page = [
+                found
+                for key, got in items
+                if _has_value(found := GetResult(key, got, codec, resolver), got)
+            ]
+            yield page
+            if not cursor:
+                return
+            start, stop = (start, cursor) if wanted.reverse else (cursor, stop)
+            left = None if left is None else left - len(page)
+
+    def _items(
+        self, wanted: Range, options: RequestOptions, next_tag: NextTag, *, siblings: bool = False
+    ) -> Iterator[_core.Batch | GetResult[V]]:
+        """Yield the range item by item. The session sees an item only when it is yielded."""
+        remember: Callable[[int, Any], None] = self._connection.native.remember
+        for step in self._pages(wanted, options, next_tag):
+            if not isinstance(step, list):
+                yield step
+                continue
+            for found in step:
+                if siblings and not found.in_conflict:
+                    continue
+                if flow := self._flow().number:
+                    remember(flow, (found._got,))
+                yield found
+
+    def _deletions(
+        self, wanted: Range, options: RequestOptions, next_tag: NextTag
+    ) -> Iterator[_core.Batch | int]:
+        """Delete each page with the contexts that it was read with; yield the count so far."""
+        deleted = 0
+        wanted = replace(wanted, page_size=min(wanted.page_size, self._connection.window))
+        try:
+            for step in self._pages(wanted, options, next_tag):
+                if not isinstance(step, list):
+                    yield step
+                elif step:
+                    seen = [(self._prefix + found.key, found.context) for found in step]
+                    terms = (options.write_choices, self._time(options), self._flow().number)
+                    batch = self._connection.native.delete_many(self._name, seen, terms, next_tag())
+                    yield batch
+                    errors = [each for each in batch.take_writes() if isinstance(each, DynakvError)]
+                    deleted += len(step) - len(errors)
+                    if errors:
+                        raise max(errors, key=lambda error: error.in_doubt)
+                    yield deleted
+        except DynakvError as error:
+            if not deleted:
+                raise
+            progress = f"{counted(deleted, 'item')} had been deleted; repeat the call for the rest"
+            raise reworded(error, f"{error.message}; {progress}") from None
+
+
+def partition_keys(
+    bucket: BucketBase[Any], options: RequestOptions, next_tag: NextTag
+) -> Iterator[_core.Batch | bytes]:
+    """Yield the partition key of each collection that has an item."""
+    native, keyspace, place = bucket._connection.native, item_keyspace(bucket._name), b""
+    while True:
+        batch = native.scan((keyspace, b"", place, PART), bucket._time(options), next_tag())
+        yield batch
+        keys, place = batch.take_scan()
+        samples = {KeyName.from_stored(keyspace, key).collection or b"": key for key in keys}
+        if samples:
+            # A scan also lists what only a stale replica has, so one item of each is read.
+            choices, timeout = options.read_choices, bucket._time(options)
+            batch = native.get(keyspace, list(samples.values()), choices, timeout, 0, next_tag())
+            yield batch
+            for partition_key, got in zip(samples, batch.take_gets(), strict=True):
+                if isinstance(got, DynakvError):
+                    raise got
+                if GetResult(b"", got, bucket._codec).exists:
+                    yield partition_key
+                    continue
+                collection = CollectionBase._of(bucket, partition_key)
+                for step in collection._pages(Range(limit=1), options, next_tag):
+                    if not isinstance(step, list):
+                        yield step
+                    elif step:
+                        yield partition_key
+        if not place:
+            return
+        if samples:  # the rest of the last collection, which may be most of the bucket
+            end = item_key(next(reversed(samples)), _LAST_SORT_KEY)
+            place = max(place, _core.place_behind(keyspace, end))
