@@ -15,6 +15,7 @@ from dynakv.cli import (
     _buckets,
     _certs,
     _cluster,
+    _collections,
     _config,
     _data,
     _explain,
@@ -108,6 +109,8 @@ app.command(rich_help_panel=_USE)(_data.put)
 app.command("del", rich_help_panel=_USE)(_data.delete)
 app.command(rich_help_panel=_USE)(_resolve.resolve)
 app.command(rich_help_panel=_USE)(_scan.scan)
+app.command("range", rich_help_panel=_USE)(_collections.read_range)
+app.command(rich_help_panel=_USE)(_collections.collections)
 app.command(rich_help_panel=_USE)(_shell.shell)
 app.command(rich_help_panel=_KEEP)(_keep.backup)
 app.add_typer(_backups.app, name="backups", rich_help_panel=_KEEP)

@@ -25,6 +25,7 @@ from dynakv.cli._output import (
     connect,
     context_from_token,
     context_token,
+    keys_in,
     print_data,
     print_fields,
     print_table,
@@ -35,11 +36,27 @@ from dynakv.cli._output import (
 )
 from dynakv.cli._scan import delete_all
 
-__all__ = ["BucketOption", "KeyArgument", "delete", "get", "put", "show_siblings"]
+__all__ = [
+    "BucketOption",
+    "CollectionOption",
+    "KeyArgument",
+    "delete",
+    "get",
+    "put",
+    "show_siblings",
+]
 
 KeyArgument = Annotated[str, typer.Argument(metavar="KEY", help="The key.")]
 BucketOption = Annotated[
     str, typer.Option("--bucket", metavar="NAME", help="Bucket that contains the key.")
+]
+CollectionOption = Annotated[
+    str | None,
+    typer.Option(
+        "--collection",
+        metavar="PARTITION_KEY",
+        help="Address an item of this collection; KEY is then its sort key.",
+    ),
 ]
 ContextOption = Annotated[
     str | None,
@@ -178,6 +195,7 @@ def get(
         ),
     ] = False,
     bucket: BucketOption = "default",
+    collection: CollectionOption = None,
     r: ReadQuorum = None,
     sloppy: Mode = None,
     at: At = "127.0.0.1:7400",
@@ -190,7 +208,7 @@ def get(
     no value, the exit code is 1.
     """
     with connect(at, timeout) as client:
-        values: dynakv.Bucket[bytes] = client.bucket(bucket)
+        values = keys_in(client.bucket(bucket), collection)
         found = values.get(text_as_bytes(key), r=as_quorum(r), sloppy=sloppy, timeout=timeout)
         if as_json:
             print_data(_result_data(found))
@@ -239,6 +257,7 @@ def put(
         ),
     ] = None,
     bucket: BucketOption = "default",
+    collection: CollectionOption = None,
     w: WriteQuorum = None,
     sloppy: Mode = None,
     at: At = "127.0.0.1:7400",
@@ -252,7 +271,7 @@ def put(
     """
     raw = _standard_input() if value == "-" else text_as_bytes(value)
     with connect(at, timeout) as client, sibling_advice():
-        values: dynakv.Bucket[bytes] = client.bucket(bucket)
+        values = keys_in(client.bucket(bucket), collection)
         wrote = values.put(
             text_as_bytes(key),
             raw,
@@ -290,6 +309,7 @@ def delete(
     null: Null = False,
     context: ContextOption = None,
     bucket: BucketOption = "default",
+    collection: CollectionOption = None,
     w: WriteQuorum = None,
     sloppy: Mode = None,
     at: At = "127.0.0.1:7400",
@@ -306,11 +326,11 @@ def delete(
     if null and (as_json or prefix is None):
         raise typer.BadParameter("-0 requires --prefix and cannot be combined with --json")
     with connect(at, timeout) as client:
-        values: dynakv.Bucket[bytes] = client.bucket(
-            bucket, w=as_quorum(w), sloppy=sloppy, timeout=timeout
+        values = keys_in(
+            client.bucket(bucket, w=as_quorum(w), sloppy=sloppy, timeout=timeout), collection
         )
         if key is None:
-            stats = {} if prefix else stats_if_available(client, bucket, timeout)
+            stats = {} if prefix or collection else stats_if_available(client, bucket, timeout)
             total = stats[bucket].keys if stats else None
             keys = delete_all(values, text_as_bytes(prefix or ""), really=yes, total=total)
             _show_deleted(keys, really=yes, null=null, as_json=as_json)

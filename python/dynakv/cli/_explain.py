@@ -7,12 +7,21 @@ from typing import Annotated
 import typer
 
 import dynakv
-from dynakv.cli._data import BucketOption, KeyArgument, Mode, ReadQuorum, WriteQuorum, as_quorum
+from dynakv.cli._data import (
+    BucketOption,
+    CollectionOption,
+    KeyArgument,
+    Mode,
+    ReadQuorum,
+    WriteQuorum,
+    as_quorum,
+)
 from dynakv.cli._output import (
     At,
     Json,
     Timeout,
     connect,
+    keys_in,
     print_data,
     print_table,
     reports_errors,
@@ -65,6 +74,7 @@ def get(
     key: KeyArgument,
     *,
     bucket: BucketOption = "default",
+    collection: CollectionOption = None,
     r: ReadQuorum = None,
     sloppy: Mode = None,
     at: At = "127.0.0.1:7400",
@@ -73,7 +83,7 @@ def get(
 ) -> None:
     """Read a key and show a timeline of the replicas' responses."""
     with connect(at, timeout) as client:
-        values: dynakv.Bucket[bytes] = client.bucket(bucket)
+        values = keys_in(client.bucket(bucket), collection)
         try:
             found = values.get(
                 text_as_bytes(key), r=as_quorum(r), sloppy=sloppy, timeout=timeout, explain=True
@@ -93,6 +103,7 @@ def put(
     value: Annotated[str, typer.Argument(metavar="VALUE", help="The value to write.")],
     *,
     bucket: BucketOption = "default",
+    collection: CollectionOption = None,
     w: WriteQuorum = None,
     sloppy: Mode = None,
     at: At = "127.0.0.1:7400",
@@ -105,7 +116,7 @@ def put(
     returns.
     """
     with connect(at, timeout) as client:
-        values: dynakv.Bucket[bytes] = client.bucket(bucket)
+        values = keys_in(client.bucket(bucket), collection)
         try:
             wrote = values.put(
                 text_as_bytes(key),
@@ -130,13 +141,19 @@ def tombstone(
     key: KeyArgument,
     *,
     bucket: BucketOption = "default",
+    collection: CollectionOption = None,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 1.0,
     as_json: Json = False,
 ) -> None:
     """Show what blocks removal of a deleted key's tombstone."""
     with connect(at, max(timeout, 5.0)) as client:
-        report = client.admin.explain_tombstone(text_as_bytes(key), bucket=bucket, timeout=timeout)
+        report = client.admin.explain_tombstone(
+            text_as_bytes(key),
+            bucket=bucket,
+            timeout=timeout,
+            collection=None if collection is None else text_as_bytes(collection),
+        )
     if as_json:
         print_data({"holders": report.holders, "reasons": [list(each) for each in report.reasons]})
         return

@@ -361,6 +361,13 @@ def expiry_as_data(sibling: dynakv.Sibling[Any]) -> dict[str, str]:
     return {} if sibling.expires_at is None else {"expires_at": sibling.expires_at.isoformat()}
 
 
+def keys_in(
+    bucket: dynakv.Bucket[bytes], collection: str | None
+) -> dynakv.Bucket[bytes] | dynakv.Collection[bytes]:
+    """Return the collection that --collection names, or else the bucket."""
+    return bucket if collection is None else bucket.collection(text_as_bytes(collection))
+
+
 def raw_bucket(client: dynakv.Client, name: str, content_type: str) -> dynakv.Bucket[bytes]:
     """Return a handle that writes bytes unchanged, with this content type."""
     return client.bucket(name, codec=dynakv.Codec("bytes", content_type, bytes, bytes))

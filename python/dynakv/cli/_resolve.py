@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from dynakv._common.reading import counted
-from dynakv.cli._data import BucketOption, KeyArgument, show_siblings
+from dynakv.cli._data import BucketOption, CollectionOption, KeyArgument, show_siblings
 from dynakv.cli._output import (
     CONFLICT,
     FAILED,
@@ -16,6 +16,7 @@ from dynakv.cli._output import (
     Timeout,
     bytes_as_data,
     connect,
+    keys_in,
     print_data,
     raw_bucket,
     reports_errors,
@@ -49,6 +50,7 @@ def resolve(
         ),
     ] = None,
     bucket: BucketOption = "default",
+    collection: CollectionOption = None,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
     as_json: Json = False,
@@ -62,7 +64,7 @@ def resolve(
     if pick is not None and value is not None:
         raise typer.BadParameter("--pick and --value are mutually exclusive")
     with connect(at, timeout) as client:
-        entries = client.bucket(bucket, timeout=timeout)
+        entries = keys_in(client.bucket(bucket, timeout=timeout), collection)
         found = entries.get(text_as_bytes(key))
         if value is not None:
             chosen, expires_at = text_as_bytes(value), found.expires_at
@@ -87,7 +89,7 @@ def resolve(
             say("The key has no conflict.", stderr=True)
             raise typer.Exit(0 if found.exists else FAILED)
         # A value that came meanwhile is not in the context, and stays.
-        raw_bucket(client, bucket, content_type).put(
+        keys_in(raw_bucket(client, bucket, content_type), collection).put(
             found.key,
             chosen,
             context=found.context,

@@ -27,15 +27,17 @@ from dynakv.cli._output import (
 )
 from dynakv.cli._progress import Progress
 
-__all__ = ["delete_all", "scan"]
+__all__ = ["after_option", "delete_all", "print_key", "scan", "start_key", "values_as_data"]
 
 
-def _values_as_data(found: dynakv.GetResult[bytes]) -> dict[str, Any]:
+def values_as_data(found: dynakv.GetResult[bytes]) -> dict[str, Any]:
+    """Return a key and its values as plain data."""
     values = [bytes_as_data("value", each.raw) | expiry_as_data(each) for each in found.siblings]
     return {**bytes_as_data("key", found.key), "values": values}
 
 
-def _start_key(after: str | None, after_base64: str | None) -> bytes | None:
+def start_key(after: str | None, after_base64: str | None) -> bytes | None:
+    """Return the key that --after or --after-base64 gives."""
     if after_base64 is None:
         return None if after is None else text_as_bytes(after)
     if after is not None:
@@ -46,14 +48,15 @@ def _start_key(after: str | None, after_base64: str | None) -> bytes | None:
         raise typer.BadParameter(f"--after-base64 {after_base64!r} is not valid Base64") from None
 
 
-def _after_option(key: bytes) -> str:
+def after_option(key: bytes) -> str:
     """Return the option that continues after a key, in a form that any shell passes on intact."""
     if is_plain(key) and (key.isascii() or writes_utf8()):
         return "--after '" + key.decode().replace("'", "'\\''") + "'"
     return f"--after-base64 {base64.b64encode(key).decode()}"
 
 
-def _print_key(found: dynakv.GetResult[bytes], *, values: bool, null: bool) -> None:
+def print_key(found: dynakv.GetResult[bytes], *, values: bool, null: bool) -> None:
+    """Print a key, and its values if they are wanted."""
     raws = [sibling.raw for sibling in found.siblings] if values else []
     if null and raws:  # pairs, since the reader cannot know how many siblings follow
         for raw in raws:
@@ -104,7 +107,7 @@ def scan(
     """
     if null and as_json:
         raise typer.BadParameter("-0 and --json are mutually exclusive")
-    behind = _start_key(after, after_base64)
+    behind = start_key(after, after_base64)
     with connect(at, timeout) as client:
         found = client.bucket(bucket).scan(
             text_as_bytes(prefix), after=behind, siblings=siblings, timeout=timeout
@@ -114,19 +117,23 @@ def scan(
         for each in islice(found, limit):
             last = each.key
             if as_json:
-                shown.append(_values_as_data(each))
+                shown.append(values_as_data(each))
             else:
-                _print_key(each, values=values, null=null)
+                print_key(each, values=values, null=null)
         has_more = next(found, None) is not None
     if as_json:
         more = bytes_as_data("after", last) if has_more else {}
         print_data({"bucket": bucket, "keys": shown, **more})
     elif has_more:
-        say(f"More keys remain; go on with {_after_option(last)}", stderr=True)
+        say(f"More keys remain; go on with {after_option(last)}", stderr=True)
 
 
 def delete_all(
-    bucket: dynakv.Bucket[bytes], prefix: bytes, *, really: bool, total: int | None = None
+    bucket: dynakv.Bucket[bytes] | dynakv.Collection[bytes],
+    prefix: bytes,
+    *,
+    really: bool,
+    total: int | None = None,
 ) -> list[bytes]:
     """Delete what a scan finds, and nothing that was written since; return the keys."""
     found = bucket.scan(prefix)

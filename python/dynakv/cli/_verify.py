@@ -30,10 +30,16 @@ def uneven_as_data(each: dynakv.UnevenKey) -> dict[str, Any]:
     """Return an uneven key as plain data."""
     return {
         **bytes_as_data("bucket", each.bucket),
+        **({} if each.collection is None else bytes_as_data("collection", each.collection)),
         **bytes_as_data("key", each.key),
         "lacking": each.lacking,
         "differing": each.differing,
     }
+
+
+def _key_text(each: dynakv.UnevenKey) -> str:
+    key = readable(each.key)
+    return key if each.collection is None else f"{key} in collection {readable(each.collection)}"
 
 
 def print_uneven(uneven: Sequence[dynakv.UnevenKey]) -> None:
@@ -45,7 +51,7 @@ def print_uneven(uneven: Sequence[dynakv.UnevenKey]) -> None:
         [
             [
                 readable(each.bucket),
-                readable(each.key),
+                _key_text(each),
                 ", ".join(each.lacking),
                 "differ" if each.differing else "equal",
             ]
