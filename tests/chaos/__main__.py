@@ -24,6 +24,7 @@ from types import FrameType
 import dynakv
 
 from tests.chaos.calm import run_calm
+from tests.chaos.collection_worker import CollectionWorker
 from tests.chaos.keeping import StormBackup, check_keeping
 from tests.chaos.layouts import Operator, uneven_layouts
 from tests.chaos.nemesis import Nemesis, wait
@@ -185,6 +186,9 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
         first=len(writers) + len(calm),
         timeout=TIMEOUT_S,
     )
+    number = workers[-1].number + 1
+    workers.append(CollectionWorker(number, exact[0], report.seed, exact=True, timeout=TIMEOUT_S))
+    workers[-1].start()
     nemesis = Nemesis(cluster, log=log)
     stormy = Operator(cluster, report.seed + 1)
     stormy.start()
