@@ -9,10 +9,11 @@ from typing import Self, TypeVar, Unpack, cast, overload
 from dynakv._common.arguments import Key, Seconds, as_seconds, check_number, encode_key
 from dynakv._common.exceptions import ConditionFailed
 from dynakv._common.expiry import expiry_of
+from dynakv._common.item_keys import item_keyspace
 from dynakv._common.options import OptionArguments
 from dynakv._core import Batch, Context
 from dynakv._data.bucket_many import BucketMany
-from dynakv._data.ranges import CollectionBase, Range, partition_keys
+from dynakv._data.ranges import CollectionBase, Range, may_have_items, partition_keys
 from dynakv._data.requests import (
     PART,
     UpdateTtl,
@@ -335,6 +336,14 @@ class Bucket(KeyOperations[V]):
         Like `scan`, this is not a snapshot and visits the whole cluster.
         """
         return _waited(partition_keys(self, self._merged(options), _no_tag))
+
+    def _scan_items(self, after: bytes | None = None) -> Iterator[GetResult[V]]:
+        """Scan the items of all collections; `after` and the results have stored keys."""
+        if may_have_items(self._connection, self._name, self._time(self._options)):
+            items: KeyOperations[V] = KeyOperations.__new__(KeyOperations)
+            items._become(self, self._codec)
+            items._name = item_keyspace(self._name)
+            yield from items.scan(after=after)
 
 
 class Collection(CollectionBase[V], KeyOperations[V]):

@@ -12,7 +12,13 @@ from typing import Any, Self, TypeVar
 
 from dynakv import _core
 from dynakv._common.arguments import Key, check_number, key_bytes
-from dynakv._common.exceptions import ArgumentTypeError, DynakvError, KeyTooLarge
+from dynakv._common.exceptions import (
+    ArgumentTypeError,
+    ConfigError,
+    DynakvError,
+    KeyTooLarge,
+    VersionMismatch,
+)
 from dynakv._common.expiry import PERMANENT, Expiry
 from dynakv._common.item_keys import (
     SORT_KEY_BYTES_MAX,
@@ -25,7 +31,7 @@ from dynakv._common.item_keys import (
 from dynakv._common.options import RequestOptions
 from dynakv._common.reading import counted, readable
 from dynakv._core import Context
-from dynakv._data.requests import PART, PLAIN, BucketBase, reworded
+from dynakv._data.requests import PART, PLAIN, BucketBase, Connection, reworded
 from dynakv._values.results import GetResult
 
 V = TypeVar("V")
@@ -223,6 +229,27 @@ class CollectionBase(BucketBase[V]):
                 raise
             progress = f"{counted(deleted, 'item')} had been deleted; repeat the call for the rest"
             raise reworded(error, f"{error.message}; {progress}") from None
+
+
+def may_have_items(connection: Connection, bucket: bytes, timeout: float) -> bool:
+    """Return False if the bucket is known to have no items; this blocks.
+
+    If the cluster is unavailable, the answer is True, so that the caller's own read reports it.
+    """
+    native, keyspace, place = connection.native, item_keyspace(bucket), b""
+    try:
+        while True:
+            batch = native.scan((keyspace, b"", place, 1), timeout, 0)
+            batch.wait()
+            keys, place = batch.take_scan()
+            if keys or not place:
+                return bool(keys)
+    except DynakvError:
+        # Older nodes cannot take part in this scan. A get says whether that was the cause.
+        choices = RequestOptions().read_choices
+        batch = native.get(keyspace, [item_key(b"-", b"-")], choices, timeout, 0, 0)
+        batch.wait()
+        return not isinstance(batch.take_gets()[0], (ConfigError, VersionMismatch))
 
 
 def partition_keys(

@@ -8,12 +8,14 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from difflib import get_close_matches
+from itertools import chain, product
 from typing import IO, Annotated, Any
 
 import typer
 
 import dynakv
 from dynakv import ConfigError, DynakvError, StorageError
+from dynakv._common.item_keys import KeyName, item_key, item_keyspace
 from dynakv._common.reading import counted
 from dynakv.cli._escapes import json_text
 from dynakv.cli._output import (
@@ -31,15 +33,24 @@ from dynakv.cli._replacement import is_stream, partial_path, replacing
 
 __all__ = ["export"]
 
-_Place = tuple[str, bytes]  # a bucket and a key
+_Place = tuple[str, bool, bytes]  # a bucket, whether it is an item, and the stored key
 _LINE_START = b'{"bucket": '
 
 
-def _lines_of(bucket: str, found: dynakv.GetResult[bytes]) -> Iterator[bytes]:
+def _key_fields(key: bytes, *, is_item: bool) -> dict[str, Any]:
+    if not is_item:
+        return bytes_as_data("key", key)
+    # Without a field "key", an older release refuses the line instead of importing a plain key.
+    name = KeyName.from_stored(item_keyspace(b""), key)
+    partition_key = bytes_as_data("partition_key", name.collection or b"")
+    return partition_key | bytes_as_data("sort_key", name.key)
+
+
+def _lines_of(bucket: str, found: dynakv.GetResult[bytes], *, is_item: bool) -> Iterator[bytes]:
     for sibling in found.siblings:
         data: dict[str, Any] = {
             "bucket": bucket,
-            **bytes_as_data("key", found.key),
+            **_key_fields(found.key, is_item=is_item),
             **bytes_as_data("value", sibling.raw),
         }
         if sibling.content_type:
@@ -51,15 +62,21 @@ def _lines_of(bucket: str, found: dynakv.GetResult[bytes]) -> Iterator[bytes]:
         yield json_text(data).encode() + b"\n"
 
 
+def _bytes_in(data: Any, name: str) -> bytes:
+    return str.encode(data[name]) if name in data else base64.b64decode(data[f"{name}_base64"])
+
+
 def _place_in(number: int, text: bytes) -> _Place | None:
     """Return the bucket and key of a line; None for a last line that was cut short."""
     if not text.endswith(b"\n") and _LINE_START.startswith(text[: len(_LINE_START)]):
         return None
     try:
         data = json.loads(text)
-        key = data["key"].encode() if "key" in data else base64.b64decode(data["key_base64"])
-        return str(data["bucket"]), key
-    except (KeyError, TypeError, AttributeError, ValueError, RecursionError):
+        if "key" in data or "key_base64" in data:
+            return str(data["bucket"]), False, _bytes_in(data, "key")
+        key = item_key(_bytes_in(data, "partition_key"), _bytes_in(data, "sort_key"))
+        return str(data["bucket"]), True, key
+    except (KeyError, TypeError, OverflowError, ValueError, RecursionError):
         raise ConfigError(f"cannot continue: line {number} is not an export record") from None
 
 
@@ -82,7 +99,8 @@ def _chosen_buckets(client: dynakv.Client, names: Sequence[str] | None) -> list[
     if not names:
         return client.buckets()
     for name in sorted(set(names) - {"default", *client.layout.buckets}):
-        if next(client.bucket(name).scan(), None) is None:
+        bucket = client.bucket(name)
+        if next(chain(bucket.scan(), bucket._scan_items()), None) is None:
             near: list[str] = []
             with suppress(DynakvError):  # this user may not be allowed to list them
                 near = get_close_matches(name, client.buckets(), 1)
@@ -91,6 +109,19 @@ def _chosen_buckets(client: dynakv.Client, names: Sequence[str] | None) -> list[
                 + "".join(f"; did you mean {each!r}?" for each in near)
             )
     return sorted(set(names))
+
+
+def _keys_after(
+    client: dynakv.Client, names: Sequence[str], last: _Place | None
+) -> Iterator[Iterator[bytes]]:
+    """Yield the lines of each key: bucket by bucket, first the plain keys and then the items."""
+    for name, is_item in product(names, (False, True)):
+        if last and (name, is_item) < last[:2]:
+            continue
+        after = last[2] if last and (name, is_item) == last[:2] else None
+        bucket = client.bucket(name)
+        for found in bucket._scan_items(after) if is_item else bucket.scan(after=after):
+            yield _lines_of(name, found, is_item=is_item)
 
 
 @contextmanager
@@ -152,11 +183,8 @@ def export(
         # A bar would overwrite the lines of an export to the same terminal.
         progress = Progress("exporting", total, hidden=file == "-" and sys.stdout.isatty())
         with _output(file, resume=resume) as stream, progress:
-            last_bucket, last_key = (_cut_last_key(stream) if resume else None) or ("", None)
-            for name in (name for name in names if name >= last_bucket):
-                after = last_key if name == last_bucket else None
-                for found in client.bucket(name).scan(after=after):
-                    stream.writelines(_lines_of(name, found))
-                    count += 1
-                    progress(count)
+            for lines in _keys_after(client, names, _cut_last_key(stream) if resume else None):
+                stream.writelines(lines)
+                count += 1
+                progress(count)
     say(f"exported {counted(count, 'key')}", stderr=True)

@@ -163,6 +163,15 @@ def load(
             metavar="NAME", help="Column or field that contains the key.", rich_help_panel=_INPUT
         ),
     ] = "key",
+    collection_column: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME",
+            help="Import items of collections: this column or field contains the partition key, "
+            "and the key is the sort key.",
+            rich_help_panel=_INPUT,
+        ),
+    ] = None,
     value_column: Annotated[
         str,
         typer.Option(
@@ -224,7 +233,9 @@ def load(
     if bucket is not None:
         bucket_name(bucket)
     value = None if whole_record else value_column
-    schema = Schema(key_column, value, bucket, expiry_of(ttl, None), json_strings)
+    schema = Schema(
+        key_column, value, bucket, expiry_of(ttl, None), json_strings, collection_column
+    )
     separator = _as_delimiter(delimiter)
     name = "standard input" if file == "-" else printable(file)
     with connect(at, timeout, sessions=False) as client, ExitStack() as stack:

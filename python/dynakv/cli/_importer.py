@@ -19,6 +19,7 @@ from dataclasses import dataclass
 import dynakv
 from dynakv import ConditionFailed, Context, DynakvError, SiblingsWarning, TooManySiblings
 from dynakv._common.expiry import Expiry, as_datetime
+from dynakv._data.bucket import KeyOperations
 from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART, reworded
 from dynakv._data.size_estimate import SizeEstimate
 from dynakv.cli._escapes import quoted
@@ -146,16 +147,17 @@ class Importer:
         DynakvError
             The first write that failed; the other keys of the batch are completed before.
         """
-        groups: dict[tuple[str, str, Expiry], list[list[Record]]] = {}
+        groups: dict[tuple[str, bytes, str, Expiry], list[list[Record]]] = {}
         for values in self._batch:
             first = values[0]
             content_type = first.content_type if len(values) == 1 else _PENDING
-            groups.setdefault((first.bucket, content_type, first.expiry), []).append(values)
+            terms = (first.bucket, first.collection, content_type, first.expiry)
+            groups.setdefault(terms, []).append(values)
         self._batch, self._batch_bytes = [], 0
         # Unlike put_many, this has all groups in flight together: each key may have its own expiry.
         started = []
-        for (bucket, content_type, expiry), group in groups.items():
-            handle = raw_bucket(self._client, bucket, content_type)
+        for (_, _, content_type, expiry), group in groups.items():
+            handle = self._handle(group[0][0], content_type)
             items = [(values[0].key, values[0].value) for values in group]
             batch = handle._start_put(items, handle._options, 0, None, self._condition, expiry)
             started.append((group, batch, handle._wrote_many(items, batch)))
@@ -204,9 +206,13 @@ class Importer:
         self.counts.written += 1
         self.counts.with_siblings += 1
 
+    def _handle(self, record: Record, content_type: str) -> KeyOperations[bytes]:
+        bucket = raw_bucket(self._client, record.bucket, content_type)
+        return bucket.collection(record.collection) if record.collection else bucket
+
     def _put(self, record: Record, context: Context | None) -> None:
         with _about(record), warnings.catch_warnings(action="ignore", category=SiblingsWarning):
-            raw_bucket(self._client, record.bucket, record.content_type).put(
+            self._handle(record, record.content_type).put(
                 record.key,
                 record.value,
                 context=context,

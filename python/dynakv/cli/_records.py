@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from dynakv import ConfigError, DynakvError, json_codec
 from dynakv._common.arguments import bucket_name, checked_value, encode_key
 from dynakv._common.expiry import PERMANENT, Expiry, expiry_of
+from dynakv._common.item_keys import encode_partition_key, encode_sort_key
 from dynakv.cli._json_input import BLANK, Number, compact_json, json_objects, kind_of
 from dynakv.cli._table_input import DELIMITERS, TableFormat, table_rows
 from dynakv.cli._text_input import LineError
@@ -32,6 +33,8 @@ class Record(NamedTuple):
 
     line: int
     bucket: str
+    collection: bytes
+    """The partition key of an item; empty for a plain key."""
     key: bytes
     value: bytes
     content_type: str
@@ -60,6 +63,9 @@ class _Fields:
     def get(self, name: str) -> Any:
         found = self._name(name)
         return None if found is None else self._fields[found]
+
+    def has_any_form(self, name: str) -> bool:
+        return self.has(name) or self.has(f"{name}_base64")
 
     def text(self, name: str) -> str:
         """Return a string or number as text; "" if it is missing or null."""
@@ -96,6 +102,16 @@ def _utf8(what: str, text: str) -> bytes:
         raise ConfigError(f"the {what} has a lone surrogate, \\u{half:04x}") from None
 
 
+def _key_in(fields: _Fields, name: str, option: str) -> bytes:
+    key = fields.binary(name)
+    if key is None:
+        fields.require(name, option)
+        key = _utf8("key", fields.text(name))
+    if not key:
+        raise ConfigError(f"the key ({name!r}) is empty or null")
+    return key
+
+
 def _expiry_in(fields: _Fields) -> Expiry | None:
     if text := fields.text("expires_at").strip():
         try:
@@ -127,15 +143,21 @@ class Schema:
     bucket: str | None = None
     expiry: Expiry = PERMANENT
     json_strings: bool = False
+    collection: str | None = None
+    """The field with a partition key; `key` then has the sort key."""
 
     def missing(self, names: Iterable[str]) -> list[str]:
         """Return the required fields that are not among these."""
-        present = set(map(_folded, names))
-        return [
-            name
-            for name in (self.key, self.value)
-            if name is not None and present.isdisjoint((_folded(name), _folded(f"{name}_base64")))
-        ]
+        fields = _Fields(dict.fromkeys(names))
+        required = (*self._key_fields(fields), self.value)
+        return [name for name in required if name is not None and not fields.has_any_form(name)]
+
+    def _key_fields(self, fields: _Fields) -> tuple[str | None, str]:
+        """Return the fields that have the partition key, if there is one, and the key."""
+        is_default = self.collection is None and self.key == "key"
+        if is_default and not fields.has_any_form("key") and fields.has_any_form("sort_key"):
+            return "partition_key", "sort_key"
+        return self.collection, self.key
 
     def record(self, line: int, given: Mapping[str, Any]) -> Record:
         """Return the record in an object or row.
@@ -147,7 +169,7 @@ class Schema:
         """
         fields = _Fields(given)
         try:
-            key = self._key(fields)
+            collection, key = self._keys(fields)
             value, content_type = self._value(fields, given)
             expiry = None
             # In a file with a schema of its own, these names may mean something else.
@@ -158,7 +180,13 @@ class Schema:
                 raise ConfigError(f"a content type has at most {_CONTENT_TYPE_BYTES_MAX} bytes")
             bucket = self._bucket(fields)
             return Record(
-                line, bucket, key, checked_value(value), content_type, expiry or self.expiry
+                line,
+                bucket,
+                collection,
+                key,
+                checked_value(value),
+                content_type,
+                expiry or self.expiry,
             )
         except DynakvError as error:
             raise LineError(line, error.message) from None
@@ -166,21 +194,22 @@ class Schema:
             raise LineError(line, "the JSON is nested too deeply") from None
 
     def _bucket(self, fields: _Fields) -> str:
-        is_data = "bucket" in (_folded(self.key), _folded(self.value or ""))
+        is_data = "bucket" in (
+            _folded(name or "") for name in (self.key, self.value, self.collection)
+        )
         name = ("" if is_data else fields.text("bucket")) or self.bucket
         if not name:
             raise ConfigError("the record has no bucket; specify one with --bucket")
         bucket_name(name)
         return name
 
-    def _key(self, fields: _Fields) -> bytes:
-        key = fields.binary(self.key)
-        if key is None:
-            fields.require(self.key, "--key-column")
-            key = _utf8("key", fields.text(self.key))
-        if not key:
-            raise ConfigError(f"the key ({self.key!r}) is empty or null")
-        return encode_key(key)
+    def _keys(self, fields: _Fields) -> tuple[bytes, bytes]:
+        collection_field, key_field = self._key_fields(fields)
+        key = _key_in(fields, key_field, "--key-column")
+        if collection_field is None:
+            return b"", encode_key(key)
+        partition_key = _key_in(fields, collection_field, "--collection-column")
+        return encode_partition_key(partition_key), encode_sort_key(key)
 
     def _value(self, fields: _Fields, given: Mapping[str, Any]) -> tuple[bytes, str]:
         value: Any = given

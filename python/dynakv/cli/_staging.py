@@ -7,12 +7,15 @@ import zlib
 from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager
 from itertools import groupby
+from operator import attrgetter
 
 from dynakv import StorageError
 from dynakv._common.expiry import Expiry
 from dynakv.cli._records import Record
 
 __all__ = ["Staging", "staged"]
+
+_KEY = "bucket, collection, key_hash, key"
 
 
 class Staging:
@@ -21,36 +24,36 @@ class Staging:
     def __init__(self, database: sqlite3.Connection, records: Iterable[Record]) -> None:
         self._database = database
         database.execute(
-            "CREATE TABLE records (line, bucket, key, value, content_type, ttl, expires_at_ms, "
-            "key_hash)"
+            "CREATE TABLE records (line, bucket, collection, key, value, content_type, ttl, "
+            "expires_at_ms, key_hash)"
         )
         database.executemany(
-            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
             ((*record[:-1], *record.expiry, zlib.crc32(record.key)) for record in records),
         )
-        database.execute("CREATE INDEX by_key ON records (bucket, key_hash, key)")
+        database.execute(f"CREATE INDEX by_key ON records ({_KEY})")
 
     def first_repetition(self) -> tuple[bytes, int, int] | None:
         """Return a key that appears more than once, with its first and its last line."""
         found: tuple[bytes, int, int] | None = self._database.execute(
-            "SELECT key, min(line), max(line) FROM records GROUP BY bucket, key_hash, key "
+            f"SELECT key, min(line), max(line) FROM records GROUP BY {_KEY} "
             "HAVING count(*) > 1 ORDER BY 3 LIMIT 1"
         ).fetchone()
         return found
 
     def key_count(self) -> int:
         """Return the number of distinct keys."""
-        query = "SELECT count(*) FROM (SELECT 1 FROM records GROUP BY bucket, key_hash, key)"
+        query = f"SELECT count(*) FROM (SELECT 1 FROM records GROUP BY {_KEY})"
         return int(self._database.execute(query).fetchone()[0])
 
     def by_key(self) -> Iterator[Iterator[Record]]:
         """Yield the records of each key, in the order of the input.
 
-        The keys of a bucket come in the order of a hash, as `SizeEstimate` needs them.
+        A bucket's or collection's keys come in the order of a hash, as `SizeEstimate` needs them.
         """
-        rows = self._database.execute("SELECT * FROM records ORDER BY bucket, key_hash, key, rowid")
+        rows = self._database.execute(f"SELECT * FROM records ORDER BY {_KEY}, rowid")
         records = (Record._make((*row[:-3], Expiry(*row[-3:-1]))) for row in rows)
-        return (group for _, group in groupby(records, lambda each: (each.bucket, each.key)))
+        return (group for _, group in groupby(records, attrgetter("bucket", "collection", "key")))
 
 
 @contextmanager
