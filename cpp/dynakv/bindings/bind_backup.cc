@@ -88,7 +88,7 @@ py::dict plan_restore(RestoreWrites& writes, const std::string& conflict, const 
     const py::object key = record[1];
     Got& got = results[i].cast<Got&>();
     const Object saved = as_kind(kind, unwrap(decode_object(borrow_bytes(record[2]))));
-    const Slot slot = slot_of(token_of_key(borrow_bytes(key)));
+    const Slot slot = hashes_of(borrow_bytes(record[0]), borrow_bytes(key)).slot();
     const RestorePlan plan = writes.plan(slot, saved, got.object(), got.wall());
     for (const Sibling& each : got.object().siblings()) bytes_read += each.payload.value.size();
     for (const Bytes& object : plan.objects) {
@@ -115,7 +115,7 @@ py::list plan_retractions(const RestoreWrites& writes, const py::bytes& bucket,
   py::list merges;
   for (std::size_t i = 0; i < keys.size(); ++i) {
     Got& got = results[i].cast<Got&>();
-    const Slot slot = slot_of(token_of_key(borrow_bytes(keys[i])));
+    const Slot slot = hashes_of(borrow_bytes(bucket), borrow_bytes(keys[i])).slot();
     const auto count = sibling_counts[i].cast<std::size_t>();
     if (const auto object = writes.retraction(slot, count, got.object(), got.wall())) {
       merges.append(py::make_tuple(bucket, keys[i], py::bytes(*object)));

@@ -28,8 +28,10 @@ from dynakv._backup.writer import claim_backup, write_backup
 from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError
+from dynakv._common.item_keys import item_keyspace
 from dynakv._common.reading import counted, readable
 from dynakv._core import Member
+from dynakv._data.ranges import may_have_items
 from dynakv._data.requests import reworded
 
 Location = str | os.PathLike[str] | BackupStore
@@ -140,6 +142,12 @@ class BackupAdmin(UserAdmin):
                 for each in names
                 if replicas_of(it := settings.properties(each), "r") < overlapping_r(it)
             ]
+            with_items = [
+                item_keyspace(bucket)
+                for bucket in occupied
+                if may_have_items(self._connection, bucket, requests.timeout)
+            ]
+            names = sorted([*names, *with_items])
             return Manifest(secrets.token_hex(16), started_at, settings, names, warnings)
 
         def finish() -> list[str]:
@@ -237,7 +245,7 @@ class BackupAdmin(UserAdmin):
         buckets : str or iterable of str, optional
             Only these buckets.
         prefix : str or bytes
-            Only keys that begin with it.
+            Only keys that begin with it, and collections whose partition key does.
         dry_run : bool
             Change nothing, and report what would happen.
         partial : bool

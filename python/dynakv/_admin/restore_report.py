@@ -23,6 +23,9 @@ class RestoreReport(int):
         Keys whose values have all expired since the backup.
     skipped_keys : tuple of (bytes, bytes)
         Bucket and key of the first 100 skipped keys.
+    skipped_items : tuple of (bytes, bytes, bytes)
+        Bucket, partition key and sort key of those among the 100 that are items of collections;
+        `skipped_keys` leaves them out.
     users : str
         "restored", "unchanged", "not restored", or "none" if the backup has no users.
     missing : tuple of str
@@ -52,10 +55,11 @@ class RestoreReport(int):
         notes: Sequence[str] = (),
         sources: Sequence[str] = (),
         dry_run: bool = False,
+        skipped_items: Sequence[tuple[bytes, bytes, bytes]] = (),
     ) -> None:
         self.restored, self.unchanged = restored, unchanged
         self.skipped, self.expired = skipped, expired
-        self.skipped_keys = tuple(skipped_keys)
+        self.skipped_keys, self.skipped_items = tuple(skipped_keys), tuple(skipped_items)
         self.users = users
         self.missing, self.notes, self.sources = tuple(missing), tuple(notes), tuple(sources)
         self.dry_run = dry_run

@@ -27,6 +27,7 @@ from dynakv._common.exceptions import (
     StorageError,
     VersionMismatch,
 )
+from dynakv._common.item_keys import bucket_of
 from dynakv._common.paths import absolute_path
 from dynakv._common.reading import by_name, readable
 from dynakv._core import Layout, StoredCopies
@@ -87,7 +88,7 @@ def _examine(path: Path, now_ms: int, before: int, on_progress: OnProgress) -> _
         store = snapshot.store = StoredCopies(os.fsencode(path), now_ms)
         snapshot.incomplete = store.incomplete_slots()
         for count, replica in enumerate(chain.from_iterable(_streams(store)), before):
-            snapshot.replicas[replica[1]] += replica[3] is not None
+            snapshot.replicas[bucket_of(replica[1])] += replica[3] is not None
             if count % _PAGE == 0:
                 on_progress("verifying", count, None)
     except VersionMismatch:
@@ -144,7 +145,7 @@ def _joined(
     ]
     for _, group in groupby(heapq.merge(*streams, key=itemgetter(0)), key=itemgetter(0)):
         (_, bucket, key, digest, first), *rest = group
-        if not selection.has_bucket(bucket) or not key.startswith(selection.prefix):
+        if not selection.has_bucket(bucket) or not selection.has_key(bucket, key):
             continue
         others = list({replica[4] for replica in rest if replica[4] != first})
         if others:

@@ -14,9 +14,10 @@ from typing import Any, NamedTuple
 
 from dynakv import _core
 from dynakv._common.exceptions import CorruptionError, VersionMismatch
+from dynakv._common.item_keys import bucket_of, is_item_keyspace
 
 FORMAT = "dynakv-backup"
-VERSION = 1
+VERSION = 2  # 1 is still written for a backup without items of collections
 STARTED_FILE = "started.json"
 MANIFEST_FILE = "manifest.json"
 CHUNK_FOLDER = "chunks"
@@ -29,7 +30,7 @@ _GZIP = 31  # zlib's window size for a gzip container
 _SAMPLE_BYTES = 64 << 10
 _RECORD_PAGE = 1024
 
-Record = tuple[bytes, bytes, bytes]  # bucket, key, encoded object
+Record = tuple[bytes, bytes, bytes]  # keyspace, stored key, encoded object
 Properties = dict[str, Any]
 Users = dict[bytes, tuple[list[tuple[str, bytes]], bytes]]  # grants and password digest
 
@@ -65,7 +66,7 @@ class Settings:
         )
 
     def properties(self, bucket: bytes) -> Properties:
-        return self.buckets.get(bucket, self.defaults)
+        return self.buckets.get(bucket_of(bucket), self.defaults)
 
 
 class Chunk(NamedTuple):
@@ -96,7 +97,7 @@ class Manifest:
     started_at: datetime
     settings: Settings
     bucket_names: Sequence[bytes]
-    """All buckets to be saved, in the order of the chunks."""
+    """All keyspaces to be saved, in the order of the chunks."""
     warnings: Sequence[str] = ()
     finished_at: datetime | None = None
     chunks: Sequence[Chunk] = ()
@@ -134,7 +135,8 @@ def encode_manifest(manifest: Manifest) -> bytes:
             for each in manifest.chunks
         ],
     }
-    document = {"format": FORMAT, "version": VERSION, "sha256": _checksum(body), "backup": body}
+    version = VERSION if any(map(is_item_keyspace, manifest.bucket_names)) else 1
+    document = {"format": FORMAT, "version": version, "sha256": _checksum(body), "backup": body}
     return json.dumps(document).encode() + b"\n"
 
 
@@ -162,7 +164,7 @@ def decode_manifest(file: str, content: bytes) -> Manifest:
                 f"{file} has backup format {document['version']}, and this release reads up to "
                 f"{VERSION}; use the release that wrote it, or a later one"
             )
-        if document["version"] != VERSION or document["sha256"] != _checksum(document["backup"]):
+        if document["version"] < 1 or document["sha256"] != _checksum(document["backup"]):
             raise CorruptionError(f"{file} does not match its checksum")
         return _manifest_of(document["backup"])
 

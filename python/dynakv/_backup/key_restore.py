@@ -21,6 +21,7 @@ from dynakv._backup.quorums import overlapping_r
 from dynakv._backup.requests import Pending, Requests
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import DynakvError
+from dynakv._common.item_keys import KeyName, bucket_of
 from dynakv._data.size_estimate import BATCH_BYTES, SizeEstimate
 
 SKIPPED_KEYS_MAX = 100
@@ -41,6 +42,7 @@ class Counts:
     skipped: int = 0
     expired: int = 0
     skipped_keys: list[tuple[bytes, bytes]] = field(default_factory=list)
+    skipped_items: list[tuple[bytes, bytes, bytes]] = field(default_factory=list)
 
     @property
     def keys(self) -> int:
@@ -48,8 +50,12 @@ class Counts:
 
     def skip(self, bucket: bytes, keys: list[bytes]) -> None:
         self.skipped += len(keys)
-        room = SKIPPED_KEYS_MAX - len(self.skipped_keys)
-        self.skipped_keys += [(bucket, key) for key in keys[:room]]
+        room = SKIPPED_KEYS_MAX - len(self.skipped_keys) - len(self.skipped_items)
+        for name in (KeyName.from_stored(bucket, key) for key in keys[:room]):
+            if name.collection is None:
+                self.skipped_keys.append((name.bucket, name.key))
+            else:
+                self.skipped_items.append((name.bucket, name.collection, name.key))
 
 
 class _Bucket:
@@ -167,7 +173,7 @@ class KeyRestore:
 
     def _bucket(self, name: bytes) -> _Bucket:
         if name not in self._buckets:
-            self._buckets[name] = _Bucket(name, self._properties_of(name))
+            self._buckets[name] = _Bucket(name, self._properties_of(bucket_of(name)))
         return self._buckets[name]
 
     def _count_max(self, bucket: _Bucket) -> int:

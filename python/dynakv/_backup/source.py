@@ -10,6 +10,7 @@ from dynakv._backup.format import Manifest, Record, Settings
 from dynakv._backup.store import BackupStore
 from dynakv._backup.stored import OnProgress, StoredBackup, some_of
 from dynakv._common.exceptions import ConfigError, CorruptionError
+from dynakv._common.item_keys import KeyName, bucket_of
 from dynakv._common.reading import readable
 
 PARTIAL_ADVICE = "Nothing was restored; --partial (partial=True) restores the keys that are there"
@@ -23,7 +24,14 @@ class Selection:
     prefix: bytes = b""
 
     def has_bucket(self, name: bytes) -> bool:
-        return self.buckets is None or name in self.buckets
+        return self.buckets is None or bucket_of(name) in self.buckets
+
+    def has_key(self, keyspace: bytes, key: bytes) -> bool:
+        """Return whether a plain key, or the partition key of an item, has the prefix."""
+        if not self.prefix:
+            return True
+        name = KeyName.from_stored(keyspace, key)
+        return (name.collection or name.key).startswith(self.prefix)
 
     def check_buckets(self, known: set[bytes]) -> None:
         """Refuse the name of a bucket that the backup does not have: it is probably misspelt."""
@@ -65,7 +73,7 @@ def open_backup(
         raise backup.unsupported
     if manifest is None:
         raise CorruptionError(f"the backup {where} cannot be read: {some_of(backup.problems)}")
-    selection.check_buckets({*manifest.bucket_names, *manifest.settings.buckets})
+    selection.check_buckets({*map(bucket_of, manifest.bucket_names), *manifest.settings.buckets})
     chunks = backup.check(on_progress, wanted=selection.has_bucket)
     missing = list(backup.problems) if backup.has_lost(selection.has_bucket) else []
     if backup.is_resumable:
@@ -76,13 +84,13 @@ def open_backup(
     pages = (page for chunk in chunks for page in _pages_of(backup, chunk.file))
     records: Iterator[Record] = chain.from_iterable(pages)
     if selection.prefix:
-        records = (record for record in records if record[1].startswith(selection.prefix))
+        records = (record for record in records if selection.has_key(*record[:2]))
     notes = [f"the backup began at {manifest.started_at:%Y-%m-%d %H:%M:%S} UTC"]
     notes += [f"the newer backup {each} is unfinished, and was not used" for each in newer]
     return Source(
         [where],
         manifest.settings,
-        {chunk.bucket for chunk in chunks},
+        {bucket_of(chunk.bucket) for chunk in chunks},
         records,
         None if selection.prefix else sum(chunk.keys for chunk in chunks),
         missing,
@@ -98,7 +106,8 @@ def _unfinished(backup: StoredBackup, manifest: Manifest) -> str:
     """Say where an unfinished backup ends."""
     chunks, _ = backup.unbroken_chain(lambda *_: None)
     last = chunks[-1].bucket if chunks else b""
-    names = [repr(readable(name)) for name in manifest.bucket_names if name >= last]
+    rest = {bucket_of(name) for name in manifest.bucket_names if name >= last}
+    names = [repr(readable(name)) for name in sorted(rest)]
     return (
         f"it has not finished and has no manifest.json; after {sum(c.keys for c in chunks):,} "
         f"keys, the rest of these buckets is missing: {some_of(names, ', ') or 'none'}"

@@ -25,6 +25,7 @@ from dynakv._backup.format import (
 )
 from dynakv._backup.storage import PARTIAL_SUFFIX, Folder
 from dynakv._common.exceptions import CorruptionError, VersionMismatch
+from dynakv._common.item_keys import bucket_of
 from dynakv._common.reading import counted, readable
 
 BackupState = Literal["complete", "running", "incomplete", "damaged", "unsupported"]
@@ -260,4 +261,4 @@ class StoredBackup:
     def _note_bad(self, chunk: Chunk, problem: str) -> None:
         self._bad.add(chunk.file)
         keys = counted(chunk.keys, "key")
-        self.problems.append(f"{problem} ({keys} of bucket {readable(chunk.bucket)!r})")
+        self.problems.append(f"{problem} ({keys} of bucket {readable(bucket_of(chunk.bucket))!r})")

@@ -27,6 +27,7 @@ from dynakv._backup.storage import PARTIAL_SUFFIX
 from dynakv._backup.store import BackupStore, check_backup_name
 from dynakv._backup.stored import BackupInfo, OnProgress, StoredBackup, some_of
 from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError
+from dynakv._common.item_keys import bucket_of
 from dynakv._common.reading import readable
 from dynakv._data.requests import reworded
 
@@ -151,7 +152,8 @@ def _read_bucket(
         while reads:
             yield finish_oldest()
     except DynakvError as error:
-        raise reworded(error, f"cannot read bucket {readable(bucket)!r}: {error.message}") from None
+        name = readable(bucket_of(bucket))
+        raise reworded(error, f"cannot read bucket {name!r}: {error.message}") from None
 
 
 def write_backup(

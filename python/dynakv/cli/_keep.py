@@ -121,7 +121,13 @@ def _report_as_data(report: RestoreReport) -> dict[str, Any]:
         bytes_as_data("bucket", bucket) | bytes_as_data("key", key)
         for bucket, key in report.skipped_keys
     ]
-    return {"keys": int(report), **vars(report), "skipped_keys": skipped}
+    items = [
+        bytes_as_data("bucket", bucket)
+        | bytes_as_data("collection", collection)
+        | bytes_as_data("key", key)
+        for bucket, collection, key in report.skipped_items
+    ]
+    return {"keys": int(report), **vars(report), "skipped_keys": skipped, "skipped_items": items}
 
 
 def _print_report(report: RestoreReport) -> None:
@@ -131,8 +137,8 @@ def _print_report(report: RestoreReport) -> None:
         f"{report.skipped:,} skipped, {report.expired:,} expired"
     )
     if report.skipped:
-        shown = report.skipped_keys[:_SKIPPED_SHOWN]
-        names = ", ".join(f"{quoted(bucket)}/{quoted(key)}" for bucket, key in shown)
+        shown = [*report.skipped_keys, *report.skipped_items][:_SKIPPED_SHOWN]
+        names = ", ".join("/".join(map(quoted, parts)) for parts in shown)
         more = ", ..." if report.skipped > len(shown) else ""
         say(f"skipped keys keep their newer values, which --overwrite replaces: {names}{more}")
     if report.users == "restored":
@@ -163,7 +169,10 @@ def restore(
         typer.Option("--bucket", metavar="NAME", help="Only this bucket; can be repeated."),
     ] = None,
     prefix: Annotated[
-        str, typer.Option("--prefix", metavar="TEXT", help="Only keys that begin with it.")
+        str,
+        typer.Option(
+            "--prefix", metavar="TEXT", help="Only keys and partition keys that begin with it."
+        ),
     ] = "",
     dry_run: Annotated[
         bool, typer.Option("--dry-run", help="Change nothing, and report what would happen.")
