@@ -34,7 +34,9 @@ namespace dynakv {
   X(stale_layout,        19, "DynakvError",        true)             \
   X(not_ready,           20, "NoNodesAvailable",   true)             \
   X(context_mismatch,    21, "ContextError",       false)            \
-  X(stale,               23, "StaleError",         true)
+  X(stale,               23, "StaleError",         true)             \
+  X(wrong_type,          30, "WrongType",          false)            \
+  X(overflow,            31, "CounterOverflow",    false)
 // clang-format on
 
 enum class ErrorCode : std::uint16_t {

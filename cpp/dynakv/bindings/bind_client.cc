@@ -12,6 +12,7 @@
 #include "dynakv/bindings/layout_view.h"
 #include "dynakv/bindings/results.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/node/support/resources.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
@@ -169,6 +170,31 @@ SharedBatch item_range(const SharedClient& client, const py::bytes& keyspace,
                      {Bytes(view_of(start)), Bytes(view_of(stop)), is_reversed, count_max},
                      options_from(choices, timeout, flow)});
   return client->submit(std::move(operations), {"range", {}, timeout, tag});
+}
+
+/// (choices, timeout, flow, tag) as in the other requests, and a TypedCondition.
+using OperateTerms = std::tuple<Choices, double, std::uint64_t, std::uint64_t, std::uint8_t>;
+
+/// Each step is a tuple of the fields of TypedStep.
+SharedBatch operate(const SharedClient& client, const std::pair<py::bytes, py::bytes>& key,
+                    const py::list& steps, const OperateTerms& terms) {
+  const auto& [choices, timeout, flow, tag, condition] = terms;
+  TypedOperation operation{.condition = static_cast<TypedCondition>(condition)};
+  for (const py::handle each : steps) {
+    const auto step = each.cast<py::tuple>();
+    operation.steps.push_back({static_cast<StepKind>(step[0].cast<std::uint8_t>()),
+                               view_of(step[1]), view_of(step[2]), step[3].cast<std::int64_t>()});
+  }
+  WriteOperation write;
+  write.kind = WriteKind::operate;
+  write.bucket = Bytes(view_of(key.first));
+  write.key = Bytes(view_of(key.second));
+  write.value = unwrap(encode_operation(operation));
+  write.options = options_from(choices, timeout, flow);
+  const std::uint64_t scope = context_scope(write.bucket, write.key);
+  std::vector<Operation> operations;
+  operations.emplace_back(std::move(write));
+  return client->submit(std::move(operations), {"operate", {scope}, timeout, tag});
 }
 
 NodeId node_from(const std::string& id) {
@@ -354,6 +380,7 @@ void bind_client(py::module_& module) {
            py::arg("tag") = 0)
       .def("item_range", &item_range, py::arg("keyspace"), py::arg("collection"), py::arg("bounds"),
            py::arg("terms"), py::arg("tag"))
+      .def("operate", &operate, py::arg("key"), py::arg("steps"), py::arg("terms"))
       .def("status", &status, py::arg("nodes"), py::arg("bucket"), py::arg("key"),
            py::arg("timeout"), py::arg("tag"))
       .def("bucket_reports", &bucket_reports, py::arg("question"), py::arg("timeout"),

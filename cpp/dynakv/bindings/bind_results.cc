@@ -9,6 +9,9 @@
 #include "dynakv/bindings/explain_fields.h"
 #include "dynakv/bindings/results.h"
 #include "dynakv/domain/object/context_token.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/domain/object/typed_value.h"
 
 namespace dynakv {
 namespace {
@@ -46,7 +49,54 @@ ContextToken united(const ContextToken& a, const ContextToken& b) {
   return both;
 }
 
+bool has_entries(Got& got) { return traits_of(got.object().kind()).has_entries; }
+
+py::object cell_to_python(const Cell& cell) {
+  if (cell.is_counter()) return py::int_(saturated(cell.number().value_or(0)));
+  const BytesView value = cell.value.value_or(BytesView(""));
+  return py::bytes(value.data(), value.size());
+}
+
+/// (type, content, expires_at_ms) with None for the first two if the key has no value. None unless
+/// the object is of a `crdt` bucket.
+py::object typed_content(Got& got) {
+  if (!has_entries(got)) return py::none();
+  const TypedValue shown = read_typed(got.object(), got.wall());
+  if (shown.type == DataType::none) return py::make_tuple(py::none(), py::none(), 0);
+  py::object content;
+  if (shown.type == DataType::scalar) {
+    content = cell_to_python(shown.cells.begin()->second);
+  } else {
+    py::dict cells;
+    for (const auto& [name, cell] : shown.cells) {
+      cells[py::bytes(name.data(), name.size())] = cell_to_python(cell);
+    }
+    content = shown.type == DataType::set ? py::object(py::frozenset(cells)) : py::object(cells);
+  }
+  return py::make_tuple(shown.type_name(), content, shown.expires_at_ms);
+}
+
+/// A key of a `crdt` bucket has one version, with the metadata of its newest entry. The value of a
+/// set or map is empty.
+py::list typed_version(Got& got) {
+  py::list fields;
+  const Object& object = got.object();
+  const TypedValue shown = read_typed(object, got.wall());
+  if (shown.type == DataType::none) return fields;
+  const Sibling* newest = nullptr;
+  for (const auto& [name, cell] : shown.cells) {
+    const Sibling& each = object.siblings()[cell.row];
+    if (newest == nullptr || each.payload.written_at > newest->payload.written_at) newest = &each;
+  }
+  const Bytes value = shown.type == DataType::scalar ? shown.cells.begin()->second.text() : Bytes();
+  fields.append(py::make_tuple(
+      py::bytes(value), as_tuple(newest->dot), ContextToken{object.context(), got.scope()},
+      newest->payload.written_at.packed, Bytes(shown.content_type), 0, shown.expires_at_ms));
+  return fields;
+}
+
 py::list siblings_of(Got& got) {
+  if (has_entries(got)) return typed_version(got);
   py::list fields;
   for (const ShownSibling& shown : shown_siblings(got.object(), got.wall())) {
     const Payload& payload = shown.sibling->payload;
@@ -116,8 +166,10 @@ void bind_results(py::module_& module) {
   bind_context(module);
   py::class_<Got>(module, "Got", py::is_final())
       .def("siblings", &siblings_of)
+      .def("typed", &typed_content)
       .def("only_value",
            [](Got& got) -> py::object {
+             if (has_entries(got)) return py::none();
              const Bytes* value = only_value(got.object(), got.wall());
              if (value == nullptr) return py::none();
              return py::bytes(*value);
@@ -148,6 +200,11 @@ void bind_results(py::module_& module) {
           "acked",
           [](const Wrote& wrote) { return node_names(wrote.layout.get(), wrote.reply.acked); })
       .def_property_readonly("hinted", &hinted_by)
+      .def_property_readonly("results",
+                             [](const Wrote& wrote) {
+                               const auto& results = wrote.reply.results;
+                               return StepResults(results.begin(), results.end());
+                             })
       .def_property_readonly("strict", [](const Wrote& wrote) { return wrote.reply.is_strict; })
       .def_property_readonly("has_siblings",
                              [](const Wrote& wrote) { return wrote.reply.has_siblings; })

@@ -59,6 +59,7 @@ Asked asked(const WriteOperation& write) {
   Asked fields;
   const bool is_put = write.kind == WriteKind::put;
   fields.verb = is_put ? "put" : write.kind == WriteKind::merge ? "merge" : "delete";
+  if (write.kind == WriteKind::operate) fields.verb = "operate";
   fields.flow = write.options.flow;
   fields.bucket = py::bytes(write.bucket);
   fields.key = py::bytes(write.key);

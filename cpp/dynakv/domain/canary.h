@@ -17,6 +17,11 @@ namespace dynakv {
   X(put_drops_unseen,           "I3: a put drops siblings that it has not seen")                  \
   X(join_keeps_covered,         "I2: a join keeps what the other side has seen superseded")       \
   X(delete_forgets_context,     "I2: a delete does not join its context")                         \
+  X(reset_leaves_no_marks,      "I30: a reset leaves no marks")                                   \
+  X(reset_erases_older_marks,   "I30: a reset erases the marks of other runs")                    \
+  X(increment_folds_mark,       "I30: an increment folds a mark into a new run")                  \
+  X(any_node_drops_marks,       "I30: any node drops a mark without a subtotal")                  \
+  X(present_member_gets_no_dot, "I31: adding a present member makes no new dot")                  \
   X(quorum_counts_twice,        "B33: a node that answers twice counts twice")                    \
   X(quorum_one_too_few,         "I9: one acknowledgement less than W is enough")                  \
   X(removed_member_returns,     "B37: a removed id comes back with an old state")                 \

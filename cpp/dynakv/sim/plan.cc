@@ -395,6 +395,10 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
     if (clears.chance(2, 3)) plan.simulation.protocol.erasure = {1, milliseconds(500)};
   }
   draw_collections(plan, limits, random.stream("collections"));
+  if (plan.simulation.wire_versions.empty() &&
+      random.stream("data types").chance(limits.typed_percent, 100)) {
+    plan.typed_operation_count = limits.operation_count / 2;
+  }
   plan.simulation.clients_are_told =
       !random.stream("told").chance(limits.untold_clients_percent, 100);
   plan.simulation.protocol.anti_entropy.is_on =
@@ -449,6 +453,7 @@ std::string describe_setup(const Plan& plan) {
          (options.wire_versions.empty() ? "" : " mixed releases") +
          (plan.kind_change_at ? " conflict policy changes" : "") +
          (plan.clears.empty() ? "" : " clears=" + std::to_string(plan.clears.size())) +
+         (plan.typed_operation_count > 0 ? " data types" : "") +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
          (plan.collection_count == 0 ? "" : " ranges=" + std::to_string(plan.ranges.size())) +
          (plan.exceeds_loss_budget ? " beyond the loss budget" : "") + odd;

@@ -133,6 +133,8 @@ struct PlannedRange {
 inline constexpr BytesView kRetypedBucket = "retyped";
 /// The bucket that is cleared and dropped under writes (sim/bucket_clearer.h).
 inline constexpr BytesView kClearedBucket = "cleared";
+/// The `crdt` bucket of sim/typed_workload.h.
+inline constexpr BytesView kTypedBucket = "typed";
 
 /// One failure at one place, for going through all places: the k-th call of a store, or the k-th
 /// message. 0 = none.
@@ -165,6 +167,8 @@ struct Plan {
   std::optional<Instant> kind_change_at;
   /// When kClearedBucket is cleared or dropped.
   std::vector<Instant> clears;
+  /// Operations on counters, sets and maps in kTypedBucket.
+  int typed_operation_count = 0;
   SingleFault single_fault;
   /// How often a hostile client comes (sim/hostile_client.h).
   int hostile_connection_count = 0;
@@ -248,6 +252,8 @@ struct PlanLimits {
   std::uint32_t kind_changes_percent = 15;
   /// Of all plans: in how many a bucket is cleared and dropped. 0: as recorded seeds.
   std::uint32_t clears_percent = 15;
+  /// Of all plans without older releases: how many use data types. 0: as recorded seeds.
+  std::uint32_t typed_percent = 20;
   /// Of all plans: how many are perturbed.
   std::uint32_t perturbed_percent = 50;
 };

@@ -14,6 +14,7 @@
 #include "dynakv/sim/perturbations.h"
 #include "dynakv/sim/range_reader.h"
 #include "dynakv/sim/scan_checker.h"
+#include "dynakv/sim/typed_workload.h"
 
 namespace dynakv {
 namespace {
@@ -49,18 +50,28 @@ Plan as_perturbed(Plan plan) {
   return plan;
 }
 
+/// The plan lists only the buckets that the Oracle checks.
+SimulationOptions with_typed_bucket(const Plan& plan) {
+  SimulationOptions options = plan.simulation;
+  if (plan.typed_operation_count == 0) return options;
+  BucketProperties& typed = options.buckets[Bytes(kTypedBucket)] = options.defaults;
+  typed.kind = ObjectKind::crdt;
+  return options;
+}
+
 class Run {
  public:
   explicit Run(const Plan& plan)
       : plan_(as_perturbed(plan)),
         points_before_(point_counts()),
-        simulation_(plan_.simulation),
+        simulation_(with_typed_bucket(plan_)),
         oracle_(simulation_, plan_),
         faults_(plan_, simulation_, oracle_),
         hostile_(plan_, simulation_),
         changer_(plan_, simulation_),
         kinds_(plan_, simulation_, oracle_),
         clears_(plan_, simulation_, oracle_),
+        typed_(plan_, simulation_, oracle_),
         scans_(plan_, simulation_, oracle_),
         ranges_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
@@ -93,6 +104,7 @@ class Run {
   LayoutChanger changer_;
   KindChanger kinds_;
   BucketClearer clears_;
+  TypedWorkload typed_;
   ScanChecker scans_;
   RangeReader ranges_;
   std::vector<SimKey> keys_;
@@ -105,16 +117,16 @@ class Run {
 RunResult Run::run(const std::function<bool()>& goes_on) {
   simulation_.on_reply = [this](int, const Reply& reply) {
     const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || clears_.take(reply) ||
-                               scans_.take(reply) || ranges_.take(reply) ||
+                               typed_.take(reply) || scans_.take(reply) || ranges_.take(reply) ||
                                questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
   };
   simulation_.on_end = [this](int node, ProcessEnd how) { oracle_.process_ended(node, how); };
   simulation_.on_send = [this](int from, int to, const Message& message) {
-    if (written_bucket_of(message.body) == kClearedBucket)
-      return oracle_.cleared_message_sent(message);
+    const BytesView bucket = written_bucket_of(message.body);
+    if (bucket == kClearedBucket) return oracle_.cleared_message_sent(message);
     const bool is_judged_elsewhere =
-        HostileClient::is_of_own_key(message) || written_bucket_of(message.body) == kRetypedBucket;
+        HostileClient::is_of_own_key(message) || bucket == kRetypedBucket || bucket == kTypedBucket;
     if (!is_judged_elsewhere) oracle_.message_sent(from, to, message);
   };
   simulation_.on_stray = [this](int from, const NodeId& to, const Message& message) {
@@ -137,9 +149,11 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   final_reads();
   kinds_.check_end();
   clears_.read_at_end();
+  typed_.check_end();
   check_membership();
   simulation_.run_for(kReapTime);
   oracle_.check_reaped();
+  typed_.check_reaped();
   oracle_.check_end();
 
   RunResult result;
@@ -175,6 +189,7 @@ void Run::schedule() {
   changer_.schedule();
   kinds_.schedule();
   clears_.schedule();
+  typed_.schedule();
   scans_.schedule();
   ranges_.schedule();
 }

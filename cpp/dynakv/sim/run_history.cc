@@ -155,7 +155,9 @@ void RunHistory::note_read(const Started& started, const Object& shown) {
 void RunHistory::note_reaped(const ReapRequest& request) {
   if (request.stage != ReapStage::drop) return;
   for (const ReapItem& item : request.items) {
-    if (item.bucket == kRetypedBucket || item.bucket == kClearedBucket) continue;
+    if (item.bucket == kRetypedBucket || item.bucket == kClearedBucket ||
+        item.bucket == kTypedBucket)
+      continue;
     KeyHistory& history = keys_[{item.key, item.bucket}];
     history.forgotten.join(item.context);
     if (item.lives_on) continue;

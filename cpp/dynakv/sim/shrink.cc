@@ -82,6 +82,12 @@ class Shrinker {
     if (plan.kind_change_at > end) plan.kind_change_at.reset();
     std::erase_if(plan.clears, [&](Instant at) { return at > end; });
     try_plan(std::move(plan));
+    // The remaining operations keep their times and contents.
+    while (best_.plan.typed_operation_count > 0) {
+      Plan fewer = best_.plan;
+      fewer.typed_operation_count /= 2;
+      if (!try_plan(std::move(fewer))) break;
+    }
   }
 
   /// Takes out runs of items, halves first, then quarters, down to single ones.

@@ -130,6 +130,12 @@ const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(Canary::cache_outlives_clear),
     &row_of(Canary::range_passes_short_page),
     &row_of(Canary::range_omits_tombstones),
+    &row_of(DomainCanary::reset_leaves_no_marks),
+    &row_of(DomainCanary::reset_erases_older_marks),
+    &row_of(DomainCanary::increment_folds_mark),
+    &row_of(DomainCanary::any_node_drops_marks),
+    &row_of(DomainCanary::present_member_gets_no_dot),
+    &row_of(Canary::increment_is_retried),
 };
 
 std::vector<const CanaryRow*> caught_by_runs() {

@@ -24,7 +24,7 @@ struct WireEnum<Role> {
 };
 template <>
 struct WireEnum<WriteKind> {
-  static bool is_known(WriteKind v) { return v <= WriteKind::merge; }
+  static bool is_known(WriteKind v) { return v <= WriteKind::operate; }
 };
 template <>
 struct WireEnum<Precondition> {

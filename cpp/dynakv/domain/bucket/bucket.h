@@ -53,8 +53,8 @@ inline constexpr BytesView kDefaultBucket = "default";
 /// Under this name a layout keeps the defaults: the properties of all buckets without their own.
 inline constexpr BytesView kOtherBuckets = "";
 
-/// `base` with the named properties changed: n, r, w, conflict ("siblings" or "lww"), quorum
-/// ("sloppy" or "strict"), read_repair ("off", "background" or "blocking").
+/// `base` with the named properties changed: n, r, w, conflict ("siblings", "lww" or "crdt"),
+/// quorum ("sloppy" or "strict"), read_repair ("off", "background" or "blocking").
 /// Errors: invalid_argument for an unknown name or a value that does not fit.
 Result<BucketProperties> apply_properties(BucketProperties base, const PropertyList& changes);
 

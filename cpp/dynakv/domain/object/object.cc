@@ -8,6 +8,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/domain/canary.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/typed_value.h"
 
 namespace dynakv {
 namespace {
@@ -83,6 +84,24 @@ void Object::put_deletion(const Dot& dot, HybridTime at, std::uint64_t write_id)
   join_register(other);
 }
 
+void Object::edit(const std::vector<bool>& erased, std::vector<Sibling> added) {
+  DYNAKV_CHECK(is_causal(kind_) && erased.size() == siblings_.size());
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < erased.size(); ++i) {
+    if (erased[i]) continue;
+    if (kept != i) siblings_[kept] = std::move(siblings_[i]);
+    ++kept;
+  }
+  siblings_.resize(kept);
+  if (added.empty()) return;
+  const Dot first = added.front().dot;
+  DYNAKV_CHECK(context_.highest_counter_of(first.actor) < first.counter);
+  context_.advance(added.back().dot);
+  const auto at = std::lower_bound(siblings_.begin(), siblings_.end(), added.front(), dot_less);
+  siblings_.insert(at, std::make_move_iterator(added.begin()),
+                   std::make_move_iterator(added.end()));
+}
+
 void Object::join(const Object& other) {
   DYNAKV_CHECK(kind_ == other.kind_);
   switch (traits_of(kind_).join_rule) {
@@ -132,6 +151,9 @@ void Object::shorten_context() {
 }
 
 std::size_t Object::expire(WallTime wall) {
+  if (traits_of(kind_).has_entries) {
+    return EntryTable(*this).is_expired(wall) ? std::exchange(siblings_, {}).size() : 0;
+  }
   switch (traits_of(kind_).join_rule) {
     case JoinRule::causal:
       return expire_siblings(wall);
@@ -160,6 +182,10 @@ std::size_t Object::expire_register(WallTime wall) {
 }
 
 std::size_t Object::live_count() const {
+  if (traits_of(kind_).has_entries) {
+    const auto holds_data = [](const EntryRow& row) { return row.entry.type != DataType::none; };
+    return static_cast<std::size_t>(std::ranges::count_if(EntryTable(*this).rows, holds_data));
+  }
   return static_cast<std::size_t>(std::count_if(siblings_.begin(), siblings_.end(),
                                                 [](const Sibling& s) { return !s.deleted; }));
 }
@@ -168,7 +194,22 @@ ObjectOutline::ObjectOutline(const Object& object)
     : ObjectOutline(object.kind(), object.context()) {
   for (const auto& [dot, payload, deleted] : object.siblings()) {
     add(dot, deleted, payload.expires_at_ms);
+    if (traits_of(kind).has_entries) add_entry(payload.value);
   }
+}
+
+void ObjectOutline::add_entry(BytesView encoded) {
+  const std::optional<Entry> entry = decode_entry(encoded);
+  if (!entry) {
+    has_malformed_entry = true;
+    return;
+  }
+  has_data = has_data || entry->type != DataType::none;
+  has_lifetime = has_lifetime || entry->deadline_ms != 0;
+  // A deadline applies to all entries.
+  has_lasting = has_data && !has_lifetime;
+  if (entry->kind == EntryKind::mark) ++spare_marks;
+  if (entry->kind == EntryKind::subtotal) --spare_marks;
 }
 
 bool ObjectOutline::is_well_formed() const {
@@ -180,7 +221,7 @@ bool ObjectOutline::is_well_formed() const {
   }
   switch (traits_of(kind).join_rule) {
     case JoinRule::causal:
-      return !has_deletion;
+      return !has_deletion && !has_malformed_entry;
     case JoinRule::latest_timestamp: {
       Context own;
       for (const Dot& dot : dots) own.add_isolated(dot);

@@ -2,7 +2,7 @@
 //
 // A `siblings` object keeps every concurrent value, each under the explicit dot of the put that
 // wrote it. A `register` object (bucket policy `lww`) keeps one value or one deletion: the one with
-// the highest (timestamp, dot).
+// the highest (timestamp, dot). In a `crdt` object each sibling is an entry (entry.h).
 //
 // Invariants: 1. siblings are sorted by dot, each dot once; 2. every sibling's dot is covered by
 // the context; 3. join is commutative, associative, idempotent, and equal objects have equal bytes
@@ -49,7 +49,7 @@ struct Sibling {
 };
 
 /// The values are stored. domain/object/object_kinds.h defines the behaviour of each kind.
-enum class ObjectKind : std::uint8_t { siblings = 0, last_write_wins = 1 };
+enum class ObjectKind : std::uint8_t { siblings = 0, last_write_wins = 1, crdt = 2 };
 
 class Object {
  public:
@@ -71,12 +71,17 @@ class Object {
   /// A register's deletion is a write with a timestamp and a dot. REQUIRES: last_write_wins.
   void put_deletion(const Dot& dot, HybridTime at, std::uint64_t write_id);
 
+  /// Erases the siblings whose flag is set, and adds new ones. REQUIRES: the kind is causal; there
+  /// is a flag for each sibling; the new dots are fresh, ascending, and of one actor.
+  void edit(const std::vector<bool>& erased, std::vector<Sibling> added);
+
   /// The least upper bound of both. REQUIRES: the same kind.
   void join(const Object& other);
 
   /// Drops the values that have expired and keeps their dots in the context, so that they cannot
   /// come back (B20). An expired register becomes a deletion with the same stamp and dot. Returns
-  /// how many values were dropped.
+  /// how many values were dropped. An expired `crdt` object loses all entries and gets no reset
+  /// marks, so the result is only for readers.
   std::size_t expire(WallTime wall);
 
   /// Makes the context cover the siblings and nothing that is gone. REQUIRES: the kind is causal,
@@ -88,7 +93,7 @@ class Object {
   const Context& context() const { return context_; }
   /// Includes a register's deletion; see `live_count`.
   const std::vector<Sibling>& siblings() const { return siblings_; }
-  /// How many values a reader would be shown.
+  /// How many values a reader would be shown; of a `crdt` object, the entries that hold data.
   std::size_t live_count() const;
   /// True when the key was never written: there is no context and no sibling.
   bool is_absent() const { return context_.empty() && siblings_.empty(); }
@@ -126,6 +131,10 @@ struct ObjectOutline {
   bool has_lifetime = false;
   /// Some value stays until it is replaced or deleted.
   bool has_lasting = false;
+  /// Of a `crdt` object: some entry holds data; some entry is malformed; marks less subtotals.
+  bool has_data = false;
+  bool has_malformed_entry = false;
+  std::int32_t spare_marks = 0;
 
   void add(const Dot& dot, bool deleted, std::int64_t expires_at_ms) {
     dots.push_back(dot);
@@ -133,6 +142,8 @@ struct ObjectOutline {
     has_lifetime = has_lifetime || expires_at_ms != 0;
     has_lasting = has_lasting || (!deleted && expires_at_ms == 0);
   }
+  /// Follows add() for each sibling of a `crdt` object.
+  void add_entry(BytesView encoded);
   bool is_absent() const { return context.empty() && dots.empty(); }
   /// Whether the invariants of Object hold.
   bool is_well_formed() const;

@@ -217,6 +217,7 @@ Result<Object> decode_object(BytesView bytes) {
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
     const SiblingView each = read_sibling(in);
     outline.add(each.dot, each.deleted, each.expires_at_ms);
+    if (traits_of(outline.kind).has_entries) outline.add_entry(each.value);
   }
   if (!in.finished() || !outline.is_well_formed()) result = malformed();
   return result;

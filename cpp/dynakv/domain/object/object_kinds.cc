@@ -1,9 +1,11 @@
 #include "dynakv/domain/object/object_kinds.h"
 
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "dynakv/base/check.h"
+#include "dynakv/domain/object/entry.h"
 
 namespace dynakv {
 namespace {
@@ -13,6 +15,29 @@ Object assemble(ObjectKind kind, Context context, std::vector<Sibling> siblings)
   std::optional<Object> object = Object::from_parts(kind, std::move(context), std::move(siblings));
   DYNAKV_CHECK(object.has_value());
   return std::move(*object);
+}
+
+// Each sibling is converted on its own, so that equal dots keep equal contents on all nodes.
+Object without_entries(const Object& object) {
+  std::vector<Sibling> values;
+  for (const Sibling& sibling : object.siblings()) {
+    const Entry entry = decode_entry(sibling.payload.value).value_or(Entry{});
+    if (entry.type == DataType::none) continue;
+    const bool is_plain = entry.kind == EntryKind::value && entry.type == DataType::scalar;
+    values.push_back(sibling);
+    values.back().payload.value = is_plain ? Bytes(entry.value) : to_string(entry);
+  }
+  return assemble(ObjectKind::siblings, object.context(), std::move(values));
+}
+
+Object as_entries(const Object& object) {
+  std::vector<Sibling> values = object.siblings();
+  std::erase_if(values, [](const Sibling& sibling) { return sibling.deleted; });
+  for (Sibling& sibling : values) {
+    Bytes& value = sibling.payload.value;
+    value = encode_entry({.kind = EntryKind::value, .type = DataType::scalar, .value = value});
+  }
+  return assemble(ObjectKind::crdt, object.context(), std::move(values));
 }
 
 Object as_siblings(const Object& object) {
@@ -52,7 +77,10 @@ std::string object_kind_names() {
 
 Object as_kind(ObjectKind kind, Object object) {
   if (object.kind() == kind) return object;
+  if (traits_of(object.kind()).has_entries) object = without_entries(object);
   switch (kind) {
+    case ObjectKind::crdt:
+      return as_entries(object);
     case ObjectKind::siblings:
       return as_siblings(object);
     case ObjectKind::last_write_wins:

@@ -43,6 +43,9 @@ struct KindTraits {
   bool limits_siblings = false;
   /// Reaping removes tombstones and shortens long contexts. REQUIRES: the join rule is causal.
   bool is_reaped = false;
+  /// Siblings are entries of a counter, set or map (entry.h), and writes are operations on them. A
+  /// write that may have been applied is never retried.
+  bool has_entries = false;
 };
 
 /// The name is empty for a number that is not an ObjectKind.
@@ -62,6 +65,14 @@ constexpr KindTraits traits_of(ObjectKind kind) {
               .has_sessions = false,
               .limits_siblings = false,
               .is_reaped = false};
+    case ObjectKind::crdt:
+      return {.name = "crdt",
+              .join_rule = JoinRule::causal,
+              .writes_by_context = false,
+              .has_sessions = false,
+              .limits_siblings = false,
+              .is_reaped = true,
+              .has_entries = true};
   }
   return {};
 }
@@ -83,10 +94,11 @@ constexpr bool is_object_kind(std::uint8_t number) {
 }
 
 std::optional<ObjectKind> object_kind_named(std::string_view name);
-/// All names for an error message: "'siblings' or 'lww'".
+/// All names for an error message: "'siblings', 'lww' or 'crdt'".
 std::string object_kind_names();
 
 /// The object's values in an object of `kind`. Of several siblings, a register keeps the latest.
+/// Values become plain values in a `crdt` object; its entries become values one by one.
 Object as_kind(ObjectKind kind, Object object);
 
 /// Joins `other` into `object`, both of a bucket of `kind`. They are converted only if their kinds

@@ -5,11 +5,16 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/reader_view.h"
+#include "dynakv/domain/object/typed_value.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv {
 
 bool has_visible_value(const Object& object, WallTime wall) {
+  if (traits_of(object.kind()).has_entries) {
+    const EntryTable entries(object);
+    return entries.type() != DataType::none && !entries.is_expired(wall);
+  }
   return std::any_of(object.siblings().begin(), object.siblings().end(),
                      [wall](const Sibling& each) { return is_visible(each, wall); });
 }

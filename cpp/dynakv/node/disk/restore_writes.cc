@@ -8,6 +8,8 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/reader_view.h"
+#include "dynakv/domain/object/typed_editor.h"
+#include "dynakv/domain/object/typed_value.h"
 #include "dynakv/protocol/config/options.h"
 
 namespace dynakv {
@@ -29,6 +31,27 @@ bool shows_same_values(const std::vector<ShownSibling>& a, const std::vector<Sho
            x.value == y.value;
   };
   return std::is_permutation(a.begin(), a.end(), b.begin(), b.end(), is_same);
+}
+
+bool shows_same_data(const TypedValue& a, const TypedValue& b) {
+  const auto is_same = [](const auto& one, const auto& other) {
+    return one.first == other.first && one.second.is_counter() == other.second.is_counter() &&
+           one.second.text() == other.second.text();
+  };
+  return a.type == b.type && a.expires_at_ms == b.expires_at_ms &&
+         a.content_type == b.content_type && std::ranges::equal(a.cells, b.cells, is_same);
+}
+
+/// One entry with the cell's merged content; `dot` names the run of a counter.
+Entry entry_for_cell(DataType type, BytesView name, const Cell& cell, const Dot& dot) {
+  Entry entry{.type = type, .name = name, .value = cell.value.value_or(BytesView())};
+  if (type == DataType::set) entry.kind = EntryKind::member;
+  if (cell.is_counter()) {
+    entry.kind = EntryKind::subtotal;
+    entry.run = dot;
+    entry.total = cell.number().value_or(0);
+  }
+  return entry;
 }
 
 Bytes encode_parts(ObjectKind kind, Context context, std::vector<Sibling> siblings) {
@@ -64,8 +87,41 @@ Bytes RestoreWrites::register_object(Slot slot, const Payload& payload, const Ob
   return encode_parts(ObjectKind::last_write_wins, std::move(context), std::move(siblings));
 }
 
+// The restore acts as a coordinator that deletes the key and writes its content anew. It adds the
+// entries itself, because a saved set may exceed the limits of an operation.
+RestorePlan RestoreWrites::plan_typed(Slot slot, const Object& saved, Object current,
+                                      WallTime wall) {
+  const TypedValue wanted = read_typed(saved, wall);
+  if (wanted.type == DataType::none) return {RestoreOutcome::expired, {}, 0};
+  if (const TypedValue present = read_typed(current, wall); present.type != DataType::none) {
+    if (shows_same_data(wanted, present)) return {RestoreOutcome::unchanged, {}, 0};
+    if (!overwrite_) return {RestoreOutcome::skipped, {}, 0};
+  }
+  const TypedWriter writer{wall, [&] { return next_event(slot, {}).dot; }};
+  const auto cleared = apply_operation({.steps = {{.kind = StepKind::clear}}}, writer, current);
+  DYNAKV_CHECK(cleared.has_value());
+  std::vector<Sibling> entries;
+  for (const auto& [name, cell] : wanted.cells) {
+    const Payload& original = saved.siblings()[cell.row].payload;
+    Sibling& event = entries.emplace_back(next_event(
+        slot, {.content_type = original.content_type, .written_at = original.written_at}));
+    event.payload.value = encode_entry(entry_for_cell(wanted.type, name, cell, event.dot));
+  }
+  if (wanted.expires_at_ms != 0) {
+    const Entry deadline{.kind = EntryKind::deadline, .deadline_ms = wanted.expires_at_ms};
+    entries.push_back(next_event(slot, {.value = encode_entry(deadline)}));
+  }
+  current.edit(std::vector<bool>(current.siblings().size()), std::move(entries));
+  const auto own_count = std::ranges::count_if(
+      current.siblings(), [&](const Sibling& each) { return each.dot.actor == actor_of(slot); });
+  return {RestoreOutcome::restored, {encode_object(current)}, static_cast<std::size_t>(own_count)};
+}
+
 RestorePlan RestoreWrites::plan(Slot slot, const Object& saved, const Object& current,
                                 WallTime wall) {
+  if (traits_of(saved.kind()).has_entries) {
+    return plan_typed(slot, saved, as_kind(saved.kind(), current), wall);
+  }
   const std::vector<ShownSibling> wanted = shown_siblings(saved, wall);
   if (wanted.empty()) return {RestoreOutcome::expired, {}, 0};
   if (const auto present = shown_siblings(current, wall); !present.empty()) {
@@ -78,6 +134,7 @@ RestorePlan RestoreWrites::plan(Slot slot, const Object& saved, const Object& cu
       plan.objects.push_back(register_object(slot, wanted.front().sibling->payload, current));
       return plan;
     case ObjectKind::siblings:
+    case ObjectKind::crdt:
       break;
   }
   for (auto next = wanted.begin(); next != wanted.end();) {
@@ -112,12 +169,14 @@ std::optional<Bytes> RestoreWrites::retraction(Slot slot, std::size_t sibling_co
     } else if (is_visible(sibling, wall)) {
       // Of two concurrent restores, exactly one must keep its values.
       const bool is_restored = sibling.payload.write_id == restore_write_id(sibling.dot);
-      has_winner = has_winner || !is_restored || sibling.dot.actor > actor;
+      // An application's operations merge with restored entries instead of replacing them.
+      const bool is_conflict = !is_restored && !traits_of(current.kind()).has_entries;
+      has_winner = has_winner || is_conflict || (is_restored && sibling.dot.actor > actor);
     }
   }
   // A writer that replaced some of the siblings has seen the restore, and chose to keep the rest.
   if (!has_winner || own_count != sibling_count) return std::nullopt;
-  return encode_parts(ObjectKind::siblings, std::move(own), {});
+  return encode_parts(current.kind(), std::move(own), {});
 }
 
 }  // namespace dynakv

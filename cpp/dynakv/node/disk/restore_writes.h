@@ -51,6 +51,7 @@ class RestoreWrites {
  private:
   ActorId actor_of(Slot slot) const;
   Sibling next_event(Slot slot, const Payload& payload);
+  RestorePlan plan_typed(Slot slot, const Object& saved, Object current, WallTime wall);
   Bytes register_object(Slot slot, const Payload& payload, const Object& current);
 
   const std::uint64_t seed_;

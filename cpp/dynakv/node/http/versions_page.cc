@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "dynakv/domain/layout/layout.h"
+#include "dynakv/domain/object/entry.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/node/http/http_pages.h"
 #include "dynakv/node/support/json_text.h"
 
@@ -26,8 +28,10 @@ std::string as_json(const Context& context) {
   return json + "]";
 }
 
-std::string as_json(const Sibling& sibling) {
-  const Bytes& value = sibling.payload.value;
+std::string as_json(const Sibling& sibling, ObjectKind kind) {
+  const Bytes& stored = sibling.payload.value;
+  const auto entry = traits_of(kind).has_entries ? decode_entry(stored) : std::nullopt;
+  const Bytes value = entry ? to_string(*entry) : stored;
   return "{\"event\": \"" + to_string(sibling.dot) +
          "\", \"bytes\": " + std::to_string(value.size()) +
          ", \"text\": " + json_text(BytesView(value).substr(0, kTextBytesMax)) +
@@ -76,7 +80,7 @@ HttpAnswer versions_page(const Body& reply, const Layout* layout) {
   std::string json = "{\"context\": " + as_json(object.context()) + ",\n\"siblings\": [";
   const char* between = "\n";
   for (const Sibling& sibling : object.siblings()) {
-    json += std::exchange(between, ",\n") + as_json(sibling);
+    json += std::exchange(between, ",\n") + as_json(sibling, object.kind());
   }
   json += "],\n\"request\": " + (got.explain ? as_json(*got.explain, layout) : "null") + "}\n";
   return {200, std::move(json), "application/json"};

@@ -4,6 +4,7 @@
 
 #include "dynakv/adapters/openssl/openssl_tls.h"
 #include "dynakv/node/net/node_certificate.h"
+#include "dynakv/node/net/older_peers.h"
 
 namespace dynakv {
 namespace {
@@ -63,6 +64,9 @@ Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, 
                   "some nodes run an older release that does not support " +
                       std::string(since == kUsersSince ? "users" : "passwords") +
                       "; upgrade them first");
+    }
+    if (layout != nullptr) {
+      if (Status known = check_members_support(*change, *layout, links); !known) return known;
     }
   }
   Status allowed = check_right(layout, proof, body);

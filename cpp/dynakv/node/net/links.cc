@@ -6,6 +6,7 @@
 
 #include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/node/net/node_certificate.h"
+#include "dynakv/node/net/older_peers.h"
 #include "dynakv/protocol/machine/effect_queue.h"
 
 namespace dynakv {
@@ -210,7 +211,8 @@ void Links::handle_filter_failed(ConnectionId connection, const std::string& add
 
 bool Links::is_allowed(const Link& link, const Message& message) {
   if (!link.is_client) return true;
-  const Status allowed = handler_.check_client(link.proof, message.body);
+  Status allowed = handler_.check_client(link.proof, message.body);
+  if (allowed && link.is_older) allowed = handler_.check_older_request(message.body);
   if (allowed) return true;
   const auto deny = [&](RequestId id) {
     Bytes* out = transport_.output(link.connection);
@@ -270,6 +272,7 @@ void Links::handle_ready(Link& link, const Hello& hello) {
   peers_[link.peer()].is_client = link.is_client;
   peers_[link.peer()].wire_version =
       std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
+  link.is_older = peers_[link.peer()].wire_version < kTypedBucketsSince;
   handshakes_.cancel(link.connection);
   if (link.handshake.is_dialled()) {
     establish_dialled(link, hello);
@@ -417,6 +420,13 @@ std::uint8_t Links::version_with(const NodeId& peer) const {
   const auto found = peers_.find(peer);
   return found == peers_.end() ? wire_version_
                                : std::min(found->second.wire_version, wire_version_);
+}
+
+bool Links::is_older_client(const NodeId& peer) const {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end()) return false;
+  const auto link = links_.find(to_number(found->second.outgoing()));
+  return link != links_.end() && link->second->is_client && link->second->is_older;
 }
 
 std::uint8_t Links::lowest_version() const {

@@ -80,6 +80,8 @@ class LinksHandler : public ConnectionProblems {
   /// this. It is told the error.
   virtual Status check_client(const ClientProof&) { return {}; }
   virtual Status check_client(const ClientProof&, const Body&) { return {}; }
+  /// Called in addition if the client is of an older release (node/net/older_peers.h).
+  virtual Status check_older_request(const Body&) { return {}; }
   /// Whether more may be kept of what clients send.
   virtual bool has_room() { return true; }
   /// A client's message was not kept, because there was no room.
@@ -138,6 +140,8 @@ class Links final : private TransportHandler {
   }
   /// The version of the protocol that is spoken with the peer.
   std::uint8_t version_with(const NodeId& peer) const;
+  /// Whether the peer is a client of a release without `crdt` buckets.
+  bool is_older_client(const NodeId& peer) const;
   /// The lowest that any node speaks to which this side is connected.
   std::uint8_t lowest_version() const;
   /// The same, but also of nodes that are down now and have said their version before.
@@ -177,6 +181,8 @@ class Links final : private TransportHandler {
     std::size_t bytes_received = 0;
     FrameReader reader;
     bool is_client = false;
+    /// Its release has no `crdt` buckets.
+    bool is_older = false;
     /// Of a client behind TLS.
     ClientProof proof;
     /// Its part of all unfinished messages.

@@ -18,6 +18,7 @@ const char* verb_of(const Body& body) {
   const auto* write = std::get_if<WriteRequest>(&body);
   if (write == nullptr) return std::holds_alternative<ItemRangeRequest>(body) ? "range" : "get";
   if (write->kind == WriteKind::merge) return "merge";
+  if (write->kind == WriteKind::operate) return "operate";
   return write->kind == WriteKind::remove ? "delete" : "put";
 }
 

@@ -9,6 +9,7 @@
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/base/spare_blocks.h"
+#include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/observe/slow_requests.h"
 #include "dynakv/protocol/requests/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
@@ -268,6 +269,9 @@ void NodeLoop::release() {
 
 void NodeLoop::send(Send& effect) {
   if (auto* status = std::get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
+  if (auto* reply = std::get_if<LayoutReply>(&effect.message.body)) {
+    if (links_.is_older_client(effect.to.front())) disguise_typed_buckets(*reply);
+  }
   const ExplainRecord record =
       meter_ == nullptr ? nullptr : meter_->take_record(effect.to.front(), effect.message);
   if (effect.to.size() == 1 && effect.to.front() == local_.id()) {
@@ -358,6 +362,11 @@ void NodeLoop::adopt_layout(const Layout& layout, std::function<void(const Statu
 void NodeLoop::form_cluster(const FirstCluster& first, std::function<void(const Status&)> done) {
   peers_changed_ = true;
   runner_->form_cluster(link_now(), first, std::move(done));
+}
+
+Status NodeLoop::check_older_request(const Body& body) {
+  const Layout* layout = core().layout();
+  return layout == nullptr ? Status() : check_older_client(body, *layout);
 }
 
 void NodeLoop::handle_peer_up(const Hello& hello) {

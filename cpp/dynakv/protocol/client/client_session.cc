@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "dynakv/domain/object/merkle_tree.h"
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
@@ -532,7 +533,9 @@ void ClientSession::handle_lost_target(Now now, PendingOperation& pending, Outbo
   const bool is_conditional = write != nullptr && (write->precondition == Precondition::if_absent ||
                                                    write->precondition == Precondition::if_context);
   sometimes(Sometimes::conditional_not_retried, is_conditional);
-  if (!is_conditional && may_try_again(pending)) {
+  // A second coordinator would count an increment again, or reorder the key's operations.
+  const bool is_typed = pending.is_typed_write(view_) && !canary(Canary::increment_is_retried);
+  if (!is_conditional && !is_typed && may_try_again(pending)) {
     return wait_and_retry(now, pending, Duration{}, out);
   }
   ErrorReply error =

@@ -1,5 +1,6 @@
 #include "dynakv/protocol/client/pending_operation.h"
 
+#include <algorithm>
 #include <string>
 
 #include "dynakv/domain/object/object_kinds.h"
@@ -23,7 +24,19 @@ RequestHead request_head_for(const Operation& operation, LayoutVersion version,
   return head;
 }
 
+/// The other errors occur in a healthy cluster, and the same node should coordinate the next try.
+bool is_node_failure(const NodeError& error) {
+  return error.code != ErrorCode::stale_layout && error.code != ErrorCode::overloaded;
+}
+
 }  // namespace
+
+bool PendingOperation::is_typed_write(const ClusterView& view) const {
+  const auto* write = std::get_if<WriteOperation>(&what);
+  if (write == nullptr || write->kind == WriteKind::merge) return false;
+  return write->kind == WriteKind::operate ||
+         traits_of(view.layout().properties_of(write->bucket).kind).has_entries;
+}
 
 KeyRef PendingOperation::key() const {
   if (const auto* get = std::get_if<GetOperation>(&what)) {
@@ -50,7 +63,7 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
   if (const auto* write = std::get_if<WriteOperation>(&what)) {
     // The effect of these writes depends on the coordinator's state or clock.
     const bool needs_deadline =
-        write->precondition != Precondition::none ||
+        write->precondition != Precondition::none || write->kind == WriteKind::operate ||
         (write->kind != WriteKind::merge &&
          !traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context);
     const ClockReading node_deadline =
@@ -67,7 +80,8 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         write_id,
                         needs_deadline,
                         node_deadline,
-                        write->expires_at_ms};
+                        write->expires_at_ms,
+                        needs_deadline && std::ranges::any_of(node_errors, is_node_failure)};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {
     return ScanRequest{scan->question, time_left};

@@ -37,6 +37,10 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
   if (is_good(preferred)) return preferred;
   if (!std::holds_alternative<ScanOperation>(pending.what)) {
     const ShortList<NodeId> near = view_.near_owners(pending.key());
+    if (pending.is_typed_write(view_)) {
+      // Any other owner would forward the write to this one.
+      if (const NodeId first = first_of(near, is_good); !first.is_nil()) return first;
+    }
     const auto kind = pending.is_read() ? ClientPacer::Kind::read : ClientPacer::Kind::write;
     // A lightly loaded client stays with the first owner of each key.
     const NodeId last = concurrency() >= kBurstConcurrencyMin

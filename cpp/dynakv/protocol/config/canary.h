@@ -13,6 +13,7 @@ namespace dynakv {
   X(read_misses_delete,         "I10: a read takes copies with equal contexts for equal")         \
   X(replica_counts_too,         "B13: each replica makes an event of what it is sent")            \
   X(repeats_executed,           "B10: a request that arrives twice is coordinated twice")         \
+  X(increment_is_retried,       "I30: an increment in doubt is sent again")                       \
   X(retry_is_new_event,         "B11: a write that is tried again is another event")              \
   X(retry_claims_what_it_read,  "B50: a retry answers with what it read, not what it applied")     \
   X(buckets_share_records,      "DESIGN 8: equal keys of two buckets are one record")             \

@@ -144,11 +144,13 @@ void serialize(Archive& ar, WriteRequest& v) {
      v.write_id);
   if (has_version(ar, 6)) ar(v.expires_at_ms, v.has_deadline);
   if (has_version(ar, 6) && v.has_deadline) ar(v.deadline);
+  if (v.has_deadline && has_version(ar, 7)) ar(v.is_failover);
 }
 template <class Archive>
 void serialize(Archive& ar, WriteReply& v) {
   ar(v.context, v.dot, v.acked, v.hinted, v.is_strict, v.has_siblings, v.explain);
   if (has_version(ar, 6) && v.has_siblings) ar(v.sibling_count, v.sibling_count_max);
+  if (has_version(ar, 7)) ar(v.results);
 }
 template <class Archive>
 void serialize(Archive& ar, ErrorReply& v) {

@@ -190,6 +190,8 @@ enum class WriteKind : std::uint8_t {
   remove = 1,
   /// Joins an object as it was stored elsewhere: no event, and the same again changes nothing.
   merge = 2,
+  /// Applies a TypedOperation to a key of a `crdt` bucket.
+  operate = 3,
 };
 
 /// A condition that a quorum read must meet before the write. Not a compare-and-set: two writers
@@ -213,7 +215,7 @@ struct WriteRequest {
   /// What the writer has seen, and the (bucket, key) for which it has seen it (context_scope()).
   Context context;
   std::uint64_t context_scope = 0;
-  /// To merge: encode_object().
+  /// To merge: encode_object(). To operate: encode_operation().
   Bytes value;
   Bytes content_type;
   /// Lifetime of the value; zero = for ever.
@@ -225,6 +227,9 @@ struct WriteRequest {
   ClockReading deadline;
   /// Wall-clock time at which the value expires; unless zero, it replaces `ttl` on newer nodes.
   std::int64_t expires_at_ms = 0;
+  /// An earlier attempt failed at another node, so any owner may coordinate a write to a `crdt`
+  /// bucket. Otherwise it is forwarded to the first reachable one. Sent only with a deadline.
+  bool is_failover = false;
 };
 
 struct WriteReply {
@@ -244,6 +249,8 @@ struct WriteReply {
   /// With `has_siblings`: the coordinator's siblings after the write, and its limit. Otherwise 0.
   std::uint32_t sibling_count = 0;
   std::uint32_t sibling_count_max = 0;
+  /// In a `crdt` bucket: the result of each step, in two's complement.
+  std::vector<std::uint64_t> results;
 };
 
 struct NodeError {

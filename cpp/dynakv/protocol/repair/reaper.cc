@@ -5,6 +5,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/typed_value.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -382,14 +383,23 @@ void Reaper::end_round(Now now, bool was_fruitful, Outbox& out) {
 }
 
 void Reaper::reap(const KeyRef& key, const ReapItem& item, const Bytes& own) {
+  auto object = decode_object(own);
+  const bool has_entries =
+      object && traits_of(object->kind()).has_entries && !object->siblings().empty();
+  if (!item.lives_on && has_entries) {
+    // An owner that misses this round keeps the entries, and a later write would revive them or
+    // inherit their deadline. A tombstone removes them there, and goes in a later round.
+    object->remove(Context(object->context()));
+    return objects_.save(key, *object, encode_object(*object));
+  }
   if (!item.lives_on) {
     objects_.erase(key);
     ++reaped_count_;
     if (tombstone_count_ > 0) --tombstone_count_;
     return sometimes(Sometimes::tombstone_reaped);
   }
-  auto object = decode_object(own);
   if (!object) return;
+  if (has_entries) drop_unused_marks(*object);
   object->shorten_context();
   objects_.save(key, *object, encode_object(*object));
   ++shortened_count_;

@@ -8,6 +8,7 @@
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/requests/typed_write.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
@@ -15,9 +16,12 @@ namespace dynakv {
 
 Status validate_write(const WriteRequest& request, const KeyRef& key,
                       const AdmissionOptions& options) {
-  // An object may be larger than any value (B42).
-  const std::size_t bytes_max =
-      request.kind == WriteKind::merge ? kValueBytesHardMax : options.value_bytes_max;
+  if (request.kind == WriteKind::operate) {
+    if (Status valid = validate_operation(request, options); !valid) return valid;
+  }
+  // An object or an operation may be larger than any value (B42).
+  const bool is_value = request.kind == WriteKind::put || request.kind == WriteKind::remove;
+  const std::size_t bytes_max = is_value ? options.value_bytes_max : kValueBytesHardMax;
   if (request.value.size() > bytes_max) {
     return fail(ErrorCode::value_too_large,
                 "the value has " + std::to_string(request.value.size()) + " bytes; at most " +
@@ -71,7 +75,13 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
   }
   if (Status good = check_head(head, in_flight); !good) return good;
   admitted.emplace(view_, key, head.mode);
-  const Result<Verdict> verdict = judge(head, admitted->route, write != nullptr);
+  Route& route = admitted->route;
+  if (write != nullptr && is_typed_write(*write, route.bucket.kind) && !head.forwarded &&
+      !write->is_failover) {
+    const NodeId first = first_owner_for(*write, route, view_, identity_.id());
+    if (first != identity_.id()) route.forward_to = first;
+  }
+  const Result<Verdict> verdict = judge(head, route, write != nullptr);
   if (!verdict) return fail(verdict.error());
   admitted->verdict = *verdict;
   load_.note_admitted();
@@ -92,7 +102,7 @@ Result<Verdict> Admission::judge(const RequestHead& head, const Route& route, bo
   const bool passes_on =
       !is_proven && !head.forwarded && !view_.first_usable(route.owners).is_nil();
   sometimes(Sometimes::write_passed_on_early, passes_on && is_ours);
-  if (passes_on || !is_ours) return Verdict::forward;
+  if (passes_on || !is_ours || !route.forward_to.is_nil()) return Verdict::forward;
   if (!is_proven) {
     sometimes(Sometimes::not_ready_refused);
     return fail(ErrorCode::not_ready,

@@ -18,6 +18,7 @@ void Forwarder::handle_message(Now now, const NodeId& from, Message&& message, O
 }
 
 NodeId Forwarder::choose_owner(const Route& route) const {
+  if (!route.forward_to.is_nil()) return route.forward_to;
   const NodeId owner = peers_.first_usable(route.owners);
   if (!owner.is_nil() || !route.is_sloppy) return owner;
   // In a sloppy quorum a fallback may coordinate where no owner can be reached.

@@ -7,6 +7,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/requests/typed_write.h"
 
 namespace dynakv {
 namespace {
@@ -16,20 +17,70 @@ HybridTime newest_stamp(const Object& object) {
   return object.siblings().empty() ? HybridTime{} : object.siblings().front().payload.written_at;
 }
 
+tl::unexpected<Error> coordinator_is_full() {
+  sometimes(Sometimes::disk_full_refused);
+  return fail(ErrorCode::disk_full,
+              "the coordinator's disk is nearly full; nothing was stored; free space on it");
+}
+
 }  // namespace
 
 Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
   written_kind_ = input.route.bucket.kind;
-  return is_owner_ ? apply_as_owner(now, input) : apply_as_fallback(now, input);
+  if (!is_owner_) return apply_as_fallback(now, input);
+  return is_typed_write(input.request, written_kind_) ? operate_as_owner(now, input)
+                                                      : apply_as_owner(now, input);
+}
+
+[[gnu::noinline]] Result<Bytes> LocalWrite::operate_as_owner(Now now, const Input& input) {
+  if (needs_->objects.condition() == StoreCondition::disk_full &&
+      operation_of(input.request).adds_data()) {
+    return coordinator_is_full();
+  }
+  const KeyRef key = input.key();
+  const Slot slot = key.slot();
+  ObjectTable::Place place = needs_->objects.find(key);
+  const Result<BytesView> stored = needs_->objects.view(place);
+  const std::unique_ptr<Bytes> base = std::move(encoded_base_);
+  const bool has_news = base && !base->empty() && (!stored || *stored != *base);
+  auto loaded = needs_->objects.decode(key, written_kind_, stored);
+  if (!loaded) return fail(loaded.error());
+  if (has_news) join_as(written_kind_, *loaded, decode_object(*base).value());
+  Object object = as_kind(written_kind_, std::move(*loaded));
+  needs_->actors.check_against(slot, object.context());
+  const auto next_dot = [&] { return needs_->actors.next_dot(slot); };
+  if (const Status applied = operate(now, input, next_dot, object); !applied) {
+    return fail(applied.error());
+  }
+  Bytes encoded = encode_object(object);
+  if (!object.is_absent()) needs_->objects.save(place, *outline_, encoded);
+  actor_ = needs_->actors.actor_of(slot);
+  return encoded;
+}
+
+Status LocalWrite::operate(Now now, const Input& input, const DotSource& next_dot, Object& object) {
+  Dot last;
+  const WriteEvent event{input.request, input.seen, [&] { return last = next_dot(); }};
+  const auto results = apply_typed_write(now, event, object);
+  if (!results) {
+    if (results.error().code == ErrorCode::condition_failed && !object.is_absent()) {
+      set_encoded_base(encode_object(object));
+    }
+    return fail(results.error());
+  }
+  WriteReply& reply = input.reply;
+  reply.results.assign(results->begin(), results->end());
+  reply.context = object.context();
+  if (object.context().covers(last) && input.request.kind != WriteKind::remove) reply.dot = last;
+  outline_ = std::make_unique<ObjectOutline>(object);
+  return {};
 }
 
 Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   const Slot slot = input.route.slot();
   const bool is_put = input.request.kind != WriteKind::remove;
   if (is_put && needs_->objects.condition() == StoreCondition::disk_full) {
-    sometimes(Sometimes::disk_full_refused);
-    return fail(ErrorCode::disk_full,
-                "the coordinator's disk is nearly full; nothing was stored; free space on it");
+    return coordinator_is_full();
   }
   const KeyRef key = input.key();
   ObjectTable::Place place = needs_->objects.find(key);
@@ -58,7 +109,7 @@ Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   if (base_) object.join(*std::exchange(base_, nullptr));
 
   const ObjectOutline before(object);
-  object.expire(now.wall);
+  if (!traits_of(written_kind_).has_entries) object.expire(now.wall);
   const auto next_dot = [&] { return next_dot_of(slot, object.context()); };
   const WriteEvent event{input.request, input.seen, next_dot};
   const auto added = EventMaker(needs_->options).add(now, event, object);
@@ -96,7 +147,7 @@ void LocalWrite::note_event(WriteReply& reply, const AddedEvent& added, const Ob
                             const Object& after) {
   stamp_ = newest_stamp(after);
   reply.context = reply_context(added.seen, added.dot, before, after);
-  reply.has_siblings = after.siblings().size() > 1;
+  reply.has_siblings = after.siblings().size() > 1 && traits_of(after.kind()).limits_siblings;
   if (reply.has_siblings) {
     reply.sibling_count = static_cast<std::uint32_t>(after.siblings().size());
     reply.sibling_count_max = static_cast<std::uint32_t>(
@@ -129,13 +180,18 @@ Result<Bytes> LocalWrite::apply_as_fallback(Now now, const Input& input) {
   if (!known) return fail(known.error());
   join_as(written_kind_, draft->object, *known);
   draft->object = as_kind(written_kind_, std::move(draft->object));
-  const ObjectOutline before(draft->object);
-  draft->object.expire(now.wall);
   const auto next_dot = [&] { return needs_->hints.next_dot(*draft, input.seen); };
-  const WriteEvent event{input.request, input.seen, next_dot};
-  const auto added = EventMaker(needs_->options).add(now, event, draft->object);
-  if (!added) return fail(added.error());
-  note_event(input.reply, *added, before, draft->object);
+  if (is_typed_write(input.request, written_kind_)) {
+    const Status applied = operate(now, input, next_dot, draft->object);
+    if (!applied) return fail(applied.error());
+  } else {
+    const ObjectOutline before(draft->object);
+    draft->object.expire(now.wall);
+    const WriteEvent event{input.request, input.seen, next_dot};
+    const auto added = EventMaker(needs_->options).add(now, event, draft->object);
+    if (!added) return fail(added.error());
+    note_event(input.reply, *added, before, draft->object);
+  }
   Bytes encoded = encode_object(draft->object);
   written_ = std::make_unique<Object>(draft->object);
   needs_->hints.save(std::move(*draft));

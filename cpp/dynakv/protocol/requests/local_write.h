@@ -5,7 +5,7 @@
 // it must be sent again, and this class remembers enough to verify that it still contains the
 // write.
 //
-// Invariant: a write creates at most one dot (B10, B11).
+// Invariant: a write is applied once; unless it is typed, it creates at most one dot (B10, B11).
 #pragma once
 
 #include <memory>
@@ -48,6 +48,10 @@ class LocalWrite {
 
   /// Sets the result of a precondition's quorum read; the write is applied on top of it.
   void set_base(Object&& base) { base_ = std::make_unique<Object>(std::move(base)); }
+  /// The same for a typed operation, whose read usually finds what this node has stored.
+  void set_encoded_base(Bytes&& base) { encoded_base_ = std::make_unique<Bytes>(std::move(base)); }
+  /// After a typed operation has failed: the encoded object that it was applied to.
+  Bytes take_base() { return encoded_base_ ? std::move(*encoded_base_) : Bytes(); }
   /// Stores the write and returns the encoded object. On an error nothing was stored.
   Result<Bytes> apply(Now now, const Input& input);
 
@@ -70,6 +74,9 @@ class LocalWrite {
  private:
   Result<Bytes> apply_as_owner(Now now, const Input& input);
   Result<Bytes> apply_as_fallback(Now now, const Input& input);
+  Result<Bytes> operate_as_owner(Now now, const Input& input);
+  /// Applies a typed operation, and does what note_event() does for other writes.
+  Status operate(Now now, const Input& input, const DotSource& next_dot, Object& object);
   /// The fast path of apply_as_owner(). REQUIRES: replaces_all().
   Bytes replace_as_owner(Now now, const Input& input, ObjectTable::Place& place,
                          SimpleObject& object);
@@ -88,10 +95,11 @@ class LocalWrite {
   NodeId hinted_for_;
   ActorId actor_{};
   std::unique_ptr<Object> base_;
+  std::unique_ptr<Bytes> encoded_base_;
   Dot dot_;
   /// A register's timestamp after this write. A replica with an older one lacks the write.
   HybridTime stamp_;
-  /// The result of a delete or merge of siblings, which has no dot.
+  /// The result of a write that no single dot stands for: a delete, merge or typed operation.
   std::unique_ptr<ObjectOutline> outline_;
   /// The object that a fallback wrote. Its hint may be delivered and deleted before another
   /// fallback is asked to store one.

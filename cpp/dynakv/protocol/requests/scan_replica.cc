@@ -251,10 +251,10 @@ Result<bool> shows_value(BytesView encoded, WallTime wall) {
   const auto outline = decode_outline(encoded);
   if (!outline) return fail(outline.error());
   if (outline->has_lasting || !outline->has_lifetime) return outline->has_lasting;
-  const auto object = decode_object(encoded);
+  auto object = decode_object(encoded);
   if (!object) return fail(object.error());
-  return std::any_of(object->siblings().begin(), object->siblings().end(),
-                     [wall](const Sibling& sibling) { return is_visible(sibling, wall); });
+  object->expire(wall);
+  return object->live_count() > 0;
 }
 
 Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& request) {

@@ -7,6 +7,7 @@
 
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/requests/typed_write.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
@@ -33,11 +34,19 @@ void WriteCoordinator::add_to(Counters& counters) const { counters["hints_made"]
 
 void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out) {
   auto& request = std::get<WriteRequest>(routed.message.body);
-  const Route& route = routed.route;
+  Route& route = routed.route;
   const BucketProperties& bucket = route.bucket;
-  const QuorumSize w = w_of(request, bucket);
+  QuorumSize w = w_of(request, bucket);
   if (const auto fits = w.resolve(bucket.n); !fits) {
     return out.answer(routed.origin(), refused(fits.error()));
+  }
+  TypedRead read{bucket.r};
+  const bool is_typed = is_typed_write(request, bucket.kind);
+  if (is_typed) {
+    read = plan_typed_write(request, route);
+    w = w_of(request, bucket);
+  } else if (request.kind == WriteKind::operate) {
+    return out.answer(routed.origin(), refused(not_typed_error(request.head.bucket, bucket.kind)));
   }
   const NodeId& self = identity_.id();
   const auto refuse = [&](const QuorumReach& reach, bool is_strict) {
@@ -53,9 +62,8 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
   sometimes(Sometimes::write_refused_early, reach.alive < reach.required);
   if (reach.alive < reach.required) return refuse(reach, need.is_strict);
 
-  // The bucket's own R is known to fit N: the layout was validated.
-  const int r = bucket.r.count_of(bucket.n);
-  const bool must_read = request.precondition != Precondition::none;
+  const bool must_read = is_typed ? route.is_owner(self) || !read.is_blind
+                                  : request.precondition != Precondition::none;
   if (request.kind == WriteKind::merge && !route.is_holder(self)) {
     // The actor of a hint vouches for nothing that was made elsewhere.
     return refuse({reach.required, peers_.usable_count(route.owners, self)}, true);
@@ -63,6 +71,7 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
   if (must_read) {
     // Only owners can say what is not there (B34).
     const int owners_alive = peers_.usable_count(route.owners, self);
+    const int r = read.is_best_effort || read.r.is_by_datacenter() ? 1 : read.r.count_of(bucket.n);
     if (!route.is_owner(self) || owners_alive < r) return refuse({r, owners_alive}, true);
   }
   LocalWrite local(local_needs_, route.is_holder(self));
@@ -73,10 +82,11 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
   flight.deadline = now.steady + flight.request.head.time_left;
   flight.wake_at = std::min(flight.deadline, now.steady + options_.hint_timeout);
   flight.w = w;
+  flight.reads_best_effort = read.is_best_effort;
   if (flight.request.head.explain) flight.explain = begin_explain(now, self, flight.route, need);
   flight.explain.set_request(flight_id);
   if (must_read) {
-    begin_reading(now, at, r, out);
+    begin_reading(now, at, read.r, out);
     continue_after_read(now, at, out);
   } else {
     store(now, at, flight.request.context, out);
@@ -86,9 +96,12 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
   if (goes_on) deadlines_.add(flight.wake_at, flight_id, out);
 }
 
-void WriteCoordinator::begin_reading(Now now, Flights::iterator at, int r, Outbox& out) {
+void WriteCoordinator::begin_reading(Now now, Flights::iterator at, QuorumSize r, Outbox& out) {
   auto& [id, flight] = *at;
-  flight.reading = std::make_unique<ReadPhase>(flight.kind(), r, flight.route.owners);
+  const Route& route = flight.route;
+  flight.reading =
+      std::make_unique<ReadPhase>(flight.kind(), r.count_of(route.bucket.n), route.owners);
+  if (r.is_by_datacenter()) flight.reading->set_groups(route.read_groups(r, identity_.id()));
   auto local = objects_.load_encoded(flight.key_ref());
   if (!identity_.copy_counts(flight.route.slot())) flight.reading->set_incomplete(identity_.id());
   const bool local_ok =
@@ -110,12 +123,20 @@ void WriteCoordinator::begin_reading(Now now, Flights::iterator at, int r, Outbo
 void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
   set_bytes(flight, flight.request.value.size() + flight.reading->bytes());
-  if (flight.reading->state() == QuorumState::waiting) return;
-  if (flight.reading->state() == QuorumState::failed) {
+  const QuorumState state = flight.reading->state();
+  if (state == QuorumState::waiting) return;
+  if (state == QuorumState::failed && flight.reads_best_effort) {
+    if (flight.reading->has_owners_pending()) return;
+  } else if (state == QuorumState::failed) {
     reply(now, flight, quorum_not_met(flight.reading->tally(), false, flight.reading->errors()),
           out);
     return forget(at);
   }
+  store_after_read(now, at, out);
+}
+
+void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& out) {
+  Flight& flight = at->second;
   // This process may have been paused during the read, and its answers may be newer than the
   // request's end.
   if (is_expired(flight.request, now)) {
@@ -123,6 +144,13 @@ void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox
     return forget(at);
   }
   if (flight.deadline <= now.steady) return end(now, at, out);
+  if (is_typed_write(flight.request, flight.kind())) {
+    // LocalWrite checks the condition, against the operations applied here during the read too.
+    flight.has_read_too_few = flight.reading->state() != QuorumState::met;
+    flight.local.set_encoded_base(flight.reading->joined_encoded());
+    flight.reading.reset();
+    return store(now, at, flight.request.context, out);
+  }
   Object found = flight.reading->joined();
   const auto seen = check_precondition(flight.request, found, now.wall);
   sometimes(Sometimes::condition_failed, !seen);
@@ -255,6 +283,12 @@ void WriteCoordinator::look_after(Now now, Flights::iterator at, Outbox& out) {
     if (flight.reading) return end(now, at, out);
     reply_failure(now, flight, true, out);
   }
+  if (flight.reading && flight.reads_best_effort) {
+    // The write gets a hint timeout of its own.
+    flight.wake_at = std::min(flight.deadline, now.steady + options_.hint_timeout);
+    deadlines_.add(flight.wake_at, id, out);
+    return store_after_read(now, at, out);
+  }
   // Only a client that waits needs a stand-in for an owner that is slow.
   const bool is_pressing =
       !flight.is_replied && flight.fallbacks_used < flight.route.fallbacks.size();
@@ -348,7 +382,7 @@ void WriteCoordinator::reply_success(Now now, Flight& flight, Outbox& out) {
   flight.explain.note(now.steady, ExplainKind::quorum_met, identity_.id());
   for (const NodeId& owner : flight.copies.acked()) reply.acked.push_back(owner);
   if (!flight.copies.hinted().empty()) reply.hinted = flight.copies.hinted();
-  reply.is_strict = flight.copies.is_strict();
+  reply.is_strict = flight.copies.is_strict() && !flight.has_read_too_few;
   sometimes(Sometimes::write_met_despite_failures, !flight.node_errors.empty());
   sometimes(Sometimes::write_met_with_fallback, !reply.is_strict);
   reply.explain = note_replied(now, flight);
@@ -378,7 +412,9 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
   Flight& flight = at->second;
   auto encoded = flight.local.apply(now, {flight.request, flight.route, seen, flight.reply});
   if (!encoded) {
-    reply(now, flight, refused(encoded.error()), out);
+    ErrorReply error = refused(encoded.error());
+    if (error.error.code == ErrorCode::condition_failed) error.object = flight.local.take_base();
+    reply(now, flight, std::move(error), out);
     return forget(at);
   }
   // From here on the value is in the messages that carry it. A fallback keeps what it wrote.

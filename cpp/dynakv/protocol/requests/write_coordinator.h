@@ -7,11 +7,11 @@
 // it or some node keeps it for them, and before its process ends properly (B45). An owner that is
 // only behind, because it still acknowledges earlier writes, gets the time it needs once the client
 // has its reply. When no owner can be reached at all, a fallback coordinates, and its own copy is a
-// hint. A write with a precondition first reads a quorum. Messages per put at N=3: 2 objects and 2
-// replies of 40 bytes.
+// hint. A write with a precondition, or to a `crdt` bucket, first reads a quorum. Messages per put
+// at N=3: 2 objects and 2 replies of 40 bytes.
 //
 // Invariant 1: each request gets exactly one reply, at its deadline at the latest. Invariant 2: a
-// write makes at most one dot (B10, B11). Invariant 3: an error says "not applied" only when
+// write is applied at most once (B10, B11). Invariant 3: an error says "not applied" only when
 // nothing was stored or sent (I13, B35). Invariant 4: the reply's context holds only what the
 // request had seen, and its own dot (DESIGN §4).
 #pragma once
@@ -92,6 +92,10 @@ class WriteCoordinator final : public Machine {
     QuorumSize w = QuorumSize::bucket_default();
     LocalWrite local;
     bool is_replied = false;
+    /// See TypedRead.
+    bool reads_best_effort = false;
+    /// A typed operation was applied after fewer than R owners had answered.
+    bool has_read_too_few = false;
     /// While the precondition's quorum read goes on; nothing is stored yet.
     std::unique_ptr<ReadPhase> reading;
     Replication copies;
@@ -113,9 +117,11 @@ class WriteCoordinator final : public Machine {
   };
   using Flights = IdMap<RequestId, Flight>;
 
-  void begin_reading(Now now, Flights::iterator flight, int r, Outbox& out);
+  void begin_reading(Now now, Flights::iterator flight, QuorumSize r, Outbox& out);
   /// Goes from reading to storing when the read is decided; ends the flight when it cannot.
   void continue_after_read(Now now, Flights::iterator flight, Outbox& out);
+  /// The end of a read that has enough answers, or all that it will get.
+  void store_after_read(Now now, Flights::iterator flight, Outbox& out);
   /// Joins the write into this node's copy and sends it on.
   void store(Now now, Flights::iterator flight, const Context& seen, Outbox& out);
   /// The write is in this node's copy, or in its hint: sends it to the owners, and waits for them.

@@ -15,7 +15,7 @@
 
 namespace dynakv {
 
-/// Gives out the next event. Called at most once, and only when the write is accepted.
+/// Gives out the next event. EventMaker calls it at most once, and only for an accepted write.
 using DotSource = std::function<Dot()>;
 
 /// A write that is to become an event.

@@ -41,6 +41,8 @@ struct Route {
   std::vector<std::uint16_t> datacenters;
   /// Owners in other datacenters were left out.
   bool is_partial = false;
+  /// Unless nil, the owner that the request is forwarded to.
+  NodeId forward_to;
 
   Slot slot() const { return hashes.slot(); }
   bool is_owner(const NodeId& node) const {

@@ -1,5 +1,7 @@
 #include "dynakv/protocol/storage/tombstone_slots.h"
 
+#include <utility>
+
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -7,6 +9,7 @@
 namespace dynakv {
 
 bool TombstoneSlots::has_long_context(const ObjectOutline& object) const {
+  if (std::cmp_greater(object.spare_marks, options_.spare_entries_max)) return true;
   const Context& context = object.context;
   const std::size_t entries = context.vector().entries().size() + context.isolated().size();
   return traits_of(object.kind).is_reaped &&

@@ -26,7 +26,7 @@ class TombstoneSlots {
   /// Errors: corruption, storage.
   Status load();
 
-  /// The context can be shorter by so much that it should be.
+  /// The context, or a `crdt` object's list of reset marks, is worth shortening.
   bool has_long_context(const ObjectOutline& object) const;
   /// The object shows nothing, or will show nothing some day, or has a long context.
   bool needs_reaping(const ObjectOutline& object) const;

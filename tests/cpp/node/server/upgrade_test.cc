@@ -5,6 +5,7 @@
 #include <set>
 
 #include "dynakv/domain/layout/bucket_clears.h"
+#include "dynakv/domain/layout/next_layout.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -83,6 +84,21 @@ TEST(Upgrade, GoesNodeByNodeWhileRequestsGoOn) {
   cluster.options[1].wire_version = kWireVersionOldest;
   cluster.restart(1);
   write_some();
+}
+
+TEST(Upgrade, ACrdtBucketIsRefusedUntilEveryNodeSupportsIt) {
+  TestCluster cluster(3, StorageKind::rocksdb);
+  cluster.options[2].wire_version = 6;
+  cluster.start();
+  const auto client = cluster.client();
+  const auto create = [&] {
+    const Layout next = with_bucket(*client->layout(), "stats", {.kind = ObjectKind::crdt}).value();
+    return run(*client, {StatusOperation{.next_layout = encode_layout(next)}}).front();
+  };
+  EXPECT_NE(text_of(create()).find("older release"), std::string::npos);
+  cluster.options[2].wire_version = kWireVersion;
+  cluster.restart(2);
+  EXPECT_TRUE(wait_until([&] { return std::holds_alternative<LayoutReply>(create().outcome); }));
 }
 
 }  // namespace

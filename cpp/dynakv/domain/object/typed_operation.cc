@@ -1,0 +1,90 @@
+#include "dynakv/domain/object/typed_operation.h"
+
+#include <algorithm>
+
+#include "dynakv/base/byte_io.h"
+
+namespace dynakv {
+namespace {
+
+constexpr std::size_t kStepBytesMin = 11;
+/// The year 9999; keeps the sum with a wall clock in range.
+constexpr std::int64_t kExpiryMsMax = 253'402'300'799'999;
+
+bool sets_expiry(const TypedStep& step) {
+  return step.kind == StepKind::expire_in || step.kind == StepKind::expire_at;
+}
+
+Status validate_steps(const TypedOperation& operation) {
+  if (operation.steps.size() > kStepCountMax) return fail(typed_limit_error());
+  if (operation.steps.empty() || operation.condition > TypedCondition::if_unchanged) {
+    return fail(ErrorCode::invalid_argument, "the operation has no steps, or an unknown condition");
+  }
+  for (const TypedStep& step : operation.steps) {
+    if (!traits_of(step.kind).is_known) {
+      return fail(ErrorCode::invalid_argument, "the operation has an unknown step");
+    }
+    if (sets_expiry(step) && (step.number < 0 || step.number > kExpiryMsMax)) {
+      return fail(ErrorCode::invalid_argument, "the expiry time is out of range");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+bool TypedOperation::adds_data() const {
+  return std::ranges::any_of(steps,
+                             [](const TypedStep& step) { return traits_of(step.kind).adds; });
+}
+
+bool TypedOperation::is_blind() const {
+  if (condition != TypedCondition::none || steps.empty() || sets_expiry(steps.front())) {
+    return false;
+  }
+  return std::ranges::all_of(
+      steps, [](const TypedStep& step) { return traits_of(step.kind).adds || sets_expiry(step); });
+}
+
+Result<Bytes> encode_operation(const TypedOperation& operation) {
+  if (const Status valid = validate_steps(operation); !valid) return fail(valid.error());
+  Bytes bytes;
+  ByteWriter out(bytes);
+  out.fixed(static_cast<std::uint8_t>(operation.condition));
+  out.varint(operation.steps.size());
+  for (const TypedStep& step : operation.steps) {
+    out.fixed(static_cast<std::uint8_t>(step.kind));
+    out.string(step.name);
+    out.string(step.value);
+    out.fixed(static_cast<std::uint64_t>(step.number));
+    if (bytes.size() > kOperationBytesMax) return fail(typed_limit_error());
+  }
+  return bytes;
+}
+
+Result<TypedOperation> decode_operation(BytesView bytes) {
+  ByteReader in(bytes);
+  TypedOperation operation;
+  operation.condition = static_cast<TypedCondition>(in.fixed<std::uint8_t>());
+  const std::size_t count = in.count(kStepBytesMin);
+  if (count > kStepCountMax || bytes.size() > kOperationBytesMax) return fail(typed_limit_error());
+  operation.steps.reserve(count);
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    TypedStep& step = operation.steps.emplace_back();
+    step.kind = static_cast<StepKind>(in.fixed<std::uint8_t>());
+    step.name = in.string();
+    step.value = in.string();
+    step.number = static_cast<std::int64_t>(in.fixed<std::uint64_t>());
+  }
+  if (!in.finished()) return fail(ErrorCode::invalid_argument, "the operation is malformed");
+  if (const Status valid = validate_steps(operation); !valid) return fail(valid.error());
+  return operation;
+}
+
+Error typed_limit_error() {
+  return {ErrorCode::value_too_large,
+          "a set or map holds at most 10,000 entries and 1 MiB; nothing was changed; store larger "
+          "data as the items of a collection"};
+}
+
+}  // namespace dynakv

@@ -1,0 +1,96 @@
+// Reads the entries of a `crdt` object as a plain value, a counter, a set or a map.
+//
+// Everything here refers to the bytes of the object, which must outlive it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "dynakv/base/time.h"
+#include "dynakv/domain/object/entry.h"
+#include "dynakv/domain/object/object.h"
+
+namespace dynakv {
+
+/// An entry with the metadata of its sibling.
+struct EntryRow {
+  Entry entry;
+  Dot dot;
+  HybridTime written_at;
+  BytesView content_type;
+  /// Set only on a value that was converted from another kind of object.
+  std::int64_t expires_at_ms = 0;
+  bool is_erased = false;
+
+  bool is_newer_than(const EntryRow& other) const {
+    return written_at != other.written_at ? written_at > other.written_at : dot > other.dot;
+  }
+};
+
+/// The merged content of a scalar, of one field of a map, or of one member of a set.
+struct Cell {
+  /// The newest of the concurrent values, if there is any.
+  std::optional<BytesView> value;
+  /// The sum of the increments that no reset removed, if there is any.
+  std::optional<Total> increments;
+  /// Index of the value's row, or else of the newest row.
+  std::size_t row = SIZE_MAX;
+
+  /// The value plus the increments. Nothing if the value is not an integer.
+  std::optional<Total> number() const;
+  bool is_counter() const { return increments.has_value() && number().has_value(); }
+  /// A counter in decimal, otherwise the value.
+  Bytes text() const;
+};
+
+/// The decoded entries of one object.
+class EntryTable {
+ public:
+  /// REQUIRES: the object is absent or of the kind crdt.
+  explicit EntryTable(const Object& object);
+
+  /// The type of the newest entry; entries of other types are hidden.
+  DataType type() const;
+  /// The latest of the concurrent deadlines; 0 = never.
+  std::int64_t deadline_ms() const;
+  bool is_expired(WallTime wall) const;
+  /// The run's mark that has seen the most; null if it has none.
+  const EntryRow* newest_mark(const Dot& run) const;
+  /// Merges the value, member or subtotal in row `index` into its cell.
+  void add_to(Cell& cell, std::size_t index) const;
+  /// The cells of one type by member or field. A scalar's cell has the empty name.
+  std::map<BytesView, Cell> cells(DataType of_type) const;
+
+  /// Begins with the object's siblings, in their order.
+  std::vector<EntryRow> rows;
+  /// The indices of the marks, by run.
+  std::multimap<Dot, std::size_t> marks;
+};
+
+/// What a reader sees of an object.
+struct TypedValue {
+  /// None if the key is absent, deleted or expired.
+  DataType type = DataType::none;
+  std::map<BytesView, Cell> cells;
+  /// 0 = never.
+  std::int64_t expires_at_ms = 0;
+  /// Of a plain value.
+  BytesView content_type;
+
+  /// "value", "counter", "set" or "map"; empty for no type.
+  std::string_view type_name() const;
+};
+
+/// REQUIRES: the object is absent or of the kind crdt.
+TypedValue read_typed(const Object& object, WallTime wall);
+TypedValue read_typed(const Object&&, WallTime) = delete;
+
+/// Erases the marks that no reader uses: those without a subtotal, and those older than another of
+/// their run. REQUIRES: every replica holds exactly this object or nothing (Reaper).
+void drop_unused_marks(Object& object);
+
+}  // namespace dynakv

@@ -1,0 +1,107 @@
+#include "dynakv/protocol/requests/typed_write.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "dynakv/base/check.h"
+#include "dynakv/domain/object/typed_editor.h"
+#include "dynakv/protocol/routing/request_parameters.h"
+
+namespace dynakv {
+namespace {
+
+TypedCondition condition_of(Precondition precondition) {
+  switch (precondition) {
+    case Precondition::if_absent:
+      return TypedCondition::if_absent;
+    case Precondition::if_context:
+      return TypedCondition::if_unchanged;
+    case Precondition::none:
+    case Precondition::overwrite:
+      break;
+  }
+  return TypedCondition::none;
+}
+
+QuorumSize at_least_majority(QuorumSize size, int n) {
+  const bool is_enough = !size.is_by_datacenter() && size.count_of(n) > n / 2;
+  return is_enough ? size : QuorumSize::majority();
+}
+
+}  // namespace
+
+TypedOperation operation_of(const WriteRequest& request) {
+  if (request.kind == WriteKind::operate) {
+    auto decoded = decode_operation(request.value);
+    DYNAKV_CHECK(decoded.has_value());
+    return std::move(*decoded);
+  }
+  TypedOperation operation{.condition = condition_of(request.precondition)};
+  if (request.kind == WriteKind::remove) {
+    operation.steps.push_back({.kind = StepKind::clear});
+    return operation;
+  }
+  operation.steps.push_back({StepKind::put, request.content_type, request.value});
+  if (request.expires_at_ms > 0) {
+    operation.steps.push_back({.kind = StepKind::expire_at, .number = request.expires_at_ms});
+  } else if (request.ttl > Duration{}) {
+    const std::int64_t ttl_ms = std::max<std::int64_t>(request.ttl.milliseconds(), 1);
+    operation.steps.push_back({.kind = StepKind::expire_in, .number = ttl_ms});
+  }
+  return operation;
+}
+
+Status validate_operation(const WriteRequest& request, const AdmissionOptions& options) {
+  const auto operation = decode_operation(request.value);
+  if (!operation) return fail(operation.error());
+  for (const TypedStep& step : operation->steps) {
+    if (step.kind != StepKind::put) continue;
+    if (step.value.size() > options.value_bytes_max || step.name.size() > kContentTypeBytesMax) {
+      return fail(ErrorCode::value_too_large, "a value or its content type exceeds its size limit");
+    }
+  }
+  return {};
+}
+
+Error not_typed_error(BytesView bucket, ObjectKind kind) {
+  return {ErrorCode::invalid_argument,
+          title_of_bucket(bucket) + " has conflict='" + std::string(traits_of(kind).name) +
+              "'; counters, sets and maps need a bucket that was created with conflict='crdt'"};
+}
+
+NodeId first_owner_for(const WriteRequest& request, const Route& route, const ClusterView& view,
+                       const NodeId& self) {
+  const auto first_of = [&](const std::vector<NodeId>& owners) {
+    const auto at = std::ranges::find_if(
+        owners, [&](const NodeId& owner) { return owner == self || view.is_usable(owner); });
+    return at == owners.end() ? NodeId{} : *at;
+  };
+  const bool is_global =
+      !route.datacenters.empty() && operation_of(request).condition != TypedCondition::none;
+  return is_global ? first_of(view.owners(route.slot(), route.bucket.n)) : first_of(route.owners);
+}
+
+TypedRead plan_typed_write(WriteRequest& request, Route& route) {
+  const BucketProperties& bucket = route.bucket;
+  const TypedOperation operation = operation_of(request);
+  if (operation.condition == TypedCondition::none) {
+    const bool is_local = request.w == QuorumSize::local_majority();
+    return {is_local ? request.w : bucket.r, route.is_sloppy,
+            route.is_sloppy && operation.is_blind()};
+  }
+  request.w = at_least_majority(w_of(request, bucket), bucket.n);
+  request.head.mode = QuorumMode::strict;
+  route.is_sloppy = false;
+  return {at_least_majority(bucket.r, bucket.n)};
+}
+
+Result<StepResults> apply_typed_write(Now now, const WriteEvent& event, Object& object) {
+  const WriteRequest& request = event.request;
+  const bool clears_only_seen =
+      request.kind == WriteKind::remove && request.precondition == Precondition::none;
+  const TypedWriter writer{now.wall, event.next_dot, &request.context, clears_only_seen};
+  return apply_operation(operation_of(request), writer, object);
+}
+
+}  // namespace dynakv

@@ -1,0 +1,48 @@
+// Writes to `crdt` buckets. Every such write except a merge is a TypedOperation, also a plain put
+// or delete; the coordinator applies it to the join of a quorum read and its own replica.
+#pragma once
+
+#include "dynakv/base/result.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/requests/write_event.h"
+#include "dynakv/protocol/routing/cluster_view.h"
+
+namespace dynakv {
+
+/// Whether the request is applied as a TypedOperation in a bucket of this kind.
+inline bool is_typed_write(const WriteRequest& request, ObjectKind kind) {
+  return traits_of(kind).has_entries && request.kind != WriteKind::merge;
+}
+
+/// The result refers to the request. REQUIRES: the request is valid, and not a merge.
+TypedOperation operation_of(const WriteRequest& request);
+
+/// Checks a request of the kind `operate`. Errors: invalid_argument, value_too_large.
+Status validate_operation(const WriteRequest& request, const AdmissionOptions& options);
+/// The error for such a request in a bucket of another kind.
+Error not_typed_error(BytesView bucket, ObjectKind kind);
+
+/// The node that should coordinate the write, so that one node orders the operations on a key: the
+/// first reachable owner in this datacenter, or in the whole cluster if the write has a condition.
+/// Nil if no owner is reachable.
+NodeId first_owner_for(const WriteRequest& request, const Route& route, const ClusterView& view,
+                       const NodeId& self);
+
+/// What a coordinator reads before it applies an operation.
+struct TypedRead {
+  QuorumSize r = QuorumSize::bucket_default();
+  /// The operation continues with fewer answers if owners are down or unresponsive.
+  bool is_best_effort = false;
+  /// It continues even on a node that is not an owner.
+  bool is_blind = false;
+};
+/// Also raises the write quorum of a conditional operation to a strict majority.
+TypedRead plan_typed_write(WriteRequest& request, Route& route);
+
+/// Applies the request to the object. Errors: those of apply_operation().
+Result<StepResults> apply_typed_write(Now now, const WriteEvent& event, Object& object);
+
+}  // namespace dynakv

@@ -1,0 +1,65 @@
+// Injected bugs in counters and sets. The checks of the clients' histories must catch each one.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <string>
+
+#include "dynakv/domain/canary.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/sim/run.h"
+#include "tests/cpp/support/recorded_plans.h"
+
+namespace dynakv {
+namespace {
+
+Plan plan_with_only_data_types(std::uint64_t seed) {
+  PlanLimits limits;
+  limits.operation_count = 600;
+  limits.length = seconds(30);
+  limits.fault_count_mean = 20;
+  limits.hostile_client_percent = 0;
+  limits.no_anti_entropy_percent = 100;
+  test::ask_plainly(limits);
+  limits.typed_percent = 100;
+  Plan plan = draw_plan(seed, limits);
+  plan.operations.clear();
+  plan.key_count = 1;
+  return plan;
+}
+
+class TypedCanary : public ::testing::TestWithParam<const CanaryRow*> {
+ protected:
+  void TearDown() override { planted_canary = nullptr; }
+};
+
+TEST_P(TypedCanary, IsCaught) {
+  constexpr std::uint64_t kSeedCountMax = 500;
+  const auto is_of_data_types = [](const Violation& violation) {
+    return violation.invariant == "I30" || violation.invariant == "I31";
+  };
+  for (std::uint64_t seed = 1; seed <= kSeedCountMax; ++seed) {
+    const Plan plan = plan_with_only_data_types(seed);
+    planted_canary = GetParam();
+    const std::vector<Violation> violations = run_plan(plan).violations;
+    planted_canary = nullptr;
+    const auto found = std::ranges::find_if(violations, is_of_data_types);
+    if (found == violations.end()) continue;
+    std::printf("  seed %s: %s\n", std::to_string(seed).c_str(), found->detail.c_str());
+    EXPECT_TRUE(run_plan(plan).violations.empty()) << "seed " << seed << " without the bug";
+    return;
+  }
+  FAIL() << GetParam()->breaks << ": not caught within " << kSeedCountMax << " seeds";
+}
+
+INSTANTIATE_TEST_SUITE_P(DataTypes, TypedCanary,
+                         ::testing::Values(&row_of(DomainCanary::reset_leaves_no_marks),
+                                           &row_of(DomainCanary::reset_erases_older_marks),
+                                           &row_of(DomainCanary::increment_folds_mark),
+                                           &row_of(DomainCanary::any_node_drops_marks),
+                                           &row_of(DomainCanary::present_member_gets_no_dot),
+                                           &row_of(Canary::increment_is_retried)),
+                         [](const auto& row) { return std::string(row.param->name); });
+
+}  // namespace
+}  // namespace dynakv

@@ -1,0 +1,300 @@
+#include "dynakv/domain/object/typed_editor.h"
+
+#include <gtest/gtest.h>
+
+#include <array>
+#include <limits>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "dynakv/base/random.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/typed_value.h"
+
+namespace dynakv {
+namespace {
+
+using Texts = std::map<Bytes, Bytes>;
+constexpr std::int64_t kLargest = std::numeric_limits<std::int64_t>::max();
+
+/// One replica of one key.
+struct TypedReplica {
+  explicit TypedReplica(std::uint64_t id) : actor(static_cast<ActorId>(id)) {}
+
+  Result<StepResults> try_apply(const TypedOperation& operation) {
+    return apply_operation(operation, {wall, [this] { return Dot{actor, ++counter}; }}, object);
+  }
+  std::int64_t apply(StepKind kind, BytesView name = {}, BytesView value = {}) {
+    return try_apply({.steps = {{kind, name, value}}}).value().at(0);
+  }
+  std::int64_t apply(StepKind kind, std::int64_t number, BytesView name = {}) {
+    return try_apply({.steps = {{kind, name, {}, number}}}).value().at(0);
+  }
+  /// Also checks that the object is unchanged.
+  ErrorCode error_of(const TypedOperation& operation) {
+    const Object before = object;
+    const auto result = try_apply(operation);
+    EXPECT_EQ(object, before);
+    return result ? ErrorCode::internal : result.error().code;
+  }
+  void receive(const TypedReplica& other) {
+    object.join(decode_object(encode_object(other.object)).value());
+  }
+  Texts texts() const {
+    Texts all;
+    for (const auto& [name, cell] : read_typed(object, wall).cells) all[Bytes(name)] = cell.text();
+    return all;
+  }
+  Bytes scalar() const { return texts()[""]; }
+
+  ActorId actor;
+  std::uint64_t counter = 0;
+  WallTime wall{1000};
+  Object object{ObjectKind::crdt};
+};
+
+class TypedEditorTest : public ::testing::Test {
+ protected:
+  void exchange() {
+    a.receive(b);
+    b.receive(a);
+    EXPECT_EQ(a.object, b.object);
+  }
+
+  TypedReplica a{1};
+  TypedReplica b{2};
+};
+
+TEST_F(TypedEditorTest, EqualConcurrentIncrementsAddUp) {
+  a.apply(StepKind::increment, 1);
+  b.apply(StepKind::increment, 1);
+  exchange();
+  EXPECT_EQ(a.apply(StepKind::increment, -5), -3);
+  EXPECT_EQ(a.object.siblings().size(), 2U);
+}
+
+TEST_F(TypedEditorTest, ADeleteRemovesOnlyTheIncrementsThatItSaw) {
+  a.apply(StepKind::increment, 100);
+  exchange();
+  b.apply(StepKind::clear);
+  a.apply(StepKind::increment, 1);
+  exchange();
+  EXPECT_EQ(b.scalar(), "1");
+}
+
+TEST_F(TypedEditorTest, ADeleteByTheOnlyWriterLeavesNoEntry) {
+  a.apply(StepKind::increment, 100);
+  a.apply(StepKind::expire_in, 5000);
+  EXPECT_EQ(a.apply(StepKind::clear), 1);
+  EXPECT_TRUE(a.object.siblings().empty());
+  EXPECT_EQ(a.apply(StepKind::clear), 0);
+}
+
+TEST_F(TypedEditorTest, IncrementsAddToAnIntegerValueOnly) {
+  a.apply(StepKind::put, "", "40");
+  EXPECT_EQ(a.apply(StepKind::increment, 2), 42);
+  for (const BytesView text : {"", "04", "+4", "4 ", "-0", "9223372036854775808"}) {
+    a.apply(StepKind::put, "", text);
+    EXPECT_EQ(a.error_of({.steps = {{StepKind::increment, {}, {}, 1}}}), ErrorCode::wrong_type);
+  }
+}
+
+TEST_F(TypedEditorTest, AFailedStepUndoesTheEarlierOnes) {
+  a.apply(StepKind::increment_field, kLargest, "n");
+  EXPECT_EQ(a.error_of({.steps = {{StepKind::put_field, "f", "v"},
+                                  {StepKind::increment_field, "n", {}, 1}}}),
+            ErrorCode::overflow);
+  EXPECT_EQ(a.error_of({.steps = {{StepKind::add_member, "m"}}}), ErrorCode::wrong_type);
+}
+
+TEST_F(TypedEditorTest, AConcurrentOverflowSaturatesAndLosesNothing) {
+  a.apply(StepKind::increment, kLargest);
+  b.apply(StepKind::increment, kLargest);
+  exchange();
+  EXPECT_EQ(a.scalar(), std::to_string(kLargest));
+  EXPECT_EQ(a.apply(StepKind::increment, -kLargest), kLargest);
+  EXPECT_EQ(a.apply(StepKind::increment, -kLargest), 0);
+}
+
+TEST_F(TypedEditorTest, TheNewestOfTwoConcurrentTypesIsShownAndTheOtherNeverReturns) {
+  a.apply(StepKind::increment, 7);
+  b.wall.milliseconds += 1;
+  b.apply(StepKind::add_member, "m");
+  exchange();
+  EXPECT_EQ(read_typed(a.object, a.wall).type_name(), "set");
+  a.apply(StepKind::remove_member, "m");
+  EXPECT_EQ(a.texts(), Texts{});
+}
+
+TEST_F(TypedEditorTest, AnExpiredKeyStartsEmptyAndPermanent) {
+  a.apply(StepKind::add_member, "old");
+  a.apply(StepKind::expire_in, 10);
+  a.wall.milliseconds += 10;
+  EXPECT_EQ(a.texts(), Texts{});
+  EXPECT_EQ(a.apply(StepKind::expire_at, 0), 0);
+  EXPECT_EQ(a.apply(StepKind::increment, 1), 1);
+  EXPECT_EQ(read_typed(a.object, a.wall).expires_at_ms, 0);
+}
+
+TEST_F(TypedEditorTest, TheLongerOfConcurrentExpiriesWins) {
+  a.apply(StepKind::put, "", "old");
+  exchange();
+  a.apply(StepKind::expire_at, 5000);
+  b.apply(StepKind::expire_at, 9000);
+  exchange();
+  EXPECT_EQ(read_typed(a.object, a.wall).expires_at_ms, 9000);
+  a.apply(StepKind::expire_at, 2000);
+  b.apply(StepKind::put, "", "permanent");
+  exchange();
+  EXPECT_EQ(read_typed(a.object, a.wall).expires_at_ms, 0);
+}
+
+TEST_F(TypedEditorTest, AnExpiryDoesNotReviveAConcurrentlyDeletedKey) {
+  a.apply(StepKind::add_member, "m");
+  exchange();
+  a.apply(StepKind::clear);
+  b.apply(StepKind::expire_in, 5000);
+  exchange();
+  EXPECT_EQ(a.object.live_count(), 0U);
+  EXPECT_FALSE(ObjectOutline(a.object).has_lasting);
+}
+
+TEST_F(TypedEditorTest, ASetThatAJoinMadeTooLargeCanShrinkButNotGrow) {
+  std::vector<Bytes> names;
+  for (std::size_t i = 0; i < kTypedCountMax; ++i) names.push_back(std::to_string(i));
+  TypedOperation fill;
+  for (const Bytes& name : names) fill.steps.push_back({StepKind::add_member, name});
+  ASSERT_TRUE(a.try_apply(fill));
+  const TypedOperation one_more{.steps = {{StepKind::add_member, "more"}}};
+  EXPECT_EQ(a.error_of(one_more), ErrorCode::value_too_large);
+  b.apply(StepKind::add_member, "x");
+  b.apply(StepKind::add_member, "y");
+  exchange();
+  EXPECT_EQ(a.apply(StepKind::add_member, "x"), 0);
+  EXPECT_EQ(a.apply(StepKind::remove_member, "y"), 1);
+  EXPECT_EQ(a.error_of(one_more), ErrorCode::value_too_large);
+}
+
+TEST_F(TypedEditorTest, OnlyUnusedMarksAreDropped) {
+  a.apply(StepKind::increment_field, 100, "goes on");
+  a.apply(StepKind::increment_field, 5, "ends");
+  exchange();
+  b.apply(StepKind::clear);
+  a.apply(StepKind::increment_field, 1, "goes on");
+  exchange();
+  drop_unused_marks(a.object);
+  EXPECT_EQ(a.object.siblings().size(), 2U);
+  EXPECT_EQ(a.texts(), (Texts{{"goes on", "1"}}));
+}
+
+TEST_F(TypedEditorTest, AValueKeepsItsContentAndExpiryAcrossKinds) {
+  Object plain;
+  plain.put({}, {a.actor, 1}, {.value = "v", .expires_at_ms = 2000});
+  b.object = as_kind(ObjectKind::crdt, plain);
+  EXPECT_EQ(b.scalar(), "v");
+  EXPECT_EQ(read_typed(b.object, b.wall).expires_at_ms, 2000);
+  EXPECT_EQ(as_kind(ObjectKind::siblings, b.object), plain);
+}
+
+TEST_F(TypedEditorTest, MalformedEntriesAndOperationsAreRefused) {
+  for (const BytesView entry : {"", "\x05", "\x81x", "\x02short", "\x04short"}) {
+    Context context;
+    context.advance({a.actor, 1});
+    EXPECT_FALSE(Object::from_parts(ObjectKind::crdt, context, {{{a.actor, 1}, {Bytes(entry)}}}));
+  }
+  const Bytes good = encode_operation({.steps = {{StepKind::put_field, "f", "v"}}}).value();
+  EXPECT_EQ(decode_operation(good).value().steps.at(0).value, "v");
+  for (std::size_t size = 0; size < good.size(); ++size) {
+    EXPECT_FALSE(decode_operation(BytesView(good).substr(0, size)));
+  }
+  EXPECT_FALSE(encode_operation({.steps = {{static_cast<StepKind>(99)}}}));
+  EXPECT_FALSE(encode_operation({.steps = {{StepKind::expire_in, {}, {}, kLargest}}}));
+}
+
+/// A map whose field "n" is a counter and whose other fields act as members, beside the set of
+/// events that each state includes.
+class TypedSchedule {
+ public:
+  explicit TypedSchedule(std::uint64_t seed) : random_(seed) {}
+
+  /// Whether the replica that took the step shows what its causal history implies.
+  bool step() {
+    State& state = states_.at(random_.below(states_.size()));
+    const Bytes name = random_.chance(1, 2) ? "n" : random_.chance(1, 2) ? "a" : "b";
+    const std::uint64_t action = random_.below(100);
+    if (action < 36) {
+      const std::int64_t amount = random_.between(-3, 100);
+      state.replica.apply(name == "n" ? StepKind::increment_field : StepKind::put_field, amount,
+                          name);
+      state.history.insert(events_.size());
+      events_.push_back({name, amount, {}});
+    } else if (action < 54) {
+      const bool clears_all = action < 40;
+      state.replica.apply(clears_all ? StepKind::clear : StepKind::remove_field, name);
+      Event removal;
+      for (const std::size_t seen : state.history) {
+        if (clears_all || events_[seen].name == name) removal.removes.insert(seen);
+      }
+      state.history.insert(events_.size());
+      events_.push_back(removal);
+    } else if (action < 56) {
+      state = {TypedReplica(++actor_count_), {}};  // a lost disk
+    } else if (!sent_.empty()) {
+      const std::size_t window = random_.chance(4, 5) ? 8 : sent_.size();
+      const State& other = sent_[sent_.size() - 1 - random_.below(std::min(window, sent_.size()))];
+      state.replica.receive(other.replica);
+      state.history.insert(other.history.begin(), other.history.end());
+    }
+    sent_.push_back(state);
+    return state.replica.texts() == expected(state.history);
+  }
+
+ private:
+  struct State {
+    TypedReplica replica;
+    std::set<std::size_t> history;
+  };
+  struct Event {
+    /// Empty for a removal.
+    Bytes name;
+    std::int64_t amount = 0;
+    std::set<std::size_t> removes;
+  };
+
+  Texts expected(const std::set<std::size_t>& history) const {
+    std::set<std::size_t> alive = history;
+    for (const std::size_t event : history) {
+      for (const std::size_t removed : events_[event].removes) alive.erase(removed);
+    }
+    Texts texts;
+    std::int64_t sum = 0;
+    for (const std::size_t index : alive) {
+      const Event& event = events_[index];
+      if (event.name == "n") sum += event.amount;
+      if (!event.name.empty()) texts[event.name] = event.name == "n" ? std::to_string(sum) : "";
+    }
+    return texts;
+  }
+
+  Random random_;
+  std::array<State, 3> states_{State{TypedReplica(1)}, State{TypedReplica(2)},
+                               State{TypedReplica(3)}};
+  std::uint64_t actor_count_ = 3;
+  std::vector<State> sent_;
+  std::vector<Event> events_;
+};
+
+TEST(TypedScheduleTest, EachReplicaShowsTheWritesThatNoRemovalInItsHistorySaw) {
+  for (std::uint64_t seed = 1; seed <= 3000; ++seed) {
+    TypedSchedule schedule(seed);
+    for (int step = 0; step < 60; ++step) {
+      ASSERT_TRUE(schedule.step()) << "seed " << seed << ", step " << step;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace dynakv
