@@ -42,6 +42,7 @@ from dynakv._common.exceptions import (
     ConfigError,
     ContextError,
     CorruptionError,
+    CounterOverflow,
     DiskFull,
     DynakvError,
     ForkedError,
@@ -62,13 +63,16 @@ from dynakv._common.exceptions import (
     TooManySiblings,
     ValueTooLarge,
     VersionMismatch,
+    WrongType,
 )
 from dynakv._common.explain import Explain, ExplainEvent
 from dynakv._common.options import Quorum, ReadRepair, RequestOptions, RetryPolicy, deadline
 from dynakv._core import Context, Layout, Member
 from dynakv._data.async_bucket import AsyncBucket, AsyncCollection
+from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.bucket import Bucket, Collection
 from dynakv._data.requests import BucketProperties
+from dynakv._data.typed import Counter, Map, Set
 from dynakv._local.async_cluster import AsyncLocalCluster
 from dynakv._local.cluster import LocalCluster
 from dynakv._server.config import NodeConfig
@@ -93,8 +97,11 @@ __all__ = [
     "AsyncBucket",
     "AsyncClient",
     "AsyncCollection",
+    "AsyncCounter",
     "AsyncLocalCluster",
+    "AsyncMap",
     "AsyncSession",
+    "AsyncSet",
     "AuthError",
     "BackupInfo",
     "BackupStore",
@@ -112,6 +119,8 @@ __all__ = [
     "Context",
     "ContextError",
     "CorruptionError",
+    "Counter",
+    "CounterOverflow",
     "DataLoss",
     "DataLossWarning",
     "DiskFull",
@@ -126,6 +135,7 @@ __all__ = [
     "Layout",
     "LocalCluster",
     "Loss",
+    "Map",
     "Member",
     "NoNodesAvailable",
     "Node",
@@ -149,6 +159,7 @@ __all__ = [
     "RestoreReport",
     "RetryPolicy",
     "Session",
+    "Set",
     "Sibling",
     "SiblingsError",
     "SiblingsWarning",
@@ -165,6 +176,7 @@ __all__ = [
     "ValueTooLarge",
     "Verification",
     "VersionMismatch",
+    "WrongType",
     "__version__",
     "bytes_codec",
     "connect",

@@ -58,7 +58,7 @@ def free_ports() -> Callable[[int], list[int]]:
 @pytest.fixture(scope="session")
 def cluster() -> Iterator[dynakv.LocalCluster]:
     """Yield three nodes in memory that all tests share: they use keys of their own."""
-    buckets = {"votes": {"conflict": "lww"}}
+    buckets = {"votes": {"conflict": "lww"}, "typed": {"conflict": "crdt"}}
     with dynakv.LocalCluster(3, storage="memory", buckets=buckets) as shared:
         yield shared
 

@@ -16,6 +16,8 @@
      ├ TooManySiblings
      ├ KeyTooLarge(ValueError)
      ├ ValueTooLarge(ValueError)
+     ├ WrongType(TypeError)          the key holds another data type
+     ├ CounterOverflow(OverflowError)
      ├ ContextError(ValueError)      corrupt, or from a different key
      ├ StaleError                    the reachable replicas are behind the session
      ├ Overloaded
@@ -309,10 +311,29 @@ class KeyTooLarge(DynakvError, ValueError):
 class ValueTooLarge(DynakvError, ValueError):
     """The value exceeds the node's ``value_bytes_max``: 1 MiB by default and at most 16 MiB.
 
-    Nothing was written. Split the value, or raise ``value_bytes_max`` on all nodes.
+    Nothing was written. Split the value, or raise ``value_bytes_max`` on all nodes. A set or map
+    that would exceed 10,000 entries or 1 MiB raises it too; store such data in a collection.
     """
 
     code = "value_too_large"
+
+
+class WrongType(DynakvError, TypeError):
+    """The key holds another data type than the operation requires, such as a set for a counter.
+
+    Nothing was written. `GetResult.type` tells the key's type. Delete the key to change it.
+    """
+
+    code = "wrong_type"
+
+
+class CounterOverflow(DynakvError, OverflowError):
+    """The amount or the result of an increment does not fit a signed 64-bit integer.
+
+    Nothing was written. Use a smaller amount, or reset the counter.
+    """
+
+    code = "overflow"
 
 
 class ContextError(DynakvError, ValueError):

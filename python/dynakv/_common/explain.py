@@ -105,7 +105,7 @@ class Explain:
 
     Parameters
     ----------
-    operation : "get", "put" or "delete"
+    operation : "get", "put", "delete" or "operate"
     layout : int
         The version of the layout used to route the request.
     coordinator : str
@@ -128,7 +128,7 @@ class Explain:
         simulation's trace refer to this ID.
     """
 
-    operation: Literal["get", "put", "delete"]
+    operation: Literal["get", "put", "delete", "operate"]
     layout: int
     coordinator: str
     owners: tuple[str, ...]

@@ -14,6 +14,7 @@ from dynakv._common.exceptions import ConditionFailed, DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Context
+from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.flows import of_caller
 from dynakv._data.loop import Wakeup
 from dynakv._data.many import Items, Keys
@@ -164,6 +165,18 @@ class AsyncKeyOperations(BucketBase[V]):
             else:
                 return self._updated(found, value, wrote, expiry)
         raise AssertionError("unreachable")
+
+    def counter(self, key: Key) -> AsyncCounter:
+        """Return a handle on the counter under a key; see `Bucket.counter`."""
+        return AsyncCounter(self, key, self._wakeup)
+
+    def set(self, key: Key) -> AsyncSet:
+        """Return a handle on the set under a key; see `Bucket.set`."""
+        return AsyncSet(self, key, self._wakeup)
+
+    def map(self, key: Key) -> AsyncMap:
+        """Return a handle on the map under a key; see `Bucket.map`."""
+        return AsyncMap(self, key, self._wakeup)
 
     def watch(
         self, key: Key, *, every: Seconds = 0.5, **options: Unpack[OptionArguments]

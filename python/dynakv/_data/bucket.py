@@ -23,6 +23,7 @@ from dynakv._data.requests import (
     precondition,
     version_of,
 )
+from dynakv._data.typed import Counter, Map, Set
 from dynakv._values.results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
@@ -127,7 +128,8 @@ class KeyOperations(BucketMany[V]):
 
         The write replaces only the versions that `context` covers. Without a context, it replaces
         the versions that the current session (by default, this thread) has read or written. Any
-        other version is kept as a sibling.
+        other version is kept as a sibling. In a ``crdt`` bucket, the write replaces whatever a
+        quorum read finds, of any type, and never creates a sibling.
 
         Parameters
         ----------
@@ -284,6 +286,18 @@ class KeyOperations(BucketMany[V]):
                 last = version
                 yield found
             self._connection.pause(pause)
+
+    def counter(self, key: Key) -> Counter:
+        """Return a handle on the counter under a key. The bucket must have ``conflict="crdt"``."""
+        return Counter(self, key)
+
+    def set(self, key: Key) -> Set:
+        """Return a handle on the set under a key. The bucket must have ``conflict="crdt"``."""
+        return Set(self, key)
+
+    def map(self, key: Key) -> Map:
+        """Return a handle on the map under a key. The bucket must have ``conflict="crdt"``."""
+        return Map(self, key)
 
     def __getitem__(self, key: Key) -> V:
         return self.get(key).value

@@ -27,6 +27,7 @@ from dynakv._common.portable import PortableGot
 from dynakv._common.reading import readable
 from dynakv._core import Context
 from dynakv._data.flows import Flow
+from dynakv._data.steps import ALWAYS, Step
 from dynakv._values.codecs import Codec
 from dynakv._values.results import GetResult, PutResult, Resolver
 from dynakv._values.siblings import Dot
@@ -59,7 +60,8 @@ class BucketProperties:
         The read and write quorums: a number, "quorum" or "all".
     conflict : str
         "siblings" keeps all concurrent values. "lww" (last write wins) keeps the value with the
-        latest timestamp and discards the others.
+        latest timestamp and discards the others. "crdt" holds counters, sets, maps and plain
+        values, which the nodes merge.
     sloppy : bool
         Whether fallback nodes count towards R and W in place of owners that are down.
     read_repair : "off", "background" or "blocking"
@@ -166,9 +168,9 @@ def expiry_arguments(found: GetResult[Any], expiry: Expiry | None) -> ExpiryArgu
     return {"expires_at": found.expires_at} if expiry is None else {"ttl": expiry.ttl or None}
 
 
-def version_of(found: GetResult[Any]) -> frozenset[Dot | None]:
+def version_of(found: GetResult[Any]) -> tuple[frozenset[Dot | None], object]:
     """Return what changes whenever a key's values do; the context misses deletes and expiry."""
-    return frozenset(sibling.dot for sibling in found.siblings)
+    return frozenset(sibling.dot for sibling in found.siblings), found.exists and found._typed
 
 
 def reworded(error: E, message: str) -> E:
@@ -303,6 +305,17 @@ class BucketBase(Generic[V]):
             tag,
             context,
         )
+
+    def _start_operate(
+        self,
+        key: bytes,
+        steps: list[Step],
+        options: RequestOptions,
+        tag: int,
+        condition: int = ALWAYS,
+    ) -> _core.Batch:
+        terms = options.write_choices, self._time(options), 0, tag, condition
+        return self._connection.native.operate((self._name, key), steps, terms)
 
     def _start_scan(self, scan: Scan, place: bytes, tag: int) -> _core.Batch:
         question = (self._name, scan.prefix, place, scan.page_size)

@@ -29,7 +29,7 @@ BucketChanges = Mapping[str, str | int]
 _CHOICES = {
     "durability": ("group", "os"),
     "storage": ("rocksdb", "memory"),
-    "conflict": ("siblings", "lww"),
+    "conflict": ("siblings", "lww", "crdt"),
     "log_level": ("debug", "info", "warning", "error", "off"),
     "log_format": ("text", "json"),
 }
@@ -149,10 +149,10 @@ class NodeConfig:
     r, w : int, "quorum" or "all"
         The default read quorum (`r`) and write quorum (`w`): the number of replicas that must
         respond, from 1 to `n`. "quorum" means a majority of `n`.
-    conflict : "siblings" or "lww"
+    conflict : "siblings", "lww" or "crdt"
         The default policy for concurrent writes. "siblings" keeps all concurrent values for the
         application to resolve. "lww" (last write wins) keeps the value with the latest timestamp
-        and discards the others.
+        and discards the others. "crdt" holds counters, sets and maps, which the nodes merge.
     sloppy : bool
         Use sloppy quorums by default: fallback nodes count towards R and W in place of owners that
         are down. If False, only owners count.
@@ -239,7 +239,7 @@ class NodeConfig:
     n: int = 3
     r: Quorum = 2
     w: Quorum = 2
-    conflict: Literal["siblings", "lww"] = "siblings"
+    conflict: Literal["siblings", "lww", "crdt"] = "siblings"
     sloppy: bool = True
     read_repair: ReadRepair = "background"
     anti_entropy: bool = True

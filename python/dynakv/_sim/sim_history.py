@@ -16,7 +16,7 @@ from dynakv._common.reading import readable
 from dynakv._core import Context
 from dynakv._values.siblings import Dot
 
-Verb = Literal["get", "put", "delete"]
+Verb = Literal["get", "put", "delete", "operate"]
 Outcome = Literal["ok", "fail", "unknown"]
 
 _CONDITIONS = ("", "overwrite", "if_absent", "if_context")
@@ -33,7 +33,8 @@ class Operation:
     client : str
     flow : int
         The ID of the session within the client; 0 for none.
-    verb : "get", "put" or "delete"
+    verb : "get", "put", "delete" or "operate"
+        "operate" is a write to a counter, set or map.
     bucket : str
     key : bytes
     value : bytes or None
@@ -167,6 +168,8 @@ class History(Sequence[Operation]):
 
     def _check_registers(self) -> None:
         for op in self:
+            if op.verb == "operate":
+                raise ConfigError(f'{op!r} is not a register operation; use form="siblings"')
             if op.verb == "get" and len(op.siblings) > 1:
                 raise ConfigError(
                     f"{op!r} returned siblings, so this is not a register history; use "

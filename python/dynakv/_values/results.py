@@ -5,10 +5,10 @@ from __future__ import annotations
 import copy
 from collections.abc import Callable, Sequence
 from datetime import datetime
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, Generic, Literal, NamedTuple, NoReturn, TypeVar, cast
 
 from dynakv import _core
-from dynakv._common.exceptions import NotFound, SiblingsError
+from dynakv._common.exceptions import NotFound, SiblingsError, WrongType
 from dynakv._common.expiry import NEVER, as_datetime, latest
 from dynakv._common.explain import Explain
 from dynakv._common.portable import PortableGot, PortableWrote, no_resolver, portable
@@ -32,6 +32,16 @@ class StandIn(NamedTuple):
 Resolver = Callable[[Sequence[Sibling[V]]], V]
 
 
+DataType = Literal["value", "counter", "set", "map"]
+
+
+def _has_no_single_value(_: object) -> NoReturn:
+    raise WrongType("the key holds a set or a map; use .data, or the bucket's set() or map()")
+
+
+_CONTAINER_CODEC: Codec[Any] = Codec("set or map", "", _has_no_single_value, _has_no_single_value)
+
+
 class GetResult(Generic[V]):
     """The result of a read: no value, one value, or several siblings.
 
@@ -47,7 +57,12 @@ class GetResult(Generic[V]):
     values : list of V
         The siblings' values.
     value : V
-        The single or resolved value.
+        The single or resolved value. For a counter, its decimal digits as decoded by the codec.
+    type : "value", "counter", "set", "map" or None
+        The key's data type; None if it has no value. Only ``crdt`` buckets have the other types.
+    data : V, int, frozenset, dict or None
+        The content of a key of any type: `value`, or what the ``get`` of a `Counter`, `Set` or
+        `Map` returns. None if the key has no value.
     context : Context
         The causal context of this read. Pass it to a put or delete that is based on this result.
     answered : tuple of str
@@ -68,7 +83,7 @@ class GetResult(Generic[V]):
         Seconds from this read until `expires_at`, by the client's clock.
     """
 
-    __slots__ = ("_codec", "_context", "_got", "_key", "_resolver", "_siblings")
+    __slots__ = ("_codec", "_content", "_context", "_got", "_key", "_resolver", "_siblings")
 
     def __init__(
         self,
@@ -83,6 +98,7 @@ class GetResult(Generic[V]):
         self._resolver = resolver
         self._siblings: tuple[Sibling[V], ...] | None = None
         self._context: Context | None = None
+        self._content: tuple[str | None, object, int] | None = None
 
     @staticmethod
     def _made(
@@ -105,7 +121,10 @@ class GetResult(Generic[V]):
             got = PortableGot.of(got)
         resolver = self._resolver and portable(self._resolver, no_resolver)
         arguments = self._key, got, self._codec, resolver
-        return GetResult, arguments, (None, {"_siblings": self.siblings, "_context": self.context})
+        state: dict[str, Any] = {"_siblings": self.siblings, "_context": self.context}
+        if self._typed is not None:
+            state["_content"] = self._typed
+        return GetResult, arguments, (None, state)
 
     def __copy__(self) -> GetResult[V]:
         return self
@@ -114,6 +133,7 @@ class GetResult(Generic[V]):
         twin = GetResult(self._key, self._got, self._codec, self._resolver)
         twin._siblings = copy.deepcopy(self._siblings, memo)
         twin._context = self._context
+        twin._content = copy.deepcopy(self._content, memo)
         return twin
 
     @property
@@ -133,8 +153,29 @@ class GetResult(Generic[V]):
         if self._siblings is None:
             key, codec = self._key, self._codec
             fields = self._got.siblings() if isinstance(self._got, _core.Got) else []
+            if fields and not fields[0][0] and self._typed and self._typed[0] in ("set", "map"):
+                codec = _CONTAINER_CODEC
             self._siblings = tuple(Sibling._from_core(field, key, codec) for field in fields)
         return self._siblings
+
+    @property
+    def _typed(self) -> tuple[str | None, object, int] | None:
+        """The type, content and expiry; None unless a ``crdt`` bucket has stored the key."""
+        if self._content is None and isinstance(self._got, _core.Got):
+            self._content = self._got.typed()
+        return self._content
+
+    @property
+    def type(self) -> DataType | None:
+        if self._typed is not None:
+            return cast("DataType | None", self._typed[0])
+        return "value" if self.exists else None
+
+    @property
+    def data(self) -> V | int | frozenset[bytes] | dict[bytes, bytes | int] | None:
+        if self.type == "value":
+            return self.value
+        return copy.copy(cast(Any, self._typed[1])) if self._typed is not None else None
 
     @property
     def context(self) -> Context:
@@ -195,6 +236,8 @@ class GetResult(Generic[V]):
             If the key has no value.
         SiblingsError
             If the key has siblings and there is no resolver. The error carries this result.
+        WrongType
+            If the key holds a set or a map.
         """
         if self._siblings is None and isinstance(self._got, _core.Got):  # most reads want only this
             raw = self._got.only_value()
@@ -258,6 +301,8 @@ class GetResult(Generic[V]):
         if len(siblings) > 1:
             return f"GetResult(key={self._key!r}, siblings={list(siblings)!r})"
         expiry = expiry_field(self.expires_at)
+        if self.type != "value":
+            return f"GetResult(key={self._key!r}, {self.type}={self.data!r}{expiry})"
         return f"GetResult(key={self._key!r}, value={siblings[0]._shown()!r}{expiry})"
 
 

@@ -30,6 +30,7 @@ from dynakv.cli import (
     _serve,
     _shell,
     _sim,
+    _typed,
     _users,
     _verify,
     _watch,
@@ -107,6 +108,10 @@ app.command(rich_help_panel=_LOOK)(_verify.verify)
 app.command(rich_help_panel=_USE)(_data.get)
 app.command(rich_help_panel=_USE)(_data.put)
 app.command("del", rich_help_panel=_USE)(_data.delete)
+app.add_typer(_typed.counter_app, name="counter", rich_help_panel=_USE)
+app.add_typer(_typed.set_app, name="set", rich_help_panel=_USE)
+app.add_typer(_typed.map_app, name="map", rich_help_panel=_USE)
+app.command(rich_help_panel=_USE)(_typed.expire)
 app.command(rich_help_panel=_USE)(_resolve.resolve)
 app.command(rich_help_panel=_USE)(_scan.scan)
 app.command("range", rich_help_panel=_USE)(_collections.read_range)

@@ -48,7 +48,8 @@ _Conflict = Annotated[
     typer.Option(
         "--conflict",
         help="Conflict handling: siblings keeps all concurrent values; lww (last write wins) keeps "
-        "the one with the latest timestamp.",
+        "the one with the latest timestamp; crdt holds counters, sets and maps, which the nodes "
+        "merge.",
     ),
 ]
 _Sloppy = Annotated[

@@ -35,6 +35,7 @@ from dynakv.cli._output import (
     text_as_bytes,
 )
 from dynakv.cli._scan import delete_all
+from dynakv.cli._typed_json import printed_value
 
 __all__ = [
     "BucketOption",
@@ -117,9 +118,11 @@ def _shown_time(moment: datetime | None, otherwise: str = "") -> str:
     return otherwise if moment is None else moment.isoformat(" ", "milliseconds")
 
 
-def _sibling_data(sibling: dynakv.Sibling[bytes]) -> dict[str, Any]:
+def _sibling_data(
+    result: dynakv.GetResult[bytes], sibling: dynakv.Sibling[bytes]
+) -> dict[str, Any]:
     return {
-        **bytes_as_data("value", sibling.raw),
+        **bytes_as_data("value", printed_value(result, sibling)),
         "dot": str(sibling.dot),
         "written_at": _iso(sibling.written_at),
         "content_type": sibling.content_type,
@@ -139,8 +142,10 @@ def _result_data(result: dynakv.GetResult[bytes]) -> dict[str, Any]:
         "ttl": result.ttl,
     }
     if len(result.siblings) == 1:
-        data |= bytes_as_data("value", result.siblings[0].raw)
-    siblings = [_sibling_data(sibling) for sibling in result.siblings]
+        data |= bytes_as_data("value", printed_value(result, result.siblings[0]))
+    if result.type not in ("value", None):
+        data["type"] = result.type
+    siblings = [_sibling_data(result, sibling) for sibling in result.siblings]
     return data | {"siblings": siblings, "context": context_token(result.context)}
 
 
@@ -154,7 +159,7 @@ def show_siblings(result: dynakv.GetResult[bytes]) -> None:
                 _shown_time(sibling.written_at),
                 *([_shown_time(sibling.expires_at, "never")] if expiring else []),
                 str(sibling.dot),
-                quoted(sibling.raw),
+                quoted(printed_value(result, sibling)),
             ]
             for sibling in result.siblings
         ],
@@ -164,7 +169,7 @@ def show_siblings(result: dynakv.GetResult[bytes]) -> None:
 
 def _show_value(found: dynakv.GetResult[bytes]) -> None:
     """Print a value: unchanged into a pipe, with control characters escaped on a terminal."""
-    raw = found.siblings[0].raw
+    raw = printed_value(found, found.siblings[0])
     if sys.stdout.isatty():
         text = raw.decode(errors="surrogateescape").replace("\r\n", "\n").removesuffix("\n")
         print(printable(text, keep="\n\t"))
@@ -205,7 +210,7 @@ def get(
     """Read a key and print its value.
 
     If the key has several siblings, all of them are printed and the exit code is 4. If the key has
-    no value, the exit code is 1.
+    no value, the exit code is 1. A set or map is printed as JSON.
     """
     with connect(at, timeout) as client:
         values = keys_in(client.bucket(bucket), collection)

@@ -29,7 +29,7 @@ from dynakv.cli._output import (
     text_as_bytes,
 )
 
-__all__ = ["app"]
+__all__ = ["app", "show_failure", "show_trace"]
 
 app = typer.Typer(
     help="Trace a request, or show why a tombstone has not been removed.",
@@ -37,7 +37,8 @@ app = typer.Typer(
 )
 
 
-def _show(record: dynakv.Explain | None, outcome: str, *, as_json: bool) -> None:
+def show_trace(record: dynakv.Explain | None, outcome: str, *, as_json: bool) -> None:
+    """Print a request's trace, if it has one, and its outcome."""
     if as_json:
         print_data({"outcome": outcome, "explain": record.data() if record else None})
         return
@@ -56,10 +57,10 @@ def _show(record: dynakv.Explain | None, outcome: str, *, as_json: bool) -> None
     say(outcome)
 
 
-def _show_failure(error: dynakv.QuorumError, *, as_json: bool) -> None:
+def show_failure(error: dynakv.QuorumError, *, as_json: bool) -> None:
     """Print the record of a request that failed; the caller prints the error."""
     if error.explain is not None and not as_json:
-        _show(error.explain, "quorum not reached", as_json=False)
+        show_trace(error.explain, "quorum not reached", as_json=False)
 
 
 def _guarantee(*, strict: bool) -> str:
@@ -89,11 +90,11 @@ def get(
                 text_as_bytes(key), r=as_quorum(r), sloppy=sloppy, timeout=timeout, explain=True
             )
         except dynakv.QuorumError as error:
-            _show_failure(error, as_json=as_json)
+            show_failure(error, as_json=as_json)
             raise
     count = len(found.siblings)
-    what = "no value" if count == 0 else "a value" if count == 1 else f"{count} siblings"
-    _show(found.explain, f"{what}; {_guarantee(strict=found.strict)}", as_json=as_json)
+    what = "no value" if count == 0 else f"a {found.type}" if count == 1 else f"{count} siblings"
+    show_trace(found.explain, f"{what}; {_guarantee(strict=found.strict)}", as_json=as_json)
 
 
 @app.command()
@@ -128,11 +129,11 @@ def put(
                 explain=True,
             )
         except dynakv.QuorumError as error:
-            _show_failure(error, as_json=as_json)
+            show_failure(error, as_json=as_json)
             raise
     hints = "".join(f", {each}" for each in wrote.hinted)
     held = f"acknowledged by {', '.join(wrote.acked) or 'no owner'}{hints}"
-    _show(wrote.explain, f"{held}; {_guarantee(strict=wrote.strict)}", as_json=as_json)
+    show_trace(wrote.explain, f"{held}; {_guarantee(strict=wrote.strict)}", as_json=as_json)
 
 
 @app.command()

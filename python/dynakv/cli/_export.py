@@ -30,6 +30,7 @@ from dynakv.cli._output import (
 )
 from dynakv.cli._progress import Progress
 from dynakv.cli._replacement import is_stream, partial_path, replacing
+from dynakv.cli._typed_json import CONTENT_TYPES, typed_json
 
 __all__ = ["export"]
 
@@ -51,10 +52,13 @@ def _lines_of(bucket: str, found: dynakv.GetResult[bytes], *, is_item: bool) -> 
         data: dict[str, Any] = {
             "bucket": bucket,
             **_key_fields(found.key, is_item=is_item),
-            **bytes_as_data("value", sibling.raw),
         }
-        if sibling.content_type:
-            data["content_type"] = sibling.content_type
+        if content_type := CONTENT_TYPES.get(found.type or ""):
+            data |= {"value": typed_json(found), "content_type": content_type}
+        else:
+            data |= bytes_as_data("value", sibling.raw)
+            if sibling.content_type:
+                data["content_type"] = sibling.content_type
         if sibling.written_at:
             data["written_at"] = sibling.written_at.isoformat()
         data |= expiry_as_data(sibling)

@@ -17,14 +17,23 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 import dynakv
-from dynakv import ConditionFailed, Context, DynakvError, SiblingsWarning, TooManySiblings
+from dynakv import (
+    ConditionFailed,
+    ConfigError,
+    Context,
+    DynakvError,
+    SiblingsWarning,
+    TooManySiblings,
+)
 from dynakv._common.expiry import Expiry, as_datetime
 from dynakv._data.bucket import KeyOperations
 from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART, reworded
 from dynakv._data.size_estimate import SizeEstimate
+from dynakv._data.steps import ALWAYS, ONLY_IF_ABSENT
 from dynakv.cli._escapes import quoted
 from dynakv.cli._output import raw_bucket
 from dynakv.cli._records import Record
+from dynakv.cli._typed_json import holds_same, is_typed, steps_for
 
 __all__ = ["Counts", "Importer"]
 
@@ -96,6 +105,10 @@ class Importer:
         if not values:
             self.counts.expired += 1
             return
+        for record in values:
+            if is_typed(record.content_type):
+                with _about(record):
+                    self._check_typed(record)
         self._batch.append(values)
         self._batch_bytes += sum(len(each.value) for each in values)
         count_max = PART
@@ -103,6 +116,14 @@ class Importer:
             count_max = min(PART, self._present[values[0].bucket].keys_per_batch)
         if len(self._batch) >= count_max or self._batch_bytes >= _BATCH_BYTES:
             self.flush()
+
+    def _check_typed(self, record: Record) -> None:
+        steps_for(record.content_type, record.value, record.expiry)
+        if self._client.bucket(record.bucket).properties.conflict != "crdt":
+            raise ConfigError(
+                f"a counter, set or map needs a crdt bucket; create {record.bucket!r} with "
+                "dynakv bucket create NAME --conflict crdt"
+            )
 
     def _chosen(self, records: Iterable[Record]) -> list[Record]:
         """Return the distinct, unexpired values that a key is to have."""
@@ -119,7 +140,7 @@ class Importer:
             size += 0 if same in values else len(record.value) + _VALUE_OVERHEAD_BYTES
             values[same] = max(record, values.get(same, record), key=_end_ms)
             if size > _KEY_BYTES_MAX and len(values) > 1:
-                if not self._is_lww(record.bucket):
+                if not self._keeps_one_value(record.bucket):
                     with _about(record):
                         raise TooManySiblings
                 kept = self._live(values.values())
@@ -127,14 +148,14 @@ class Importer:
                 size = 0
         return self._live(values.values())
 
-    def _is_lww(self, bucket: str) -> bool:
-        return self._client.bucket(bucket).properties.conflict == "lww"
+    def _keeps_one_value(self, bucket: str) -> bool:
+        return self._client.bucket(bucket).properties.conflict != "siblings"
 
     def _live(self, values: Iterable[Record]) -> list[Record]:
-        """Return the unexpired values; in an lww bucket, only the last."""
+        """Return the unexpired values; in a bucket without siblings, only the last."""
         now_ms = time.time() * 1000
         live = [each for each in values if each.expiry.ttl or _end_ms(each) > now_ms]
-        if len(live) > 1 and self._is_lww(live[0].bucket):
+        if len(live) > 1 and self._keeps_one_value(live[0].bucket):
             self.counts.values_dropped += len(live) - 1
             return [max(reversed(live), key=lambda each: each.line)]
         return live
@@ -159,6 +180,14 @@ class Importer:
         for (_, _, content_type, expiry), group in groups.items():
             handle = self._handle(group[0][0], content_type)
             items = [(values[0].key, values[0].value) for values in group]
+            if is_typed(content_type):
+                condition = ONLY_IF_ABSENT if self._condition == IF_ABSENT else ALWAYS
+                for values, (key, value) in zip(group, items, strict=True):
+                    with _about(values[0]):
+                        steps = steps_for(content_type, value, expiry)
+                        batch = handle._start_operate(key, steps, handle._options, 0, condition)
+                    started.append(([values], batch, handle._wrote_many([(key, value)], batch)))
+                continue
             batch = handle._start_put(items, handle._options, 0, None, self._condition, expiry)
             started.append((group, batch, handle._wrote_many(items, batch)))
         failure: DynakvError | None = None
@@ -190,6 +219,10 @@ class Importer:
     def _meet_existing(self, values: list[Record], found: dynakv.GetResult[bytes]) -> None:
         present = {sibling.raw for sibling in found.siblings}
         missing = [each for each in values if each.value not in present]
+        if is_typed(values[0].content_type):
+            missing = [
+                each for each in values if not holds_same(found, each.content_type, each.value)
+            ]
         for sibling in found.siblings:
             if sibling.content_type == _PENDING and sibling.raw == values[0].value:
                 return self._add_siblings(values[0], sibling.context, missing)

@@ -26,14 +26,19 @@ from dynakv.cli._output import (
     writes_utf8,
 )
 from dynakv.cli._progress import Progress
+from dynakv.cli._typed_json import printed_value
 
 __all__ = ["after_option", "delete_all", "print_key", "scan", "start_key", "values_as_data"]
 
 
 def values_as_data(found: dynakv.GetResult[bytes]) -> dict[str, Any]:
     """Return a key and its values as plain data."""
-    values = [bytes_as_data("value", each.raw) | expiry_as_data(each) for each in found.siblings]
-    return {**bytes_as_data("key", found.key), "values": values}
+    values = [
+        bytes_as_data("value", printed_value(found, each)) | expiry_as_data(each)
+        for each in found.siblings
+    ]
+    typed = {} if found.type == "value" else {"type": found.type}
+    return {**bytes_as_data("key", found.key), **typed, "values": values}
 
 
 def start_key(after: str | None, after_base64: str | None) -> bytes | None:
@@ -57,7 +62,7 @@ def after_option(key: bytes) -> str:
 
 def print_key(found: dynakv.GetResult[bytes], *, values: bool, null: bool) -> None:
     """Print a key, and its values if they are wanted."""
-    raws = [sibling.raw for sibling in found.siblings] if values else []
+    raws = [printed_value(found, sibling) for sibling in found.siblings] if values else []
     if null and raws:  # pairs, since the reader cannot know how many siblings follow
         for raw in raws:
             print_fields(found.key, raw, null=True)

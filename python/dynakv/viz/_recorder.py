@@ -30,7 +30,7 @@ class Recorded:
     began, ended : float, seconds
         Start and end time on the recorder's clock.
     client : str
-    verb : "get", "put" or "delete"
+    verb : "get", "put", "delete" or "operate"
     key : bytes
     outcome : "ok", "conflict", "failed" or "in doubt"
         "conflict" is a read that returned siblings; "failed" means that the request was not
@@ -54,7 +54,7 @@ class Recorded:
     began: float
     ended: float
     client: str
-    verb: Literal["get", "put", "delete"]
+    verb: Literal["get", "put", "delete", "operate"]
     key: bytes
     outcome: Literal["ok", "conflict", "failed", "in doubt"]
     value: object = None

@@ -80,7 +80,7 @@ def request(explain: object, *, trace: object = None, animate: bool = False) -> 
 
 
 def _title(record: dict[str, Any]) -> str:
-    verb = {"get": "A get", "put": "A put", "delete": "A delete"}.get(
+    verb = {"get": "A get", "put": "A put", "delete": "A delete", "operate": "An operation"}.get(
         record["operation"], f"A {record['operation']}"
     )
     return (

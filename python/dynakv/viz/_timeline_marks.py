@@ -16,7 +16,7 @@ from dynakv.viz._trace import Cut, Span
 COLUMNS = 168
 _LABELS_MAX = 42
 
-_SHAPES = {"put": "triangle", "get": "circle", "delete": "square"}
+_SHAPES = {"put": "triangle", "get": "circle", "delete": "square", "operate": "diamond"}
 _COLORS = {"ok": GOOD, "conflict": SPECIAL, "failed": BAD, "in doubt": WARN}
 _SIDES = ("#56B4E9", "#E69F00")
 
@@ -172,8 +172,8 @@ def said(operation: Recorded) -> str:
     if operation.verb == "get":
         found = [_short(each) for _, each, _ in operation.siblings]
         return "get " + (" | ".join(found) or (operation.error or "(no value)"))
-    if operation.verb == "delete":
-        return "delete"
+    if operation.verb in ("delete", "operate"):
+        return operation.verb
     return f"put {_short(value)}"
 
 
