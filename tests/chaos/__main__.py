@@ -38,6 +38,7 @@ from tests.chaos.report import (
 )
 from tests.chaos.rolling import compare_disks, count_copies, write_through_restarts
 from tests.chaos.schedule import NODES, make_schedule
+from tests.chaos.typed_load import TYPED_BUCKET, TypedLoad
 from tests.chaos.workload import TIMEOUT_S, Worker
 
 RETURN_S = 3.0  # measured after the return
@@ -189,6 +190,8 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
     number = workers[-1].number + 1
     workers.append(CollectionWorker(number, exact[0], report.seed, exact=True, timeout=TIMEOUT_S))
     workers[-1].start()
+    typed = TypedLoad(retrying, report.seed, timeout=TIMEOUT_S)
+    typed.start()
     nemesis = Nemesis(cluster, log=log)
     stormy = Operator(cluster, report.seed + 1)
     stormy.start()
@@ -198,11 +201,13 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
         storm(nemesis, [*calm, *workers], report)
     finally:
         stormy.halt()
+        typed.halt()
         for worker in workers:
             worker.halt()
     healed = time.monotonic()
     for worker in workers:
         worker.join(60)
+    typed.join(60)
     report.faults, report.longest_pause = nemesis.counts, nemesis.longest_pause
     for each in (operator, stormy):
         report.faults["layout changes"] += each.made
@@ -214,6 +219,8 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
     with cluster.client() as client:
         for worker in [*writers, *calm, *workers]:
             worker.check_all(client)
+        report.violations += typed.check(client)
+        say(typed.summary())
         if versions := uneven_layouts(client):
             report.violations.append(f"at the end, nodes have the layouts {versions}")
     say("a backup is restored into another cluster, and compared")
@@ -248,7 +255,11 @@ def main() -> int:
     report = Report(arguments.seed, max(15.0, arguments.seconds))
     say(f"seed {report.seed}, {report.seconds:g} s, durability {arguments.durability}")
     with dynakv.LocalCluster(
-        NODES, mode="process", durability=arguments.durability, start_timeout=60
+        NODES,
+        mode="process",
+        durability=arguments.durability,
+        start_timeout=60,
+        buckets={TYPED_BUCKET: {"conflict": "crdt"}},
     ) as cluster:
         pids = [node.pid for node in cluster.nodes]
         longest_s = report.seconds * (1 if arguments.calm else STRETCH)
