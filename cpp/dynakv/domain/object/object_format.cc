@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "dynakv/domain/object/entry.h"
 #include "dynakv/domain/object/object_kinds.h"
 
 // Each put reads objects five times, field by field. The functions that it calls for that are
@@ -137,14 +138,21 @@ ObjectShape shape_of(BytesView encoded) {
   if (encoded.empty()) return {};
   ObjectShape shape{.bytes = static_cast<std::uint32_t>(encoded.size())};
   ByteReader in(encoded);
-  in.fixed<std::uint16_t>();  // format and kind
+  in.fixed<std::uint8_t>();  // format
+  const auto kind = static_cast<ObjectKind>(in.fixed<std::uint8_t>());
   for (std::size_t dots = in.count(kDotBytesMin); dots > 0; --dots) decode_dot(in);
   for (std::size_t runs = in.count(kRunBytesMin); runs > 0; --runs) {
     decode_dot(in);
     in.varint();
   }
   const std::size_t count = in.count(kSiblingBytesMin);
-  if (count == 1) {
+  if (traits_of(kind).has_entries) {
+    // Entries are not siblings to a reader, and marks and deadlines alone are a tombstone.
+    for (std::size_t i = 0; i < count && !shape.has_value; ++i) {
+      const std::optional<Entry> entry = decode_entry(read_sibling(in).value);
+      shape.has_value = !entry || entry->type != DataType::none;
+    }
+  } else if (count == 1) {
     decode_dot(in);
     shape.has_value = (in.fixed<std::uint8_t>() & kFlagDeleted) == 0;
   } else if (count > 1) {

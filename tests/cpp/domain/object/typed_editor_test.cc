@@ -178,6 +178,17 @@ TEST_F(TypedEditorTest, ASetThatAJoinMadeTooLargeCanShrinkButNotGrow) {
   EXPECT_EQ(a.error_of(one_more), ErrorCode::value_too_large);
 }
 
+TEST_F(TypedEditorTest, StatisticsCountNoSiblingsAndTakeMarksForATombstone) {
+  a.apply(StepKind::increment, 1);
+  b.apply(StepKind::increment, 1);
+  exchange();
+  EXPECT_TRUE(shape_of(encode_object(a.object)).has_value);
+  EXPECT_FALSE(shape_of(encode_object(a.object)).has_siblings);
+  a.apply(StepKind::clear);
+  ASSERT_EQ(a.object.siblings().size(), 1U);
+  EXPECT_FALSE(shape_of(encode_object(a.object)).has_value);
+}
+
 TEST_F(TypedEditorTest, OnlyUnusedMarksAreDropped) {
   a.apply(StepKind::increment_field, 100, "goes on");
   a.apply(StepKind::increment_field, 5, "ends");
