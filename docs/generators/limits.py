@@ -38,6 +38,7 @@ _OPTIONS = "protocol/config/options.h"
 _NODE = "node/support/node_options.h"
 _BUCKET = "domain/bucket/bucket.h"
 _ITEM_KEY = "domain/object/item_key.h"
+_TYPES = "domain/object/typed_operation.h"
 _USERS = "domain/bucket/users.h"
 _LAYOUT = "domain/layout/layout.h"
 _HTTP = "node/http/http_door.h"
@@ -56,6 +57,10 @@ LIMITS = {
               "`ValueTooLarge`. Setting: `value_bytes_max`."),
         Limit("Value, with any setting", size, _OPTIONS, "kValueBytesHardMax"),
         Limit("Content type", size, _OPTIONS, "kContentTypeBytesMax"),
+        Limit("Members of a set, fields of a map", count, _TYPES, "kTypedCountMax",
+              "`ValueTooLarge`. Merging concurrent writes may exceed it."),
+        Limit("Combined size of a set's members, or a map's fields and values", size, _TYPES,
+              "kTypedBytesMax", "`ValueTooLarge`."),
         Limit("Siblings of a key after a put", count, _OPTIONS,
               "CoordinatorOptions::sibling_count_max",
               "`TooManySiblings`; a warning from a quarter of it. Setting: `sibling_count_max`."),
