@@ -315,7 +315,7 @@ class BucketBase(Generic[V]):
         condition: int = ALWAYS,
     ) -> _core.Batch:
         terms = options.write_choices, self._time(options), 0, tag, condition
-        return self._connection.native.operate((self._name, key), steps, terms)
+        return self._connection.native.operate((self._name, self._stored_key(key)), steps, terms)
 
     def _start_scan(self, scan: Scan, place: bytes, tag: int) -> _core.Batch:
         question = (self._name, scan.prefix, place, scan.page_size)
