@@ -81,7 +81,8 @@ def test_a_range_counts_as_read_only_as_far_as_it_was_consumed(cluster, bucket, 
     with cluster.client() as other:
         items = other.bucket(bucket.name).collection("ann")
         first = next(items.range())
-        items.put_many({first.key: b"new", KEYS[1]: b"new"})
+        with pytest.warns(dynakv.SiblingsWarning, match="1 of 2 items"):
+            items.put_many({first.key: b"new", KEYS[1]: b"new"})
         assert items.get(first.key).values == [b"new"]
         assert items.get(KEYS[1]).in_conflict
         assert keys_of(items.scan(siblings=True)) == [KEYS[1]]

@@ -122,7 +122,7 @@ def test_concurrent_increments_through_any_node_return_distinct_values(cluster, 
 
 def test_asyncio(cluster, key):
     async def run():
-        async with dynakv.connect_async(cluster.addresses) as client:
+        async with await dynakv.connect_async(cluster.addresses) as client:
             typed = client.bucket("typed")
             counter, tags, ann = typed.counter(key), typed.set(f"{key}s"), typed.map(f"{key}m")
             added = await asyncio.gather(*(counter.add() for _ in range(64)))
@@ -138,6 +138,26 @@ def test_asyncio(cluster, key):
             assert sum(isinstance(each, dynakv.ConditionFailed) for each in outcomes) == 31
 
     asyncio.run(run())
+
+
+def test_items_of_a_collection_can_be_typed(cluster, typed, key):
+    items = typed.collection(key)
+    assert [items.counter("b").add(2), items.set("a").add("x"), items.map("c").add("n")] == [2, 1, 1]
+    assert [(item.key, item.data) for item in items.range()] == [
+        (b"a", {b"x"}),
+        (b"b", 2),
+        (b"c", {b"n": 1}),
+    ]
+    assert (typed.counter("b").get(), typed.collection(f"{key}!").counter("b").get()) == (0, 0)
+    items.map("c").expire(datetime(2000, 1, 1, tzinfo=UTC))
+    assert items.delete_range(stop="b") == 1
+
+    async def increment():
+        async with await dynakv.connect_async(cluster.addresses) as client:
+            return await client.bucket("typed").collection(key).counter("b").add()
+
+    assert asyncio.run(increment()) == 3
+    assert [(item.key, item.data) for item in items.range(reverse=True)] == [(b"b", 3)]
 
 
 def test_explain_and_watch(typed, key):

@@ -18,7 +18,7 @@ def test_both_sides_of_a_partition_write_and_merge():
     ann.counter("reset").add(100)
     ann.set("tags").add("sea", "sun")
     sim.run_for(1)
-    sim.partition(["n0", "n1", "ann"], ["n2", "n3", "bob"])
+    sim.partition([0, 1, "ann"], [2, 3, "bob"])
     sim.run_for(30)
     for side in (ann, bob):
         side.counter("likes").add()
@@ -49,7 +49,7 @@ def test_fallbacks_count_while_all_owners_are_down():
     sim = simulation(5)
     counter = sim.client("ann").bucket("t").counter("k")
     counter.add(10, w="all")
-    owners = counter.last_write.acked
+    owners = sim.where("k", bucket="t")
     for owner in owners:
         sim.crash(owner)
     sim.run_for(30)
