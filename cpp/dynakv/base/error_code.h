@@ -36,7 +36,8 @@ namespace dynakv {
   X(context_mismatch,    21, "ContextError",       false)            \
   X(stale,               23, "StaleError",         true)             \
   X(wrong_type,          30, "WrongType",          false)            \
-  X(overflow,            31, "CounterOverflow",    false)
+  X(overflow,            31, "CounterOverflow",    false)            \
+  X(not_an_integer,      32, "WrongType",          false)
 // clang-format on
 
 enum class ErrorCode : std::uint16_t {

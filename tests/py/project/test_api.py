@@ -45,7 +45,7 @@ def test_error_table_matches_the_exceptions() -> None:
         assert number > 0
         cls = getattr(dynakv, python)
         assert issubclass(cls, dynakv.DynakvError)
-        if name not in ("stale_layout", "not_ready"):  # they share the class of another
+        if name not in ("stale_layout", "not_ready", "not_an_integer"):  # they share a class
             assert cls.code == name
             assert cls.retryable == retryable
 

@@ -81,6 +81,9 @@ class TypedEditor {
         return remove(step.name);
       case StepKind::expire_in:
         return set_deadline(std::max<std::int64_t>(writer_.wall.milliseconds + step.number, 1));
+      case StepKind::expect_entries:
+        if (std::cmp_equal(data_count_, step.number)) return 0;
+        return fail(ErrorCode::condition_failed, "the key has changed since it was read");
       case StepKind::expire_at:
         break;
     }
@@ -225,7 +228,7 @@ class TypedEditor {
     const Cell cell = cell_of(name);
     const std::optional<Total> before = cell.number();
     if (!before) {
-      return fail(ErrorCode::wrong_type,
+      return fail(ErrorCode::not_an_integer,
                   std::string(type == DataType::map ? "the field" : "the key") +
                       " holds a value that is not a 64-bit decimal integer; replace or delete it");
     }

@@ -23,7 +23,8 @@ struct TypedWriter {
 };
 
 /// REQUIRES: the object is of the kind crdt.
-/// Errors: condition_failed, wrong_type, overflow, value_too_large. The object is unchanged then.
+/// Errors: condition_failed, wrong_type, not_an_integer, overflow, value_too_large. The object is
+/// unchanged then.
 Result<StepResults> apply_operation(const TypedOperation& operation, const TypedWriter& writer,
                                     Object& object);
 

@@ -51,6 +51,9 @@ enum class StepKind : std::uint8_t {
   /// The key expires at the Unix time `number` in milliseconds, or never if that is 0. 1 if it
   /// exists.
   expire_at = 9,
+  /// Fails the operation unless the key has `number` entries (TypedValue::entry_count). A removal
+  /// makes no dot, so if_unchanged alone does not detect one. Always 0.
+  expect_entries = 10,
 };
 
 struct StepTraits {
@@ -66,6 +69,7 @@ constexpr StepTraits traits_of(StepKind kind) {
     case StepKind::clear:
     case StepKind::expire_in:
     case StepKind::expire_at:
+    case StepKind::expect_entries:
       return {true, DataType::none, false};
     case StepKind::put:
       return {true, DataType::none, true};

@@ -124,6 +124,8 @@ TypedValue read_typed(const Object& object, WallTime wall) {
   const DataType type = table.type();
   if (type == DataType::none || table.is_expired(wall)) return {};
   TypedValue shown{type, table.cells(type), table.deadline_ms(), {}};
+  shown.entry_count = static_cast<std::size_t>(std::ranges::count_if(
+      table.rows, [type](const EntryRow& row) { return row.entry.type == type; }));
   if (type == DataType::scalar) {
     shown.content_type = table.rows[shown.cells.begin()->second.row].content_type;
   }

@@ -80,6 +80,8 @@ struct TypedValue {
   std::int64_t expires_at_ms = 0;
   /// Of a plain value.
   BytesView content_type;
+  /// The values, members and subtotals behind the cells.
+  std::size_t entry_count = 0;
 
   /// "value", "counter", "set" or "map"; empty for no type.
   std::string_view type_name() const;

@@ -68,6 +68,16 @@ class TypedEditorTest : public ::testing::Test {
   TypedReplica b{2};
 };
 
+TEST_F(TypedEditorTest, ExpectedEntriesDetectARemovalAfterTheRead) {
+  a.apply(StepKind::add_member, "kept");
+  a.apply(StepKind::add_member, "removed");
+  const auto count = static_cast<std::int64_t>(read_typed(a.object, a.wall).entry_count);
+  const TypedOperation checked{.steps = {{StepKind::expect_entries, {}, {}, count}}};
+  EXPECT_TRUE(a.try_apply(checked));
+  a.apply(StepKind::remove_member, "removed");
+  EXPECT_EQ(a.error_of(checked), ErrorCode::condition_failed);
+}
+
 TEST_F(TypedEditorTest, EqualConcurrentIncrementsAddUp) {
   a.apply(StepKind::increment, 1);
   b.apply(StepKind::increment, 1);
@@ -98,7 +108,7 @@ TEST_F(TypedEditorTest, IncrementsAddToAnIntegerValueOnly) {
   EXPECT_EQ(a.apply(StepKind::increment, 2), 42);
   for (const BytesView text : {"", "04", "+4", "4 ", "-0", "9223372036854775808"}) {
     a.apply(StepKind::put, "", text);
-    EXPECT_EQ(a.error_of({.steps = {{StepKind::increment, {}, {}, 1}}}), ErrorCode::wrong_type);
+    EXPECT_EQ(a.error_of({.steps = {{StepKind::increment, {}, {}, 1}}}), ErrorCode::not_an_integer);
   }
 }
 
@@ -217,7 +227,7 @@ TEST_F(TypedEditorTest, MalformedEntriesAndOperationsAreRefused) {
     EXPECT_FALSE(Object::from_parts(ObjectKind::crdt, context, {{{a.actor, 1}, {Bytes(entry)}}}));
   }
   const Bytes good = encode_operation({.steps = {{StepKind::put_field, "f", "v"}}}).value();
-  EXPECT_EQ(decode_operation(good).value().steps.at(0).value, "v");
+  EXPECT_EQ(decode_operation(good).value().steps[0].value, "v");
   for (std::size_t size = 0; size < good.size(); ++size) {
     EXPECT_FALSE(decode_operation(BytesView(good).substr(0, size)));
   }
