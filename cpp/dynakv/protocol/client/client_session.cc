@@ -399,7 +399,7 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
     handle_expired(now, *pending, *clock, out);
   } else if (auto* status = std::get_if<StatusReply>(&body);
              status != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
-    if (status->layout > view_.version()) layouts_.request_from(from, out);
+    if (status->layout > view_.version()) layouts_.request_from(now, from, out);
     finish(*pending, std::move(*status), out);
   } else if (auto* range = std::get_if<RangeReply>(&body);
              range != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
@@ -493,7 +493,7 @@ void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorRepl
   pending.waits_for_layout = code == ErrorCode::stale_layout;
   if (pending.waits_for_layout) {
     // One of the two is behind: the answer shows which, also to operations that come later.
-    layouts_.request_from(target, out);
+    layouts_.request_from(now, target, out);
     // It costs no try, however often: nothing is wrong at the node, and it has done no work.
     --pending.attempts;
   }

@@ -42,8 +42,9 @@ void LayoutTracker::poll(Now now, Outbox& out) {
   arm_timer(now, out);
 }
 
-void LayoutTracker::request_from(const NodeId& node, Outbox& out) {
-  if (!awaited_.insert(node).second) return;
+void LayoutTracker::request_from(Now now, const NodeId& node, Outbox& out) {
+  if (const auto at = awaited_.find(node); at != awaited_.end() && now.steady < at->second) return;
+  awaited_[node] = now.steady + kLayoutRefreshInterval;
   out.send(node, RequestId{}, LayoutRequest{.known = view_.version()});
 }
 

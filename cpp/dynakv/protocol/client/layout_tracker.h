@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -36,8 +35,8 @@ class LayoutTracker {
 
   /// Asks all connected nodes while there is no layout, or one of them while a member is missing.
   void poll(Now now, Outbox& out);
-  /// Asks one node, unless its answer is already awaited.
-  void request_from(const NodeId& node, Outbox& out);
+  /// Asks one node, unless it was asked a moment ago and has not answered yet.
+  void request_from(Now now, const NodeId& node, Outbox& out);
   void adopt(Now now, Layout layout, Outbox& out);
 
   /// True if the reply had a layout, of any version: operations that waited for it can be retried.
@@ -60,8 +59,8 @@ class LayoutTracker {
   bool has_lost_all_ = false;
   std::size_t poll_count_ = 0;
   std::map<NodeId, Instant> behind_until_;
-  /// Nodes that have not answered request_from() yet.
-  std::set<NodeId> awaited_;
+  /// Until when the answer to request_from() is awaited. It can be lost while the connection lasts.
+  std::map<NodeId, Instant> awaited_;
 };
 
 }  // namespace dynakv
