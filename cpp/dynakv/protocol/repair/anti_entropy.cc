@@ -505,12 +505,14 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const LeafPage& pa
   for (const RecoveryRecord& record : page.records) {
     const ObjectKind kind = view_.layout().properties_of(record.bucket).kind;
     const KeyRef key(record.bucket, record.key);
-    received.insert({record.bucket, record.key});
     const bool may_come = fence_.admits(key, page.reap_epoch);
     if (!may_come || !objects_.merge(key, kind, record.object)) {
+      // The local object is still pushed below. A stale peer blocks every reap round of the key,
+      // and frequent rounds could otherwise fence off its repair for ever.
       visit->is_refused = true;
       continue;
     }
+    received.insert({record.bucket, record.key});
     ++received_count_;
     auto joined = objects_.load_encoded(key);
     const bool is_more = joined && *joined != record.object;
