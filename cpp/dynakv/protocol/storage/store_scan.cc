@@ -72,31 +72,29 @@ void read_ahead(Store& store, const std::vector<std::uint32_t>& slots, BytesView
   store.read_ahead(reads_of_ranges(std::move(ranges), limit));
 }
 
-namespace {
-
-Result<bool> has_objects_in(Scanner& store, BytesView bucket) {
-  std::uint32_t slot = 0;
-  while (slot < kSlotCount) {
-    const Bytes place = object_place(bucket, range_of(static_cast<Slot>(slot)).first());
+Result<bool> has_objects_of(Scanner& store, BytesView bucket) {
+  // Both keyspaces are searched in one pass, because a read-ahead must not go back.
+  const Bytes items = is_item_keyspace(bucket) ? Bytes(bucket) : item_keyspace_of(bucket);
+  const auto place_after = [&](BytesView key, std::uint32_t slot) {
+    Bytes place = begin_of_slot(kSlotCount);
+    for (std::uint32_t each = slot; each < std::min<std::uint32_t>(slot + 2, kSlotCount); ++each) {
+      for (const BytesView keyspace : {bucket, BytesView(items)}) {
+        Bytes prefix = prefix_of_bucket(keyspace, static_cast<Slot>(each));
+        if (prefix > key && prefix < place) place = std::move(prefix);
+      }
+    }
+    return place;
+  };
+  for (Bytes place = place_after({}, 0); slot_of_place(place) < kSlotCount;) {
     const auto next = store.scan(Space::objects, place, begin_of_slot(kSlotCount), 1);
     if (!next) return fail(next.error());
     if (next->empty()) return false;
     const auto parts = parse_object_key(next->front().first);
     if (!parts) return fail(ErrorCode::corruption, "an object record has a malformed key");
-    if (parts->bucket == bucket) return true;
-    // The slots between the two have no objects at all.
-    const bool is_past = next->front().first >= end_of_bucket(bucket, parts->slot);
-    slot = std::max<std::uint32_t>(slot + 1, to_number(parts->slot) + (is_past ? 1u : 0u));
+    if (parts->bucket == bucket || parts->bucket == items) return true;
+    place = place_after(next->front().first, to_number(parts->slot));
   }
   return false;
-}
-
-}  // namespace
-
-Result<bool> has_objects_of(Scanner& store, BytesView bucket) {
-  auto has_keys = has_objects_in(store, bucket);
-  if (!has_keys || *has_keys || is_item_keyspace(bucket)) return has_keys;
-  return has_objects_in(store, item_keyspace_of(bucket));
 }
 
 }  // namespace dynakv

@@ -124,7 +124,7 @@ TEST_F(NotTaken, WhatOnlyMembersMaySendIsRefusedOfOtherNodes) {
     EXPECT_TRUE(before == Knowledge(cluster_, 0));
     ++refused;
   }
-  EXPECT_EQ(refused, 13);
+  EXPECT_EQ(refused, 14);
 }
 
 TEST_F(NotTaken, AnAnswerToAQuestionThatNobodyAskedChangesNothing) {

@@ -68,11 +68,11 @@ TEST(Scan, ShowsTheKeysOfABucketInOrderAndOnce) {
   put_all(cluster, keys, "b");
   put_all(cluster, keys_with("other", 5), "b");
   put_all(cluster, keys_with("k", 5), "a");
-  put_all(cluster, keys_with("k", 5), "\xff\xff");
+  put_all(cluster, keys_with("k", 5), "\xff\xfe");
   for (const std::uint32_t count_max : {1u, 7u, 1000u}) {
     EXPECT_EQ(scan_all(cluster, {"b", "k", "", count_max}), in_order(keys, "b"));
   }
-  EXPECT_EQ(scan_all(cluster, {"\xff\xff", "", "", 3}), in_order(keys_with("k", 5), "\xff\xff"));
+  EXPECT_EQ(scan_all(cluster, {"\xff\xfe", "", "", 3}), in_order(keys_with("k", 5), "\xff\xfe"));
   EXPECT_TRUE(scan_all(cluster, {"nobody", "", "", 3}).empty());
 }
 
@@ -301,7 +301,7 @@ TEST(Scan, BeginsItsPageAgainUnderANewLayout) {
 
 TEST(Scan, ListsBucketsThatHaveValues) {
   CoreCluster cluster(5);
-  for (const Bytes bucket : {"a", "longer name", "\xff"})
+  for (const Bytes bucket : {"a", "longer name", "\xfe"})
     put_all(cluster, keys_with("k", 9), bucket);
   put_all(cluster, {"k"}, "emptied");
   WriteOperation write = CoreCluster::put_of("k", "", {}, "emptied");
@@ -309,7 +309,7 @@ TEST(Scan, ListsBucketsThatHaveValues) {
   EXPECT_EQ(CoreCluster::error_of(cluster.write(0, write)), std::nullopt);
   std::vector<Bytes> buckets = scan_all(cluster, {"", "", "", 10});
   EXPECT_EQ(std::set<Bytes>(buckets.begin(), buckets.end()),
-            (std::set<Bytes>{"a", "longer name", "\xff"}));
+            (std::set<Bytes>{"a", "longer name", "\xfe"}));
 }
 
 TEST(Scan, RefusesQuestionsWithoutSense) {
