@@ -398,6 +398,9 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   if (plan.simulation.wire_versions.empty() &&
       random.stream("data types").chance(limits.typed_percent, 100)) {
     plan.typed_operation_count = limits.operation_count / 2;
+    if (Random splits = random.stream("repeated splits"); splits.chance(1, 2)) {
+      add_repeated_splits(plan, splits);
+    }
   }
   plan.simulation.clients_are_told =
       !random.stream("told").chance(limits.untold_clients_percent, 100);

@@ -1,6 +1,7 @@
 #include "dynakv/sim/plan_faults.h"
 
 #include <algorithm>
+#include <numeric>
 #include <vector>
 
 namespace dynakv {
@@ -286,6 +287,23 @@ void draw_excess_losses(Plan& plan, const PlanLimits& limits, Random random) {
 }  // namespace
 
 bool loses_data(FaultKind kind) { return static_cast<int>(kind) > kLastHarmless; }
+
+void add_repeated_splits(Plan& plan, Random random) {
+  std::vector<int> nodes(static_cast<std::size_t>(plan.simulation.node_count));
+  if (nodes.size() < 3) return;
+  std::iota(nodes.begin(), nodes.end(), 0);
+  for (Instant at = Instant{} + seconds(2); at - Instant{} < plan.length * 4 / 5;) {
+    PlannedFault split{.at = at, .kind = FaultKind::split};
+    random.shuffle(nodes);
+    for (std::size_t i = 0; i < (nodes.size() + 1) / 2; ++i) {
+      split.amount |= std::int64_t{1} << nodes[i];
+    }
+    split.lasts = milliseconds(random.between(4000, 9000));
+    plan.faults.push_back(split);
+    at = at + split.lasts + milliseconds(random.between(500, 2500));
+  }
+  finish_faults(plan);
+}
 
 void draw_all_faults(Plan& plan, const PlanLimits& limits, const Random& random) {
   draw_faults(plan, limits, random.stream("faults"));

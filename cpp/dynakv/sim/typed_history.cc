@@ -11,7 +11,7 @@ using RecordKind = TypedRecord::Kind;
 /// Whether `later` is guaranteed to reflect `earlier`.
 bool must_reflect(const TypedRecord& later, const TypedRecord& earlier) {
   if (earlier.outcome != TypedRecord::Outcome::acknowledged) return false;
-  if (later.kind == RecordKind::final_state) return true;
+  if (later.kind == RecordKind::joined_state) return earlier.ended <= later.begun;
   return later.outcome == TypedRecord::Outcome::acknowledged && earlier.is_strict &&
          later.is_strict && earlier.ended < later.begun;
 }
@@ -25,7 +25,6 @@ bool counts(const TypedRecord& view, const TypedRecord& increment) {
 }
 
 std::string at_time(const TypedRecord& view) {
-  if (view.kind == RecordKind::final_state) return " at the end";
   return " at " + std::to_string((view.ended - Instant{}).milliseconds()) + " ms";
 }
 

@@ -27,8 +27,8 @@ struct TypedRecord {
     add,
     remove,
     read,
-    /// The join of all replicas and hints after the faults have healed.
-    final_state,
+    /// The join of all replicas and hints. It reflects every acknowledged operation, strict or not.
+    joined_state,
   };
   enum class Outcome : std::uint8_t { in_doubt, acknowledged, failed };
 

@@ -164,27 +164,51 @@ bool TypedWorkload::take(const Reply& reply) {
     }
   }
   record.is_strict = record.is_strict && do_quorums_intersect();
+  // A later reset would hide what went wrong on the two sides of a partition.
+  if (record.kind != TypedKind::read && !may_lose_data() && are_all_running()) {
+    record_joined_state(key);
+  }
   return true;
+}
+
+void TypedWorkload::record_joined_state(const Bytes& key) {
+  const Object joined = cluster_.joined({key, Bytes(kTypedBucket)});
+  histories_.at(key).push_back({.kind = TypedKind::joined_state,
+                                .begun = simulation_.now(),
+                                .ended = simulation_.now(),
+                                .shown = shown_by_object(key, joined)});
+}
+
+bool TypedWorkload::are_all_running() const {
+  for (int node = 0; node < simulation_.node_count(); ++node) {
+    if (!simulation_.node(node).is_running()) return false;
+  }
+  return true;
+}
+
+bool TypedWorkload::may_lose_data() const {
+  const auto loses = [this](const PlannedFault& fault) {
+    const bool loses_unsynced =
+        fault.kind == FaultKind::power_loss || fault.kind == FaultKind::sync_failure;
+    return loses_data(fault.kind) || (loses_unsynced && !plan_.simulation.sync_before_effects);
+  };
+  return plan_.exceeds_loss_budget || std::ranges::any_of(plan_.faults, loses);
 }
 
 bool TypedWorkload::do_quorums_intersect() const {
   const BucketProperties& bucket = plan_.simulation.defaults;
-  const auto may_lose_data = [this](const PlannedFault& fault) {
-    return loses_data(fault.kind) ||
-           (fault.kind == FaultKind::power_loss && !plan_.simulation.sync_before_effects);
-  };
-  return bucket.r.count_of(bucket.n) + bucket.w.count_of(bucket.n) > bucket.n &&
-         !plan_.exceeds_loss_budget && std::ranges::none_of(plan_.faults, may_lose_data);
+  return bucket.r.count_of(bucket.n) + bucket.w.count_of(bucket.n) > bucket.n && !may_lose_data();
 }
 
 bool TypedWorkload::perform_on_all(const Bytes& key, Record::Kind kind) {
+  const std::size_t index = histories_.at(key).size();
   start(0, key, {.kind = kind},
         {.quorum = QuorumSize::all(),
          .timeout = kTypedCheckTime,
          .mode = QuorumMode::strict,
          .read_repair = ReadRepair::blocking});
   simulation_.run_until([this] { return pending_.empty(); }, kTypedCheckTime * 2);
-  return histories_.at(key).back().outcome == TypedOutcome::acknowledged;
+  return histories_.at(key)[index].outcome == TypedOutcome::acknowledged;
 }
 
 void TypedWorkload::check_history(const Bytes& key, const std::vector<Record>& records) {
@@ -206,12 +230,7 @@ void TypedWorkload::check_end() {
       oracle_.report("I7", "the owners of " + name.text() + " differ");
     }
     const bool was_read = perform_on_all(key, TypedKind::read);
-    if (!plan_.exceeds_loss_budget) {
-      records.push_back({.kind = TypedKind::final_state,
-                         .begun = simulation_.now(),
-                         .ended = simulation_.now(),
-                         .shown = shown_by_object(key, cluster_.joined(name))});
-    }
+    if (!plan_.exceeds_loss_budget) record_joined_state(key);
     check_history(key, records);
     const TypedKind removal = removed_.size() % 2 == 0 ? TypedKind::reset : TypedKind::expire;
     if (must_agree && was_read && perform_on_all(key, removal)) removed_.push_back(key);

@@ -41,6 +41,9 @@ class TypedWorkload {
   void check_history(const Bytes& key, const std::vector<Record>& records);
   /// Whether a read quorum always includes a replica of each earlier strict write.
   bool do_quorums_intersect() const;
+  bool may_lose_data() const;
+  bool are_all_running() const;
+  void record_joined_state(const Bytes& key);
 
   const Plan& plan_;
   Simulation& simulation_;

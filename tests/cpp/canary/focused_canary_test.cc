@@ -7,6 +7,7 @@
 #include <string>
 
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/sim/plan_faults.h"
 #include "dynakv/sim/run.h"
 #include "tests/cpp/support/recorded_plans.h"
 
@@ -83,6 +84,17 @@ TEST_F(FocusedCanary, ARangeReadThatMissesAnItemBeyondAShortPage) {
 TEST_F(FocusedCanary, ARangeReadThatShowsADeletedItemBeyondAShortPage) {
   limits.collections_percent = 100;
   limits.chosen_contexts_percent = 100;
+  limits.operation_count = 1500;
+  limits.fault_count_mean = 1;
+  // Owners must differ in two places at once, so nothing repairs them.
+  adjust = [](Plan& plan) {
+    add_repeated_splits(plan, Random(plan.seed));
+    plan.simulation.defaults.mode = QuorumMode::strict;
+    plan.simulation.defaults.read_repair = ReadRepair::off;
+    plan.simulation.protocol.hints.bytes_max = 0;
+    plan.collection_count = 1;
+    for (PlannedRange& range : plan.ranges) range.page_size = 1 + range.page_size % 2;
+  };
   expect_caught(Canary::range_passes_short_page, "a range read shows a deleted");
 }
 

@@ -7,6 +7,7 @@
 
 #include "dynakv/domain/canary.h"
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/sim/plan_faults.h"
 #include "dynakv/sim/run.h"
 #include "tests/cpp/support/recorded_plans.h"
 
@@ -15,9 +16,9 @@ namespace {
 
 Plan plan_with_only_data_types(std::uint64_t seed) {
   PlanLimits limits;
-  limits.operation_count = 600;
-  limits.length = seconds(30);
-  limits.fault_count_mean = 20;
+  limits.operation_count = 1600;
+  limits.length = seconds(40);
+  limits.fault_count_mean = 3;
   limits.hostile_client_percent = 0;
   limits.no_anti_entropy_percent = 100;
   test::ask_plainly(limits);
@@ -25,6 +26,12 @@ Plan plan_with_only_data_types(std::uint64_t seed) {
   Plan plan = draw_plan(seed, limits);
   plan.operations.clear();
   plan.key_count = 1;
+  // Both sides of a partition must acknowledge writes.
+  plan.simulation.defaults.r = plan.simulation.defaults.w = QuorumSize::count(1);
+  std::erase_if(plan.faults, [](const PlannedFault& fault) {
+    return fault.kind == FaultKind::split || loses_data(fault.kind);
+  });
+  add_repeated_splits(plan, Random(seed));
   return plan;
 }
 
@@ -34,7 +41,7 @@ class TypedCanary : public ::testing::TestWithParam<const CanaryRow*> {
 };
 
 TEST_P(TypedCanary, IsCaught) {
-  constexpr std::uint64_t kSeedCountMax = 500;
+  constexpr std::uint64_t kSeedCountMax = 300;
   const auto is_of_data_types = [](const Violation& violation) {
     return violation.invariant == "I30" || violation.invariant == "I31";
   };
