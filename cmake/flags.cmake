@@ -26,6 +26,8 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC 12 reports these inside its own <string>, <variant> and <vector> once it inlines
   # (GCC bug 105651 and relatives): off where all were false, and never fatal.
+  # -Wsubobject-linkage takes each source of a unity build for a header.
+  set(dynakv_unity_flags -Wno-subobject-linkage)
   add_compile_options(-Wno-restrict -Wno-maybe-uninitialized -Wno-error=array-bounds
                       -Wno-error=stringop-overflow -Wno-error=stringop-overread)
 endif()

@@ -12,6 +12,17 @@ spec:
     - {name: dynakv, port: 7400}
     - {name: http, port: 7480}
 ---
+# For clients of the Redis protocol and the HTTP API; it balances over the ready nodes.
+apiVersion: v1
+kind: Service
+metadata:
+  name: dynakv-clients
+spec:
+  selector: {app: dynakv}
+  ports:
+    - {name: resp, port: 6379}
+    - {name: http, port: 7480}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -63,6 +74,8 @@ spec:
             - --listen=0.0.0.0:7400
             - --advertise=$(POD_NAME).dynakv:7400
             - --http=0.0.0.0:7480
+            - --http-api
+            - --resp=0.0.0.0:6379
             - --log-format=json
             - --member=dynakv-0=dynakv-0.dynakv:7400
             - --member=dynakv-1=dynakv-1.dynakv:7400
@@ -70,6 +83,7 @@ spec:
           ports:
             - {name: dynakv, containerPort: 7400}
             - {name: http, containerPort: 7480}
+            - {name: resp, containerPort: 6379}
           # The port requires a client certificate, which an httpGet probe cannot present.
           readinessProbe:
             periodSeconds: 5

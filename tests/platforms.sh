@@ -9,8 +9,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 PLATFORMS=(debian-13 conda-forge)
 DEBIAN_PACKAGES=(g++ cmake ninja-build librocksdb-dev libssl-dev libboost-dev libabsl-dev
-  libasio-dev libcereal-dev libxxhash-dev libexpected-dev libspdlog-dev libgtest-dev)
-CONDA_PACKAGES=(gxx_linux-64 cmake ninja rocksdb openssl libboost-headers libabseil
+  libasio-dev libcereal-dev libxxhash-dev libexpected-dev libspdlog-dev
+  nlohmann-json3-dev libgtest-dev)
+CONDA_PACKAGES=(gxx_linux-64 cmake ninja rocksdb openssl libboost-headers nlohmann_json libabseil
   asio cereal xxhash cpp-expected spdlog gtest zlib)
 PROGRAMS=(dynakv_adapters_tests dynakv_node_tests)
 JOBS=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}

@@ -42,6 +42,7 @@ _TYPES = "domain/object/typed_operation.h"
 _USERS = "domain/bucket/users.h"
 _LAYOUT = "domain/layout/layout.h"
 _HTTP = "node/http/http_door.h"
+_RESP_PARSER = "node/resp/resp_parser.h"
 _CERTIFICATES = "adapters/openssl/openssl_certificates.h"
 _CONFIG = "_server/config.py"
 _OVERLOADED = "`Overloaded`."
@@ -61,6 +62,8 @@ LIMITS = {
               "`ValueTooLarge`. Merging concurrent writes may exceed it."),
         Limit("Combined size of a set's members, or a map's fields and values", size, _TYPES,
               "kTypedBytesMax", "`ValueTooLarge`."),
+        Limit("One operation on a data type", size, _TYPES, "kOperationBytesMax",
+              "`ValueTooLarge`. It also bounds a string of the Redis protocol."),
         Limit("Siblings of a key after a put", count, _OPTIONS,
               "CoordinatorOptions::sibling_count_max",
               "`TooManySiblings`; a warning from a quarter of it. Setting: `sibling_count_max`."),
@@ -157,6 +160,30 @@ LIMITS = {
         Limit("Time between requests", duration, _HTTP, "kHttpIdleMax"),
         Limit("Time to produce a response", duration, _HTTP, "kHttpPageMax"),
     ],
+    "HTTP API": [
+        Limit("Connections, instead of the limit above", count, _HTTP, "kHttpApiConnectionsMax",
+              "Status 503."),
+        Limit("Request body", size, "node/api/http_api.h", "kApiBodyBytesMax",
+              "Status 413. Twice `value_bytes_max` if that is more."),
+        Limit("Nesting of JSON", count, "node/api/documents.h", "kJsonDepthMax"),
+        Limit("Operations in a batch", count, "node/api/routes.h", "kBatchOperationCountMax"),
+        Limit("Entries in a page", count, "node/api/query.h", "kPageSizeMax"),
+        Limit("`timeout`", duration, "node/api/query.h", "kTimeoutSecondsMax"),
+    ],
+    "Redis protocol": [
+        Limit("Connections", count, "node/resp/session.h", "kConnectionCountMax",
+              "The largest are closed if all hold a quarter of `in_flight_bytes_max`. The HTTP "
+              "API has an equal budget."),
+        Limit("Words in a command", count, _RESP_PARSER, "kRespArgumentCountMax",
+              "Each has at most `value_bytes_max` bytes."),
+        Limit("Command, or all commands after MULTI", size, _RESP_PARSER, "kRespCommandBytesMax"),
+        Limit("Inline command", size, _RESP_PARSER, "kRespLineBytesMax"),
+        Limit("Reply", size, "node/frontend/caller.h", "kResponseBytesMax"),
+        Limit("Pattern", size, "node/resp/arguments.cc", "kPatternBytesMax"),
+        Limit("Commands of one connection in flight", count, "node/resp/pipeline.h",
+              "kPipelineDepth", "Further ones wait."),
+        Limit("Time to authenticate", duration, "node/resp/resp_frontend.cc", "kLoginTimeout"),
+    ],
     "Files and tools": [
         Limit("Backup name", size, "protocol/messages/messages.h", "kBackupNameBytesMax",
               "Letters, digits, `.`, `-` and `_`; no leading dot."),
@@ -177,7 +204,7 @@ INTERNAL = frozenset(
     kFirstFrameBodyBytesMax kFrameBodyBytesMax kFrameBytesMax kHelloPaddingBytesMax kIncarnationMax
     kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
-    kKeyspaceBytesMax kSortKeyBoundBytesMax
+    kKeyspaceBytesMax kSortKeyBoundBytesMax kStepCountMax
     """.split()  # noqa: SIM905
 )
 

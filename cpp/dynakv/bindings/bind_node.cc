@@ -88,6 +88,8 @@ SharedNode start(const Texts& texts, std::vector<std::string> contact_points,
   options.listen = texts.at("listen");
   options.advertise = texts.at("advertise");
   options.http = texts.at("http");
+  options.http_api = switches.at("http_api");
+  options.resp = texts.at("resp");
   options.tls = texts.at("tls");
   options.zone = texts.at("zone");
   options.durability = durability_from(texts.at("durability"));
@@ -201,6 +203,8 @@ void bind_node(py::module_& module) {
       .def_property_readonly("address", [](const NodeHandle& h) { return h.node->address(); })
       .def_property_readonly("http_address",
                              [](const NodeHandle& h) { return h.node->http_address(); })
+      .def_property_readonly("resp_address",
+                             [](const NodeHandle& h) { return h.node->resp_address(); })
       .def_property_readonly("member", [](const NodeHandle& h) { return h.node->member(); })
       .def_property_readonly("running", &is_running)
       .def_property_readonly("failure", &failure_of)

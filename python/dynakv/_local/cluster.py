@@ -31,6 +31,7 @@ from dynakv._server.cluster_config import (
     ClusterNode,
     cluster_config,
     first_members,
+    front_end_addresses,
     load_addresses,
     save_addresses,
 )
@@ -72,7 +73,9 @@ class LocalCluster(ClusterWaits):
     **fields
         `NodeConfig` fields that override `config`: ``LocalCluster(5, storage="memory", w=3)``.
         Without a `config`, n, r and w default to 3, 2 and 2, or less if the cluster has too few
-        nodes.
+        nodes. ``resp=True`` and ``http_api=True`` serve those protocols on free ports; see
+        `resp_addresses` and `http_addresses`. With a fixed address, the nodes take consecutive
+        ports.
 
     Raises
     ------
@@ -148,6 +151,7 @@ class LocalCluster(ClusterWaits):
                 listen=addresses.get(f"n{index}", template.listen),
                 zone=zones[index % len(zones)],
                 tls=self._certificate_of(f"n{index}"),
+                **front_end_addresses(template, index),
             )
             for index in range(count)
         ]
@@ -201,7 +205,7 @@ class LocalCluster(ClusterWaits):
             data_dir=str(self._directory / f"n{index}"),
             tls=self._certificate_of(f"n{index}"),
             contact_points=tuple(self._contact_points(None)),
-            **fields,
+            **(front_end_addresses(self._template, index) | fields),
         )
         node = Node(config) if self._mode == "thread" else ProcessNode(config)
         node.start()
@@ -304,6 +308,16 @@ class LocalCluster(ClusterWaits):
     def addresses(self) -> list[str]:
         """The address of each node, including stopped nodes."""
         return [node.address for node in self._nodes]
+
+    @property
+    def resp_addresses(self) -> list[str]:
+        """Each node's address for the Redis protocol, kept by a restart; needs ``resp=True``."""
+        return [node.resp_address for node in self._nodes if node.resp_address]
+
+    @property
+    def http_addresses(self) -> list[str]:
+        """Each node's HTTP address, as "host:port"; needs ``http_api=True`` or ``http``."""
+        return [node.http_address for node in self._nodes if node.http_address]
 
     @property
     def nodes(self) -> tuple[ClusterNode, ...]:

@@ -11,10 +11,11 @@ from typing import Any, Protocol
 from dynakv._common.arguments import Seconds
 from dynakv._common.exceptions import ConfigError
 from dynakv._core import Member
-from dynakv._server.config import BucketChanges, NodeConfig
+from dynakv._server.config import BucketChanges, NodeConfig, nth_address
 
 ADDRESSES_FILE = "cluster.json"
 FIRST_MEMBERS_FILE = "first_members.json"
+_ANY_PORT = "127.0.0.1:0"
 
 
 class ClusterNode(Protocol):
@@ -40,6 +41,10 @@ class ClusterNode(Protocol):
     def member(self) -> Member: ...
     @property
     def address(self) -> str: ...
+    @property
+    def http_address(self) -> str: ...
+    @property
+    def resp_address(self) -> str: ...
 
 
 def cluster_config(
@@ -63,6 +68,10 @@ def cluster_config(
         small = min(2, n) if isinstance(n, int) else 2
         content |= {"n": n, "r": small, "w": small}
     content |= fields
+    if isinstance(content.get("resp"), bool):
+        content["resp"] = _ANY_PORT if content["resp"] else ""
+    if content.get("http_api") is True and not content.get("http"):
+        content["http"] = _ANY_PORT
     content["development"] = True  # it obeys pause, partition, …
     if buckets is not None:
         content["buckets"] = buckets
@@ -83,6 +92,11 @@ def cluster_config(
             "add nodes or lower n"
         )
     return template
+
+
+def front_end_addresses(template: NodeConfig, index: int) -> dict[str, Any]:
+    """Return the `http` and `resp` settings of one node: a fixed port is that of the first."""
+    return {name: nth_address(getattr(template, name), index) for name in ("http", "resp")}
 
 
 def first_members(directory: Path, names: list[str]) -> list[str]:

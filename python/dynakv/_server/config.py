@@ -42,8 +42,9 @@ _LIMITS = {
     "compaction_rate_max": (0, _UNBOUNDED),
     "recovery_rate_max": (0, _UNBOUNDED),
 }
-_TEXTS = ("name", "listen", "advertise", "http", "zone")
+_TEXTS = ("name", "listen", "advertise", "http", "resp", "zone")
 _SWITCHES = (
+    "http_api",
     "insecure",
     "rejoin",
     "accept_backup",
@@ -73,8 +74,8 @@ def _check_mapping(name: str, value: object, example: str) -> None:
         raise ArgumentTypeError(f"{name} is {value!r}; use a dict such as {example}")
 
 
-def _shard_address(address: str, index: int) -> str:
-    """The address of the shard with this number; port 0 is free for all of them."""
+def nth_address(address: str, index: int) -> str:
+    """Return the address of the shard or node with this number; port 0 is free for all."""
     host, _, port = address.rpartition(":")
     if not port.isdecimal() or int(port) == 0:
         return address
@@ -117,6 +118,11 @@ class NodeConfig:
         The address of the HTTP monitoring endpoint, as "host:port". It serves a status page,
         Prometheus metrics at /metrics, /health/live, /health/ready and /status. Port 0 selects a
         free port. If empty, the endpoint is disabled.
+    http_api : bool
+        Also serve the data API under /v1 at the `http` address. Otherwise that port is read-only.
+    resp : str
+        The address at which the node serves the Redis protocol, as "host:port". Port 0 selects a
+        free port. If empty, the protocol is disabled.
     tls : str or path
         The directory with the node's TLS files, ca.crt, tls.crt and tls.key, as created by
         `dynakv certs node`. If set, all connections are encrypted. Peers need a certificate from
@@ -229,6 +235,8 @@ class NodeConfig:
     listen: str = "127.0.0.1:0"
     advertise: str = ""
     http: str = ""
+    http_api: bool = False
+    resp: str = ""
     tls: str | os.PathLike[str] = ""
     backup_dir: str | os.PathLike[str] = ""
     insecure: bool = False
@@ -321,6 +329,10 @@ class NodeConfig:
         check_address("listen", self.listen, may_be_free=True)
         if self.http:
             check_address("http", self.http, may_be_free=True)
+        elif self.http_api is True:
+            raise ConfigError('http_api needs an HTTP port; set http, such as "127.0.0.1:7480"')
+        if self.resp:
+            check_address("resp", self.resp, may_be_free=True)
         if self.advertise:
             check_address("advertise", self.advertise)
         points: object = self.contact_points
@@ -469,7 +481,7 @@ class NodeConfig:
         zone = self.zone.split("/", 2)
         zone += ["r1", self.name][len(zone) - 1 :]
         members = {
-            f"{name}/{index}": _shard_address(address, index)
+            f"{name}/{index}": nth_address(address, index)
             for name, address in self.members.items()
             for index in range(count)
         }
@@ -479,9 +491,10 @@ class NodeConfig:
                 name=f"{self.name}/{index}",
                 data_dir=os.path.join(data, str(index)) if data else "",
                 backup_dir=os.path.join(backups, str(index)) if backups else "",
-                listen=_shard_address(self.listen, index),
-                advertise=_shard_address(self.advertise, index),
-                http=_shard_address(self.http, index),
+                listen=nth_address(self.listen, index),
+                advertise=nth_address(self.advertise, index),
+                http=nth_address(self.http, index),
+                resp=nth_address(self.resp, index),
                 members=members,
                 zone="/".join(zone),
                 shards=None,

@@ -53,6 +53,8 @@ class Node:
         self._native: _core.Node | None = None
         self._address = ""
         self._listen = config.listen
+        # The ports that clients of other protocols know, by the setting that chose them.
+        self._bound: dict[tuple[str, str], str] = {}
         self._link_faults: list[tuple[str, int, int, float]] = []
 
     def start(self) -> Self:
@@ -90,7 +92,8 @@ class Node:
                 "backup_dir": os.fsencode(config.backup_dir),
                 "listen": self._listen,
                 "advertise": config.advertised,
-                "http": config.http,
+                "http": self._bound.get(("http", config.http), config.http),
+                "resp": self._bound.get(("resp", config.resp), config.resp),
                 "tls": os.fsencode(config.tls),
                 "zone": config.zone,
                 "durability": config.durability,
@@ -101,6 +104,7 @@ class Node:
             contact_points=list(config.contact_points),
             switches={
                 "insecure": config.insecure,
+                "http_api": config.http_api,
                 "rejoin": config.rejoin,
                 "accept_backup": config.accept_backup,
                 "anti_entropy": config.anti_entropy,
@@ -121,6 +125,9 @@ class Node:
         if self._link_faults is not link_faults:  # another thread has changed them meanwhile
             self._set_link_faults(self._link_faults)
         self._address = self._native.address
+        self._bound = {("resp", config.resp): self._native.resp_address}
+        if config.http_api:
+            self._bound["http", config.http] = self._native.http_address
         if not config.advertised:
             self._listen = self._address
         if directory:
@@ -237,6 +244,11 @@ class Node:
     def http_address(self) -> str:
         """The address of the HTTP endpoint as "host:port"; empty if it is disabled."""
         return self._known().http_address
+
+    @property
+    def resp_address(self) -> str:
+        """The address of the Redis protocol as "host:port"; empty if it is disabled."""
+        return self._known().resp_address
 
     @property
     def member(self) -> Member:

@@ -86,6 +86,8 @@ class ProcessNode:
         self._buffer = b""
         self._asked = 0
         self._member: Member | None = None
+        self.http_address = ""
+        self.resp_address = ""
         self._lock = threading.RLock()
         self._link_faults: list[tuple[str, int, int, float]] = []
         self._paused = False
@@ -98,6 +100,10 @@ class ProcessNode:
         config = self.config
         if self._member is not None:  # a restart: peers know the address
             config = config.changed(listen=self._member.address)
+            if config.resp:
+                config = config.changed(resp=self.resp_address or config.resp)
+            if config.http_api:
+                config = config.changed(http=self.http_address or config.http)
         try:
             self._child, self._answers = _launch()
         except OSError as error:
@@ -123,6 +129,7 @@ class ProcessNode:
         except DynakvError:
             self.kill()
             raise
+        self.http_address, self.resp_address = fields["http"], fields["resp"]
         if self._member is None:  # a node whose disk was wiped gets its former id back
             self._member = Member(**fields["member"])
 

@@ -86,7 +86,8 @@ def main(answers: int) -> int:
         _answer(answers, _refusal(error))
         return 1
     with node:
-        _answer(answers, {"member": node.member.to_fields(), "pid": os.getpid()})
+        ports = {"http": node.http_address, "resp": node.resp_address}
+        _answer(answers, {"member": node.member.to_fields(), "pid": os.getpid(), **ports})
         for line in lines:
             if isinstance(node.failure, ClosedError):
                 return 0  # it has left, and others have its data

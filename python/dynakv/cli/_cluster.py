@@ -190,11 +190,24 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         ],
     )
     _print_summary(layout, nodes, pending)
+    _print_front_ends(nodes)
     for n, slots in copies.items():
         for left, count in slots.items():
             if left < n:
                 replicas = counted(left, "complete replica")
                 say(f"at risk (n={n}): {count:,} slots have {replicas} left")
+
+
+def _print_front_ends(nodes: list[dynakv.NodeStatus]) -> None:
+    for title, counter in (
+        ("Redis protocol", "node.resp_port"),
+        ("HTTP API", "node.http_api_port"),
+    ):
+        ports = [
+            f"{it.name} on port {it.counters[counter]}" for it in nodes if counter in it.counters
+        ]
+        if ports:
+            say(f"{title}: {', '.join(ports)}")
 
 
 @reports_errors

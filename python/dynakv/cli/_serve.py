@@ -15,6 +15,7 @@ import typer
 
 import dynakv
 from dynakv._common.arguments import bucket_name
+from dynakv._server.cluster_config import ClusterNode
 from dynakv.cli._output import (
     FAILED,
     Certificate,
@@ -260,6 +261,17 @@ def serve(
             "backup may reappear.",
         ),
     ] = False,
+    http_api: Annotated[
+        bool,
+        typer.Option("--http-api", help="Also serve the data API under /v1 at the --http address."),
+    ] = False,
+    resp: Annotated[
+        str | None,
+        typer.Option(
+            metavar="HOST:PORT",
+            help="Address for clients of the Redis protocol. Default: disabled.",
+        ),
+    ] = None,
     as_json: Json = False,
 ) -> None:
     """Run a node until Ctrl-C or SIGTERM.
@@ -273,6 +285,8 @@ def serve(
         "listen": listen,
         "advertise": advertise,
         "http": http,
+        "http_api": http_api or None,
+        "resp": resp,
         "tls": tls,
         "members": parse_members(member or []),
         "contact_points": tuple(contact) if contact else None,
@@ -309,7 +323,8 @@ def serve(
             for node in nodes:
                 if as_json:
                     own = {"name": node.name, "address": node.address, "http": node.http_address}
-                    print_data({**own, "pid": os.getpid()})
+                    resp_port = {"resp": node.resp_address} if node.resp_address else {}
+                    print_data({**own, **resp_port, "pid": os.getpid()})
                 else:
                     say(
                         f"{node.name} is listening on {node.address}, durability "
@@ -318,6 +333,10 @@ def serve(
                     if node.http_address:
                         scheme = "https" if settings.tls else "http"
                         say(f"{node.name} serves metrics at {scheme}://{node.http_address}/metrics")
+                        if settings.http_api:
+                            say(f"{node.name} serves data at {scheme}://{node.http_address}/v1/")
+                    if node.resp_address:
+                        say(f"{node.name} serves the Redis protocol at {node.resp_address}")
 
         def announce() -> None:
             tell_service_manager("STATUS=ready")
@@ -399,6 +418,21 @@ def up(
             help="Serve a live status page from each node. Cannot be combined with --process.",
         ),
     ] = False,
+    resp: Annotated[
+        bool, typer.Option("--resp", help="Serve the Redis protocol from each node, on free ports.")
+    ] = False,
+    resp_port: Annotated[
+        int | None,
+        typer.Option(
+            metavar="PORT",
+            min=1,
+            max=65535,
+            help="Serve the Redis protocol on consecutive ports from this one on, such as 6379.",
+        ),
+    ] = None,
+    http_api: Annotated[
+        bool, typer.Option("--http-api", help="Serve the HTTP API from each node, on free ports.")
+    ] = False,
     as_json: Json = False,
 ) -> None:
     """Run a local development cluster until Ctrl-C."""
@@ -409,12 +443,18 @@ def up(
     with (
         _told_to_stop() as stop,
         dynakv.LocalCluster(
-            nodes, mode=mode, data_dir=directory, durability=durability, http=http
+            nodes,
+            mode=mode,
+            data_dir=directory,
+            durability=durability,
+            http=http,
+            http_api=http_api,
+            resp=f"127.0.0.1:{resp_port}" if resp_port else resp,
         ) as cluster,
     ):
         with unheard_is_fine():
             if as_json:
-                named = [{"name": node.name, "address": node.address} for node in cluster.nodes]
+                named = [_addresses_of(node) for node in cluster.nodes]
                 print_data({"nodes": named, "mode": mode, "data_dir": str(cluster.data_dir)})
             else:
                 _introduce(cluster, temporary=directory is None)
@@ -446,16 +486,26 @@ def _have_left(cluster: dynakv.LocalCluster, names: set[str], stop: threading.Ev
     return False
 
 
+def _addresses_of(node: ClusterNode) -> dict[str, str]:
+    ports = {"resp": node.resp_address, "http": node.http_address if node.config.http_api else ""}
+    own = {"name": node.name, "address": node.address}
+    return own | {protocol: address for protocol, address in ports.items() if address}
+
+
 def _introduce(cluster: dynakv.LocalCluster, *, temporary: bool) -> None:
     members = [node.member for node in cluster.nodes]
-    print_table(["node", "address"], [[each.name, each.address] for each in members])
+    rows = [_addresses_of(node) for node in cluster.nodes]
+    print_table(["node", *list(rows[0])[1:]], [list(row.values()) for row in rows])
     say("")
     at = ",".join(each.address for each in members)
     say(f"try      dynakv status --at {members[0].address}")
     say(f"         dynakv put hello world --at {members[0].address}")
     say(f'Python   dynakv.connect("{at}")')
-    pages = [each.http_address for each in cluster.nodes if isinstance(each, dynakv.Node)]
-    if any(pages):
+    if "resp" in rows[0]:
+        say(f"Redis    redis-cli -u redis://{rows[0]['resp']}")
+    if "http" in rows[0]:
+        say(f"HTTP     curl -X PUT -d world http://{rows[0]['http']}/v1/buckets/default/keys/hello")
+    if pages := cluster.http_addresses:
         say("web      " + " ".join(f"http://{page}/" for page in pages))
     say(f"data     {cluster.data_dir}" + (" (removed on exit)" if temporary else ""))
     say("Press Ctrl-C to stop all nodes.")

@@ -16,6 +16,8 @@
 #include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/domain/object/context_token.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/node/resp/resp_parser.h"
+#include "dynakv/node/resp/resp_writer.h"
 #include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -296,6 +298,61 @@ void read_http(BytesView input) {
   }
 }
 
+std::vector<Bytes> sample_http_bodies() {
+  return {
+      "PUT /v1/buckets/b/keys/k?w=1 HTTP/1.1\r\nContent-Length: 2\r\n\r\nab"
+      "GET /v1/buckets HTTP/1.1\r\n\r\n",
+      "POST /v1/batch HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"};
+}
+
+void read_http_bodies(BytesView input) {
+  constexpr std::size_t kBodyBytesMax = 64;
+  HttpReader reader(kBodyBytesMax);
+  const std::size_t cut = input.size() / 3;
+  for (const BytesView part : {input.substr(0, cut), input.substr(cut)}) {
+    reader.feed(part);
+    for (;;) {
+      const auto next = reader.next();
+      if (!next) return;
+      if (!next->has_value()) break;
+      DYNAKV_CHECK((*next)->body.size() <= kBodyBytesMax);
+    }
+    DYNAKV_CHECK(reader.held_bytes() <= kHttpRequestBytesMax + kBodyBytesMax);
+  }
+}
+
+std::vector<Bytes> sample_resp() {
+  return {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9\r\nlong text\r\n*1\r\n$4\r\nPING\r\n",
+          "SET \"a\\x41\\n\" 'b\\'c'\r\n\r\n*0\r\nGET a\n"};
+}
+
+std::vector<RespRequest> parse_in_parts(BytesView input, std::size_t part_bytes) {
+  RespParser parser;
+  std::vector<RespRequest> requests;
+  for (std::size_t at = 0; at < input.size(); at += part_bytes) {
+    parser.feed(input.substr(at, part_bytes));
+    while (auto request = parser.next({.argument_bytes_max = 8})) {
+      requests.push_back(std::move(*request));
+      if (requests.back().kind == RespRequest::Kind::malformed) return requests;
+    }
+  }
+  return requests;
+}
+
+/// Where the input is cut makes no difference, and a command survives its encoding.
+void read_resp(BytesView input) {
+  const std::vector<RespRequest> requests = parse_in_parts(input, input.size() + 1);
+  DYNAKV_CHECK(requests == parse_in_parts(input, 1));
+  for (const RespRequest& request : requests) {
+    if (request.kind != RespRequest::Kind::command) continue;
+    RespWriter encoded;
+    encoded.bulks(request.arguments);
+    RespParser parser;
+    parser.feed(encoded.bytes);
+    DYNAKV_CHECK(parser.next({}) == request);
+  }
+}
+
 std::vector<Bytes> sample_handshakes() {
   // The beginning of a client's hello.
   return {Bytes("\x16\x03\x01\x00\x05\x01\x00\x00\x01\x03", 10), "GET / HTTP/1.1\r\n\r\n"};
@@ -325,6 +382,8 @@ constexpr std::array kTargets = {
     Target{"store_key", read_store_key, sample_keys},
     Target{"login", read_login, sample_logins},
     Target{"http", read_http, sample_http},
+    Target{"http_body", read_http_bodies, sample_http_bodies},
+    Target{"resp", read_resp, sample_resp},
     Target{"tls", begin_tls, sample_handshakes, 5000},
 };
 

@@ -142,7 +142,11 @@ def test_asyncio(cluster, key):
 
 def test_items_of_a_collection_can_be_typed(cluster, typed, key):
     items = typed.collection(key)
-    assert [items.counter("b").add(2), items.set("a").add("x"), items.map("c").add("n")] == [2, 1, 1]
+    assert [items.counter("b").add(2), items.set("a").add("x"), items.map("c").add("n")] == [
+        2,
+        1,
+        1,
+    ]
     assert [(item.key, item.data) for item in items.range()] == [
         (b"a", {b"x"}),
         (b"b", 2),

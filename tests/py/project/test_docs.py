@@ -16,7 +16,10 @@ import pytest
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/**/*.md"))
 DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "SECURITY.md", *PAGES]
-GENERATED = ["cli.md", "configuration.md", "errors.md", "formats.md", "limits.md", "metrics.md"]
+GENERATED = [
+    f"{name}.md"
+    for name in ("cli", "configuration", "errors", "formats", "limits", "metrics", "redis")
+]
 
 # A path in backquotes: from the root, or below the core's folder. Places are no promises of files.
 PATH = re.compile(r"`([\w.*/-]+/[\w.*/-]*|[\w.-]+\.(?:md|h|cc|py|toml)|dev|LICENSE)`")
@@ -172,9 +175,19 @@ def test_limits_are_evaluated_as_the_compiler_does(docs_module) -> None:
         constant(options, "in_flight_max")  # several structs have such a field
 
 
+def test_the_documented_redis_commands_are_those_of_a_running_node(docs_module) -> None:
+    redis = pytest.importorskip("redis")
+    with (
+        dynakv.LocalCluster(1, storage="memory", resp=True) as cluster,
+        redis.Redis.from_url(f"redis://{cluster.resp_addresses[0]}") as client,
+    ):
+        served = set(client.command())
+    assert {row[0] for row in docs_module("generators.redis_commands").commands()} == served
+
+
 def test_the_documented_metrics_are_those_of_a_running_node(docs_module) -> None:
     with (
-        dynakv.LocalCluster(1, http="127.0.0.1:0") as cluster,
+        dynakv.LocalCluster(1, http_api=True, resp=True) as cluster,
         urllib.request.urlopen(f"http://{cluster.nodes[0].http_address}/metrics") as page,
     ):
         served = dict(re.findall(r"^# TYPE (\S+) (\S+)", page.read().decode(), re.MULTILINE))

@@ -63,7 +63,7 @@ LAYERS = {
     ),
     "dynakv/node": Layer(
         uses("base", "domain", "protocol", "adapters"),
-        third_party=(*ASIO, "spdlog/"),
+        third_party=(*ASIO, "spdlog/", "nlohmann/"),
         system=True,
     ),
     "dynakv/bindings": Layer(
@@ -94,7 +94,7 @@ FEATURES = {
     "dynakv/protocol": "config messages routing machine storage identity membership requests "
     "repair client core",
     "dynakv/adapters": "system memory wire asio openssl beast rocksdb",
-    "dynakv/node": "support net disk observe frontend http server client",
+    "dynakv/node": "support net disk observe frontend api http resp server client",
 }
 # The same for the private packages of python/dynakv.
 PYTHON_PACKAGES = [

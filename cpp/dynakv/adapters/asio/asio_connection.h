@@ -93,6 +93,8 @@ class AsioConnection {
   bool accepted = false;
   /// No read is under way, because reading is paused or too much output waits.
   bool read_held = false;
+  /// The driver has paused reading from this connection.
+  bool paused = false;
 
  private:
   static constexpr std::size_t kInputBytesFirst = 4u << 10;

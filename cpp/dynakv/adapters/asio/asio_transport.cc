@@ -135,6 +135,12 @@ void AsioTransport::set_reading_paused(bool paused) {
   }
 }
 
+void AsioTransport::set_reading_paused(ConnectionId id, bool paused) {
+  const ConnectionPtr connection = parts_->find(id);
+  if (connection == nullptr || std::exchange(connection->paused, paused) == paused) return;
+  if (!paused && connection->read_held) parts_->read(connection);
+}
+
 void AsioTransport::flush() {
   // A write that fails tells the handler, which may ask for output of other connections.
   for (std::size_t i = 0; i < parts_->dirty.size(); ++i) {

@@ -67,6 +67,9 @@ class TransportHandler {
   virtual void handle_bytes(ConnectionId connection, BytesView bytes) = 0;
   /// The other side has closed, or a dial or the connection has failed.
   virtual void handle_closed(ConnectionId connection, const std::string& reason) = 0;
+  /// The other side will send nothing more. True keeps the connection open for output, until the
+  /// driver closes it; otherwise handle_closed follows.
+  virtual bool handle_end_of_input(ConnectionId) { return false; }
   /// The filter of a connection with this remote address has failed; handle_closed follows.
   virtual void handle_filter_failed(ConnectionId, const std::string& /*address*/,
                                     const std::string& /*reason*/) {}
@@ -132,6 +135,8 @@ class AsioTransport {
 
   /// While true, nothing is read from any connection: the senders feel it.
   void set_reading_paused(bool paused);
+  /// The same for one connection. One read that is under way may still be delivered.
+  void set_reading_paused(ConnectionId connection, bool paused);
 
   /// One write for each connection with output.
   void flush();

@@ -171,7 +171,7 @@ void AsioTransport::Parts::connect_to(const ConnectionPtr& connection, const End
 void AsioTransport::Parts::read(const ConnectionPtr& connection) {
   const bool is_held = is_behind(*connection);
   if (is_held) ++counters.reads_held;
-  connection->read_held = paused || is_held;
+  connection->read_held = paused || connection->paused || is_held;
   if (connection->read_held) return;
   connection->socket.async_read_some(
       connection->input(), [this, connection](const asio::error_code& error, std::size_t size) {
@@ -219,13 +219,16 @@ void AsioTransport::Parts::refuse_unfiltered(const ConnectionPtr& connection,
 
 void AsioTransport::Parts::handle_read(const ConnectionPtr& connection, asio::error_code error,
                                        std::size_t size) {
+  if (error == asio::error::eof && handler.handle_end_of_input(connection->id)) return;
+  if (!connection->open) return;
   if (error) {
     return drop(connection,
                 error == asio::error::eof ? "connection closed by peer" : error.message());
   }
   if (!deliver(connection, size)) return;
   std::size_t total = size;
-  while (connection->filled(size) && total < options.read_bytes_max && !paused) {
+  while (connection->filled(size) && total < options.read_bytes_max && !paused &&
+         !connection->paused) {
     connection->grow_input(connection->bytes_read);
     size = connection->socket.read_some(connection->input(), error);
     // Whatever the error is, the next asynchronous read meets it too.

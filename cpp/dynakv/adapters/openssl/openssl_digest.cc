@@ -20,9 +20,21 @@ Bytes sha256(BytesView bytes) {
   return digest;
 }
 
+Bytes encode_base64(BytesView bytes) {
+  Bytes text((bytes.size() + 2) / 3 * 4 + 1, '\0');  // OpenSSL adds a NUL
+  const int size = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()), raw(bytes),
+                                   static_cast<int>(bytes.size()));
+  text.resize(static_cast<std::size_t>(size));
+  return text;
+}
+
 std::optional<Bytes> decode_base64(BytesView text) {
   if (text.empty()) return Bytes();
-  if (text.size() % 4 != 0) return std::nullopt;
+  // OpenSSL skips white space, and accepts padding anywhere.
+  const std::size_t end = std::min(text.find('='), text.size());
+  const bool is_padded = text.size() % 4 == 0 && text.size() - end <= 2 &&
+                         text.find_first_not_of('=', end) == BytesView::npos;
+  if (!is_padded || text.find_first_of(" \t\r\n-") != BytesView::npos) return std::nullopt;
   Bytes bytes(text.size() / 4 * 3, '\0');
   const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()), raw(text),
                                    static_cast<int>(text.size()));

@@ -10,6 +10,8 @@ namespace dynakv {
 /// 32 bytes.
 Bytes sha256(BytesView bytes);
 
+/// With padding and without line breaks.
+Bytes encode_base64(BytesView bytes);
 /// Nothing when the text is no Base64 (RFC 4648 §4).
 std::optional<Bytes> decode_base64(BytesView text);
 

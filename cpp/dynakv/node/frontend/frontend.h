@@ -4,6 +4,9 @@
 // Threads: every call in both directions is made on the node's thread, or before it starts.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <map>
 #include <string>
 
 #include "dynakv/adapters/asio/asio_transport.h"
@@ -16,6 +19,7 @@
 
 namespace dynakv {
 
+class DataService;
 class NodeCore;
 
 /// What a node offers to its front ends. Available from the first turn of the reactor on.
@@ -25,7 +29,7 @@ class FrontendHost {
 
   virtual const NodeCore& core() const = 0;
   virtual NodeStatus status() const = 0;
-  /// See Node::submit(). It checks no rights: the front end must (protocol/messages/rights.h).
+  /// See Node::submit(). It checks no rights; requests of users go through the DataService.
   virtual void submit(LocalRequest request, LocalDone done) = 0;
   /// Runs the task in a later turn, or with `running` false if the node ends first.
   virtual void post(Mailbox::Task task) = 0;
@@ -43,7 +47,19 @@ struct FrontendContext {
   StreamFilters* tls = nullptr;
   /// Null unless the node has an HTTP port or logs slow requests.
   const RequestMeter* meter = nullptr;
+  /// Null unless a front end serves data.
+  DataService* service = nullptr;
 };
+
+/// The memory that one front end may hold for its connections. Beyond it, the largest are closed.
+inline std::size_t frontend_budget(const NodeOptions& options) {
+  return options.protocol.admission.in_flight_bytes_max / 4;
+}
+
+/// The port of a bound address.
+inline std::uint64_t port_of(const std::string& bound) {
+  return std::stoull(bound.substr(bound.rfind(':') + 1));
+}
 
 class Frontend {
  public:
@@ -51,12 +67,19 @@ class Frontend {
 
   /// Called once. Returns the bound address. Errors: as for AsioTransport::listen().
   virtual Result<std::string> listen(const std::string& address, bool any_interface) = 0;
+  /// Starts the requests that have arrived, and answers those that have ended. The DataService may
+  /// be used only here, and by the coroutines that it resumes.
+  virtual void serve() = 0;
   /// Writes buffered output. Called at the end of every turn, after replies have been released.
   virtual void flush() = 0;
   /// Called in every turn, whether a timer is due or not.
   virtual void run_timers(Instant now) = 0;
   /// The node wakes by this time; Instant::far_future() if no timer is set.
   virtual Instant next_timer() const = 0;
+  /// Bytes of unfinished requests and unsent responses.
+  virtual std::size_t held_bytes() const = 0;
+  /// Adds its counters and gauges; their names begin with "node.".
+  virtual void add_to(std::map<std::string, std::uint64_t>& counters) const = 0;
   /// Closes the port and its connections. Pending submit() callbacks and posted tasks may still
   /// be called afterwards.
   virtual void close() = 0;

@@ -1,8 +1,8 @@
-// The HTTP port of a node: whoever may look at it asks for pages, and changes nothing.
+// The connections of a node's HTTP port. Without the data API, it takes only GET and HEAD.
 //
 // It stands on the node's reactor beside the port for messages, with connections of its own.
 // Invariant 1: a connection that asks for nothing whole within kHttpPatience ends (I26). Invariant
-// 2: it has at most kHttpConnectionsMax connections, so that no crowd there holds up the node.
+// 2: its connections and their memory are bounded, so that no crowd there holds up the node.
 //
 // Threads: that of its reactor.
 #pragma once
@@ -30,7 +30,19 @@ inline constexpr Duration kHttpPageMax = seconds(30);
 /// Between two requests. Longer than monitoring systems usually wait between theirs.
 inline constexpr Duration kHttpIdleMax = seconds(90);
 
-/// A request with GET or HEAD.
+/// The limit on connections with the data API.
+inline constexpr std::size_t kHttpApiConnectionsMax = 4096;
+
+/// What the data API needs of the port.
+struct HttpApiLimits {
+  std::size_t body_bytes_max = 0;
+  /// Of all unfinished requests and unsent responses; beyond it, the largest connections are
+  /// closed.
+  std::size_t held_bytes_max = 0;
+  /// The response to a request that could not be read, or to a connection beyond the limit.
+  HttpAnswer (*refusal)(const Error& error) = nullptr;
+};
+
 struct HttpCall {
   ConnectionId connection{};
   HttpRequest request;
@@ -41,13 +53,11 @@ struct HttpCall {
 class HttpDoor final : private TransportHandler {
  public:
   /// What the call shows. Nothing: finish() will say it.
-  using Pages = std::function<std::optional<HttpAnswer>(const HttpCall& call)>;
+  using Pages = std::function<std::optional<HttpAnswer>(HttpCall call)>;
 
   /// `problems`, if given, is told of failed handshakes and resource shortages, and outlives this.
-  HttpDoor(AsioReactor& reactor, Pages pages, ConnectionProblems* problems = nullptr)
-      : pages_(std::move(pages)),
-        problems_(problems),
-        transport_(reactor, {.connection_count_max = kHttpConnectionsMax}, *this) {}
+  HttpDoor(AsioReactor& reactor, Pages pages, ConnectionProblems* problems = nullptr,
+           std::optional<HttpApiLimits> api = std::nullopt);
 
   /// Connections are encrypted from now on; see AsioTransport::set_filters().
   void set_filters(StreamFilters& filters);
@@ -62,7 +72,8 @@ class HttpDoor final : private TransportHandler {
   /// Ends connections whose time is over.
   void run_timers(Instant now);
   Instant next_timer() const { return deadlines_.next(); }
-  void flush() { transport_.flush(); }
+  void flush();
+  std::size_t held_bytes() const { return input_bytes_ + transport_.output_bytes(); }
   void close() { transport_.close_all(); }
 
  private:
@@ -81,16 +92,24 @@ class HttpDoor final : private TransportHandler {
     HttpReader reader;
     /// Its page is on the way, and the next requests wait.
     std::optional<HttpRequest> asked;
+    /// Its part of `input_bytes_`.
+    std::size_t counted_bytes = 0;
   };
 
   /// Answers the requests that have come.
   void serve(ConnectionId connection);
+  /// The request's body has not arrived yet.
+  void wait_for_body(ConnectionId connection, Visitor& visitor);
+  void count_input(ConnectionId connection);
+  void forget(ConnectionId connection);
   /// False: nothing more is taken from this connection.
   bool answer(ConnectionId connection, const HttpRequest& request, const HttpAnswer& answer);
 
   const Pages pages_;
   ConnectionProblems* const problems_;
+  const std::optional<HttpApiLimits> api_;
   std::map<ConnectionId, Visitor> visitors_;
+  std::size_t input_bytes_ = 0;
   TimerQueue<ConnectionId> deadlines_;
   /// Last: its end may not call into what is gone already.
   AsioTransport transport_;

@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "dynakv/node/api/http_api.h"
 #include "dynakv/node/http/http_pages.h"
 
 namespace dynakv {
@@ -42,9 +43,9 @@ HttpHosts::HttpHosts(const std::string& bound, const std::vector<std::string>& c
 
 std::optional<HttpAnswer> HttpHosts::refusal(const HttpRequest& request) const {
   const std::string& path = request.path;
-  const bool is_restricted = is_loopback_
-                                 ? !path.starts_with("/health/")
-                                 : path.starts_with(kVersionsPath) || path.starts_with(kOwnersPath);
+  const bool is_restricted = is_loopback_ ? !path.starts_with("/health/")
+                                          : path.starts_with(kVersionsPath) ||
+                                                path.starts_with(kOwnersPath) || is_api_path(path);
   // Browsers always send a Host header.
   if (!is_restricted || request.host.empty()) return std::nullopt;
   const std::string host = host_of(request.host);

@@ -1,7 +1,6 @@
 #include "dynakv/node/http/http_pages.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
@@ -9,6 +8,7 @@
 #include "dynakv/node/http/live_page.h"
 #include "dynakv/node/observe/metrics.h"
 #include "dynakv/node/support/json_text.h"
+#include "dynakv/node/support/percent_encoding.h"
 #include "dynakv/protocol/messages/peer_state.h"
 #include "dynakv/protocol/messages/rights.h"
 
@@ -23,38 +23,6 @@ constexpr char kIndex[] =
     "/status         JSON: node status, peers and counters\n"
     "/owners/BUCKET/KEY     JSON: the owners of a key\n"
     "/versions/BUCKET/KEY   JSON: a key's siblings and context, with a trace of the read\n";
-
-/// Undoes the percent signs in a part of a URL; nothing when one of them begins no byte.
-std::optional<Bytes> without_percents(BytesView text) {
-  Bytes bytes;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    if (text[at] != '%') {
-      bytes.push_back(text[at]);
-      continue;
-    }
-    const BytesView digits = text.substr(at + 1, 2);
-    std::uint8_t byte = 0;
-    const char* const end = digits.data() + digits.size();
-    const auto parsed = std::from_chars(digits.data(), end, byte, 16);
-    if (digits.size() != 2 || parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
-    bytes.push_back(static_cast<char>(byte));
-    at += 2;
-  }
-  return bytes;
-}
-
-ClientProof proof_in(const HttpRequest& request, const ProvenPeer& peer) {
-  constexpr std::string_view kScheme = "Basic ";
-  ClientProof proof{peer.names, {}, {}};
-  if (!request.authorization.starts_with(kScheme)) return proof;
-  const auto login = decode_base64(BytesView(request.authorization).substr(kScheme.size()));
-  // An empty name would be nobody's.
-  const std::size_t colon = login ? login->find(':') : Bytes::npos;
-  if (colon == Bytes::npos || colon == 0) return proof;
-  proof.user = login->substr(0, colon);
-  proof.password_digest = sha256(BytesView(*login).substr(colon + 1));
-  return proof;
-}
 
 const char* as_json(bool value) { return value ? "true" : "false"; }
 
@@ -100,6 +68,19 @@ HttpAnswer readiness(const NodeStatus& status) {
 }
 
 }  // namespace
+
+ClientProof proof_in(const HttpRequest& request, const ProvenPeer& peer) {
+  constexpr std::string_view kScheme = "Basic ";
+  ClientProof proof{peer.names, {}, {}};
+  if (!request.authorization.starts_with(kScheme)) return proof;
+  const auto login = decode_base64(BytesView(request.authorization).substr(kScheme.size()));
+  // An empty name would be nobody's.
+  const std::size_t colon = login ? login->find(':') : Bytes::npos;
+  if (colon == Bytes::npos || colon == 0) return proof;
+  proof.user = login->substr(0, colon);
+  proof.password_digest = sha256(BytesView(*login).substr(colon + 1));
+  return proof;
+}
 
 Result<KeyPlace> place_in(const std::string& path) {
   const std::size_t first = path.find('/', 1);

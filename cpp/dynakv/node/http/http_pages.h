@@ -21,6 +21,7 @@
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
 #include "dynakv/protocol/core/node_core.h"
+#include "dynakv/protocol/messages/rights.h"
 
 namespace dynakv {
 
@@ -33,6 +34,9 @@ struct KeyPlace {
 };
 /// What a path names behind one of these. Errors: invalid_argument.
 Result<KeyPlace> place_in(const std::string& path);
+
+/// The certificate's names, and the user of a Basic authorization.
+ClientProof proof_in(const HttpRequest& request, const ProvenPeer& peer);
 
 /// What who may not see this page gets instead. `peer`: nothing without TLS.
 std::optional<HttpAnswer> refuse_look(const HttpRequest& request,

@@ -49,7 +49,7 @@ void Backpressure::limit_input(const StepRunner& runner) {
 }
 
 bool Backpressure::has_capacity(StepRunner& runner) {
-  runner.note_driver_bytes(links_.held_bytes() + local_bytes_.load());
+  runner.note_driver_bytes(links_.held_bytes() + local_bytes_.load() + frontend_bytes_);
   return runner.in_flight_bytes() < options_.protocol.admission.in_flight_bytes_max;
 }
 

@@ -36,6 +36,8 @@ class Backpressure {
   void limit_input(const StepRunner& runner);
   bool is_input_held() const { return is_input_held_; }
 
+  /// What the front ends hold counts towards `in_flight_bytes_max`.
+  void note_frontend_bytes(std::size_t bytes) { frontend_bytes_ = bytes; }
   /// Whether the node is below `in_flight_bytes_max`. Tells the runner what the driver holds.
   bool has_capacity(StepRunner& runner);
   /// Call at the end of each turn. Disconnects clients if there has been no capacity for a while.
@@ -52,6 +54,7 @@ class Backpressure {
   const NodeOptions& options_;
   Links& links_;
   bool is_input_held_ = false;
+  std::size_t frontend_bytes_ = 0;
   /// Since when every turn has ended without capacity.
   Instant full_since_ = Instant::far_future();
   std::atomic<std::size_t> local_count_ = 0;

@@ -149,6 +149,17 @@ constexpr MetricRow kRows[] = {
     {"node.frames_too_large", "dynakv_frames_too_large_total",
      "Messages that exceeded the size limit."},
     {"node.faults_lost", "dynakv_faults_lost_total", "Messages dropped by fault injection."},
+    // Front ends.
+    {"node.resp_connections", "dynakv_resp_connections", "Open connections of the Redis protocol."},
+    {"node.resp_commands", "dynakv_resp_commands_total", "Redis commands processed."},
+    {"node.resp_errors", "dynakv_resp_errors_total", "Redis commands answered with an error."},
+    {"node.resp_connections_refused", "dynakv_resp_connections_refused_total",
+     "Connections of the Redis protocol refused at the connection limit."},
+    {"node.resp_connections_evicted", "dynakv_resp_connections_evicted_total",
+     "Connections of the Redis protocol closed to free memory."},
+    {"node.http_api_requests", "dynakv_http_api_requests_total", "Requests to the HTTP API."},
+    {"node.http_api_errors", "dynakv_http_api_errors_total",
+     "Requests to the HTTP API answered with a 5xx status."},
 };
 // clang-format on
 

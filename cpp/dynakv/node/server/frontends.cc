@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/node/http/http_frontend.h"
+#include "dynakv/node/resp/resp_frontend.h"
 
 namespace dynakv {
 namespace {
@@ -22,6 +23,7 @@ std::unique_ptr<Frontend> make_frontend(const FrontendContext& context) {
 
 constexpr FrontendKind kFrontendKinds[] = {
     {"http", &NodeOptions::http, make_frontend<HttpFrontend>},
+    {"resp", &NodeOptions::resp, make_frontend<RespFrontend>},
 };
 
 }  // namespace
@@ -44,6 +46,10 @@ const std::string& Frontends::address_of(std::string_view name) const {
   return entry != entries_.end() ? entry->address : kOff;
 }
 
+void Frontends::serve() {
+  for (const Entry& entry : entries_) entry.frontend->serve();
+}
+
 void Frontends::flush() {
   for (const Entry& entry : entries_) entry.frontend->flush();
 }
@@ -56,6 +62,16 @@ Instant Frontends::next_timer() const {
   Instant next = Instant::far_future();
   for (const Entry& entry : entries_) next = std::min(next, entry.frontend->next_timer());
   return next;
+}
+
+std::size_t Frontends::held_bytes() const {
+  std::size_t bytes = 0;
+  for (const Entry& entry : entries_) bytes += entry.frontend->held_bytes();
+  return bytes;
+}
+
+void Frontends::add_to(std::map<std::string, std::uint64_t>& counters) const {
+  for (const Entry& entry : entries_) entry.frontend->add_to(counters);
 }
 
 void Frontends::close() {

@@ -23,9 +23,12 @@ class Frontends {
   /// The bound address of the front end with this name, such as "http"; empty if it is off.
   const std::string& address_of(std::string_view name) const;
 
+  void serve();
   void flush();
   void run_timers(Instant now);
   Instant next_timer() const;
+  std::size_t held_bytes() const;
+  void add_to(std::map<std::string, std::uint64_t>& counters) const;
   void close();
 
  private:

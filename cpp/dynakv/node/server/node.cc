@@ -127,6 +127,10 @@ Node::~Node() { parts_->end(NodeLoop::End::graceful); }
 NodeId Node::id() const { return parts_->loop.board().id; }
 const std::string& Node::name() const { return parts_->options.name; }
 const std::string& Node::address() const { return parts_->loop.address(); }
+const std::string& Node::resp_address() const {
+  return parts_->loop.frontends().address_of("resp");
+}
+
 const std::string& Node::http_address() const {
   return parts_->loop.frontends().address_of("http");
 }

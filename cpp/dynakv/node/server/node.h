@@ -49,6 +49,8 @@ class Node {
   const std::string& address() const;
   /// Where it answers HTTP, "host:port"; empty when it does not.
   const std::string& http_address() const;
+  /// The same for the Redis protocol.
+  const std::string& resp_address() const;
   /// What a layout says of this node.
   Member member() const;
 

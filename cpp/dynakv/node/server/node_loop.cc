@@ -40,7 +40,11 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
               .handshake_timeout = options.handshake_timeout,
               .wire_version = options.wire_version},
              *this, random.stream("links")),
-      backups_(*store_, options_, [this] { reactor_.wake(); }) {}
+      backups_(*store_, options_, [this] { reactor_.wake(); }) {
+  if (options_.http_api || !options_.resp.empty()) {
+    service_ = std::make_unique<DataService>(options_, random.stream("data service"));
+  }
+}
 
 Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   protect_data();
@@ -121,7 +125,8 @@ Status NodeLoop::listen() {
                           .reactor = reactor_,
                           .problems = monitor_,
                           .tls = access_.tls(),
-                          .meter = meter_.get()},
+                          .meter = meter_.get(),
+                          .service = service_.get()},
                          any_interface);
 }
 
@@ -189,9 +194,12 @@ void NodeLoop::end_turn() {
     // A connection that fails here is news for the core: another step.
     links_.transport().flush();
     frontends_.flush();
+    if (service_ != nullptr) {
+      backpressure_.note_frontend_bytes(frontends_.held_bytes() + service_->held_bytes());
+    }
     backpressure_.reclaim_memory(*runner_, link_now().steady);
   } while (runner_->has_open_step() || !own_answers_.empty() ||
-           (local_.has_waiting() && takes_local_requests()));
+           (local_.has_waiting() && takes_local_requests()) || has_service_work());
   publish();
   arm_alarm();
 }
@@ -211,6 +219,33 @@ void NodeLoop::run_timers() {
     handle_peer_message(from, std::move(message));
   }
   take_local_requests();
+  if (service_ != nullptr) advance_service();
+}
+
+void NodeLoop::advance_service() {
+  service_->begin_turn(link_now(), core());
+  do {
+    service_->advance();
+    frontends_.serve();
+  } while (service_->has_work());
+  while (takes_local_requests() && runner_->step_bytes() <= options_.unsynced_bytes_max) {
+    auto request = service_->take_request();
+    if (!request) return;
+    const auto* change = std::get_if<LayoutChange>(&request->body);
+    const Status known = change != nullptr && core().layout() != nullptr
+                             ? check_members_support(*change, *core().layout(), links_)
+                             : Status();
+    if (known) {
+      handle_peer_message(service_->id(), std::move(*request));
+    } else {
+      service_->receive({request->id, refused(known.error())});
+    }
+  }
+}
+
+bool NodeLoop::has_service_work() const {
+  if (service_ == nullptr) return false;
+  return service_->has_work() || (service_->has_requests() && takes_local_requests());
 }
 
 void NodeLoop::finish_step() {
@@ -278,6 +313,10 @@ void NodeLoop::send(Send& effect) {
     note_reply(effect, record);
     return local_.deliver(std::move(effect.message));
   }
+  if (service_ != nullptr && effect.to.size() == 1 && effect.to.front() == service_->id()) {
+    note_reply(effect, record);
+    return service_->receive(std::move(effect.message));
+  }
   const auto unsent = std::remove_if(effect.to.begin(), effect.to.end(), [&](const NodeId& to) {
     return is_unknown_to(to, effect.message) || finds_no_room(to, effect.message);
   });
@@ -332,8 +371,9 @@ void NodeLoop::answer_too_large(Send& effect) {
 }
 
 void NodeLoop::arm_alarm() {
-  const Instant next =
+  Instant next =
       std::min({runner_->next_wake(), links_.next_timer(), frontends_.next_timer(), drained_by_});
+  if (service_ != nullptr) next = std::min(next, service_->next_timer());
   if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);
 }
 
@@ -484,6 +524,8 @@ std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
   auto values =
       monitor_.counters({counters_, reactor_, links_, access_, backpressure_, *runner_, *store_});
   values["node.last_backup_time"] = backups_.last_backup().started_at();
+  if (service_ != nullptr) values["node.requests_denied"] += service_->requests_denied();
+  frontends_.add_to(values);
   return values;
 }
 

@@ -21,6 +21,7 @@
 #include "dynakv/node/disk/backups.h"
 #include "dynakv/node/disk/fetchers.h"
 #include "dynakv/node/disk/syncer.h"
+#include "dynakv/node/frontend/data_service.h"
 #include "dynakv/node/net/access_control.h"
 #include "dynakv/node/net/backpressure.h"
 #include "dynakv/node/net/links.h"
@@ -140,6 +141,9 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   /// A pause may begin within a turn, which then goes on to its end.
   bool takes_local_requests() const { return !backpressure_.is_input_held() && !paused_; }
   void take_local_requests();
+  /// Lets the front ends go on with what has ended, and hands their requests to the runner.
+  void advance_service();
+  bool has_service_work() const;
   void send(Send& effect);
   void note_reply(const Send& effect, const ExplainRecord& record);
   void answer_too_large(Send& effect);
@@ -188,6 +192,8 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   Backpressure backpressure_{options_, links_};
   /// Null unless the node has an HTTP port or logs slow requests.
   std::unique_ptr<RequestMeter> meter_;
+  /// Null unless a front end serves data.
+  std::unique_ptr<DataService> service_;
   Frontends frontends_;
   /// Last: they wake the reactor.
   std::unique_ptr<Syncer> syncer_;

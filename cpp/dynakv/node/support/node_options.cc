@@ -20,6 +20,12 @@ Status validate(const NodeOptions& options) {
   if (!options.http.empty()) {
     if (const Status valid = validate_address(options.http); !valid) return valid;
   }
+  if (options.http_api && options.http.empty()) {
+    return invalid("http_api needs an HTTP port; set http to an address");
+  }
+  if (!options.resp.empty()) {
+    if (Status valid = validate_address(options.resp); !valid) return valid;
+  }
   if (!options.advertise.empty()) {
     if (const Status valid = validate_advertised(options.advertise); !valid) return valid;
   }

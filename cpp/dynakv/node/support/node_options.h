@@ -63,6 +63,10 @@ struct NodeOptions {
   /// "host:port" of a port for looks at the node (node/http/http_pages.h); port 0 takes a free one.
   /// Encrypted like the other. Empty: there is none.
   std::string http;
+  /// The HTTP port also serves the data API under /v1. Otherwise it changes nothing.
+  bool http_api = false;
+  /// "host:port" of a port for the Redis protocol, encrypted like the others. Empty: there is none.
+  std::string resp;
   /// Allows other addresses than loopback without `tls`.
   bool insecure = false;
   Durability durability = Durability::group;

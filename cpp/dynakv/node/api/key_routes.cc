@@ -1,0 +1,229 @@
+// Reads and writes of keys and items, singly and in batches.
+#include <algorithm>
+#include <set>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/reader_view.h"
+#include "dynakv/node/api/documents.h"
+#include "dynakv/node/api/routes.h"
+#include "dynakv/protocol/routing/request_parameters.h"
+
+namespace dynakv::api {
+namespace {
+
+constexpr const char* kContextField = "DynaKV-Context";
+
+/// Any client may have stored any bytes as the content type.
+HttpAnswer value_answer(BytesView value, BytesView content_type, std::int64_t ttl_ms) {
+  const bool is_usable = !content_type.empty() && std::ranges::all_of(content_type, [](char c) {
+    return c >= ' ' && c <= '~';
+  });
+  HttpAnswer answer{200, Bytes(value),
+                    is_usable ? Bytes(content_type) : "application/octet-stream"};
+  if (ttl_ms > 0) answer.fields.emplace_back("DynaKV-TTL", std::to_string((ttl_ms + 999) / 1000));
+  return answer;
+}
+
+/// For a key that has no single value.
+Json problem_of_content(const Json& content) {
+  if (content.empty()) return problem_json(404, "not_found", "the key has no value");
+  const std::string type = content["type"].get<std::string>();
+  if (type != "siblings") {
+    return problem_json(409, "wrong_type",
+                        "the key holds a " + type + "; read it at /" + type + "s/");
+  }
+  Json document = problem_json(409, "siblings",
+                               "the key has concurrent values; merge them, and "
+                               "PUT the result with this DynaKV-Context");
+  document["siblings"] = content["siblings"];
+  return document;
+}
+
+HttpAnswer content_answer(const Object& object, WallTime wall) {
+  if (traits_of(object.kind()).has_entries) {
+    const TypedValue value = read_typed(object, wall);
+    if (value.type == DataType::scalar) {
+      return value_answer(value.cells.begin()->second.text(), value.content_type,
+                          value.expires_at_ms - wall.milliseconds);
+    }
+  } else if (const auto shown = shown_siblings(object, wall); shown.size() == 1) {
+    const Payload& payload = shown.front().sibling->payload;
+    return value_answer(payload.value, payload.content_type,
+                        payload.expires_at_ms - wall.milliseconds);
+  }
+  return problem_answer(problem_of_content(content_json(object, wall)));
+}
+
+struct WriteConditions {
+  bool overwrite = false;
+  bool if_absent = false;
+  bool if_unchanged = false;
+};
+
+void set_conditions(WriteOperation& write, const WriteConditions& given) {
+  const auto [overwrite, if_absent, if_unchanged] = given;
+  if (int{overwrite} + int{if_absent} + int{write.has_context} > 1) {
+    refuse("a context, overwrite and If-None-Match (if_absent) exclude each other");
+  }
+  if (if_unchanged && !write.has_context) refuse("if_unchanged needs a context");
+  if (write.kind == WriteKind::remove && if_absent) refuse("a delete cannot require an absent key");
+  if (overwrite) write.precondition = Precondition::overwrite;
+  if (if_absent) write.precondition = Precondition::if_absent;
+  if (if_unchanged) write.precondition = Precondition::if_context;
+}
+
+/// The key of one operation of a batch, as it is stored.
+using StoredName = std::pair<Bytes, Bytes>;
+
+StoredName name_in_batch(const Json& given) {
+  Bytes bucket = bytes_from(given.value("bucket", Json()), "bucket");
+  Bytes key = bytes_from(given.value("key", Json()), "key");
+  value_or_throw(validate_bucket_name(bucket));
+  if (!given.contains("collection")) return {std::move(bucket), std::move(key)};
+  const Bytes partition = bytes_from(given["collection"], "collection");
+  if (partition.size() > kPartitionKeyBytesMax) refuse("the partition key is too long");
+  return {item_keyspace_of(bucket), item_key(partition, key)};
+}
+
+bool flag_in(const Json& given, const char* name) {
+  if (given.contains(name) && !given[name].is_boolean()) {
+    refuse(std::string(name) + " must be true or false");
+  }
+  return given.value(name, false);
+}
+
+AnyOperation operation_in_batch(const Json& given, const StoredName& name, const Query& query) {
+  const Json verb = given.value("op", Json());
+  if (verb == "get") {
+    check_members(given, {"op", "bucket", "collection", "key"});
+    return GetOperation{name.first, name.second, query.options("r")};
+  }
+  WriteOperation write{.bucket = name.first, .key = name.second, .options = query.options("w")};
+  if (verb == "put") {
+    check_members(given, {"op", "bucket", "collection", "key", "value", "content_type", "ttl",
+                          "context", "overwrite", "if_absent", "if_unchanged"});
+    write.value = bytes_from(given.value("value", Json()), "value");
+    write.content_type = bytes_from(given.value("content_type", Json("")), "content_type");
+    if (given.contains("ttl")) write.ttl = ttl_from(given["ttl"]);
+  } else if (verb == "delete") {
+    check_members(given, {"op", "bucket", "collection", "key", "context"});
+    write.kind = WriteKind::remove;
+  } else {
+    refuse("op must be get, put or delete");
+  }
+  if (given.contains("context")) set_context(write, bytes_from(given["context"], "context"));
+  set_conditions(write, {flag_in(given, "overwrite"), flag_in(given, "if_absent"),
+                         flag_in(given, "if_unchanged")});
+  return write;
+}
+
+Json outcome_json(Outcome& outcome, const StoredName& name, WallTime wall) {
+  try {
+    if (const auto* written = std::get_if<WriteReply>(&outcome)) {
+      return {{"status", 204},
+              {"context", context_text(written->context, name.first, name.second)}};
+    }
+    const Object object = object_or_throw(outcome);
+    Json content = content_json(object, wall);
+    content["status"] = content.empty() ? 404 : content.contains("siblings") ? 409 : 200;
+    content["context"] = context_text(object.context(), name.first, name.second);
+    return content;
+  } catch (const RequestFailed& failed) {
+    return problem_json(failed.error, failed.in_doubt);
+  }
+}
+
+/// How many of these may run together: operations on one key keep their order.
+std::size_t window_of(std::span<const StoredName> names) {
+  std::set<StoredName> seen;
+  for (const StoredName& name : names) {
+    if (seen.size() == kOperationWindow || !seen.insert(name).second) break;
+  }
+  return seen.size();
+}
+
+}  // namespace
+
+Task<HttpAnswer> get_key(RoutedCall& call) {
+  GetOperation get{call.keyspace, call.key, call.query.options("r")};
+  Outcome outcome = co_await call.caller.run(std::move(get));
+  const Object object = object_or_throw(outcome);
+  HttpAnswer answer = content_answer(object, call.caller.wall());
+  answer.fields.emplace_back(kContextField,
+                             context_text(object.context(), call.keyspace, call.key));
+  co_return answer;
+}
+
+Task<HttpAnswer> write_key(RoutedCall& call) {
+  HttpRequest& request = call.request;
+  WriteOperation write{
+      .bucket = call.keyspace, .key = call.key, .options = call.query.options("w")};
+  if (request.method == "DELETE") {
+    write.kind = WriteKind::remove;
+  } else {
+    write.value = std::move(request.body);
+    write.content_type = request.content_type;
+  }
+  if (const auto ttl = call.query.number("ttl")) write.ttl = ttl_from(*ttl);
+  if (!request.context.empty()) set_context(write, request.context);
+  if (!request.if_match.empty() ||
+      (!request.if_none_match.empty() && request.if_none_match != "*")) {
+    refuse("entity tags are not supported; use If-None-Match: *, or a context with if_unchanged");
+  }
+  set_conditions(write, {call.query.flag("overwrite"), request.if_none_match == "*",
+                         call.query.flag("if_unchanged")});
+  Outcome outcome = co_await call.caller.run(std::move(write));
+  const Context& context = reply_or_throw<WriteReply>(outcome).context;
+  HttpAnswer answer{.status = 204};
+  answer.fields.emplace_back(kContextField, context_text(context, call.keyspace, call.key));
+  co_return answer;
+}
+
+Task<HttpAnswer> run_batch(RoutedCall& call) {
+  // The connection is closed if a response takes longer than 30 s.
+  const Instant last_start = call.caller.service().now().steady + seconds(20);
+  std::vector<StoredName> names;
+  std::vector<AnyOperation> operations;
+  {
+    const Json body = parse_object(call.request.body);
+    check_members(body, {"operations"});
+    const auto listed = body.find("operations");
+    if (listed == body.end() || !listed->is_array() || listed->size() > kBatchOperationCountMax) {
+      refuse("operations must be an array of at most 1000 objects");
+    }
+    for (const Json& given : *listed) {
+      try {
+        if (!given.is_object()) refuse("it must be an object");
+        names.push_back(name_in_batch(given));
+        operations.push_back(operation_in_batch(given, names.back(), call.query));
+      } catch (const RequestFailed& failed) {
+        refuse("operation " + std::to_string(operations.size()) + ": " + failed.error.message +
+               "; nothing was applied");
+      }
+    }
+  }
+  const Json skipped = problem_json(503, "overloaded",
+                                    "not run: the batch reached its limit of "
+                                    "64 MiB or 20 s; send the rest again");
+  std::string results;
+  for (std::size_t first = 0; first < operations.size();) {
+    const auto window =
+        std::span(operations).subspan(first, window_of(std::span(names).subspan(first)));
+    std::vector<Outcome> outcomes;
+    if (results.size() < kResponseBytesMax && call.caller.service().now().steady < last_start) {
+      outcomes = co_await call.caller.service().run(call.caller.proof, window);
+    }
+    for (std::size_t i = 0; i < window.size(); ++i, ++first) {
+      if (first > 0) results += ',';
+      results += text_of(
+          outcomes.empty() ? skipped : outcome_json(outcomes[i], names[first], call.caller.wall()));
+    }
+  }
+  HttpAnswer answer{200, "{\"results\":[" + results + "]}\n", "application/json"};
+  co_return answer;
+}
+
+}  // namespace dynakv::api

@@ -1,0 +1,214 @@
+// The OpenAPI document of the routes in http_api.cc.
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "dynakv/node/api/documents.h"
+#include "dynakv/node/api/routes.h"
+
+namespace dynakv::api {
+namespace {
+
+// A string that begins with @ is shorthand for a reference to a parameter, # to a schema, and ! to
+// a response. Every operation also gets the default error response.
+constexpr std::string_view kDocument = R"json({
+"openapi": "3.1.0",
+"info": {"title": "DynaKV", "version": "1",
+  "description": "Path segments are percent-encoded bytes. With TLS, a client certificate or Basic authentication identifies the user."},
+"security": [{}, {"password": []}],
+"paths": {
+  "/v1/openapi.json": {"get": {"operationId": "describe", "summary": "This document.",
+    "responses": {"200": {"description": "OpenAPI 3.1.", "json": {"type": "object"}}}}},
+  "/v1/buckets": {"get": {"operationId": "listBuckets", "summary": "List the buckets in byte order.",
+    "parameters": ["@limit", "@after"],
+    "responses": {"200": {"description": "A page.", "json": {"type": "object", "required": ["buckets", "next"],
+      "properties": {"buckets": {"type": "array", "items": "#Bytes"}, "next": "#Next"}}}}}},
+  "/v1/buckets/{bucket}/keys": {"parameters": ["@bucket"],
+    "get": {"operationId": "listKeys", "summary": "List keys in hash order. Only next marks the end.",
+      "parameters": ["@prefix", "@limit", "@after", "@cursor"],
+      "responses": {"200": {"description": "A page.", "json": {"type": "object", "required": ["keys", "next"],
+        "properties": {"keys": {"type": "array", "items": "#Bytes"}, "next": "#Next"}}}}}},
+  "/v1/buckets/{bucket}/collections/{partition}/items": {"parameters": ["@bucket", "@partition"],
+    "get": {"operationId": "listItems", "summary": "Read a range of a collection in the order of its sort keys.",
+      "parameters": ["@start", "@stop", "@prefix", "@reverse", "@limit", "@after", "@cursor", "@r", "@timeout"],
+      "responses": {"200": {"description": "A page.", "json": {"type": "object", "required": ["items", "next"],
+        "properties": {"items": {"type": "array", "items": "#Entry"}, "next": "#Next"}}}}}},
+  "/v1/buckets/{bucket}/keys/{key}": {"parameters": ["@bucket", "@key"],
+    "get": {"operationId": "get", "summary": "Read a value.", "parameters": ["@r", "@sloppy", "@timeout"],
+      "responses": {
+        "200": {"description": "The value, with the content type that was stored.", "context": true,
+          "headers": {"DynaKV-TTL": {"description": "Seconds until it expires.", "schema": {"type": "integer"}}},
+          "content": {"*/*": {}}},
+        "404": "!Problem", "409": "!Problem"}},
+    "put": {"operationId": "put",
+      "summary": "Write a value. It replaces the versions that the context covers; others remain as siblings.",
+      "parameters": ["@context", "@ifNoneMatch", "@w", "@ttl", "@overwrite", "@if_unchanged", "@sloppy", "@timeout"],
+      "requestBody": {"content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}}},
+      "responses": {"204": "!Written", "412": "!Problem"}},
+    "delete": {"operationId": "delete", "summary": "Delete what the context covers, or else what a quorum holds.",
+      "parameters": ["@context", "@w", "@overwrite", "@if_unchanged", "@sloppy", "@timeout"],
+      "responses": {"204": "!Written", "412": "!Problem"}}},
+  "/v1/buckets/{bucket}/counters/{key}": {"name": "Counter",
+    "value": {"type": "integer"},
+    "operation": {"add": "#Integer"}},
+  "/v1/buckets/{bucket}/sets/{key}": {"name": "Set",
+    "value": {"type": "array", "items": "#Bytes"},
+    "operation": {"add": {"type": "array", "items": "#Bytes"}, "remove": {"type": "array", "items": "#Bytes"}}},
+  "/v1/buckets/{bucket}/maps/{key}": {"name": "Map",
+    "value": {"type": "object", "additionalProperties": {"anyOf": ["#Bytes", "#Integer"]}},
+    "operation": {"put": {"type": "object", "additionalProperties": "#Bytes"},
+      "add": {"type": "object", "additionalProperties": "#Integer"}, "remove": {"type": "array", "items": "#Bytes"}}},
+  "/v1/batch": {"post": {"operationId": "batch",
+    "summary": "Run many operations. It is not atomic; operations on one key keep their order.",
+    "parameters": ["@r", "@w", "@sloppy", "@timeout"],
+    "requestBody": {"required": true, "json": {"type": "object", "required": ["operations"], "additionalProperties": false,
+      "properties": {"operations": {"type": "array", "maxItems": 1000, "items": "#Operation"}}}},
+    "responses": {"200": {"description": "One result for each operation, with the status that it would have alone.",
+      "json": {"type": "object", "required": ["results"],
+        "properties": {"results": {"type": "array", "items": {"anyOf": ["#Entry", "#Problem"]}}}}}}}}
+},
+"components": {
+  "securitySchemes": {"password": {"type": "http", "scheme": "basic"}},
+  "parameters": {
+    "bucket": {"in": "path", "required": true, "schema": {"type": "string", "minLength": 1, "maxLength": 255}},
+    "partition": {"in": "path", "required": true, "schema": {"type": "string", "minLength": 1, "maxLength": 1024}},
+    "key": {"in": "path", "required": true, "schema": {"type": "string", "minLength": 1, "maxLength": 4096}},
+    "context": {"name": "DynaKV-Context", "in": "header", "description": "From a read or write of this key.",
+      "schema": {"type": "string"}},
+    "ifNoneMatch": {"name": "If-None-Match", "in": "header", "description": "Write only if the key has no value.",
+      "schema": {"type": "string", "enum": ["*"]}},
+    "r": {"description": "The read quorum.", "schema": "#Quorum"},
+    "w": {"description": "The write quorum.", "schema": "#Quorum"},
+    "sloppy": {"description": "Whether fallback nodes count towards the quorum.", "schema": {"type": "boolean"}},
+    "timeout": {"description": "In seconds; 5 by default.", "schema": {"type": "number", "minimum": 0.001, "maximum": 25}},
+    "ttl": {"schema": "#Ttl"},
+    "overwrite": {"description": "Replace whatever a quorum holds.", "schema": {"type": "boolean"}},
+    "if_unchanged": {"description": "Fail if a quorum holds a value that the context does not cover.",
+      "schema": {"type": "boolean"}},
+    "limit": {"schema": {"type": "integer", "minimum": 1, "maximum": 1000, "default": 100}},
+    "after": {"description": "Resume after this name.", "schema": {"type": "string"}},
+    "cursor": {"description": "Set by the link in next.", "schema": {"type": "string"}},
+    "prefix": {"schema": {"type": "string"}},
+    "start": {"description": "The least sort key.", "schema": {"type": "string"}},
+    "stop": {"description": "The first sort key beyond the range.", "schema": {"type": "string"}},
+    "reverse": {"schema": {"type": "boolean"}}},
+  "responses": {
+    "Written": {"description": "W replicas hold the write.", "context": true},
+    "Problem": {"description": "An error. Siblings have the status 409. With 404 and 409, a read of a key has DynaKV-Context.",
+      "content": {"application/problem+json": {"schema": "#Problem"}}}},
+  "schemas": {
+    "Bytes": {"description": "A string if the bytes are UTF-8.", "anyOf": [{"type": "string"},
+      {"type": "object", "required": ["base64"], "additionalProperties": false,
+        "properties": {"base64": {"type": "string", "format": "byte"}}}]},
+    "Integer": {"type": "integer", "minimum": -9223372036854775808, "maximum": 9223372036854775807},
+    "Ttl": {"description": "Seconds until the key expires.", "type": "number", "exclusiveMinimum": 0, "maximum": 3153600000},
+    "TimeLeft": {"description": "Seconds until the key expires.", "type": ["number", "null"]},
+    "Quorum": {"type": "string", "pattern": "^([1-9]|quorum|all|local_quorum|each_quorum)$"},
+    "Next": {"description": "The path of the next page.", "type": ["string", "null"]},
+    "Siblings": {"type": "array", "items": {"type": "object", "required": ["value"],
+      "properties": {"value": "#Bytes", "content_type": {"type": "string"}, "ttl": "#TimeLeft"}}},
+    "Entry": {"type": "object", "required": ["context"], "properties": {
+      "key": "#Bytes", "status": {"type": "integer"}, "context": {"type": "string"},
+      "type": {"enum": ["value", "siblings", "counter", "set", "map"]},
+      "value": {"description": "Bytes, or the content of a counter, set or map."},
+      "content_type": {"type": "string"}, "ttl": "#TimeLeft", "siblings": "#Siblings"}},
+    "Operation": {"type": "object", "required": ["op", "bucket", "key"], "additionalProperties": false, "properties": {
+      "op": {"enum": ["get", "put", "delete"]}, "bucket": "#Bytes", "collection": "#Bytes", "key": "#Bytes",
+      "value": "#Bytes", "content_type": "#Bytes", "ttl": "#Ttl", "context": {"type": "string"},
+      "overwrite": {"type": "boolean"}, "if_absent": {"type": "boolean"}, "if_unchanged": {"type": "boolean"}}},
+    "Problem": {"type": "object", "required": ["type", "title", "status", "detail", "code", "in_doubt"], "properties": {
+      "type": {"type": "string"}, "title": {"type": "string"}, "status": {"type": "integer"},
+      "detail": {"type": "string"}, "code": {"type": "string"},
+      "in_doubt": {"description": "The write may have been applied.", "type": "boolean"}, "siblings": "#Siblings"}}}
+}})json";
+
+/// The three data types differ only in their value and in the members of their operation.
+constexpr std::string_view kTypedPath = R"json({"parameters": ["@bucket", "@key"],
+"get": {"summary": "Read it. An absent key reads as empty.", "parameters": ["@r", "@sloppy", "@timeout"],
+  "responses": {"200": {"description": "Its content.", "json": {"type": "object", "required": ["value", "ttl"],
+    "properties": {"ttl": "#TimeLeft",
+      "binary_fields": {"description": "Of a map: [name, value] for names that are not UTF-8.", "type": "array"}}}}}},
+"post": {"summary": "Apply remove, put, add and ttl, in this order, all or none. A ttl of null removes the expiry.",
+  "parameters": ["@w", "@sloppy", "@timeout"],
+  "requestBody": {"required": true, "json": {"type": "object", "minProperties": 1, "additionalProperties": false,
+    "properties": {"ttl": {"anyOf": ["#Ttl", {"type": "null"}]}}}},
+  "responses": {"200": {"description": "The results.", "json": {"type": "object", "properties": {
+    "value": "#Integer", "added": {"type": "integer"}, "removed": {"type": "integer"},
+    "counters": {"type": "object", "additionalProperties": "#Integer"}, "exists": {"type": "boolean"}}}}}},
+"delete": {"summary": "Delete the key, whatever its type.", "parameters": ["@w", "@sloppy", "@timeout"],
+  "responses": {"204": "!Written"}}})json";
+
+Json typed_path(const Json& type) {
+  Json path = Json::parse(kTypedPath);
+  path["get"]["responses"]["200"]["json"]["properties"]["value"] = type["value"];
+  path["post"]["requestBody"]["json"]["properties"].update(type["operation"]);
+  for (const char* method : {"get", "post", "delete"}) {
+    path[method]["operationId"] = method + type["name"].get<std::string>();
+  }
+  return path;
+}
+
+/// Every route of a key also exists for the items of a collection.
+void add_item_paths(Json& paths) {
+  constexpr std::string_view kBucket = "/v1/buckets/{bucket}/";
+  const Json of_keys = paths;
+  for (const auto& entry : of_keys.items()) {
+    if (!entry.key().ends_with("{key}")) continue;
+    std::string rest = entry.key().substr(kBucket.size());
+    if (rest == "keys/{key}") rest = "items/{key}";
+    Json& path = paths[std::string(kBucket) + "collections/{partition}/" + rest] = entry.value();
+    path["parameters"].push_back("@partition");
+    for (Json& operation : path) {
+      if (!operation.is_object()) continue;
+      operation["operationId"] = operation["operationId"].get<std::string>() + "Item";
+    }
+  }
+}
+
+void expand_shorthands(Json& node) {
+  if (node.is_string()) {
+    const std::string text = node.get<std::string>();
+    const char* section = text.starts_with('@')   ? "parameters/"
+                          : text.starts_with('#') ? "schemas/"
+                          : text.starts_with('!') ? "responses/"
+                                                  : nullptr;
+    if (section == nullptr) return;
+    node = Json::object({{"$ref", std::string("#/components/") + section + text.substr(1)}});
+    return;
+  }
+  if (!node.is_structured()) return;
+  if (node.contains("operationId")) node["responses"]["default"] = "!Problem";
+  if (node.contains("json")) {
+    Json schema = std::move(node["json"]);
+    node.erase("json");
+    node["content"]["application/json"]["schema"] = std::move(schema);
+  }
+  if (node.contains("context") && node["context"].is_boolean()) {
+    node.erase("context");
+    node["headers"]["DynaKV-Context"]["schema"]["type"] = "string";
+  }
+  for (Json& child : node) expand_shorthands(child);
+}
+
+Json openapi_document() {
+  Json document = Json::parse(kDocument);
+  for (Json& path : document["paths"]) {
+    if (path.contains("operation")) path = typed_path(path);
+  }
+  add_item_paths(document["paths"]);
+  for (const auto& parameter : document["components"]["parameters"].items()) {
+    parameter.value().emplace("name", parameter.key());
+    parameter.value().emplace("in", "query");
+  }
+  expand_shorthands(document);
+  return document;
+}
+
+}  // namespace
+
+Task<HttpAnswer> describe_api(RoutedCall&) {
+  static const HttpAnswer kAnswer = json_answer(openapi_document());
+  co_return kAnswer;
+}
+
+}  // namespace dynakv::api

@@ -1,0 +1,44 @@
+// The handlers of the HTTP API's routes. http_api.cc maps paths to them, and openapi.cc describes
+// them. A handler returns its response or throws RequestFailed.
+#pragma once
+
+#include <string>
+
+#include "dynakv/adapters/beast/beast_http.h"
+#include "dynakv/node/api/query.h"
+#include "dynakv/node/frontend/caller.h"
+
+namespace dynakv::api {
+
+inline constexpr std::size_t kBatchOperationCountMax = 1000;
+
+struct RoutedCall {
+  const Caller& caller;
+  HttpRequest& request;
+  Query query;
+  /// The bucket, or its item keyspace if the path names a collection.
+  Bytes keyspace;
+  /// As it is stored. In a collection without a sort key, the prefix of its items.
+  Bytes key;
+  /// The last fixed segment of the path, such as "counters".
+  std::string resource;
+};
+
+// key_routes.cc
+Task<HttpAnswer> get_key(RoutedCall& call);
+Task<HttpAnswer> write_key(RoutedCall& call);
+Task<HttpAnswer> run_batch(RoutedCall& call);
+
+// listing_routes.cc
+Task<HttpAnswer> list_buckets(RoutedCall& call);
+Task<HttpAnswer> list_keys(RoutedCall& call);
+Task<HttpAnswer> list_items(RoutedCall& call);
+
+// typed_routes.cc
+Task<HttpAnswer> get_typed(RoutedCall& call);
+Task<HttpAnswer> operate(RoutedCall& call);
+
+// openapi.cc
+Task<HttpAnswer> describe_api(RoutedCall& call);
+
+}  // namespace dynakv::api

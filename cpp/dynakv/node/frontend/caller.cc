@@ -1,0 +1,89 @@
+#include "dynakv/node/frontend/caller.h"
+
+#include <span>
+#include <string>
+
+#include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/domain/object/item_key.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/requests/typed_write.h"
+
+namespace dynakv {
+namespace {
+
+/// A proposal fails only if another change was chosen first.
+constexpr int kProposalCountMax = 16;
+
+Task<bool> has_any_key(DataService& service, Bytes keyspace) {
+  ScanQuestion question{.bucket = std::move(keyspace), .count_max = 1};
+  do {
+    AnyOperation scan = ScanOperation{question};
+    std::vector<Outcome> outcomes = co_await service.run_unchecked({&scan, 1});
+    auto& page = reply_or_throw<ScanReply>(outcomes.front());
+    if (!page.names.empty()) co_return true;
+    question.from = std::move(page.next);
+  } while (!question.from.empty());
+  co_return false;
+}
+
+}  // namespace
+
+Object object_or_throw(Outcome& outcome) {
+  const Bytes& encoded = reply_or_throw<GetReply>(outcome).object;
+  return encoded.empty() ? Object() : value_or_throw(decode_object(encoded));
+}
+
+WriteOperation typed_write(BytesView bucket, BytesView key, const TypedOperation& operation) {
+  return {.bucket = Bytes(bucket),
+          .key = Bytes(key),
+          .kind = WriteKind::operate,
+          .value = value_or_throw(encode_operation(operation))};
+}
+
+void Caller::require(Right right, BytesView bucket) const {
+  value_or_throw(service_->check_right(proof, {right, bucket}));
+}
+
+Task<Outcome> Caller::run(AnyOperation operation) const {
+  std::vector<Outcome> outcomes = co_await service_->run(proof, {&operation, 1});
+  co_return std::move(outcomes.front());
+}
+
+Task<KeyPage> Caller::list(ScanQuestion question) const {
+  ScanOperation scan{std::move(question)};
+  Outcome outcome = co_await run(std::move(scan));
+  auto& reply = reply_or_throw<ScanReply>(outcome);
+  KeyPage page{.next = std::move(reply.next)};
+  for (ListedName& listed : reply.names) page.keys.push_back(std::move(listed.name));
+  co_return page;
+}
+
+Task<> Caller::create_typed_bucket(Bytes bucket) const {
+  for (int attempt = 0; attempt < kProposalCountMax; ++attempt) {
+    require(Right::write, bucket);
+    const Layout parent = *service_->layout();
+    BucketProperties properties = parent.properties_of(bucket);
+    if (properties.kind == ObjectKind::crdt) co_return;
+    bool is_taken = parent.buckets.contains(bucket);
+    if (!is_taken) is_taken = co_await has_any_key(*service_, bucket);
+    if (!is_taken) is_taken = co_await has_any_key(*service_, item_keyspace_of(bucket));
+    // Another caller may have created it, and written to it, during the scans.
+    if (service_->layout()->version != parent.version) continue;
+    if (is_taken) throw RequestFailed(not_typed_error(bucket, properties.kind));
+    properties.kind = ObjectKind::crdt;
+    AnyOperation change = StatusOperation{
+        .next_layout = encode_layout(value_or_throw(with_bucket(parent, bucket, properties)))};
+    std::vector<Outcome> outcomes = co_await service_->run_unchecked({&change, 1});
+    if (auto* failed = std::get_if<ErrorReply>(&outcomes.front())) {
+      if (service_->layout()->version != parent.version) continue;
+      // Whatever becomes of the layout, the caller's own write was not sent.
+      throw RequestFailed(failed->error.code, "cannot create " + title_of_bucket(bucket) + ": " +
+                                                  failed->error.message);
+    }
+  }
+  throw RequestFailed(ErrorCode::overloaded,
+                      "cannot create " + title_of_bucket(bucket) + ": the layout keeps changing");
+}
+
+}  // namespace dynakv

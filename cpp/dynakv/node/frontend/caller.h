@@ -1,0 +1,95 @@
+// One caller's access to the DataService, with the routines that several front ends need.
+//
+// Failures are thrown as RequestFailed, so that a handler reads as its successful path. A front end
+// catches them where it starts the handler.
+//
+// Threads: the node's.
+#pragma once
+
+#include <cstddef>
+#include <exception>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "dynakv/domain/object/object.h"
+#include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/node/frontend/data_service.h"
+#include "dynakv/node/frontend/task.h"
+
+namespace dynakv {
+
+/// Operations of one request that run at a time. With the largest value, it bounds their memory.
+inline constexpr std::size_t kOperationWindow = 32;
+/// Of the response to one request.
+inline constexpr std::size_t kResponseBytesMax = std::size_t{64} << 20;
+
+class RequestFailed : public std::exception {
+ public:
+  explicit RequestFailed(Error cause, bool is_in_doubt = false)
+      : error(std::move(cause)), in_doubt(is_in_doubt) {}
+  RequestFailed(ErrorCode code, std::string message)
+      : RequestFailed(Error{code, std::move(message)}) {}
+
+  const char* what() const noexcept override { return error.message.c_str(); }
+
+  Error error;
+  /// A write may have been applied.
+  bool in_doubt;
+};
+
+/// Throws if the result is an error.
+template <typename T>
+T value_or_throw(Result<T> result) {
+  if (!result) throw RequestFailed(std::move(result.error()));
+  if constexpr (!std::is_void_v<T>) return std::move(*result);
+}
+
+/// The expected reply. Throws if the outcome is an error.
+template <typename T>
+T& reply_or_throw(Outcome& outcome) {
+  if (auto* failed = std::get_if<ErrorReply>(&outcome)) {
+    throw RequestFailed(std::move(failed->error), failed->in_doubt);
+  }
+  return std::get<T>(outcome);
+}
+
+/// The object that a get has found; an absent one if there is none.
+Object object_or_throw(Outcome& outcome);
+
+/// Throws if the operation exceeds its limits.
+WriteOperation typed_write(BytesView bucket, BytesView key, const TypedOperation& operation);
+
+struct KeyPage {
+  /// In the order of the store.
+  std::vector<Bytes> keys;
+  /// For ScanQuestion::from; empty at the end of the bucket.
+  Bytes next;
+};
+
+class Caller {
+ public:
+  /// The service must outlive this object, and this object the tasks that it returns.
+  explicit Caller(DataService& service, ClientProof given = {})
+      : proof(std::move(given)), service_(&service) {}
+
+  DataService& service() const { return *service_; }
+  WallTime wall() const { return service_->now().wall; }
+  /// Throws unless the caller has the right.
+  void require(Right right, BytesView bucket) const;
+
+  /// Errors are returned as outcomes.
+  Task<Outcome> run(AnyOperation operation) const;
+  /// One page of a scan. It may list deleted keys that a stale replica still has.
+  Task<KeyPage> list(ScanQuestion question) const;
+  /// Makes the bucket a `crdt` bucket, unless it has other properties or holds keys. The caller
+  /// needs only the right to write to it.
+  Task<> create_typed_bucket(Bytes bucket) const;
+
+  ClientProof proof;
+
+ private:
+  DataService* service_;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,133 @@
+#include "dynakv/node/frontend/data_service.h"
+
+#include <utility>
+#include <variant>
+
+#include "dynakv/protocol/client/gather_gets.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+namespace {
+
+ClientOptions service_client_options(const NodeOptions& options) {
+  ClientOptions client;
+  client.timeout = kServiceTimeout;
+  // Every attempt goes to the same node, so the pauses must outlast an owner's restart.
+  client.attempts_max = 6;
+  client.in_flight_max = 4 * options.local_request_count_max;
+  client.session_context_count_max = 1;  // its operations belong to no flow
+  client.prefer = options.name;
+  return client;
+}
+
+struct RightOfOperation {
+  NeededRight operator()(const GetOperation& get) const { return {Right::read, get.bucket}; }
+  NeededRight operator()(const RangeOperation& range) const { return {Right::read, range.bucket}; }
+  NeededRight operator()(const ScanOperation& scan) const {
+    return {Right::read, scan.question.bucket};
+  }
+  NeededRight operator()(const WriteOperation& write) const {
+    if (write.kind == WriteKind::merge) return {Right::admin, {}};
+    return {Right::write, write.bucket};
+  }
+  NeededRight operator()(const StatusOperation&) const { return {Right::admin, {}}; }
+};
+
+}  // namespace
+
+bool DataService::Operations::await_suspend(std::coroutine_handle<> caller) {
+  caller_ = caller;
+  outcomes_.resize(operations_.size());
+  for (std::size_t i = 0; i < operations_.size(); ++i) service_.start(*this, i);
+  return waiting_ > 0;
+}
+
+DataService::DataService(const NodeOptions& options, Random random)
+    : random_(random), session_(service_client_options(options), random.stream("session")) {}
+
+Status DataService::check_right(const ClientProof& proof, const NeededRight& needed) {
+  // Without a layout the users are unknown, and the operation could outlast that state.
+  if (layout() == nullptr) {
+    return fail(ErrorCode::not_ready, "this node has not joined a cluster yet; try another node");
+  }
+  Status allowed = dynakv::check_right(layout(), proof, needed);
+  if (!allowed) ++requests_denied_;
+  return allowed;
+}
+
+void DataService::start(Operations& batch, std::size_t index) {
+  AnyOperation& operation = batch.operations_[index];
+  if (batch.proof_ != nullptr) {
+    const Status allowed = check_right(*batch.proof_, std::visit(RightOfOperation{}, operation));
+    if (!allowed) {
+      batch.outcomes_[index] = refused(allowed.error());
+      return;
+    }
+  }
+  const auto* write = std::get_if<WriteOperation>(&operation);
+  const std::size_t bytes = write != nullptr ? write->key.size() + write->value.size() : 0;
+  held_bytes_ += bytes;
+  ++batch.waiting_;
+  const OperationId id{++operation_count_};
+  places_.add(id, Place{&batch, index, bytes});
+  session_.start(now_, id, std::move(operation), out_);
+}
+
+void DataService::begin_turn(Now now, const NodeCore& core) {
+  now_ = now;
+  core_ = &core;
+  if (node_ != core.id()) {
+    if (!node_.is_nil()) session_.handle_peer_down(now, node_, out_);
+    node_ = core.id();
+    session_.handle_peer_up(now, core.hello_for({}), out_);
+  }
+  const Layout* known = session_.layout();
+  if (layout() != nullptr && (known == nullptr || known->version < layout()->version)) {
+    session_.set_layout(now, *layout(), out_);
+  }
+}
+
+void DataService::receive(Message&& message) {
+  session_.handle_message(now_, node_, std::move(message), out_);
+}
+
+void DataService::advance() {
+  while (const auto timer = timers_.take_due(now_.steady)) {
+    session_.handle_timer(now_, *timer, out_);
+  }
+  while (!out_.empty()) {
+    std::vector<Effect> effects = out_.take();
+    gather_gets(effects, [](const NodeId&) { return true; });
+    for (Effect& effect : effects) perform(effect);
+  }
+}
+
+void DataService::perform(Effect& effect) {
+  if (auto* send = std::get_if<Send>(&effect)) {
+    if (!send->to.empty()) requests_.push_back(std::move(send->message));
+  } else if (auto* reply = std::get_if<Reply>(&effect)) {
+    finish(std::move(*reply));
+  } else if (const auto* timer = std::get_if<SetTimer>(&effect)) {
+    timers_.set(timer->timer, timer->at);
+  } else {
+    timers_.cancel(std::get<CancelTimer>(effect).timer);
+  }
+}
+
+void DataService::finish(Reply&& reply) {
+  const Place place = places_.at(reply.operation);
+  places_.erase(reply.operation);
+  held_bytes_ -= place.bytes;
+  Operations& batch = *place.batch;
+  batch.outcomes_[place.index] = std::move(reply.outcome);
+  if (--batch.waiting_ == 0) batch.caller_.resume();
+}
+
+std::optional<Message> DataService::take_request() {
+  if (requests_.empty()) return std::nullopt;
+  std::optional<Message> request(std::move(requests_.front()));
+  requests_.pop_front();
+  return request;
+}
+
+}  // namespace dynakv

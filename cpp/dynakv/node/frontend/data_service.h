@@ -1,0 +1,125 @@
+// The service under all front ends. It checks a caller's rights and runs operations as a client of
+// its own node, without a socket.
+//
+// It drives the ClientSession that native clients use, so retries, deadlines and `in_doubt` follow
+// the same rules. The node admits, meters and forwards these requests like any client's.
+//
+// Invariant: a coroutine that awaits operations is resumed exactly once, from advance(), unless the
+// node stops first. Its owner must keep it alive until then.
+//
+// Threads: the node's.
+#pragma once
+
+#include <coroutine>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "dynakv/base/id_map.h"
+#include "dynakv/base/timer_queue.h"
+#include "dynakv/node/support/node_options.h"
+#include "dynakv/protocol/client/client_session.h"
+#include "dynakv/protocol/core/node_core.h"
+#include "dynakv/protocol/messages/rights.h"
+
+namespace dynakv {
+
+using Outcome = Reply::Outcome;
+
+/// How long an operation may take if the request does not say.
+inline constexpr Duration kServiceTimeout = seconds(5);
+
+class DataService {
+ public:
+  /// Awaits operations that run concurrently. Yields their outcomes in the same order.
+  class Operations {
+   public:
+    Operations(DataService& service, const ClientProof* proof, std::span<AnyOperation> operations)
+        : service_(service), proof_(proof), operations_(operations) {}
+
+    bool await_ready() const noexcept { return operations_.empty(); }
+    bool await_suspend(std::coroutine_handle<> caller);
+    std::vector<Outcome> await_resume() { return std::move(outcomes_); }
+
+   private:
+    friend class DataService;
+
+    DataService& service_;
+    const ClientProof* proof_;
+    std::span<AnyOperation> operations_;
+    std::vector<Outcome> outcomes_;
+    std::size_t waiting_ = 0;
+    std::coroutine_handle<> caller_;
+  };
+
+  /// The options must outlive the service.
+  DataService(const NodeOptions& options, Random random);
+
+  // For front ends.
+
+  /// Moves from the operations. One that the caller may not run yields an `auth` error.
+  Operations run(const ClientProof& proof, std::span<AnyOperation> operations) {
+    return {*this, &proof, operations};
+  }
+  /// The same with the node's own authority.
+  Operations run_unchecked(std::span<AnyOperation> operations) {
+    return {*this, nullptr, operations};
+  }
+  /// Errors: auth.
+  Status check_right(const ClientProof& proof, const NeededRight& needed);
+  /// Null before the node has one. Valid until the caller suspends.
+  const Layout* layout() const { return core_ != nullptr ? core_->layout() : nullptr; }
+  /// The time of the node's current turn.
+  Now now() const { return now_; }
+  Random& random() { return random_; }
+
+  // For the node's loop.
+
+  /// The sender of its requests.
+  const NodeId& id() const { return session_.id(); }
+  /// Call before input is handled. The core must outlive all later calls.
+  void begin_turn(Now now, const NodeCore& core);
+  /// A released message of the core to id().
+  void receive(Message&& message);
+  /// Runs timers, resumes the coroutines whose operations have ended, and queues new requests.
+  void advance();
+  /// Whether advance() has something to do now.
+  bool has_work() const { return !out_.empty(); }
+  bool has_requests() const { return !requests_.empty(); }
+  /// The next message for the core.
+  std::optional<Message> take_request();
+  Instant next_timer() const { return timers_.next(); }
+  /// The keys and values of the operations in flight.
+  std::size_t held_bytes() const { return held_bytes_; }
+  std::uint64_t requests_denied() const { return requests_denied_; }
+
+ private:
+  struct Place {
+    Operations* batch = nullptr;
+    std::size_t index = 0;
+    std::size_t bytes = 0;
+  };
+
+  void start(Operations& batch, std::size_t index);
+  void perform(Effect& effect);
+  void finish(Reply&& reply);
+
+  const NodeCore* core_ = nullptr;
+  /// The ID under which the session knows the node; a takeover changes it.
+  NodeId node_;
+  Now now_;
+  Random random_;
+  ClientSession session_;
+  Outbox out_;
+  TimerQueue<TimerId> timers_;
+  std::deque<Message> requests_;
+  IdMap<OperationId, Place> places_;
+  std::uint64_t operation_count_ = 0;
+  std::size_t held_bytes_ = 0;
+  std::uint64_t requests_denied_ = 0;
+};
+
+}  // namespace dynakv

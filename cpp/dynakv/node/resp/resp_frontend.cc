@@ -1,0 +1,183 @@
+#include "dynakv/node/resp/resp_frontend.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/adapters/system/system_clock.h"
+#include "dynakv/base/check.h"
+
+namespace dynakv {
+namespace {
+
+/// Connections beyond the limit are accepted only to be told so.
+constexpr std::size_t kRefusedConnectionCount = 64;
+constexpr std::size_t kUnreadInputBytesMax = std::size_t{256} << 10;
+/// Client libraries write a whole pipeline before they read its first reply.
+constexpr Duration kReplyStallTimeout = seconds(60);
+constexpr Duration kLoginTimeout = seconds(10);
+constexpr Duration kOutputCheckInterval = milliseconds(5);
+
+}  // namespace
+
+RespFrontend::RespFrontend(const FrontendContext& context)
+    : server_{.context = context, .started_at = system_now().steady},
+      transport_(context.reactor,
+                 {.connection_count_max = resp::kConnectionCountMax + kRefusedConnectionCount,
+                  .unread_output_bytes_max = context.options.output_bytes_max,
+                  .stall_timeout = kReplyStallTimeout},
+                 *this) {
+  DYNAKV_CHECK(context.service != nullptr);
+  if (context.tls != nullptr) transport_.set_filters(*context.tls, "-ERR use TLS\r\n");
+}
+
+Result<std::string> RespFrontend::listen(const std::string& address, bool any_interface) {
+  auto bound = transport_.listen(address, any_interface);
+  if (bound) server_.port = port_of(*bound);
+  return bound;
+}
+
+void RespFrontend::handle_open(ConnectionId connection, bool) {
+  if (clients_.size() >= resp::kConnectionCountMax) {
+    ++server_.connections_refused;
+    handle_resource_shortage("cannot accept connections: the limit is reached");
+    if (Bytes* output = transport_.output(connection)) {
+      *output += "-ERR max number of clients reached\r\n";
+    }
+    return transport_.finish(connection);
+  }
+  const Instant now = system_now().steady;
+  resp::Session session{.server = server_,
+                        .caller = Caller(*server_.context.service),
+                        .id = ++server_.connections_accepted,
+                        .address = transport_.remote_address(connection),
+                        .connected_at = now,
+                        .is_encrypted = server_.context.tls != nullptr};
+  if (session.is_encrypted) login_deadlines_.set(connection, now + kLoginTimeout);
+  clients_.try_emplace(connection, std::move(session), [this, connection] { wake(connection); });
+}
+
+void RespFrontend::handle_bytes(ConnectionId connection, BytesView bytes) {
+  Client& client = clients_.at(connection);
+  if (!std::exchange(client.has_sent, true)) {
+    if (auto peer = transport_.proven_peer(connection)) {
+      client.pipeline.session().caller.proof.names = std::move(peer->names);
+    }
+  }
+  client.pipeline.feed(bytes);
+  wake(connection);
+}
+
+bool RespFrontend::handle_end_of_input(ConnectionId connection) {
+  clients_.at(connection).has_ended_input = true;
+  wake(connection);
+  return true;
+}
+
+void RespFrontend::handle_closed(ConnectionId connection, const std::string&) {
+  Client& client = clients_.at(connection);
+  client.is_gone = client.has_ended_input = true;
+  wake(connection);
+}
+
+void RespFrontend::handle_filter_failed(ConnectionId, const std::string& address,
+                                        const std::string& reason) {
+  server_.context.problems.handle_handshake_failed({address, false, reason});
+}
+
+void RespFrontend::handle_resource_shortage(const std::string& reason) {
+  server_.context.problems.handle_resource_shortage("RESP port: " + reason);
+}
+
+void RespFrontend::wake(ConnectionId connection) {
+  const auto found = clients_.find(connection);
+  if (found != clients_.end() && !std::exchange(found->second.is_ready, true)) {
+    ready_.push_back(connection);
+  }
+}
+
+void RespFrontend::serve() {
+  for (const ConnectionId connection : std::exchange(ready_, {})) {
+    const auto found = clients_.find(connection);
+    if (found != clients_.end()) advance(connection, found->second);
+  }
+}
+
+void RespFrontend::advance(ConnectionId connection, Client& client) {
+  resp::Pipeline& pipeline = client.pipeline;
+  client.is_ready = false;
+  const bool has_room =
+      transport_.output_bytes(connection) <= server_.context.options.output_bytes_max;
+  Bytes discarded;
+  Bytes* output = transport_.output(connection);
+  pipeline.advance(output != nullptr ? *output : discarded, has_room);
+  held_bytes_ -= std::exchange(client.counted_bytes, pipeline.held_bytes());
+  held_bytes_ += client.counted_bytes;
+  transport_.set_reading_paused(connection, pipeline.unread_bytes() > kUnreadInputBytesMax);
+
+  const bool has_run_all = client.has_ended_input && has_room && !client.is_ready;
+  const bool is_finished = pipeline.is_idle() && (pipeline.has_ended() || has_run_all);
+  if (is_finished && transport_.output_bytes(connection) == 0) {
+    transport_.finish(connection);
+    held_bytes_ -= client.counted_bytes;
+    login_deadlines_.cancel(connection);
+    output_checks_.cancel(connection);
+    clients_.erase(connection);
+  } else if (is_finished || !has_room) {
+    output_checks_.set(connection, system_now().steady + kOutputCheckInterval);
+  }
+}
+
+void RespFrontend::disconnect(ConnectionId connection, Client& client) {
+  transport_.close(connection);
+  client.is_gone = true;
+  client.pipeline.abandon();
+  held_bytes_ -= std::exchange(client.counted_bytes, 0);
+  wake(connection);
+}
+
+void RespFrontend::flush() {
+  transport_.flush();
+  if (held_bytes() > frontend_budget(server_.context.options)) evict_largest();
+}
+
+void RespFrontend::evict_largest() {
+  std::vector<std::pair<std::size_t, ConnectionId>> sizes;
+  for (const auto& [connection, client] : clients_) {
+    if (client.is_gone && client.pipeline.has_ended()) continue;
+    sizes.emplace_back(client.counted_bytes + transport_.output_bytes(connection), connection);
+  }
+  std::ranges::sort(sizes, std::greater());
+  for (const auto& [bytes, connection] : sizes) {
+    if (bytes == 0 || held_bytes() <= frontend_budget(server_.context.options) / 4 * 3) return;
+    ++server_.connections_evicted;
+    disconnect(connection, clients_.at(connection));
+  }
+}
+
+void RespFrontend::run_timers(Instant now) {
+  while (const auto connection = output_checks_.take_due(now)) wake(*connection);
+  while (const auto connection = login_deadlines_.take_due(now)) {
+    Client& client = clients_.at(*connection);
+    const auto peer = transport_.proven_peer(*connection);
+    const bool has_certificate = peer && !peer->names.empty();
+    if (!has_certificate && !client.pipeline.session().is_authenticated()) {
+      disconnect(*connection, client);
+    }
+  }
+}
+
+Instant RespFrontend::next_timer() const {
+  if (!ready_.empty()) return system_now().steady;
+  return std::min(login_deadlines_.next(), output_checks_.next());
+}
+
+void RespFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const {
+  counters["node.resp_port"] = server_.port;
+  counters["node.resp_connections"] = clients_.size();
+  counters["node.resp_commands"] = server_.commands;
+  counters["node.resp_errors"] = server_.errors;
+  counters["node.resp_connections_refused"] = server_.connections_refused;
+  counters["node.resp_connections_evicted"] = server_.connections_evicted;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,78 @@
+// The port of the Redis protocol: its connections, their flow control and their memory.
+//
+// Invariant 1: a connection starts no command while `output_bytes_max` of replies wait for it, and
+// is not read while commands wait to start. Invariant 2: when all connections hold more than
+// frontend_budget(), the largest are closed. Invariant 3: commands that were received completely
+// still run after the client has closed the connection, as in Redis.
+//
+// Threads: the node's.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "dynakv/base/timer_queue.h"
+#include "dynakv/node/frontend/frontend.h"
+#include "dynakv/node/resp/pipeline.h"
+
+namespace dynakv {
+
+class RespFrontend final : public Frontend, private TransportHandler {
+ public:
+  /// REQUIRES: the context has a service.
+  explicit RespFrontend(const FrontendContext& context);
+
+  Result<std::string> listen(const std::string& address, bool any_interface) override;
+  void serve() override;
+  void flush() override;
+  void run_timers(Instant now) override;
+  Instant next_timer() const override;
+  std::size_t held_bytes() const override { return held_bytes_ + transport_.output_bytes(); }
+  void add_to(std::map<std::string, std::uint64_t>& counters) const override;
+  void close() override { transport_.close_all(); }
+
+ private:
+  struct Client {
+    Client(resp::Session session, std::function<void()> wake)
+        : pipeline(std::move(session), std::move(wake)) {}
+
+    resp::Pipeline pipeline;
+    /// Its part of `held_bytes_`.
+    std::size_t counted_bytes = 0;
+    bool is_ready = false;
+    bool has_sent = false;
+    bool has_ended_input = false;
+    /// The socket is closed, so replies are discarded.
+    bool is_gone = false;
+  };
+
+  void handle_open(ConnectionId connection, bool dialled) override;
+  void handle_bytes(ConnectionId connection, BytesView bytes) override;
+  bool handle_end_of_input(ConnectionId connection) override;
+  void handle_closed(ConnectionId connection, const std::string& reason) override;
+  void handle_filter_failed(ConnectionId connection, const std::string& address,
+                            const std::string& reason) override;
+  void handle_resource_shortage(const std::string& reason) override;
+
+  /// The next serve() advances it.
+  void wake(ConnectionId connection);
+  void advance(ConnectionId connection, Client& client);
+  void disconnect(ConnectionId connection, Client& client);
+  void evict_largest();
+
+  resp::Server server_;
+  std::unordered_map<ConnectionId, Client> clients_;
+  std::vector<ConnectionId> ready_;
+  /// When a client must have authenticated.
+  TimerQueue<ConnectionId> login_deadlines_;
+  /// For clients that wait until their output has drained, which the transport does not report.
+  TimerQueue<ConnectionId> output_checks_;
+  std::size_t held_bytes_ = 0;
+  /// Last, so that it calls into nothing that is destroyed.
+  AsioTransport transport_;
+};
+
+}  // namespace dynakv

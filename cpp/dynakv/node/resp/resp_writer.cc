@@ -1,0 +1,40 @@
+#include "dynakv/node/resp/resp_writer.h"
+
+#include <string>
+
+#include "dynakv/node/frontend/caller.h"
+
+namespace dynakv {
+
+void RespWriter::line(char type, BytesView text) {
+  bytes.push_back(type);
+  for (const char c : text) bytes.push_back(c == '\r' || c == '\n' ? ' ' : c);
+  bytes += "\r\n";
+}
+
+void RespWriter::header(char type, std::size_t size) { line(type, std::to_string(size)); }
+
+void RespWriter::integer(std::int64_t number) { line(':', std::to_string(number)); }
+
+void RespWriter::bulk(BytesView value) {
+  if (bytes.size() + value.size() > kResponseBytesMax) {
+    throw RequestFailed(ErrorCode::value_too_large,
+                        "the reply would exceed 64 MiB; ask for less at a time");
+  }
+  header('$', value.size());
+  bytes.append(value).append("\r\n");
+}
+
+void RespWriter::bulk_or_null(const std::optional<Bytes>& value) {
+  if (value) return bulk(*value);
+  null();
+}
+
+void RespWriter::verbatim(BytesView text) {
+  if (!is_resp3) return bulk(text);
+  constexpr BytesView kFormat = "txt:";
+  header('=', kFormat.size() + text.size());
+  bytes.append(kFormat).append(text).append("\r\n");
+}
+
+}  // namespace dynakv

@@ -1,0 +1,47 @@
+// Encodes replies of the Redis protocol. RESP2 represents maps and sets as arrays.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "dynakv/base/bytes.h"
+
+namespace dynakv {
+
+class RespWriter {
+ public:
+  /// Line breaks in the text of a status or an error become spaces.
+  void status(BytesView text) { line('+', text); }
+  void ok() { status("OK"); }
+  /// The text begins with its code, such as ERR.
+  void error(BytesView text) { line('-', text); }
+  void integer(std::int64_t number);
+  void count(std::size_t number) { integer(static_cast<std::int64_t>(number)); }
+  /// Throws RequestFailed if the reply would exceed kResponseBytesMax.
+  void bulk(BytesView value);
+  void bulk_or_null(const std::optional<Bytes>& value);
+  /// Text for people.
+  void verbatim(BytesView text);
+  void null() { bytes += is_resp3 ? "_\r\n" : "$-1\r\n"; }
+
+  /// The elements follow; for a map, each key and then its value.
+  void array(std::size_t size) { header('*', size); }
+  void set(std::size_t size) { header(is_resp3 ? '~' : '*', size); }
+  void map(std::size_t size) { header(is_resp3 ? '%' : '*', is_resp3 ? size : 2 * size); }
+
+  template <typename Values>
+  void bulks(const Values& values) {
+    array(values.size());
+    for (const auto& value : values) bulk(value);
+  }
+
+  bool is_resp3 = false;
+  Bytes bytes;
+
+ private:
+  void line(char type, BytesView text);
+  void header(char type, std::size_t size);
+};
+
+}  // namespace dynakv

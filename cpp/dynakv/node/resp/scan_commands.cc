@@ -1,0 +1,234 @@
+// Commands that walk a database, or the elements of one key.
+//
+// A bucket's keys are stored in the order of their tokens, so a SCAN cursor is the upper part of a
+// token. It has 53 bits, because some clients keep it in a double.
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <string>
+#include <utility>
+
+#include "dynakv/node/resp/glob.h"
+#include "dynakv/node/resp/handlers.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv::resp {
+namespace {
+
+constexpr int kCursorBits = 53;
+constexpr std::uint64_t kCursorEnd = std::uint64_t{1} << kCursorBits;
+constexpr std::uint32_t kPageKeyCount = 1000;
+/// Of one SCAN; pages are empty while they cross other buckets or tombstones.
+constexpr int kScanPageCountMax = 16;
+constexpr std::size_t kExactKeyCountMax = 10'000;
+constexpr std::size_t kRandomCandidateCount = 16;
+
+std::uint64_t cursor_of_key(BytesView key) {
+  return to_number(token_of_key(key)) >> (64 - kCursorBits);
+}
+
+Bytes place_of_cursor(BytesView bucket, std::uint64_t cursor) {
+  return object_place(bucket, static_cast<Token>(cursor << (64 - kCursorBits)));
+}
+
+/// The last cursor whose place is not after this one.
+std::uint64_t cursor_before(BytesView bucket, BytesView place) {
+  std::uint64_t cursor = 0;
+  for (std::uint64_t bit = kCursorEnd >> 1; bit != 0; bit >>= 1) {
+    if (place_of_cursor(bucket, cursor | bit) <= place) cursor |= bit;
+  }
+  return cursor;
+}
+
+struct ScanFilter {
+  BytesView pattern = "*";
+  /// As TYPE replies; empty for all.
+  BytesView type;
+  std::size_t count = 10;
+};
+
+struct CursorPage {
+  std::vector<Bytes> keys;
+  /// 0 at the end.
+  std::uint64_t next = 0;
+};
+
+std::uint64_t cursor_argument(BytesView argument) {
+  std::uint64_t cursor = 0;
+  const char* const end = argument.data() + argument.size();
+  const auto parsed = std::from_chars(argument.data(), end, cursor);
+  if (parsed.ec != std::errc() || parsed.ptr != end) throw CommandError("ERR invalid cursor");
+  return cursor;
+}
+
+ScanFilter filter_argument(std::span<const Bytes> options, bool allows_type) {
+  ScanFilter filter;
+  for (; !options.empty(); options = options.subspan(2)) {
+    if (options.size() < 2) throw CommandError(kSyntaxError);
+    if (is_keyword(options[0], "match")) {
+      filter.pattern = pattern_argument(options[1]);
+    } else if (is_keyword(options[0], "type") && allows_type) {
+      filter.type = options[1];
+    } else if (is_keyword(options[0], "count") && integer_argument(options[1]) > 0) {
+      filter.count = static_cast<std::size_t>(integer_argument(options[1]));
+    } else {
+      throw CommandError(kSyntaxError);
+    }
+  }
+  return filter;
+}
+
+/// About `filter.count` keys from the cursor on. They may not exist any more.
+Task<CursorPage> list_from(const Database& database, std::uint64_t cursor, ScanFilter filter) {
+  CursorPage listed;
+  if (cursor >= kCursorEnd) co_return listed;
+  const std::size_t count = std::min<std::size_t>(filter.count, kPageKeyCount);
+  ScanQuestion question{database.bucket(), Bytes(glob_prefix(filter.pattern)),
+                        place_of_cursor(database.bucket(), cursor)};
+  for (int pages = 1;; ++pages) {
+    // One more, because the key at the new cursor belongs to the next call.
+    question.count_max =
+        static_cast<std::uint32_t>(count - std::min(count, listed.keys.size()) + 1);
+    KeyPage page = co_await database.caller().list(question);
+    for (Bytes& key : page.keys) listed.keys.push_back(std::move(key));
+    listed.next = page.next.empty() ? 0 : cursor_before(database.bucket(), page.next);
+    const bool has_enough = listed.keys.size() >= count || pages >= kScanPageCountMax;
+    if (page.next.empty() || (has_enough && listed.next > cursor)) break;
+    question.from = std::move(page.next);
+  }
+  std::erase_if(listed.keys, [&](const Bytes& key) {
+    return (listed.next != 0 && cursor_of_key(key) >= listed.next) ||
+           !glob_matches(filter.pattern, key);
+  });
+  co_return listed;
+}
+
+/// The same, without the keys that a quorum read does not confirm.
+Task<CursorPage> scan_from(const Database& database, std::uint64_t cursor, ScanFilter filter) {
+  CursorPage listed = co_await list_from(database, cursor, filter);
+  CursorPage confirmed{.next = listed.next};
+  const Database::TakeKey confirm = [&](BytesView key, StoredKey& stored) {
+    if (stored.exists() && (filter.type.empty() || is_keyword(filter.type, stored.type_name()))) {
+      confirmed.keys.emplace_back(key);
+    }
+  };
+  co_await database.read_each(listed.keys, confirm);
+  co_return confirmed;
+}
+
+Task<> flush_database(const Database& database, bool& has_deleted) {
+  const ScanFilter all{.count = kPageKeyCount};
+  const TypedOperation clear{.steps = {{StepKind::clear}}};
+  std::uint64_t cursor = 0;
+  do {
+    const CursorPage page = co_await list_from(database, cursor, all);
+    std::vector<KeyWrite> deletes;
+    deletes.reserve(page.keys.size());
+    for (const Bytes& key : page.keys) deletes.push_back({key, clear});
+    co_await database.apply_each(deletes);
+    has_deleted = has_deleted || !deletes.empty();
+    cursor = page.next;
+  } while (cursor != 0);
+}
+
+}  // namespace
+
+Task<> scan(Call& call) {
+  const std::uint64_t cursor = cursor_argument(call.arguments[1]);
+  const ScanFilter filter = filter_argument(call.from(2), true);
+  const CursorPage page = co_await scan_from(call.database, cursor, filter);
+  call.reply.array(2);
+  call.reply.bulk(std::to_string(page.next));
+  call.reply.bulks(page.keys);
+}
+
+Task<> scan_elements(Call& call) {
+  cursor_argument(call.arguments[2]);
+  const StoredKey stored = co_await call.database.read(call.key());
+  const bool is_hash = call.name == "hscan";
+  const StoredKey::Cells& cells = is_hash ? stored.fields() : stored.members();
+  const ScanFilter filter = cells.empty() ? ScanFilter() : filter_argument(call.from(3), false);
+  std::vector<Bytes> elements;
+  for (const auto& [name, cell] : cells) {
+    if (!glob_matches(filter.pattern, name)) continue;
+    elements.emplace_back(name);
+    if (is_hash) elements.push_back(cell.text());
+  }
+  call.reply.array(2);
+  call.reply.bulk("0");
+  call.reply.bulks(elements);
+}
+
+Task<> keys(Call& call) {
+  const ScanFilter filter{.pattern = pattern_argument(call.arguments[1]), .count = kPageKeyCount};
+  RespWriter elements;
+  std::size_t count = 0;
+  std::uint64_t cursor = 0;
+  do {
+    const CursorPage page = co_await scan_from(call.database, cursor, filter);
+    for (const Bytes& key : page.keys) elements.bulk(key);
+    count += page.keys.size();
+    cursor = page.next;
+  } while (cursor != 0);
+  call.reply.array(count);
+  call.reply.bytes += elements.bytes;
+}
+
+Task<> randomkey(Call& call) {
+  // One key alone would be chosen in proportion to the gap before it.
+  const ScanFilter filter{.count = kRandomCandidateCount};
+  const std::uint64_t start = 1 + call.random().below(kCursorEnd - 1);
+  std::vector<Bytes> candidates;
+  bool has_wrapped = false;
+  for (std::uint64_t cursor = start; candidates.size() < kRandomCandidateCount;) {
+    CursorPage page = co_await scan_from(call.database, cursor, filter);
+    for (Bytes& key : page.keys) {
+      if (!has_wrapped || cursor_of_key(key) < start) candidates.push_back(std::move(key));
+    }
+    cursor = page.next;
+    if (has_wrapped && (cursor == 0 || cursor >= start)) break;
+    has_wrapped = has_wrapped || cursor == 0;
+  }
+  if (candidates.empty()) {
+    call.reply.null();
+  } else {
+    call.reply.bulk(candidates[call.random().below(candidates.size())]);
+  }
+}
+
+Task<> dbsize(Call& call) {
+  const ScanFilter all{.count = kPageKeyCount};
+  std::size_t count = 0;
+  std::uint64_t cursor = 0;
+  do {
+    const CursorPage page = co_await scan_from(call.database, cursor, all);
+    count += page.keys.size();
+    cursor = page.next;
+  } while (cursor != 0 && count <= kExactKeyCountMax);
+  // Tokens are uniform, so the cursor tells which share of the keys was counted.
+  const double share = static_cast<double>(cursor != 0 ? cursor : kCursorEnd) / kCursorEnd;
+  call.reply.integer(std::llround(static_cast<double>(count) / share));
+}
+
+Task<> flush(Call& call) {
+  call.limit_arguments(2);
+  if (call.arguments.size() == 2 && !is_keyword(call.arguments[1], "sync") &&
+      !is_keyword(call.arguments[1], "async")) {
+    throw CommandError(kSyntaxError);
+  }
+  std::vector<Database> databases{call.database};
+  for (int index = 0; call.name == "flushall" && index < kDatabaseCount; ++index) {
+    const Database other(call.session.caller, index);
+    if (other.exists() && index != call.database.index()) databases.push_back(other);
+  }
+  for (const Database& each : databases) call.session.caller.require(Right::write, each.bucket());
+  bool has_deleted = false;
+  try {
+    for (const Database& each : databases) co_await flush_database(each, has_deleted);
+  } catch (const RequestFailed& failed) {
+    throw RequestFailed(failed.error, failed.in_doubt || has_deleted);
+  }
+  call.reply.ok();
+}
+
+}  // namespace dynakv::resp

@@ -1,0 +1,298 @@
+// Commands that describe the server, as clients and monitoring tools expect them.
+#include <unistd.h>
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "dynakv/node/resp/commands.h"
+#include "dynakv/node/resp/glob.h"
+#include "dynakv/node/resp/handlers.h"
+
+namespace dynakv::resp {
+namespace {
+
+constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
+
+/// They select encodings that do not exist here, so setting them promises nothing.
+constexpr std::pair<const char*, const char*> kThresholds[] = {
+    {"hash-max-listpack-entries", "128"}, {"hash-max-listpack-value", "64"},
+    {"hash-max-ziplist-entries", "128"},  {"hash-max-ziplist-value", "64"},
+    {"set-max-intset-entries", "512"},    {"set-max-listpack-entries", "128"},
+    {"set-max-listpack-value", "64"},     {"zset-max-listpack-entries", "128"},
+    {"zset-max-listpack-value", "64"},    {"zset-max-ziplist-entries", "128"},
+    {"zset-max-ziplist-value", "64"},     {"list-max-listpack-size", "-2"},
+    {"list-max-ziplist-size", "-2"},      {"list-compress-depth", "0"},
+    {"stream-node-max-entries", "100"},   {"stream-node-max-bytes", "4096"},
+};
+
+std::map<std::string, std::string> settings_of(const Server& server) {
+  const NodeOptions& options = server.context.options;
+  const bool is_on_disk = options.storage == StorageKind::rocksdb;
+  std::map<std::string, std::string> settings = server.settings;
+  settings.insert(std::begin(kThresholds), std::end(kThresholds));
+  settings["appendonly"] = is_on_disk ? "yes" : "no";
+  settings["appendfsync"] = is_on_disk && options.durability == Durability::group ? "always" : "no";
+  settings["databases"] = std::to_string(kDatabaseCount);
+  settings["maxclients"] = std::to_string(kConnectionCountMax);
+  settings["maxmemory"] = settings["timeout"] = "0";
+  settings["maxmemory-policy"] = "noeviction";
+  settings["port"] = std::to_string(server.port);
+  settings["proto-max-bulk-len"] = std::to_string(options.protocol.admission.value_bytes_max);
+  settings["save"] = settings["notify-keyspace-events"] = "";
+  return settings;
+}
+
+void get_settings(Call& call) {
+  auto settings = settings_of(call.session.server);
+  std::erase_if(settings, [&](const auto& setting) {
+    return std::ranges::none_of(call.from(2), [&](const Bytes& pattern) {
+      return glob_matches(lower_case(pattern_argument(pattern)), setting.first);
+    });
+  });
+  call.reply.map(settings.size());
+  for (const auto& [name, value] : settings) {
+    call.reply.bulk(name);
+    call.reply.bulk(value);
+  }
+}
+
+void set_settings(Call& call) {
+  if (call.arguments.size() % 2 != 0) throw arity_error("config|set");
+  std::map<std::string, std::string> changed;
+  for (std::size_t i = 2; i < call.arguments.size(); i += 2) {
+    const std::string name = lower_case(call.arguments[i]);
+    if (std::ranges::none_of(kThresholds, [&](const auto& each) { return name == each.first; })) {
+      throw CommandError("ERR CONFIG SET of '" + printable(name) +
+                         "' is not supported; DynaKV nodes have their own configuration");
+    }
+    changed[name] = std::to_string(integer_argument(call.arguments[i + 1]));
+  }
+  for (auto& [name, value] : changed) call.session.server.settings[name] = std::move(value);
+  call.reply.ok();
+}
+
+void describe_command(const Command& described, RespWriter& reply) {
+  constexpr int kUnusedFieldCount = 4;  // ACL categories, tips, key specifications, subcommands
+  reply.array(6 + kUnusedFieldCount);
+  reply.bulk(described.name);
+  reply.integer(described.arity);
+  reply.set(described.right ? 1 : 0);
+  if (described.right) reply.status(described.right == Right::read ? "readonly" : "write");
+  reply.integer(described.keys.first);
+  reply.integer(described.keys.last);
+  reply.integer(described.keys.step);
+  for (int i = 0; i < kUnusedFieldCount; ++i) reply.set(0);
+}
+
+void report_keys(Call& call) {
+  const auto arguments = call.from(2);
+  const Command* asked = find_command(arguments.front());
+  if (asked == nullptr) throw CommandError("ERR Invalid command specified");
+  if (!asked->accepts(arguments.size())) {
+    throw CommandError("ERR Invalid number of arguments specified for command");
+  }
+  const auto found = asked->keys_in(arguments);
+  if (found.empty()) throw CommandError("ERR The command has no key arguments");
+  call.reply.bulks(found);
+}
+
+std::string info_line(const char* name, const std::string& value) {
+  return name + (":" + value) + "\r\n";
+}
+
+std::string info_line(const char* name, std::uint64_t value) {
+  return info_line(name, std::to_string(value));
+}
+
+/// Extrapolates from this node's replicas, so it needs no request.
+std::string keyspace_lines(const Session& session, const NodeStatus& status) {
+  const Layout* layout = session.caller.service().layout();
+  const auto owned = status.slots.find(status.id);
+  if (layout == nullptr || owned == status.slots.end() || owned->second == 0) return {};
+  std::string lines;
+  for (int index = 0; index < kDatabaseCount; ++index) {
+    const Bytes bucket = Database(session.caller, index).bucket();
+    const auto counted = std::ranges::find(status.buckets, bucket, &CountedBucket::name);
+    if (counted == status.buckets.end() || counted->counts.keys == 0 ||
+        !check_right(layout, session.caller.proof, NeededRight{Right::read, bucket})) {
+      continue;
+    }
+    const auto copies = static_cast<std::uint64_t>(layout->properties_of(bucket).n);
+    const auto usual_copies = static_cast<std::uint64_t>(layout->defaults().n);
+    const std::uint64_t count =
+        counted->counts.keys * kSlotCount * usual_copies / (owned->second * copies);
+    lines += info_line(bucket.c_str(), "keys=" + std::to_string(count) + ",expires=0,avg_ttl=0");
+  }
+  return lines;
+}
+
+std::vector<std::pair<std::string, std::string>> info_sections(const Session& session) {
+  const Server& server = session.server;
+  NodeStatus status = server.context.host.status();
+  const auto uptime_s = static_cast<std::uint64_t>(
+      (session.caller.service().now().steady - server.started_at).milliseconds() / 1000);
+  const std::uint64_t cached_bytes = status.counters["node.store_memtable_bytes"] +
+                                     status.counters["node.store_block_cache_bytes"] +
+                                     status.counters["node.store_table_reader_bytes"];
+  return {
+      {"Server", info_line("redis_version", kRedisVersion) + info_line("redis_mode", "standalone") +
+                     info_line("server_name", "dynakv") +
+                     info_line("dynakv_node", printable(status.name)) +
+                     info_line("arch_bits", 8 * sizeof(void*)) +
+                     info_line("process_id", std::to_string(::getpid())) +
+                     info_line("run_id", to_string(status.id)) +
+                     info_line("tcp_port", server.port) + info_line("uptime_in_seconds", uptime_s)},
+      {"Clients", info_line("connected_clients", server.sessions.size()) +
+                      info_line("maxclients", kConnectionCountMax) + "blocked_clients:0\r\n"},
+      {"Memory",
+       info_line("used_memory", cached_bytes) + "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n"},
+      {"Persistence", "loading:0\r\n"},
+      {"Stats", info_line("total_connections_received", server.connections_accepted) +
+                    info_line("total_commands_processed", server.commands) +
+                    info_line("total_error_replies", server.errors) +
+                    info_line("rejected_connections", server.connections_refused) +
+                    info_line("evicted_clients", server.connections_evicted)},
+      {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
+      {"Cluster", "cluster_enabled:0\r\n"},
+      {"Keyspace", keyspace_lines(session, status)},
+  };
+}
+
+}  // namespace
+
+Task<> command(Call& call) {
+  RespWriter& reply = call.reply;
+  if (call.arguments.size() == 1 ||
+      (call.arguments.size() == 2 && is_keyword(call.arguments[1], "info"))) {
+    reply.array(commands().size());
+    for (const Command& each : commands()) describe_command(each, reply);
+  } else if (is_subcommand(call, "count", 2, 2)) {
+    reply.count(commands().size());
+  } else if (is_subcommand(call, "list", 2, 2)) {
+    reply.array(commands().size());
+    for (const Command& each : commands()) reply.bulk(each.name);
+  } else if (is_subcommand(call, "info", 3, kAnyCount)) {
+    reply.array(call.from(2).size());
+    for (const Bytes& name : call.from(2)) {
+      const Command* found = find_command(name);
+      found != nullptr ? describe_command(*found, reply) : reply.null();
+    }
+  } else if (is_subcommand(call, "getkeys", 3, kAnyCount)) {
+    report_keys(call);
+  } else {
+    throw unknown_subcommand(call);
+  }
+  co_return;
+}
+
+Task<> info(Call& call) {
+  std::string text;
+  for (const auto& section : info_sections(call.session)) {
+    const std::string name = lower_case(section.first);
+    const auto selects = [&name](const Bytes& word) {
+      return is_keyword(word, name) || is_keyword(word, "all") || is_keyword(word, "default") ||
+             is_keyword(word, "everything");
+    };
+    if (call.arguments.size() > 1 && std::ranges::none_of(call.from(1), selects)) continue;
+    text += (text.empty() ? "# " : "\r\n# ") + section.first + "\r\n" + section.second;
+  }
+  call.reply.verbatim(text);
+  co_return;
+}
+
+Task<> server_time(Call& call) {
+  const std::int64_t ms = call.wall().milliseconds;
+  call.reply.array(2);
+  call.reply.bulk(std::to_string(ms / 1000));
+  call.reply.bulk(std::to_string(ms % 1000 * 1000));
+  co_return;
+}
+
+Task<> wait_for_replicas(Call& call) {
+  integer_argument(call.arguments[1]);
+  if (integer_argument(call.arguments[2], "ERR timeout is not an integer or out of range") < 0) {
+    throw CommandError("ERR timeout is negative");
+  }
+  const Layout* layout = call.session.caller.service().layout();
+  const BucketProperties* bucket =
+      layout != nullptr ? &layout->properties_of(call.database.bucket()) : nullptr;
+  call.reply.integer(bucket != nullptr ? bucket->w.count_of(bucket->n) - 1 : 0);
+  co_return;
+}
+
+Task<> config(Call& call) {
+  Server& server = call.session.server;
+  if (is_subcommand(call, "get", 3, kAnyCount)) {
+    get_settings(call);
+  } else if (is_subcommand(call, "set", 4, kAnyCount)) {
+    set_settings(call);
+  } else if (is_subcommand(call, "resetstat", 2, 2)) {
+    call.session.caller.require(Right::admin, {});
+    server.commands = server.errors = 0;
+    call.reply.ok();
+  } else {
+    throw unknown_subcommand(call);
+  }
+  co_return;
+}
+
+Task<> slowlog(Call& call) {
+  constexpr std::int64_t kUsualCount = 10;
+  std::deque<SlowCommand>& slow = call.session.server.slow_commands;
+  RespWriter& reply = call.reply;
+  if (is_subcommand(call, "len", 2, 2)) {
+    reply.count(slow.size());
+  } else if (is_subcommand(call, "reset", 2, 2)) {
+    call.session.caller.require(Right::admin, {});
+    slow.clear();
+    reply.ok();
+  } else if (is_subcommand(call, "get", 2, 3)) {
+    const std::int64_t wanted =
+        call.arguments.size() == 3 ? integer_argument(call.arguments[2]) : kUsualCount;
+    const std::size_t count =
+        wanted < 0 ? slow.size() : std::min(slow.size(), static_cast<std::size_t>(wanted));
+    reply.array(count);
+    for (std::size_t i = 0; i < count; ++i) {
+      reply.array(6);
+      reply.count(slow[i].id);
+      reply.integer(slow[i].at.milliseconds / 1000);
+      reply.integer(slow[i].took.nanoseconds / 1000);
+      reply.array(1);
+      reply.bulk(slow[i].name);
+      reply.bulk("");  // the client's address
+      reply.bulk("");  // and its name
+    }
+  } else {
+    throw unknown_subcommand(call);
+  }
+  co_return;
+}
+
+Task<> latency(Call& call) {
+  if (is_subcommand(call, "latest", 2, 2) || is_subcommand(call, "history", 3, 3)) {
+    call.reply.array(0);
+  } else if (is_subcommand(call, "histogram", 2, kAnyCount)) {
+    call.reply.map(0);
+  } else if (is_subcommand(call, "reset", 2, kAnyCount)) {
+    call.reply.integer(0);
+  } else {
+    throw unknown_subcommand(call);
+  }
+  co_return;
+}
+
+Task<> function(Call& call) {
+  if (is_subcommand(call, "flush", 2, 3)) {
+    call.reply.ok();
+  } else if (is_subcommand(call, "list", 2, kAnyCount)) {
+    call.reply.array(0);
+  } else {
+    throw CommandError("ERR functions are not supported: they need atomic access to several keys");
+  }
+  co_return;
+}
+
+}  // namespace dynakv::resp

@@ -1,0 +1,88 @@
+"""TLS, users and bucket rights on the Redis protocol and the HTTP API."""
+
+import ssl
+
+import dynakv
+import pytest
+
+from tests.resp_client import RespClient, host_and_port
+
+redis = pytest.importorskip("redis")
+httpx = pytest.importorskip("httpx")
+
+
+@pytest.fixture(scope="module")
+def guarded():
+    with dynakv.LocalCluster(1, storage="memory", tls=True, resp=True, http_api=True) as cluster:
+        admin = cluster.client().admin
+        admin.grant("client", "admin")
+        admin.grant("shop", "write", buckets="db0")
+        admin.grant("shop", "read", buckets="db1")
+        yield cluster, admin, admin.new_password("shop")
+
+
+def connect(cluster, **arguments):
+    host, port = host_and_port(cluster.resp_addresses[0])
+    tls = {"ssl": True, "ssl_ca_certs": f"{cluster.tls}/ca.crt", "ssl_check_hostname": False}
+    return redis.Redis(host, port, retry=None, **tls, **arguments)
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_a_redis_user_has_only_its_rights(guarded, protocol):
+    cluster, _, password = guarded
+    with connect(cluster, username="shop", password=password, protocol=protocol) as client:
+        assert client.set("k", "v")
+        with pytest.raises(redis.exceptions.NoPermissionError, match="db1"):
+            client.copy("k", "k", destination_db=1)
+        with pytest.raises(redis.exceptions.NoPermissionError):
+            client.client_list()
+    with connect(cluster, username="shop", password=password, db=1, protocol=protocol) as client:
+        assert client.get("k") is None
+        for denied in (lambda: client.set("k", "v"), client.flushall):
+            with pytest.raises(redis.exceptions.NoPermissionError):
+                denied()
+    assert "db1" not in cluster.layout().buckets
+    for login in ({}, {"username": "shop", "password": "wrong"}):
+        with (
+            connect(cluster, protocol=protocol, **login) as it,
+            pytest.raises(redis.AuthenticationError),
+        ):
+            it.get("k")
+
+
+def test_a_certificate_is_a_login_and_plain_text_is_refused(guarded):
+    cluster = guarded[0]
+    files = {"ssl_certfile": f"{cluster.tls}/tls.crt", "ssl_keyfile": f"{cluster.tls}/tls.key"}
+    with connect(cluster, db=5, **files) as client:
+        assert client.incr("n") == 1
+    with RespClient(cluster.resp_addresses[0]) as plain:
+        assert plain("GET", "some key") == ("-", b"ERR use TLS")
+
+
+def test_a_new_password_ends_the_rights_of_open_connections(guarded):
+    cluster, admin, _ = guarded
+    admin.grant("temporary", "read")
+    with connect(cluster, username="temporary", password=admin.new_password("temporary")) as client:
+        assert client.get("absent") is None
+        admin.new_password("temporary")
+        with pytest.raises(redis.exceptions.NoPermissionError):
+            client.get("absent")
+
+
+def test_an_http_user_has_only_its_rights(guarded):
+    cluster, _, password = guarded
+    trust = ssl.create_default_context(cafile=f"{cluster.tls}/ca.crt")
+    trust.check_hostname = False
+    base = f"https://{cluster.http_addresses[0]}/v1"
+    with httpx.Client(base_url=base, verify=trust, trust_env=False) as api:
+        assert api.get("/buckets/db1/keys/k").status_code == 401
+        assert api.get("/buckets/db1/keys/k", auth=("shop", "wrong")).status_code == 401
+        api.auth = ("shop", password)
+        assert api.get("/buckets/db1/keys/k").status_code == 404
+        assert api.get("/buckets/db1/collections/p/items").status_code == 200
+        assert api.put("/buckets/db1/keys/k").status_code == 403
+        for path in ("", "/b/keys", "/b/keys/k", "/b/sets/k", "/b/collections/p/items"):
+            assert api.get(f"/buckets{path}").status_code == 403
+        operations = [{"op": "get", "bucket": name, "key": "k"} for name in ("db1", "b")]
+        results = api.post("/batch", json={"operations": operations}).json()["results"]
+        assert [each["status"] for each in results] == [404, 403]
