@@ -7,6 +7,7 @@
 #   cpp/sim_run/*.cc                 program dynakv_sim_run, and library dynakv_sim_store for tests
 #   cpp/tools/<x>.cc                 program dynakv_<x>
 #   cpp/bench/*.cc                   program dynakv_bench; needs one *_main.cc
+#   cpp/socket_load/socket_load.cc   program dynakv_socket_load
 #   cpp/dynakv/bindings/*.cc         Python module dynakv._core (only with DYNAKV_PYTHON)
 #   tests/cpp/<folder>/**/*.cc       one GoogleTest program dynakv_<folder>_tests per folder
 #
@@ -136,7 +137,7 @@ function(dynakv_add_bench)
     add_executable(dynakv_bench ${sources})
     target_include_directories(dynakv_bench PRIVATE ${PROJECT_SOURCE_DIR}/cpp)
     dynakv_link(dynakv_bench ${arg_USES})
-    add_executable(dynakv_socket_load ${PROJECT_SOURCE_DIR}/cpp/bench/socket_load/socket_load.cc)
+    add_executable(dynakv_socket_load ${PROJECT_SOURCE_DIR}/cpp/socket_load/socket_load.cc)
   endif()
 endfunction()
 

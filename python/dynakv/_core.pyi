@@ -342,13 +342,12 @@ class Client:
         tag: int,
         context: Context | None,
     ) -> Batch: ...
-    # terms: choices, timeout, flow.
+    # terms: choices, timeout, flow, tag.
     def delete_many(
         self,
         bucket: bytes,
         items: Sequence[tuple[bytes, Context]],
-        terms: tuple[_Choices, float, int],
-        tag: int = 0,
+        terms: tuple[_Choices, float, int, int],
     ) -> Batch: ...
     def operate(
         self,
@@ -365,11 +364,9 @@ class Client:
     ) -> Batch: ...
     def item_range(
         self,
-        keyspace: bytes,
-        collection: bytes,
+        name: tuple[bytes, bytes],  # the keyspace and the collection
         bounds: tuple[bytes, bytes, bool, int],  # start, stop, reversed, the most items
-        terms: tuple[_Choices, float, int],
-        tag: int,
+        terms: tuple[_Choices, float, int, int],
     ) -> Batch: ...
     def ranges(
         self, questions: list[tuple[str, str, int, int, bool, bytes]], timeout: float, tag: int

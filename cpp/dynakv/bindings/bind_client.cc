@@ -131,13 +131,13 @@ SharedBatch remove(const SharedClient& client, const py::bytes& bucket, const py
   return client->submit(std::move(operations), {"delete", {scope}, timeout, tag});
 }
 
-/// (choices, timeout, flow), as for a single request.
-using Terms = std::tuple<Choices, double, std::uint64_t>;
+/// (choices, timeout, flow, tag), as for a single request.
+using Terms = std::tuple<Choices, double, std::uint64_t, std::uint64_t>;
 
 /// `items`: pairs of a key and the context that its delete covers.
 SharedBatch remove_many(const SharedClient& client, const py::bytes& bucket,
-                        const py::sequence& items, const Terms& terms, std::uint64_t tag) {
-  const auto& [choices, timeout, flow] = terms;
+                        const py::sequence& items, const Terms& terms) {
+  const auto& [choices, timeout, flow, tag] = terms;
   WriteOperation form;
   form.kind = WriteKind::remove;
   form.bucket = Bytes(view_of(bucket));
@@ -158,10 +158,11 @@ SharedBatch remove_many(const SharedClient& client, const py::bytes& bucket,
 /// The fields of ItemRange.
 using Bounds = std::tuple<py::bytes, py::bytes, bool, std::uint32_t>;
 
-SharedBatch item_range(const SharedClient& client, const py::bytes& keyspace,
-                       const py::bytes& collection, const Bounds& bounds, const Terms& terms,
-                       std::uint64_t tag) {
-  const auto& [choices, timeout, flow] = terms;
+/// `name`: the keyspace and the collection.
+SharedBatch item_range(const SharedClient& client, const std::pair<py::bytes, py::bytes>& name,
+                       const Bounds& bounds, const Terms& terms) {
+  const auto& [keyspace, collection] = name;
+  const auto& [choices, timeout, flow, tag] = terms;
   const auto& [start, stop, is_reversed, count_max] = bounds;
   std::vector<Operation> operations;
   operations.emplace_back(
@@ -376,10 +377,8 @@ void bind_client(py::module_& module) {
            py::arg("expires_at_ms") = 0)
       .def("delete", &remove, py::arg("bucket"), py::arg("key"), py::arg("choices"),
            py::arg("timeout"), py::arg("flow"), py::arg("tag"), py::arg("context").none(true))
-      .def("delete_many", &remove_many, py::arg("bucket"), py::arg("items"), py::arg("terms"),
-           py::arg("tag") = 0)
-      .def("item_range", &item_range, py::arg("keyspace"), py::arg("collection"), py::arg("bounds"),
-           py::arg("terms"), py::arg("tag"))
+      .def("delete_many", &remove_many, py::arg("bucket"), py::arg("items"), py::arg("terms"))
+      .def("item_range", &item_range, py::arg("name"), py::arg("bounds"), py::arg("terms"))
       .def("operate", &operate, py::arg("key"), py::arg("steps"), py::arg("terms"))
       .def("status", &status, py::arg("nodes"), py::arg("bucket"), py::arg("key"),
            py::arg("timeout"), py::arg("tag"))

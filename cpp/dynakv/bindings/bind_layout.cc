@@ -152,6 +152,13 @@ py::list slot_owners(LayoutView& view, const py::bytes& bucket) {
   });
 }
 
+auto owner_names(LayoutView& view, const py::bytes& key, const py::bytes& bucket) {
+  const int n = view.layout().properties_of(bucket.cast<std::string_view>()).n;
+  const bool is_item = is_item_keyspace(bucket.cast<std::string_view>());
+  const BytesView partition = split_item_key(key.cast<std::string_view>()).partition_key;
+  return walk_of(view, is_item ? py::bytes(partition) : key, static_cast<std::size_t>(n));
+}
+
 py::list other_slot_owners(LayoutView& view, const py::bytes& bucket) {
   const int n = view.layout().other_properties_of(bucket.cast<std::string_view>()).n;
   return names_of_slots(view, [&](Slot slot) { return view.ring().others(slot, n); });
@@ -437,16 +444,8 @@ void bind_layout(py::module_& module) {
           "walk", [](LayoutView& v, const py::bytes& key) { return walk_of(v, key, kWalkLength); },
           py::arg("key"),
           "The preference list of a key, as node names: owners first, then fallbacks.")
-      .def(
-          "owners",
-          [](LayoutView& v, const py::bytes& key, const py::bytes& bucket) {
-            const int n = v.layout().properties_of(bucket.cast<std::string_view>()).n;
-            const bool is_item = is_item_keyspace(bucket.cast<std::string_view>());
-            const BytesView partition = split_item_key(key.cast<std::string_view>()).partition_key;
-            return walk_of(v, is_item ? py::bytes(partition) : key, static_cast<std::size_t>(n));
-          },
-          py::arg("key"), py::arg("bucket") = py::bytes("default"),
-          "The names of a key's owners, in order of preference.")
+      .def("owners", &owner_names, py::arg("key"), py::arg("bucket") = py::bytes("default"),
+           "The names of a key's owners, in order of preference.")
       .def("slot_owners", &slot_owners, py::arg("bucket") = py::bytes("default"),
            "For each slot, the names of its owners, in order of preference.")
       .def("other_slot_owners", &other_slot_owners, py::arg("bucket") = py::bytes("default"),

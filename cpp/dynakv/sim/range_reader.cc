@@ -73,8 +73,13 @@ bool RangeReader::take(const Reply& reply) {
     --read.attempts_left;
     ask_after(seconds(1), std::move(read));
   } else if (read.attempts_left == 1) {
-    oracle_.report("range", "a healed cluster does not serve a range read: " +
-                                std::get<ErrorReply>(reply.outcome).error.message);
+    const Error& error = std::get<ErrorReply>(reply.outcome).error;
+    // An impatient client's own retries can fill nodes that admit only a few requests. Requests
+    // that never end are I23's to report.
+    const bool admits_few = std::cmp_less(plan_.simulation.protocol.admission.in_flight_max,
+                                          plan_.simulation.client.attempts_max);
+    if (error.code == ErrorCode::overloaded && admits_few) return true;
+    oracle_.report("range", "a healed cluster does not serve a range read: " + error.message);
   }
   return true;
 }

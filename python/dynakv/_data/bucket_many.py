@@ -167,7 +167,7 @@ class BucketMany(BucketBase[V]):
         while part := list(islice(results, min(PART, self._connection.window))):
             terms = (options.write_choices, self._time(options), self._flow().number)
             items = [(self._stored_key(each.key), each.context) for each in part]
-            batch = self._connection.native.delete_many(self._name, items, terms)
+            batch = self._connection.native.delete_many(self._name, items, (*terms, 0))
             batch.wait()
             for each, outcome in zip(part, batch.take_writes(), strict=True):
                 if isinstance(outcome, DynakvError):

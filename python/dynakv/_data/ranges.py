@@ -174,7 +174,7 @@ class CollectionBase(BucketBase[V]):
             bounds = (start, stop or b"", wanted.reverse, count)
             terms = (options.read_choices, self._time(options), self._flow().number)
             native = self._connection.native
-            batch = native.item_range(self._name, self._prefix, bounds, terms, next_tag())
+            batch = native.item_range((self._name, self._prefix), bounds, (*terms, next_tag()))
             yield batch
             items, cursor = batch.take_items()
             page = [
@@ -217,7 +217,8 @@ class CollectionBase(BucketBase[V]):
                 elif step:
                     seen = [(self._prefix + found.key, found.context) for found in step]
                     terms = (options.write_choices, self._time(options), self._flow().number)
-                    batch = self._connection.native.delete_many(self._name, seen, terms, next_tag())
+                    native = self._connection.native
+                    batch = native.delete_many(self._name, seen, (*terms, next_tag()))
                     yield batch
                     errors = [each for each in batch.take_writes() if isinstance(each, DynakvError)]
                     deleted += len(step) - len(errors)

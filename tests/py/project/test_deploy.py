@@ -92,6 +92,7 @@ class _Pod:
             text = text.replace(f"dynakv-{each}.dynakv:7400", f"127.0.0.1:{ports[each]}")
         text = text.replace("0.0.0.0:7400", f"127.0.0.1:{ports[number]}")
         text = text.replace("0.0.0.0:7480", f"127.0.0.1:{ports[number + 3]}")
+        text = text.replace("0.0.0.0:6379", "127.0.0.1:0")
         text = text.replace("/var/lib/dynakv", str(own))
         probe = re.search(r"readinessProbe:.*?\[sh, -c, '(.*?)'\]", text, re.DOTALL)
         assert probe

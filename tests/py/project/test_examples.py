@@ -77,6 +77,21 @@ def test_notes_of_two_devices_merge(tmp_path: Path) -> None:
     assert sorted(load("offline_notes").main(tmp_path)) == ["eggs", "milk", "tea"]
 
 
+def test_a_chat_pages_its_history_and_counts_unread_messages() -> None:
+    example = load("chat_inbox")
+    with dynakv.LocalCluster(3, storage="memory", buckets=example.BUCKETS) as cluster:
+        one, other = example.Chat(cluster.client()), example.Chat(cluster.client())
+        for number in range(5):
+            (one, other)[number % 2].send("bob", "ann", str(number))
+        other.send("eve", "ann", "hello")
+        latest = one.history("ann", "bob", count=3)
+        earlier = one.history("ann", "bob", before=latest[-1].id)
+        assert [message.text for message in latest + earlier] == list("43210")
+        assert other.unread("ann") == {"bob": 5, "eve": 1}
+        one.mark_read("ann", "bob")
+        assert other.unread("ann") == {"eve": 1}
+
+
 def test_the_tests_of_an_application_run() -> None:
     ran = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_voting.py"],

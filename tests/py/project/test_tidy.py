@@ -80,6 +80,7 @@ LAYERS = {
     "tools": Layer(uses("base", "domain")),
     # libFuzzer's entry into targets that are tests.
     "fuzz": Layer(uses("base"), headers=uses("tests/cpp/fuzz/fuzz_targets.h")),
+    "socket_load": Layer(system=True),
     "bench": Layer(
         uses("base", "domain", "protocol", "adapters", "sim", "node"),
         third_party=(*ASIO, "rocksdb/", "xxhash.h"),

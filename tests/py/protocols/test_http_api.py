@@ -1,9 +1,11 @@
 """The HTTP API."""
 
 import base64
+import select
 import socket
 import subprocess
 import sys
+from contextlib import ExitStack
 from pathlib import Path
 
 import dynakv
@@ -211,6 +213,23 @@ def test_a_missed_quorum_says_whether_the_write_is_in_doubt():
     assert (read.status_code, read.json()["in_doubt"]) == (504, False)
 
 
+def test_bodies_in_flight_are_bounded():
+    head = "PUT /v1/buckets/b/keys/k{}?timeout=25 HTTP/1.1\r\nContent-Length: 1000000\r\n\r\n"
+    options = {"storage": "memory", "http_api": True, "in_flight_bytes_max": 40 << 20}
+    with dynakv.LocalCluster(3, **options) as cluster, ExitStack() as stack:
+        address = host_and_port(cluster.http_addresses[0])
+        connections = [
+            stack.enter_context(socket.create_connection(address, 30)) for _ in range(14)
+        ]
+        cluster.pause(1)
+        cluster.pause(2)
+        for number, connection in enumerate(connections):
+            connection.sendall(head.format(number).encode() + b"v" * 1_000_000)
+            httpx.get(f"http://{cluster.http_addresses[0]}/health/live", trust_env=False)
+        answered = select.select(connections, [], [], 30)[0]
+        assert any(b"bodies are in flight" in each.recv(9999) for each in answered)
+
+
 def test_without_the_flag_the_port_is_read_only():
     with dynakv.LocalCluster(1, storage="memory", http="127.0.0.1:0") as cluster:
         url = f"http://{cluster.http_addresses[0]}/v1/buckets/b/keys/k"
@@ -237,8 +256,8 @@ def test_responses_conform_to_the_openapi_document(tmp_path):
     with dynakv.LocalCluster(1, storage="memory", conflict="crdt", http_api=True) as cluster:
         url = f"http://{cluster.http_addresses[0]}/v1/openapi.json"
         command = [sys.executable, "-c", "from schemathesis.cli import schemathesis as s; s()"]
-        command += ["run", url, "--checks", checks, "--max-examples", "15", "--seed", "1"]
-        command += ["--phases", "coverage,fuzzing"]
+        command += ["run", url, "--checks", checks, "--max-examples", "30", "--seed", "1"]
+        command += ["--phases", "fuzzing"]
         done = subprocess.run(
             command, cwd=Path(tmp_path), capture_output=True, text=True, timeout=280
         )

@@ -130,7 +130,10 @@ Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request) {
 }  // namespace
 
 void HttpApi::add(ConnectionId connection, HttpRequest request, ClientProof proof) {
-  exchanges_.push_back({{connection}, std::move(request), Caller(service_, std::move(proof))});
+  const std::size_t bytes = request.body.size();
+  held_bytes_ += bytes;
+  exchanges_.push_back(
+      {{connection}, std::move(request), Caller(service_, std::move(proof)), bytes});
   queued_.push_back(std::prev(exchanges_.end()));
 }
 
@@ -156,6 +159,7 @@ std::optional<HttpApi::Response> HttpApi::next_response() {
   }
   if (finished_.empty()) return std::nullopt;
   Response response = std::move(finished_.front()->response);
+  held_bytes_ -= finished_.front()->bytes;
   exchanges_.erase(finished_.front());
   finished_.pop_front();
   ++request_count_;

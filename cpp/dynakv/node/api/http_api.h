@@ -37,6 +37,8 @@ class HttpApi {
   /// Starts the queued requests, and returns a response if any is ready. See Frontend::serve().
   std::optional<Response> next_response();
 
+  /// The bodies of the requests in flight, or what was made of them.
+  std::size_t held_bytes() const { return held_bytes_; }
   std::uint64_t request_count() const { return request_count_; }
   /// Responses with a 5xx status.
   std::uint64_t error_count() const { return error_count_; }
@@ -46,6 +48,7 @@ class HttpApi {
     Response response;
     HttpRequest request;
     Caller caller;
+    std::size_t bytes = 0;
     Task<> task;
   };
   using Exchanges = std::list<Exchange>;
@@ -56,6 +59,7 @@ class HttpApi {
   Exchanges exchanges_;
   std::deque<Exchanges::iterator> queued_;
   std::deque<Exchanges::iterator> finished_;
+  std::size_t held_bytes_ = 0;
   std::uint64_t request_count_ = 0;
   std::uint64_t error_count_ = 0;
 };

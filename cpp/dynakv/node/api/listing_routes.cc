@@ -17,10 +17,11 @@ namespace {
 constexpr int kRequestsPerPageMax = 64;
 constexpr std::size_t kPageBytesMax = std::size_t{4} << 20;
 
-HttpAnswer page_answer(const RoutedCall& call, const char* name, Json entries,
-                       const char* parameter, BytesView next) {
+/// The page is named after the last segment of the path.
+HttpAnswer page_answer(const RoutedCall& call, Json entries, const char* parameter,
+                       BytesView next) {
   Json page = Json::object({{"next", nullptr}});
-  page[name] = std::move(entries);
+  page[call.resource] = std::move(entries);
   if (!next.empty()) page["next"] = call.request.path + call.query.with(parameter, next);
   return json_answer(page);
 }
@@ -90,7 +91,7 @@ Task<HttpAnswer> list_buckets(RoutedCall& call) {
   if (has_more) names.erase(std::prev(names.end()));
   Json listed = Json::array();
   for (const Bytes& name : names) listed.push_back(bytes_json(name));
-  co_return page_answer(call, "buckets", std::move(listed), "after",
+  co_return page_answer(call, std::move(listed), "after",
                         has_more ? BytesView(*names.rbegin()) : BytesView());
 }
 
@@ -112,7 +113,7 @@ Task<HttpAnswer> list_keys(RoutedCall& call) {
     question.from = std::move(page.next);
     if (question.from.empty()) break;
   }
-  co_return page_answer(call, "keys", std::move(listed), "cursor", opaque_text(question.from));
+  co_return page_answer(call, std::move(listed), "cursor", opaque_text(question.from));
 }
 
 Task<HttpAnswer> list_items(RoutedCall& call) {
@@ -142,7 +143,7 @@ Task<HttpAnswer> list_items(RoutedCall& call) {
     if (next.empty()) break;
     read.range.continue_at(next);
   }
-  co_return page_answer(call, "items", std::move(listed), "cursor", opaque_text(next));
+  co_return page_answer(call, std::move(listed), "cursor", opaque_text(next));
 }
 
 }  // namespace dynakv::api

@@ -54,7 +54,9 @@ void HttpFrontend::serve() {
   }
 }
 
-std::size_t HttpFrontend::held_bytes() const { return api_ ? door_.held_bytes() : 0; }
+std::size_t HttpFrontend::held_bytes() const {
+  return api_ ? door_.held_bytes() + api_->held_bytes() : 0;
+}
 
 void HttpFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const {
   if (!api_) return;
@@ -73,8 +75,11 @@ std::optional<HttpAnswer> HttpFrontend::api_refusal(const HttpCall& call,
     return problem({ErrorCode::auth, "requests from pages of other origins are not accepted"});
   }
   const Status known = call.peer ? check_proof(context_.host.core().layout(), proof) : Status();
-  if (known) return std::nullopt;
-  return problem(401, "auth", known.error().message);
+  if (!known) return problem(401, "auth", known.error().message);
+  if (call.request.body.empty() || api_->held_bytes() < frontend_budget(context_.options)) {
+    return std::nullopt;
+  }
+  return problem({ErrorCode::overloaded, "too many request bodies are in flight; try again later"});
 }
 
 std::optional<HttpAnswer> HttpFrontend::page(HttpCall call) {

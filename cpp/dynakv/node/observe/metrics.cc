@@ -14,7 +14,8 @@ namespace {
 constexpr MetricRow kRows[] = {
     // Requests, as coordinator and as replica.
     {"gets", "dynakv_coordinated_gets_total", "Gets coordinated by this node."},
-    {"writes", "dynakv_coordinated_writes_total", "Puts, deletes and operations on data types coordinated by this node."},
+    {"writes", "dynakv_coordinated_writes_total",
+     "Puts, deletes and operations on data types coordinated by this node."},
     {"scans", "dynakv_scan_pages_total", "Scan pages coordinated by this node."},
     {"range_pages", "dynakv_range_pages_total", "Pages of collections coordinated by this node."},
     {"forwarded", "dynakv_forwarded_total", "Requests forwarded to an owner of the key."},

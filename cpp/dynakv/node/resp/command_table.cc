@@ -158,12 +158,13 @@ constexpr RefusedCommands kRefused[] = {
     {"xadd xlen xrange xrevrange xread xreadgroup xgroup xack xclaim xautoclaim xdel xtrim xinfo "
      "xpending xsetid",
      "streams are not supported; use a collection through the HTTP API"},
-    {"subscribe unsubscribe psubscribe punsubscribe ssubscribe sunsubscribe publish spublish pubsub "
-     "monitor", "publish and subscribe is not supported"},
-    {"setbit getbit bitcount bitpos bitop bitfield bitfield_ro pfadd pfcount pfmerge geoadd geodist "
-     "geohash geopos geosearch geosearchstore georadius georadiusbymember lcs",
+    {"subscribe unsubscribe psubscribe punsubscribe ssubscribe sunsubscribe publish spublish "
+     "pubsub monitor", "publish and subscribe is not supported"},
+    {"setbit getbit bitcount bitpos bitop bitfield bitfield_ro pfadd pfcount pfmerge geoadd "
+     "geodist geohash geopos geosearch geosearchstore georadius georadiusbymember lcs",
      "bitmaps, HyperLogLog, geospatial indexes and LCS are not supported"},
-    {"replicaof slaveof sync psync replconf failover role cluster asking readonly readwrite migrate",
+    {"replicaof slaveof sync psync replconf failover role cluster asking readonly readwrite "
+     "migrate",
      "every node serves every key, and the cluster replicates by itself"},
     {"save bgsave bgrewriteaof lastsave dump restore shutdown acl module debug object move swapdb",
      "administer the cluster with the dynakv command"},
