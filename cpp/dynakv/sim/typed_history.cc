@@ -11,7 +11,7 @@ using RecordKind = TypedRecord::Kind;
 /// Whether `later` is guaranteed to reflect `earlier`.
 bool must_reflect(const TypedRecord& later, const TypedRecord& earlier) {
   if (earlier.outcome != TypedRecord::Outcome::acknowledged) return false;
-  if (later.kind == RecordKind::joined_state) return earlier.ended <= later.begun;
+  if (later.kind == RecordKind::joined_state) return earlier.reply_count <= later.reply_count;
   return later.outcome == TypedRecord::Outcome::acknowledged && earlier.is_strict &&
          later.is_strict && earlier.ended < later.begun;
 }

@@ -43,6 +43,8 @@ struct TypedRecord {
   bool is_strict = false;
   /// A counter's value, or a bit for each member of a set.
   std::optional<std::int64_t> shown;
+  /// How many replies had come when it ended. Several may come at one instant.
+  std::uint64_t reply_count = 0;
 };
 
 /// Each returns a description of the first violation, or an empty string.

@@ -152,6 +152,7 @@ bool TypedWorkload::take(const Reply& reply) {
   }
   record.outcome = TypedOutcome::acknowledged;
   record.ended = simulation_.now();
+  record.reply_count = ++reply_count_;
   if (const auto* got = std::get_if<GetReply>(&reply.outcome)) {
     record.is_strict = got->is_strict;
     const Object object = got->object.empty() ? Object() : decode_object(got->object).value();
@@ -176,7 +177,8 @@ void TypedWorkload::record_joined_state(const Bytes& key) {
   histories_.at(key).push_back({.kind = TypedKind::joined_state,
                                 .begun = simulation_.now(),
                                 .ended = simulation_.now(),
-                                .shown = shown_by_object(key, joined)});
+                                .shown = shown_by_object(key, joined),
+                                .reply_count = reply_count_});
 }
 
 bool TypedWorkload::are_all_running() const {

@@ -53,6 +53,7 @@ class TypedWorkload {
   /// The key and the index in its history.
   std::map<OperationId, std::pair<Bytes, std::size_t>> pending_;
   std::vector<Bytes> removed_;
+  std::uint64_t reply_count_ = 0;
 };
 
 }  // namespace dynakv
