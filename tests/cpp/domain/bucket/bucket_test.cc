@@ -58,7 +58,8 @@ TEST(BucketProperties, EachRefusalSaysWhatToDo) {
     ASSERT_FALSE(r) << text;
     expect_advice(r.error(), "or \"all\"");
   }
-  expect_advice(apply_properties({}, {{"conflict", "crdt"}}).error(), "use 'siblings' or 'lww'");
+  expect_advice(apply_properties({}, {{"conflict", "paxos"}}).error(),
+                "use 'siblings', 'lww' or 'crdt'");
   expect_advice(apply_properties({}, {{"quorum", "lax"}}).error(), "use 'sloppy' or 'strict'");
   expect_advice(apply_properties({}, {{"read_repair", "on"}}).error(), "'blocking'");
   expect_advice(apply_properties({}, {{"N", "3"}}).error(), "use n, r, w, conflict, quorum or");

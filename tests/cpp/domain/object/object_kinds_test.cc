@@ -20,8 +20,9 @@ Object written(ObjectKind kind, const Dot& name, const Bytes& value, std::uint64
 TEST(ObjectKinds, NamesAndNumbersAreStable) {
   EXPECT_EQ(object_kind_named("siblings"), static_cast<ObjectKind>(0));
   EXPECT_EQ(object_kind_named("lww"), static_cast<ObjectKind>(1));
+  EXPECT_EQ(object_kind_named("crdt"), static_cast<ObjectKind>(2));
   EXPECT_EQ(object_kind_named(""), std::nullopt);
-  EXPECT_EQ(object_kind_names(), "'siblings' or 'lww'");
+  EXPECT_EQ(object_kind_names(), "'siblings', 'lww' or 'crdt'");
 }
 
 TEST(ObjectKinds, EveryKindHasConsistentTraits) {
