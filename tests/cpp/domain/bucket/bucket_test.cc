@@ -96,7 +96,8 @@ TEST(BucketProperties, NumbersOutOfRangeAreRefusedWhereverTheyComeFrom) {
 
 TEST(BucketName, Bounds) {
   EXPECT_TRUE(validate_bucket_name("b"));
-  EXPECT_TRUE(validate_bucket_name(Bytes(255, '\xff')));
+  EXPECT_TRUE(validate_bucket_name(Bytes(255, '\xfe')));
+  EXPECT_FALSE(validate_bucket_name("b\xff")) << "names the items of b, and is not UTF-8";
   expect_advice(validate_bucket_name("").error(), "must have 1 to 255 bytes; this one has 0");
   expect_advice(validate_bucket_name(Bytes(256, 'b')).error(), "this one has 256");
 }
