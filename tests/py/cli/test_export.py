@@ -49,11 +49,11 @@ def test_a_failed_export_keeps_the_old_file_and_can_be_continued(
 ):
     lines_of, done = _export._lines_of, []
 
-    def failing(bucket, found):
+    def failing(bucket, found, **kind):
         if len(done) == 4:
             raise error
         done.append(found.key)
-        return lines_of(bucket, found)
+        return lines_of(bucket, found, **kind)
 
     with monkeypatch.context() as patch:
         patch.setattr(_export, "_lines_of", failing)
