@@ -93,8 +93,9 @@ class Load {
     require(size > 0, "the server closed the connection");
     connection.input.append(buffer_.data(), static_cast<std::size_t>(size));
     std::string_view unread = connection.input;
-    for (; const std::size_t length = reply_length(unread); --connection.replies_left) {
+    for (std::size_t length = reply_length(unread); length > 0; length = reply_length(unread)) {
       unread.remove_prefix(length);
+      --connection.replies_left;
     }
     connection.input.erase(0, connection.input.size() - unread.size());
     return connection.replies_left == 0;

@@ -72,8 +72,17 @@ def test_commands_watch_as_long_as_they_are_told(own: dynakv.LocalCluster) -> No
     nodes = json.loads(run("top", "--count", "1", "--every", "0.05", "--json"))["nodes"]
     assert [row["node"] for row in nodes] == ["n0", "n1", "n2"]
     with own.client() as kv:
-        later = threading.Timer(0.2, lambda: kv.admin.create_bucket("votes", conflict="lww"))
-        later.start()
-        told = run("events", "--count", "20", "--every", "0.1", "--json")
-        later.join()
+        has_ended = threading.Event()
+
+        def change_buckets():  # repeatedly, because the command's first look may come late
+            while not has_ended.wait(0.2):
+                kv.admin.create_bucket(f"votes{kv.layout.version}", conflict="lww")
+
+        changes = threading.Thread(target=change_buckets)
+        changes.start()
+        try:
+            told = run("events", "--count", "20", "--every", "0.1", "--json")
+        finally:
+            has_ended.set()
+            changes.join()
     assert "buckets or users have changed" in told
