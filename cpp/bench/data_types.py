@@ -49,7 +49,7 @@ async def measure(name: str, sides: tuple[Operation, Operation], goal: float, ro
 
 async def run(addresses: list[str], rounds: int) -> None:
     """Measure all rows."""
-    client = await dynakv.connect_async(addresses, timeout=30)
+    client = await dynakv.connect_async(addresses)
     async with client, client.session() as plain:
         typed = client.bucket("typed")
         counters = [typed.counter(f"counter{i}") for i in range(IN_FLIGHT)]

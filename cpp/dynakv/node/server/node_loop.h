@@ -116,8 +116,9 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
     monitor_.handle_resource_shortage(reason);
   }
   void handle_wake() override;
-  /// Writes share a sync. What writes nothing is answered at once.
-  bool takes_more() override { return store_->has_pending(); }
+  /// Writes share a sync. What writes nothing is answered at once, unless it comes through a front
+  /// end: there each request has a connection of its own, and only a turn can batch them.
+  bool takes_more() override { return store_->has_pending() || service_ != nullptr; }
 
   /// The driver's counters and gauges; their names begin with "node.".
   std::map<std::string, std::uint64_t> own_counters() const;
