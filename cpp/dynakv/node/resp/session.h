@@ -81,7 +81,7 @@ struct Session {
 
 /// One execution of a command.
 struct Call {
-  /// Throws unless there are at most so many arguments, the command's name included.
+  /// Throws if there are more than `count` arguments, the command's name included.
   void limit_arguments(std::size_t count) const;
   WallTime wall() const { return session.caller.wall(); }
   Random& random() const { return session.caller.service().random(); }

@@ -508,7 +508,7 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const LeafPage& pa
     const bool may_come = fence_.admits(key, page.reap_epoch);
     if (!may_come || !objects_.merge(key, kind, record.object)) {
       // The local object is still pushed below. A stale peer blocks every reap round of the key,
-      // and frequent rounds could otherwise fence off its repair for ever.
+      // and frequent rounds could otherwise block its repair indefinitely.
       visit->is_refused = true;
       continue;
     }
