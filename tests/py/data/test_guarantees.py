@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+from contextlib import ExitStack
 
 import dynakv
 import pytest
@@ -158,8 +159,13 @@ def test_async_reads_that_never_reached_the_application_are_not_seen(
             yielded = (await anext(kv.scan(f"{key}/"))).key
             unseen = [each for each in written_by_another if each != yielded]
             for read in (kv.get(unseen[0]), kv.get_many(unseen[1:])):
-                task = asyncio.create_task(read)
-                await asyncio.wait([task], timeout=0)
+                with ExitStack() as paused:  # or the read could finish before it is cancelled
+                    for node in range(len(cluster)):
+                        cluster.pause(node)
+                        paused.callback(cluster.resume, node)
+                    task = asyncio.create_task(read)
+                    await asyncio.wait([task], timeout=0)
+                assert not task.done()
                 # The replies arrive while the loop is blocked, just before the cancellation.
                 wait_until(lambda: kv._connection.native.in_flight == 0)
                 task.cancel()
