@@ -137,10 +137,12 @@ TEST_F(HttpDoorTest, WhoWaitsForAPageMaySayNoMoreThanARequest) {
 
 TEST(Metrics, EachCounterOfANodeHasANameAndEachNameACounter) {
   TestCluster cluster(1, StorageKind::rocksdb);  // it has gauges of its own
+  cluster.options[0].http = cluster.options[0].resp = "127.0.0.1:0";
+  cluster.options[0].http_api = true;
   ASSERT_NO_FATAL_FAILURE(cluster.start());
   std::set<std::string> counted;
   for (const auto& [name, value] : cluster.nodes[0]->status().counters) counted.insert(name);
-  std::set<std::string> described;
+  std::set<std::string> described{"node.http_api_port", "node.resp_port"};  // only for status
   std::set<std::string> names;
   for (const MetricRow& row : metric_rows()) {
     EXPECT_TRUE(described.insert(row.counter).second) << row.counter;
