@@ -202,7 +202,8 @@ INTERNAL = frozenset(
     kAwaitedAnswerCountMax kBurstCountMax kDelayedBytesMax kDetectorWindowMax kDurationMax
     kEarlyMessageBytesMax kEarlyMessageCountMax kFetchCountMax kFetchTogetherMax
     kFirstFrameBodyBytesMax kFrameBodyBytesMax kFrameBytesMax kHelloPaddingBytesMax kIncarnationMax
-    kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kPeerRunCountMax kPlaceBytesMax
+    kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kMultiPutMax
+    kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
     kKeyspaceBytesMax kSortKeyBoundBytesMax kStepCountMax
     """.split()  # noqa: SIM905

@@ -20,7 +20,7 @@ constexpr std::array kCheckers{
     checks::make_register_checker,      checks::make_session_checker,
     checks::make_sibling_bound_checker, checks::make_convergence_checker,
     checks::make_layout_checker,        checks::make_coverage_checker,
-    checks::make_clear_checker,
+    checks::make_clear_checker,         checks::make_summary_checker,
 };
 
 }  // namespace

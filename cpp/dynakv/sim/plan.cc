@@ -259,6 +259,14 @@ void draw_dead_members(Plan& plan, const PlanLimits& limits, Random random) {
   }
 }
 
+/// Simulated stores are tiny, so some count as large, and their journals wrap around often.
+void draw_summaries(Plan& plan, Random random) {
+  if (!random.chance(1, 3)) return;
+  SummaryOptions& options = plan.simulation.protocol.summaries;
+  options.object_count_min = random.below(4);
+  options.journal_bytes_min = std::size_t{32'768} << random.below(6);
+}
+
 std::string at_text(Instant at) {
   char text[32];
   std::snprintf(text, sizeof(text), "%10s ms",
@@ -413,6 +421,11 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   if (random.stream("perturbed").chance(limits.perturbed_percent, 100)) {
     plan.perturbations = draw_perturbations(random.stream("perturbations"));
   }
+  plan.simulation.protocol.coordinators.overlaps_syncs = !random.stream("overlap").chance(1, 8);
+  if (Random batches = random.stream("batches"); batches.chance(1, 4)) {
+    plan.simulation.protocol.coordinators.batch_size_max = 1 + batches.below(3);
+  }
+  draw_summaries(plan, random.stream("summaries"));
   plan.wants_real_store = random.stream("real store").chance(1, 10);
   return plan;
 }
@@ -443,6 +456,8 @@ std::string describe_setup(const Plan& plan) {
               : "") +
          " " + bucket_text(options.defaults) + buckets + (hostile ? " hostile" : " stream") +
          (options.sync_before_effects ? " group" : " os") + (options.store ? " rocksdb" : "") +
+         (options.protocol.coordinators.overlaps_syncs ? "" : " serial syncs") +
+         (options.protocol.summaries.object_count_min < 100 ? " saved trees" : "") +
          " clients=" + std::to_string(plan.client_count) +
          (options.clients_are_told ? "" : " (untold)") +
          (options.protocol.anti_entropy.is_on ? "" : " no anti-entropy") +

@@ -13,6 +13,17 @@ class RecoveryChecker final : public Checker {
  public:
   using Checker::Checker;
 
+  // A needless recovery takes a node out of read quorums, so only lost data may start one.
+  void check_disks() override {
+    for (int i = 0; i < simulation().node_count(); ++i) {
+      const SimNode& node = simulation().node(i);
+      if (!node.is_running() || faults().has_lost_data(i) || node.run() == 1) continue;
+      if (node.core().counters().at("rollbacks_found") != 0) {
+        report("I15", node.name() + " reports a rollback, but has lost nothing that was synced");
+      }
+    }
+  }
+
   void check_end() override {
     check_recovered();
     check_damage_healed();

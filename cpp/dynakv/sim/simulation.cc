@@ -10,6 +10,7 @@
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/protocol/client/gather_gets.h"
 #include "dynakv/protocol/messages/request_id.h"
+#include "dynakv/protocol/messages/write_batch.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
@@ -190,6 +191,18 @@ Now Simulation::now_at(int host) { return clock(host).read(now()); }
 Instant Simulation::when(int host, Instant steady) { return clock(host).when(steady); }
 
 void Simulation::send(int from, std::span<const NodeId> to, const Message& message) {
+  // Observers see each write of a batch by itself, and so do older nodes.
+  const auto* batch = std::get_if<ReplicaMultiPut>(&message.body);
+  const std::vector<Message> singles =
+      batch != nullptr ? split_batch(*batch) : std::vector<Message>();
+  const auto is_older = [&](const NodeId& id) {
+    return host_of(id) >= 0 && first_version_of(message.body) >
+                                   std::min(wire_version_of(from), wire_version_of(host_of(id)));
+  };
+  if (batch != nullptr && std::ranges::any_of(to, is_older)) {
+    for (const Message& single : singles) send(from, to, single);
+    return;
+  }
   // One for each version that somebody speaks.
   std::array<std::shared_ptr<Bytes>, kWireVersion - kWireVersionOldest + 1> frames;
   const bool is_request = std::holds_alternative<GetRequest>(message.body) ||
@@ -199,7 +212,9 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
     const int host = host_of(id);
     if (host < 0 && on_stray) on_stray(from, id, message);
     if (host < 0 || !connections_.is_up(from, host)) continue;
-    if (on_send) on_send(from, host, message);
+    for (const Message& seen : batch != nullptr ? std::span(singles) : std::span(&message, 1)) {
+      if (on_send) on_send(from, host, seen);
+    }
     if (options_.tracing) remark_repair(from, host, message);
     const std::uint8_t version = std::min(wire_version_of(from), wire_version_of(host));
     if (first_version_of(message.body) > version) {

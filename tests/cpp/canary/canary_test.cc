@@ -136,6 +136,10 @@ const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(DomainCanary::any_node_drops_marks),
     &row_of(DomainCanary::present_member_gets_no_dot),
     &row_of(Canary::increment_is_retried),
+    &row_of(Canary::own_copy_counts_unsynced),
+    &row_of(Canary::actor_outlives_early_write),
+    &row_of(Canary::early_write_names_its_step),
+    &row_of(Canary::journal_not_replayed),
 };
 
 std::vector<const CanaryRow*> caught_by_runs() {

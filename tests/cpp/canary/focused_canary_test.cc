@@ -45,9 +45,53 @@ class FocusedCanary : public ::testing::Test {
     ADD_FAILURE() << row_of(bug).breaks << ": not caught within " << kSeedCountMax << " seeds";
   }
 
+  /// Every plan has only these faults, one every two seconds, on disks whose syncs are slow.
+  void repeat_fault(FaultKind kind) {
+    adjust = [kind](Plan& plan) {
+      SimulationOptions& options = plan.simulation;
+      options.sync_before_effects = options.protocol.coordinators.overlaps_syncs = true;
+      options.sync_delay_mean = milliseconds(60);
+      plan.perturbations.clear();
+      plan.faults.clear();
+      for (int i = 1; i < 19; ++i) {
+        plan.faults.push_back({.at = Instant{} + seconds(2) * i,
+                               .kind = kind,
+                               .a = i % options.node_count,
+                               .lasts = milliseconds(300)});
+      }
+    };
+  }
+
   PlanLimits limits;
   std::function<void(Plan&)> adjust;
 };
+
+TEST_F(FocusedCanary, I9ACoordinatorThatCountsItsCopyBeforeItIsSynced) {
+  repeat_fault(FaultKind::power_loss);
+  expect_caught(Canary::own_copy_counts_unsynced, "is not durable there");
+}
+
+TEST_F(FocusedCanary, I4ACoordinatorThatKeepsItsActorsAfterAPowerLoss) {
+  repeat_fault(FaultKind::power_loss);
+  expect_caught(Canary::actor_outlives_power_loss, " names ");
+}
+
+TEST_F(FocusedCanary, I4ACoordinatorThatKeepsItsActorsAfterAFailedSync) {
+  repeat_fault(FaultKind::sync_failure);
+  expect_caught(Canary::actor_outlives_early_write, " names ");
+}
+
+TEST_F(FocusedCanary, I15APowerLossThatLooksLikeARollback) {
+  repeat_fault(FaultKind::power_loss);
+  expect_caught(Canary::early_write_names_its_step, "reports a rollback");
+}
+
+TEST_F(FocusedCanary, I18SavedTreesThatLackTheLatestChanges) {
+  limits.no_anti_entropy_percent = 0;
+  adjust = [](Plan& plan) { plan.simulation.protocol.summaries.object_count_min = 0; };
+  expect_caught(Canary::journal_not_replayed, "did not match its objects");
+  expect_caught(Canary::journal_not_replayed, "objects, but stores");
+}
 
 TEST_F(FocusedCanary, I28ADelayedDeleteThatRemovesALaterValue) {
   limits.chosen_contexts_percent = 100;

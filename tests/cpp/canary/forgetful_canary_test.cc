@@ -49,7 +49,10 @@ bool a_dot_names_two_events(bool is_restored) {
   BucketProperties one_copy;
   one_copy.n = 1;
   one_copy.r = one_copy.w = QuorumSize::count(1);
-  CoreCluster cluster(3, one_copy);
+  // With overlapped syncs, every crash retires the actors, which would hide both bugs.
+  ProtocolOptions protocol;
+  protocol.coordinators.overlaps_syncs = false;
+  CoreCluster cluster(3, one_copy, {}, protocol);
   const std::vector<Bytes> keys = keys_of_a_slot();
   event_of(cluster, keys[0]);
   int owner = 0;

@@ -56,6 +56,24 @@ def test_each_key_counts_once_through_an_outage_a_restart_and_a_move():
         check()
 
 
+def test_a_large_store_has_its_counts_and_trees_as_soon_as_it_restarts():
+    with dynakv.LocalCluster(2, n=2, mode="process") as cluster:
+        bucket = cluster.client(timeout=60).bucket("large")
+        # Small objects would take long to count; the large ones pass the size from which they
+        # are saved.
+        bucket.put_many({f"small{i}": b"v" for i in range(20_000)})
+        for i in range(130):
+            bucket.put(f"k{i}", bytes(2**20 - 100))
+        cluster.restart(0)
+        bucket.put_many({f"later{i}": b"v" for i in range(500)})
+        cluster.kill(0)
+        cluster.restart(0)
+        assert cluster.nodes[0].status().counters["slots_uncounted"] == 0
+        assert figures(cluster.client(), "large") == (20_630, 0, 0, 1.0)
+        waited = CliRunner().invoke(app, ["repair", "--wait", "--at", cluster.addresses[0]])
+        assert waited.exit_code == 0, waited.output
+
+
 def test_a_bucket_without_reachable_owners_is_extrapolated():
     with dynakv.LocalCluster(3, storage="memory", n=1, r=1, w=1) as cluster:
         kv = cluster.client()

@@ -219,6 +219,10 @@ std::uint8_t first_version_of(const Body& body) {
           if (message.kind == WriteKind::operate) return 7;
           return message.kind == WriteKind::merge ? 3 : kWireVersionOldest;
         }
+        const bool is_of_7 = std::is_same_v<M, ProgressNotice> ||
+                             std::is_same_v<M, ReplicaMultiPut> ||
+                             std::is_same_v<M, ReplicaMultiPutReply>;
+        if (is_of_7) return 7;
         if (std::is_same_v<M, ClockReading>) return 6;
         const bool is_of_5 = std::is_same_v<M, MultiGet> || std::is_same_v<M, MultiGetReply> ||
                              std::is_same_v<M, ReplicaMultiGet> ||

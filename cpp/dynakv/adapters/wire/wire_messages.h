@@ -132,6 +132,14 @@ struct WireCountMax<SingleGet> : std::integral_constant<std::size_t, kMultiGetMa
 template <>
 struct WireCountMax<SingleGetReply> : std::integral_constant<std::size_t, kMultiGetMax> {};
 template <>
+struct WireBytesMin<BatchedPut> : std::integral_constant<std::size_t, 19> {};
+template <>
+struct WireCountMax<BatchedPut> : std::integral_constant<std::size_t, kMultiPutMax> {};
+template <>
+struct WireBytesMin<BatchedAck> : std::integral_constant<std::size_t, 16> {};
+template <>
+struct WireCountMax<BatchedAck> : std::integral_constant<std::size_t, kMultiPutMax> {};
+template <>
 struct WireBytesMin<Hash128> : std::integral_constant<std::size_t, 16> {};
 template <>
 struct WireBytesMin<StandIn> : std::integral_constant<std::size_t, 32> {};

@@ -1,6 +1,7 @@
 #include "dynakv/domain/object/merkle_tree.h"
 
 #include <algorithm>
+#include <span>
 
 #include "dynakv/base/check.h"
 
@@ -31,8 +32,32 @@ void SlotTree::change(Token token, const Hash128& before, const Hash128& after) 
 }
 
 void SlotTree::remove(Token token, const Hash128& entry) {
-  --count_;
+  if (count_ > 0) --count_;  // a tree that waits to be rebuilt may not have counted the entry
   change(token, entry, {});
+}
+
+void SlotTree::write(ByteWriter& out) const {
+  out.varint(count_);
+  out.fixed(static_cast<std::uint8_t>(leaf_bits()));
+  for (const Hash128& leaf : leaves_.empty() ? std::span(&whole_, 1) : std::span(leaves_)) {
+    out.fixed(leaf.high);
+    out.fixed(leaf.low);
+  }
+}
+
+SlotTree SlotTree::read(ByteReader& in) {
+  SlotTree tree;
+  tree.count_ = static_cast<std::uint32_t>(in.varint());
+  const int bits = in.fixed<std::uint8_t>();
+  if (bits > kLeafBitsMax || (sizeof(Hash128) << bits) > in.left()) in.refuse();
+  if (!in.ok()) return {};
+  if (bits > 0) tree.leaves_.resize(std::size_t{1} << bits);
+  for (std::size_t i = 0; i < std::size_t{1} << bits; ++i) {
+    const Hash128 leaf{in.fixed<std::uint64_t>(), in.fixed<std::uint64_t>()};
+    tree.whole_ ^= leaf;
+    if (bits > 0) tree.leaves_[i] = leaf;
+  }
+  return tree;
 }
 
 Hash128 SlotTree::digest_of(TokenRange part) const {

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "dynakv/base/byte_io.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/base/types.h"
 
@@ -72,6 +73,11 @@ class SlotTree {
   const Hash128& digest() const { return whole_; }
   /// Of a part of the slot. REQUIRES: the part is a leaf or larger.
   Hash128 digest_of(TokenRange part) const;
+
+  /// tree := count:varint leaf_bits:u8 leaf:2*u64*
+  void write(ByteWriter& out) const;
+  /// Marks `in` as malformed if it holds no tree.
+  static SlotTree read(ByteReader& in);
 
  private:
   Hash128* leaf_of(Token token);

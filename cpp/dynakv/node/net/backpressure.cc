@@ -17,7 +17,8 @@ constexpr Duration kFullTimeout = seconds(1);
 
 /// Small messages, mostly replies, may use twice the output limit. So may a batch of small replies.
 bool is_small_message(const Body& body) {
-  return message_bytes(body) <= kSmallMessageBytes || std::holds_alternative<MultiGetReply>(body);
+  return message_bytes(body) <= kSmallMessageBytes || std::holds_alternative<MultiGetReply>(body) ||
+         std::holds_alternative<ReplicaMultiPutReply>(body);
 }
 
 }  // namespace

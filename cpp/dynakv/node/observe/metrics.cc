@@ -63,6 +63,8 @@ constexpr MetricRow kRows[] = {
     // Identity.
     {"actors_minted", "dynakv_actors_minted_total", "Actors (per-slot writer identities) created."},
     {"actors_retired", "dynakv_actors_retired_total", "Actors retired."},
+    {"merkle_trees_corrected", "dynakv_merkle_trees_corrected_total",
+     "Slots whose Merkle trees did not match their objects, and were rebuilt."},
     {"rollbacks_found", "dynakv_rollbacks_found_total",
      "Rollbacks detected: the node had lost writes that it once held."},
     {"rejoins", "dynakv_rejoins_total",

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/base/error_code.h"
+#include "dynakv/protocol/messages/write_batch.h"
 
 namespace dynakv {
 namespace {
@@ -46,6 +47,12 @@ void RequestMeter::note_message(Instant now, const NodeId& from, Message& messag
     begun.bucket = bucket_of_keyspace(part->bucket);
     begun.slot = hashes_of(part->bucket, part->key).slot();
     return add({from, message.id}, std::move(begun));
+  }
+  if (const auto* batch = std::get_if<ReplicaMultiPut>(&message.body)) {
+    if (!keeps_records_ || batch->puts.empty()) return;
+    // Its writes are answered together, so the first stands for all.
+    Message first = alone(*batch, batch->puts.front());
+    return note_message(now, from, first);
   }
   if (auto* multi_get = std::get_if<MultiGet>(&message.body)) {
     // Only gets that are read alone have records.

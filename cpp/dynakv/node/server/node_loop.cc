@@ -11,6 +11,7 @@
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/observe/slow_requests.h"
+#include "dynakv/protocol/messages/write_batch.h"
 #include "dynakv/protocol/requests/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -59,6 +60,7 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   core_options.rejoin = options_.rejoin;
   core_options.accept_backup = options_.accept_backup;
   core_options.protocol = options_.protocol;
+  core_options.protocol.summaries.is_on &= store_->is_on_disk();
   core_options.effects_wait_for_sync = options_.durability == Durability::group;
   runner_ = std::make_unique<StepRunner>(std::move(core_options), *store_, random);
   if (Status started = runner_->start(link_now(), evidence); !started) return started;
@@ -187,6 +189,10 @@ void NodeLoop::end_turn() {
   do {
     run_timers();
     if (runner_->has_open_step()) finish_step();
+    if (runner_->has_early_effects()) {
+      release();
+      links_.transport().flush();
+    }
     advance_reads();
     advance_durability();
     release();
@@ -303,6 +309,16 @@ void NodeLoop::release() {
 }
 
 void NodeLoop::send(Send& effect) {
+  if (const auto* batch = std::get_if<ReplicaMultiPut>(&effect.message.body)) {
+    const auto knows = [&](const NodeId& to) { return links_.knows(to, effect.message.body); };
+    if (!std::ranges::all_of(effect.to, knows)) {
+      for (Message& put : split_batch(*batch)) {
+        Send single(ShortList<NodeId>(effect.to), put.id, std::move(put.body));
+        send(single);
+      }
+      return;
+    }
+  }
   if (auto* status = std::get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
   if (auto* reply = std::get_if<LayoutReply>(&effect.message.body)) {
     if (links_.is_older_client(effect.to.front())) disguise_typed_buckets(*reply);

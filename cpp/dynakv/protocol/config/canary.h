@@ -29,6 +29,9 @@ namespace dynakv {
   X(counter_not_stored,         "B7: the counter is not in the batch of its data")                \
   X(read_error_is_absent,       "B1, B43: a damaged copy reads as never written")                 \
   X(effects_before_durable,     "B24: acknowledged before the batch is synced")                   \
+  X(own_copy_counts_unsynced,   "I9: a coordinator replies before its own sync")                  \
+  X(actor_outlives_early_write, "I4: actors survive the loss of a write that was sent early")     \
+  X(early_write_names_its_step, "I15: a power loss after an early write looks like a rollback")   \
   X(effects_before_room,        "B24: acknowledged although the step waits for room on the disk") \
   X(error_counts_as_answer,     "B34: an owner's error counts as not found")                      \
   X(failure_called_definite,    "B35: a failed write says not applied although it was stored")    \
@@ -45,6 +48,7 @@ namespace dynakv {
   X(refused_hint_stops_all,     "B47: nothing is sent to an owner that refused one hint")         \
   X(full_hints_dropped,         "DESIGN 7: counted hints are dropped to make room")               \
   X(trees_miss_changes,         "B41: Merkle trees do not follow what is written")                \
+  X(journal_not_replayed,       "I18: saved trees and counts lack the latest changes")            \
   X(version_outlives_object,    "DESIGN 4: a put goes by the version of an older object")         \
   X(reaped_keys_not_fenced,     "B18: an object read before its key was reaped is taken in")      \
   X(reaped_under_hints,         "B16: a tombstone is reaped although a hint waits for an owner")  \

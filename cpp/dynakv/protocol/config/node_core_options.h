@@ -28,7 +28,7 @@ struct NodeCoreOptions {
   bool accept_backup = false;
   ProtocolOptions protocol;
   /// The driver releases effects only when their step is synced (DESIGN §8, `group`). When it does
-  /// not (`os`), only a clean stop lets the next start go on under the same actors.
+  /// not (`os`), a loss of power loses acknowledged writes.
   bool effects_wait_for_sync = true;
   RingSource ring_source;
 };

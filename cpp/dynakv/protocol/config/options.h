@@ -75,6 +75,11 @@ struct CoordinatorOptions {
   /// A read that repairs nothing asks only as many owners as it needs, and the others after this.
   /// Well above a read of a disk.
   Duration hedge_after = milliseconds(20);
+  /// A write goes to the other owners before the coordinator has synced it, so that their syncs
+  /// overlap. Off: as in older releases, for comparisons.
+  bool overlaps_syncs = true;
+  /// Writes of one step to the same owners that share a message, up to kMultiPutMax.
+  std::size_t batch_size_max = 128;
 };
 
 /// The memory of recent objects (ObjectTable).
@@ -162,13 +167,24 @@ struct AntiEntropyOptions {
   /// takes longer is given twice the time at the next one, up to patience_max.
   Duration patience = seconds(2);
   Duration patience_max = seconds(30);
-  /// After a start, the trees are read from the objects: so many at a time, with a pause between,
+  /// Trees that were not saved are read from the objects: so many at a time, with a pause between,
   /// so that requests are hardly slower meanwhile. 1,000,000 objects take half a minute.
   std::size_t scan_count = 128;
   Duration scan_pause = milliseconds(3);
   /// A slot of which something cannot be read here, and in which another owner differs, is fetched
   /// whole so often: the damage may be in an object that nobody else has.
   Duration fetch_pause = seconds(600);
+};
+
+/// How Merkle trees and the census are kept across restarts (SummaryKeeper).
+struct SummaryOptions {
+  /// Off for a store in memory.
+  bool is_on = true;
+  /// A store below both sizes is read again at each start instead, within about five seconds.
+  std::uint64_t object_count_min = 200'000;
+  std::uint64_t object_bytes_min = 128u << 20;
+  /// A journal may grow to this size however small its summaries are.
+  std::size_t journal_bytes_min = 4u << 20;
 };
 
 inline constexpr std::size_t kReapKeyCountMax = 4096;
@@ -289,6 +305,7 @@ struct ProtocolOptions {
   GossipOptions gossip;
   ElectionOptions elections;
   ErasureOptions erasure;
+  SummaryOptions summaries;
 };
 
 /// Errors: invalid_argument.

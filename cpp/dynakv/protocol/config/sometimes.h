@@ -137,6 +137,11 @@ namespace dynakv {
   X(client_timed_out,             "an operation ended without a reply")                           \
   X(flow_wrote_concurrently,      "a write's reply met what its flow had seen meanwhile")         \
   /* the simulated world */                                                                       \
+  X(write_was_sent_early,         "a write left its coordinator before the sync")                 \
+  X(summaries_were_loaded,        "a start loaded saved trees or counts")                         \
+  X(summary_change_replayed,      "a start replayed a change of a tree or a count")               \
+  X(writes_came_in_batch,         "a replica got several writes in one message")                  \
+  X(batched_write_waited,         "a write left its batch to wait for the disk")                  \
   X(step_waited_for_room,         "a step found no room on a disk full to the last byte")         \
   X(waiting_step_written,         "a step that had waited for room was written")
 // clang-format on

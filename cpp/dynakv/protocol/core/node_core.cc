@@ -7,6 +7,7 @@
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/core/node_core_parts.h"
+#include "dynakv/protocol/messages/write_batch.h"
 #include "dynakv/protocol/requests/bucket_statistics.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
@@ -20,6 +21,7 @@ bool is_part_of_request(const Body& body) {
   return std::holds_alternative<ReplicaPut>(body) || std::holds_alternative<RelayedPut>(body) ||
          std::holds_alternative<ReplicaGet>(body) || std::holds_alternative<MultiGet>(body) ||
          std::holds_alternative<ReplicaMultiGet>(body) ||
+         std::holds_alternative<ReplicaMultiPut>(body) ||
          std::holds_alternative<ReplicaItemRange>(body);
 }
 
@@ -80,6 +82,7 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
   while (const auto question = reaper.take_question()) {
     reaper.answer(now, *question, keys_in_flight(), out);
   }
+  summaries.advance(now);
   follow_request(now, out);
 }
 
@@ -144,6 +147,8 @@ Status NodeCore::Parts::take_up_past(const StartEvidence& evidence, Now now) {
   if (const Status loaded = actors.load(); !loaded) return loaded;
   if (const Status loaded = tombstones.load(); !loaded) return loaded;
   if (const Status loaded = fence.load(); !loaded) return loaded;
+  Status loaded_summaries = summaries.load(identity.previous_run(), identity.progress().run);
+  if (!loaded_summaries) return loaded_summaries;
   if (*loss != PastLoss::none && !canary(Canary::actor_outlives_power_loss)) actors.retire_all();
   // Before the store hides any hint, because the totals include hidden hints until they are erased.
   const Status loaded_hints = hints.load(now, identity.progress().run, *loss == PastLoss::none);
@@ -169,6 +174,7 @@ bool NodeCore::is_settled() const {
 
 void NodeCore::stop(Now now, Outbox& out) {
   for (const auto& machine : parts_->machines) machine->stop(now, out);
+  parts_->summaries.stop();
   parts_->identity.stop();
 }
 
@@ -207,6 +213,8 @@ void NodeCore::handle_refusal(Now now, const Refusal& refusal, Outbox& out) {
   for (const auto& machine : parts_->machines) machine->handle_refusal(now, refusal, out);
   parts_->follow(now, out);
 }
+
+std::vector<Message> NodeCore::take_deferred() { return parts_->replica.take_deferred(); }
 
 ReadPrefetcher& NodeCore::prefetcher() { return parts_->prefetcher; }
 
@@ -278,6 +286,10 @@ void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, O
     return out.send(from, message.id,
                     ReplicaError{{ErrorCode::auth, "only members may send replica requests"}});
   }
+  if (const auto* batch = std::get_if<ReplicaMultiPut>(&message.body)) {
+    for (Message& single : split_batch(*batch)) turn_away(now, from, single, out);
+    return;
+  }
   const LayoutStamp& stamp = *stamp_of(message.body);
   const bool is_early = view.has_layout() && stamp.version > view.version();
   if (is_early && early.keep(from, message)) return gossip.ask_for_layout(now, from, out);
@@ -339,6 +351,7 @@ void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
 void NodeCore::end_step() {
   parts_->actors.end_step();
   parts_->store.end_step();
+  parts_->summaries.end_step();
   parts_->identity.end_step(parts_->disk.has_pending());
 }
 
@@ -388,6 +401,8 @@ const std::string& NodeCore::name() const { return parts_->options.name; }
 std::uint64_t NodeCore::incarnation() const { return parts_->identity.incarnation(); }
 
 Progress NodeCore::progress() const { return parts_->identity.progress(); }
+
+LayoutStamp NodeCore::stamp() const { return parts_->view.stamp(); }
 
 const Layout* NodeCore::layout() const {
   return parts_->view.has_layout() ? &parts_->view.layout() : nullptr;

@@ -99,6 +99,8 @@ class NodeCore {
   /// Predicts the reads of messages that will be handled next.
   ReadPrefetcher& prefetcher();
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out);
+  /// After a ReplicaMultiPut: those of its writes that wait for the disk, to be handed in again.
+  std::vector<Message> take_deferred();
   void handle_timer(Now now, TimerId timer, Outbox& out);
 
   /// Adds the step's own records (progress, counters) to the pending batch. Every step ends with
@@ -110,6 +112,7 @@ class NodeCore {
   std::uint64_t incarnation() const;
   /// The last step that ended.
   Progress progress() const;
+  LayoutStamp stamp() const;
   /// Nothing before the first layout.
   const Layout* layout() const;
   /// Has a layout and may coordinate writes.

@@ -33,6 +33,7 @@
 #include "dynakv/protocol/repair/reaper.h"
 #include "dynakv/protocol/repair/recovery.h"
 #include "dynakv/protocol/repair/recovery_source.h"
+#include "dynakv/protocol/repair/tree_inspector.h"
 #include "dynakv/protocol/requests/admission.h"
 #include "dynakv/protocol/requests/forwarder.h"
 #include "dynakv/protocol/requests/get_coordinator.h"
@@ -46,6 +47,7 @@
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
+#include "dynakv/protocol/storage/summary_keeper.h"
 #include "dynakv/protocol/storage/tombstone_slots.h"
 
 namespace dynakv {
@@ -117,7 +119,7 @@ struct NodeCore::Parts {
   Identity identity{store};
   ActorTable actors{store, random.stream("actors")};
   ClusterView view{options.zone};
-  MerkleTrees trees{store, view};
+  MerkleTrees trees{store, view, options.protocol.summaries};
   TombstoneSlots tombstones{store, options.protocol.reaping};
   ReapFence fence{store, view};
   ObjectTable objects{{
@@ -127,7 +129,9 @@ struct NodeCore::Parts {
       .trees = trees,
       .tombstones = tombstones,
       .options = options.protocol.objects,
+      .summaries = options.protocol.summaries,
   }};
+  SummaryKeeper summaries{trees, objects.census(), options.protocol};
   HintTable hints{store, random.stream("hint actors"), options.protocol.hints};
   ScanReplica scan_replica{identity, store, objects, options.protocol.scans};
   RangeReplica range_replica{{identity, view, store, objects, options.protocol.scans}};
@@ -252,6 +256,8 @@ struct NodeCore::Parts {
       .foreground = foreground,
       .options = options.protocol.anti_entropy,
   });
+  TreeInspector& tree_inspector =
+      add<TreeInspector>(identity, view, trees, options.protocol.anti_entropy);
   Handover& handover = add<Handover>(Handover::Needs{
       .identity = identity,
       .view = view,
@@ -288,8 +294,6 @@ struct NodeCore::Parts {
 
   ReadPrefetcher prefetcher{{
       .view = view,
-      .actors = actors,
-      .trees = trees,
       .objects = objects,
       .recovery = recovery_source,
       .scans = scan_replica,

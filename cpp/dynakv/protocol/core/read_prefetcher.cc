@@ -10,8 +10,6 @@
 #include "dynakv/protocol/requests/scan_replica.h"
 #include "dynakv/protocol/requests/write_event.h"
 #include "dynakv/protocol/routing/cluster_view.h"
-#include "dynakv/protocol/storage/actor_table.h"
-#include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
@@ -55,8 +53,7 @@ bool needs_only_version(const Body& body, const KeyRef& key, const ObjectTable& 
 void ReadPrefetcher::prefetch_slot(const Body& body, Slot slot) const {
   view_.expect(slot);
   if (std::holds_alternative<WriteRequest>(body) || std::holds_alternative<ReplicaPut>(body)) {
-    actors_.expect(slot);
-    trees_.expect(slot);
+    objects_.expect_change(slot);
   }
 }
 

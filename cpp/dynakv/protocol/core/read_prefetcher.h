@@ -14,9 +14,7 @@
 
 namespace dynakv {
 
-class ActorTable;
 class ClusterView;
-class MerkleTrees;
 class ObjectTable;
 class RangeReplica;
 class RecoverySource;
@@ -26,8 +24,6 @@ class ReadPrefetcher {
  public:
   struct Needs {
     const ClusterView& view;
-    ActorTable& actors;
-    MerkleTrees& trees;
     ObjectTable& objects;
     const RecoverySource& recovery;
     const ScanReplica& scans;
@@ -35,8 +31,6 @@ class ReadPrefetcher {
   };
   explicit ReadPrefetcher(const Needs& needs)
       : view_(needs.view),
-        actors_(needs.actors),
-        trees_(needs.trees),
         objects_(needs.objects),
         recovery_(needs.recovery),
         scans_(needs.scans),
@@ -59,8 +53,6 @@ class ReadPrefetcher {
   void prefetch_slot(const Body& body, Slot slot) const;
 
   const ClusterView& view_;
-  ActorTable& actors_;
-  MerkleTrees& trees_;
   ObjectTable& objects_;
   const RecoverySource& recovery_;
   const ScanReplica& scans_;

@@ -125,6 +125,11 @@ void ReadScheduler::submit(const Step& step, const NodeId& from, Message&& messa
   if (auto* gets = std::get_if<MultiGet>(&message.body); gets && store_.is_on_disk()) {
     return split_gets(step, from, std::move(*gets), ColdGets::together);
   }
+  if (std::holds_alternative<ReplicaMultiPut>(message.body)) {
+    deliver(step, from, std::move(message));
+    for (Message& single : core_.take_deferred()) submit(step, from, std::move(single));
+    return;
+  }
   if (std::vector<Bytes> slow = slow_objects_of(message); !slow.empty()) {
     return wait_for(std::move(slow), from, std::move(message));
   }

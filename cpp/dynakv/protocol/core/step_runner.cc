@@ -11,6 +11,7 @@ namespace dynakv {
 StepRunner::StepRunner(NodeCoreOptions options, DurableStore& store, Random random)
     : store_(store),
       effects_wait_for_sync_(options.effects_wait_for_sync),
+      overlaps_syncs_(options.protocol.coordinators.overlaps_syncs),
       core_(std::move(options), store, random) {}
 
 Status StepRunner::start(Now now, const StartEvidence& evidence) {
@@ -79,12 +80,41 @@ Status StepRunner::end_step(Now now) {
   // The batch that waits for room becomes one with those of the next steps.
   const bool waits_for_room = is_held && !canary(Canary::effects_before_room);
   const std::size_t bytes = out_.bytes();
-  queue_.push({.effects = out_.take(),
+  std::vector<Effect> effects = out_.take();
+  if (may_send_early()) release_early(effects);
+  queue_.push({.effects = std::move(effects),
                .waiters = std::exchange(waiters_, {}),
                .batch = written_ + (waits_for_room ? 1 : 0),
                .progress = core_.progress(),
+               .stamp = core_.stamp(),
                .bytes = bytes});
   return {};
+}
+
+bool StepRunner::may_send_early() const {
+  // A crash must not take back the layout, reap epoch or incarnation that a message names.
+  return overlaps_syncs_ && !batch_is_held_ && durable() < written_ &&
+         core_.stamp() == durable_stamp_ && core_.progress().is_of_run(durable_progress_);
+}
+
+void StepRunner::release_early(std::vector<Effect>& effects) {
+  const auto is_early = [](const Effect& effect) {
+    const auto* send = std::get_if<Send>(&effect);
+    if (send == nullptr) return false;
+    return send->may_be_early || (canary(Canary::own_copy_counts_unsynced) &&
+                                  std::holds_alternative<WriteReply>(send->message.body));
+  };
+  for (Effect& effect : effects) {
+    if (!is_early(effect)) continue;
+    sometimes(Sometimes::write_was_sent_early);
+    Body& body = std::get<Send>(early_.emplace_back(std::move(effect))).message.body;
+    // A peer that knew of this step would take its loss in a power failure for a rollback.
+    const auto name_synced_step = [this](auto& message) {
+      if constexpr (requires { message.progress; }) message.progress = durable_progress_;
+    };
+    if (!canary(Canary::early_write_names_its_step)) std::visit(name_synced_step, body);
+  }
+  std::erase_if(effects, is_early);
 }
 
 void StepRunner::wait_for_room(Now now) {
@@ -118,8 +148,10 @@ std::uint64_t StepRunner::durable() const {
 
 std::optional<WaitingStep> StepRunner::take_released() {
   auto step = queue_.take(durable());
+  if (!step && has_early_effects()) return WaitingStep{.effects = std::exchange(early_, {})};
   if (!step) return step;
   durable_progress_ = step->progress;
+  durable_stamp_ = step->stamp;
   for (const Effect& effect : step->effects) {
     if (const auto* timer = std::get_if<SetTimer>(&effect)) timers_.set(timer->timer, timer->at);
     if (const auto* timer = std::get_if<CancelTimer>(&effect)) timers_.cancel(timer->timer);
@@ -153,6 +185,7 @@ Status StepRunner::stop(Now now) {
 
 void StepRunner::abandon(const Status& why) {
   queue_.fail_all(why);
+  early_.clear();
   for (const Waiter& waiter : std::exchange(waiters_, {})) waiter(why);
 }
 

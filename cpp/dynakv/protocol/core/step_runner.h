@@ -10,8 +10,11 @@
 // Invariant 2: a batch that finds no room on the disk is kept, and tried again with the next step,
 // after kRoomRetryPause at the latest; the effects of its steps wait for it (I22). Invariant 3:
 // timers are effects: a core that set one does not see it fire before its step is released.
-// Invariant 4: no Hello speaks of a step that could still be lost. Source: DESIGN §3, "The step
+// Invariant 4: no message speaks of a step that could still be lost. Source: DESIGN §3, "The step
 // contract".
+//
+// Invariant 1 has one exception: a coordinator's write goes to the other owners *early*, once its
+// batch is written (docs/internals/requests.md). The reply to the client still waits for the sync.
 //
 // Messages reach the core through a ReadScheduler, which holds back those that would block on the
 // disk.
@@ -95,8 +98,11 @@ class StepRunner final : public Greeter {
   Status end_sync(Now now, const Status& result);
 
   /// The earliest step that may be released: its timers are set, its other effects are the
-  /// driver's to perform, in order, and then its waiters are to be told.
+  /// driver's to perform, in order, and then its waiters are to be told. Early messages come as a
+  /// step of their own.
   std::optional<WaitingStep> take_released();
+  /// Messages are released that should leave before the driver begins a sync.
+  bool has_early_effects() const { return !early_.empty(); }
 
   /// When a full disk is looked at again; far_future() when it is not waited for.
   Instant retry_at() const { return retry_at_; }
@@ -144,11 +150,16 @@ class StepRunner final : public Greeter {
   }
   /// The last batch that effects need not wait for.
   std::uint64_t durable() const;
+  /// Whether the step that was just written may send its writes early.
+  bool may_send_early() const;
+  /// Moves the effects that allow it to `early_`.
+  void release_early(std::vector<Effect>& effects);
   void wait_for_room(Now now);
   void note_outcome(const Status& status, Waiter waiter);
 
   DurableStore& store_;
   const bool effects_wait_for_sync_;
+  const bool overlaps_syncs_;
   NodeCore core_;
   ReadScheduler reads_{core_, store_};
   Outbox out_;
@@ -156,6 +167,7 @@ class StepRunner final : public Greeter {
   bool step_is_open_ = false;
   std::vector<Waiter> waiters_;
   EffectQueue queue_;
+  std::vector<Effect> early_;
   TimerQueue<TimerId> timers_;
   /// Batches written and synced so far; and being synced.
   std::uint64_t written_ = 0;
@@ -167,6 +179,7 @@ class StepRunner final : public Greeter {
   Instant retry_at_ = Instant::far_future();
   /// At the end of the last step that was released.
   Progress durable_progress_;
+  LayoutStamp durable_stamp_;
   StepCounters counters_;
 };
 

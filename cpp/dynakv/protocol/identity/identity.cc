@@ -62,11 +62,11 @@ Result<PastLoss> Identity::start(const NodeCoreOptions& options, const StartEvid
       loss = PastLoss::moved_or_copied;
     } else if (evidence.boot_id != evidence_.boot_id && !stopped_cleanly_) {
       loss = PastLoss::unclean_reboot;
-    } else if (!effects_wait_for_sync_ && !stopped_cleanly_) {
+    } else if (unsynced_ != Unsynced::nothing && !stopped_cleanly_) {
       loss = PastLoss::unsynced_effects;
     }
     const bool lost_power = evidence.boot_id != evidence_.boot_id && !stopped_cleanly_;
-    if (lost_power && !effects_wait_for_sync_) become_amnesic();
+    if (lost_power && unsynced_ == Unsynced::everything) become_amnesic();
     sometimes(Sometimes::past_lost_by_move, loss == PastLoss::moved_or_copied);
     sometimes(Sometimes::past_lost_by_reboot, loss == PastLoss::unclean_reboot);
     sometimes(Sometimes::past_lost_unsynced, loss == PastLoss::unsynced_effects);
@@ -80,14 +80,23 @@ Result<PastLoss> Identity::start(const NodeCoreOptions& options, const StartEvid
     while (id_.is_nil()) id_ = {random.next(), random.next()};
     directory_ = id_;
   }
-  is_past_proven_ = !record->has_value() || loss != PastLoss::none;
+  // After a mere kill the members are heard first, so that a node that is ready also counts in R.
+  const bool was_killed = loss == PastLoss::unsynced_effects && unsynced_ == Unsynced::writes;
+  is_past_proven_ = !record->has_value() || (loss != PastLoss::none && !was_killed);
   evidence_ = evidence;
   stopped_cleanly_ = false;
-  effects_wait_for_sync_ = options.effects_wait_for_sync;
+  unsynced_ = unsynced_of(options);
   ++incarnation_;
-  run_ = random.next();
+  previous_run_ = std::exchange(run_, random.next());
   save();
   return loss;
+}
+
+Identity::Unsynced Identity::unsynced_of(const NodeCoreOptions& options) {
+  if (!options.effects_wait_for_sync) return Unsynced::everything;
+  const bool is_early = options.protocol.coordinators.overlaps_syncs;
+  return is_early && !canary(Canary::actor_outlives_early_write) ? Unsynced::writes
+                                                                 : Unsynced::nothing;
 }
 
 Status Identity::load(const std::string& name, BytesView record) {
@@ -102,7 +111,7 @@ Status Identity::load(const std::string& name, BytesView record) {
   incarnation_ = in.fixed<std::uint64_t>();
   run_ = in.fixed<std::uint64_t>();
   stopped_cleanly_ = in.fixed<std::uint8_t>() != 0;
-  effects_wait_for_sync_ = in.fixed<std::uint8_t>() != 0;
+  unsynced_ = static_cast<Unsynced>(in.fixed<std::uint8_t>());
   const std::size_t run_count = in.count(kProgressBytes);
   for (std::size_t i = 0; i < run_count && in.ok(); ++i) remember_run(read_progress(in));
   directory_.high = in.fixed<std::uint64_t>();
@@ -151,7 +160,7 @@ void Identity::save() {
   out.fixed(incarnation_);
   out.fixed(run_);
   out.fixed(static_cast<std::uint8_t>(stopped_cleanly_ ? 1 : 0));
-  out.fixed(static_cast<std::uint8_t>(effects_wait_for_sync_ ? 1 : 0));
+  out.fixed(static_cast<std::uint8_t>(unsynced_));
   out.varint(runs_.size());
   for (const auto& [run, step] : runs_) write_progress({run.first, run.second, step}, out);
   out.fixed(directory_.high);

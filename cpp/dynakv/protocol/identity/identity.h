@@ -119,6 +119,8 @@ class Identity {
   const PeerRuns& peers() const { return peers_; }
 
   Progress progress() const { return {incarnation_, run_, step_}; }
+  /// The run that used the directory before this one; 0 if there was none.
+  std::uint64_t previous_run() const { return previous_run_; }
   /// The step that is under way. REQUIRES of a sender of it: the step changes something.
   Progress current_step() const { return {incarnation_, run_, step_ + 1}; }
 
@@ -137,6 +139,11 @@ class Identity {
  private:
   using RunKey = std::pair<std::uint64_t, std::uint64_t>;  // incarnation, run
 
+  /// What a run sends before its step is synced. The numbers are stored; older releases read
+  /// `writes` as `nothing`.
+  enum class Unsynced : std::uint8_t { everything = 0, nothing = 1, writes = 2 };
+
+  static Unsynced unsynced_of(const NodeCoreOptions& options);
   bool counts(bool is_complete) const;
   Status load(const std::string& name, BytesView record);
   Status load_progress();
@@ -150,9 +157,10 @@ class Identity {
   StartEvidence evidence_;
   std::uint64_t incarnation_ = 0;
   std::uint64_t run_ = 0;
+  std::uint64_t previous_run_ = 0;
   std::uint64_t step_ = 0;
   bool stopped_cleanly_ = false;
-  bool effects_wait_for_sync_ = true;
+  Unsynced unsynced_ = Unsynced::nothing;
   bool is_new_ = false;
   bool amnesia_is_of_this_run_ = false;
   bool is_past_checked_ = false;

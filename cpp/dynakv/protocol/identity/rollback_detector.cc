@@ -5,6 +5,10 @@
 
 namespace dynakv {
 
+void RollbackDetector::handle_message(Now, const NodeId& from, Message&& message, Outbox&) {
+  identity_.peers().note(from, std::get<ProgressNotice>(message.body).progress);
+}
+
 void RollbackDetector::handle_peer_up(Now, const Hello& hello, Outbox&) {
   const bool may_know = !view_.has_layout() || view_.has_member(hello.sender);
   if (may_know && identity_.was_rolled_back(hello.progress_seen) &&

@@ -28,6 +28,8 @@ class RollbackDetector final : public Machine {
   /// The node has become amnesic since this was last asked.
   bool take_amnesia() { return std::exchange(is_amnesia_new_, false); }
 
+  MachineInputs inputs() const override { return {.requests = {kKindOf<ProgressNotice>}}; }
+  void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void handle_peer_up(Now now, const Hello& hello, Outbox& out) override;
   void add_to(Counters& counters) const override;
 

@@ -21,7 +21,7 @@ enum class PastLoss : std::uint8_t {
   none,
   unclean_reboot,
   moved_or_copied,
-  /// The last run's effects did not wait for a sync, and it did not end cleanly: events may have
+  /// The last run sent writes before it synced them, and it did not end cleanly: events may have
   /// left that the disk has lost, by a write that failed behind the process's back.
   unsynced_effects,
 };

@@ -29,6 +29,7 @@ struct WaitingStep {
   std::uint64_t batch = 0;
   /// Hello::progress at the step's end.
   Progress progress;
+  LayoutStamp stamp;
   /// Of the effects: Outbox::bytes().
   std::size_t bytes = 0;
 

@@ -3,8 +3,15 @@
 #include <algorithm>
 
 #include "dynakv/protocol/machine/effect_queue.h"
+#include "dynakv/protocol/messages/write_batch.h"
 
 namespace dynakv {
+namespace {
+
+/// In a large cluster, writes seldom have the same owners, and a longer search would not pay.
+constexpr std::size_t kOpenBatchesMax = 32;
+
+}  // namespace
 
 Reply::Reply() = default;
 Reply::Reply(OperationId of, Outcome&& end) : operation(of), outcome(std::move(end)) {}
@@ -21,6 +28,7 @@ Outbox::~Outbox() = default;
 
 std::vector<Effect> Outbox::take() {
   counted_ = bytes_ = 0;
+  batches_.clear();
   std::vector<Effect> taken = std::exchange(effects_, {});
   // Of the next steps, some have as many: these need not move while the list grows.
   usual_count_ = std::max(taken.size(), usual_count_ - (usual_count_ + 31) / 32);
@@ -55,6 +63,26 @@ void Outbox::send(std::span<const NodeId> to, RequestId id, M&& fields) {
   template void Outbox::send(std::span<const NodeId>, RequestId, type&&);
 DYNAKV_MESSAGES(DYNAKV_SEND)
 #undef DYNAKV_SEND
+
+void Outbox::send_write(std::span<const NodeId> to, RequestId id, ReplicaPut&& put,
+                        std::size_t batch_size_max) {
+  if (to.empty()) return;
+  if (put.object.size() <= kBatchedObjectBytes) {
+    for (auto at = batches_.rbegin(); at != batches_.rend(); ++at) {
+      Send& batch = std::get<Send>(effects_[*at]);
+      if (!std::ranges::is_permutation(batch.to, to)) continue;
+      // An older batch would put this write ahead of earlier ones.
+      if (!fits_batch(batch.message.body, put, std::min(batch_size_max, kMultiPutMax))) break;
+      if (*at < counted_)
+        bytes_ += sizeof(BatchedPut) + put.envelope.key.size() + put.object.size();
+      return add_to_batch(batch.message, id, std::move(put));
+    }
+    if (batches_.size() == kOpenBatchesMax) batches_.erase(batches_.begin());
+    batches_.push_back(effects_.size());
+  }
+  send(to, id, std::move(put));
+  allow_early();
+}
 
 void Outbox::answer(const Origin& origin, Body&& body) {
   send(origin.node, origin.request, std::move(body));

@@ -24,6 +24,8 @@ struct Send {
 
   ShortList<NodeId> to;
   Message message;
+  /// See Outbox::allow_early().
+  bool may_be_early = false;
 };
 
 struct SetTimer {
@@ -81,6 +83,13 @@ class Outbox {
   void answer(const Origin& origin, M&& fields) {
     send({&origin.node, 1}, origin.request, std::move(fields));
   }
+  /// The last effect may leave as soon as the step is written, before it is synced (StepRunner).
+  /// REQUIRES: it sends a coordinator's writes.
+  void allow_early() { std::get<Send>(effects_.back()).may_be_early = true; }
+  /// Sends a coordinator's write early, in one message with up to `batch_size_max` of this step's
+  /// writes to the same nodes (write_batch.h).
+  void send_write(std::span<const NodeId> to, RequestId id, ReplicaPut&& put,
+                  std::size_t batch_size_max);
   void set_timer(TimerId timer, Instant at);
   void cancel_timer(TimerId timer);
   void reply(OperationId operation, Reply::Outcome&& outcome);
@@ -97,6 +106,8 @@ class Outbox {
 
  private:
   std::vector<Effect> effects_;
+  /// The places in effects_ of the latest messages that more writes may join.
+  std::vector<std::size_t> batches_;
   /// Of one step; it forgets a large one little by little.
   std::size_t usual_count_ = 0;
   bool must_sync_ = false;

@@ -42,6 +42,8 @@ enum class TimerKind : std::uint8_t {
   census = 16,
   /// When the next records of cleared buckets are erased.
   bucket_erasure = 17,
+  /// When peers are told of the last step that replicated a write.
+  progress_notice = 18,
   /// The earliest deadline of the range reads in flight at this coordinator.
   range_deadline = 20,
 };

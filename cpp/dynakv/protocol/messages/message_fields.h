@@ -134,6 +134,10 @@ void serialize(Archive& ar, MultiGetReply& v) {
   ar(v.replies);
 }
 template <class Archive>
+void serialize(Archive& ar, ProgressNotice& v) {
+  ar(v.progress);
+}
+template <class Archive>
 void serialize(Archive& ar, ClockReading& v) {
   ar(v.steady, v.wall.milliseconds);
 }
@@ -338,6 +342,23 @@ void serialize(Archive& ar, ReplicaMultiGet& v) {
 template <class Archive>
 void serialize(Archive& ar, ReplicaMultiGetReply& v) {
   ar(v.digests);
+}
+template <class Archive>
+void serialize(Archive& ar, BatchedPut& v) {
+  ar(v.id, v.actor, bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax),
+     bounded(v.object, kMessageBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaMultiPut& v) {
+  ar(v.layout, v.progress, v.puts);
+}
+template <class Archive>
+void serialize(Archive& ar, BatchedAck& v) {
+  ar(v.id, v.highest_counter);
+}
+template <class Archive>
+void serialize(Archive& ar, ReplicaMultiPutReply& v) {
+  ar(v.progress, v.acks);
 }
 template <class Archive>
 void serialize(Archive& ar, ReapItem& v) {

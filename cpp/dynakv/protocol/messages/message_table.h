@@ -98,6 +98,9 @@ enum class TooLarge : std::uint8_t {
   X(ItemRangeReply,  81, nodes,             becomes_error_reply)              \
   X(ReplicaItemRange, 82, members,          fails_replica_request)            \
   X(ReplicaItemPage, 83, nodes,             becomes_replica_error)            \
+  X(ProgressNotice,  84, members,           fits)                             \
+  X(ReplicaMultiPut, 85, members,           fits)                             \
+  X(ReplicaMultiPutReply, 86, nodes,        fits)                             \
   X(GossipDigest,    64, nodes,             fits)                             \
   X(GossipDelta,     65, nodes,             fits)
 // clang-format on

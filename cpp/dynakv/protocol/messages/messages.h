@@ -33,6 +33,7 @@
 #include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/message_table.h"
 #include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/multi_put_messages.h"
 #include "dynakv/protocol/messages/progress.h"
 #include "dynakv/protocol/messages/repair_messages.h"
 #include "dynakv/protocol/messages/scan_messages.h"
@@ -295,7 +296,12 @@ struct ReplicaPut {
   Bytes object;
   /// The coordinator's actor for the slot; zero when the sender coordinates nothing (repair).
   ActorId actor{};
-  /// The sender's step that this message depends on.
+  /// The sender's step that this message depends on; its last synced one, if the message is early.
+  Progress progress;
+};
+
+/// The sender has synced this step (ProgressNotifier). It is not answered.
+struct ProgressNotice {
   Progress progress;
 };
 

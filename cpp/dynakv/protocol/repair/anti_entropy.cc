@@ -18,9 +18,6 @@ constexpr int kGroupBits = kSlotBits / 2;
 /// A leaf that never stands still is repaired after so many times the usual wait.
 constexpr int kPatienceWithChange = 8;
 
-/// The most digests that an admin gets at a time, as a power of two: 8 KB.
-constexpr int kShownBitsMax = 10;
-
 /// The size and digest of a part of a large leaf.
 struct PartSize {
   /// A part is only read, not sent, so it may be larger than a page.
@@ -55,7 +52,7 @@ bool is_sound(const RangeParts& parts) {
 MachineInputs AntiEntropy::inputs() const {
   return {.timers = {TimerKind::anti_entropy},
           .waiter = Waiter::anti_entropy,
-          .requests = {kKindOf<TreeRequest>, kKindOf<LeafRequest>, kKindOf<RangeRequest>}};
+          .requests = {kKindOf<TreeRequest>, kKindOf<LeafRequest>}};
 }
 
 void AntiEntropy::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
@@ -66,6 +63,7 @@ void AntiEntropy::add_to(Counters& counters) const {
   counters["anti_entropy_comparisons"] += compared_count_;
   counters["anti_entropy_received"] += received_count_;
   counters["anti_entropy_sent"] += sent_count_;
+  counters["merkle_trees_corrected"] += wrong_tree_count_;
 }
 
 Status AntiEntropy::start(Now now, Outbox& out) {
@@ -119,8 +117,13 @@ void AntiEntropy::handle_peer_down(Now now, const NodeId& peer, Outbox&) {
 }
 
 void AntiEntropy::grow_trees(Now now, Outbox& out) {
+  // Verification sets no timer of its own, so it advances once per comparison interval.
+  if (!trees_.can_grow() && !trees_.can_verify()) return;
+  if (const auto wrong = trees_.grow_some(options_.scan_count)) {
+    ++wrong_tree_count_;
+    objects_.census().recount(*wrong);
+  }
   if (!trees_.can_grow()) return;
-  trees_.grow_some(options_.scan_count);
   const int factor = foreground_.is_busy(now.steady) ? kGrowthPauseWhileBusy : 1;
   out.set_timer(kGrowthTimer, now.steady + options_.scan_pause * factor);
 }
@@ -231,58 +234,6 @@ void AntiEntropy::add_differing(const RangeParts& parts, const SharedObjects& sh
     const std::uint64_t mine = trees_.digest_of(part, shared).low;
     if (mine != theirs) reply.differing.push_back({part, mine});
   }
-}
-
-void AntiEntropy::handle_message(Now, const Origin& from, const RangeRequest& request,
-                                 Outbox& out) {
-  auto found = look_up(request);
-  if (!found) return out.answer(from, ErrorReply{.error = found.error()});
-  out.answer(from, std::move(*found));
-}
-
-Result<RangeReply> AntiEntropy::look_up(const RangeRequest& request) const {
-  const TokenRange range = request.range;
-  if (!options_.is_on) {
-    return fail(ErrorCode::invalid_argument,
-                "anti-entropy is disabled, so nodes have no Merkle trees");
-  }
-  if (!trees_.is_read()) {
-    return fail(ErrorCode::not_ready,
-                "the node is still loading its Merkle trees; try again shortly");
-  }
-  if (range.number == 0) return fail(ErrorCode::protocol, "invalid token range");
-  const SharedObjects shared = shared_with(request.other);
-  if (request.wants_objects) return objects_in(request, shared);
-  const bool is_in_slot = range.depth() >= kSlotBits;
-  const int leaf_bits = is_in_slot ? trees_.leaf_bits(slot_of(range.first()), shared) : 0;
-  const int bits_left = kSlotBits + leaf_bits - range.depth();
-  if (bits_left < 0) return fail(ErrorCode::protocol, "the range is smaller than a leaf");
-  const int bits = std::min({int{request.bits}, bits_left, kShownBitsMax});
-  RangeReply reply;
-  for (std::uint32_t i = 0; i < std::uint32_t{1} << bits; ++i) {
-    reply.digests.push_back(trees_.digest_of(range.part(bits, i), shared).low);
-  }
-  return reply;
-}
-
-Result<RangeReply> AntiEntropy::objects_in(const RangeRequest& request,
-                                           const SharedObjects& shared) const {
-  const TokenRange range = request.range;
-  if (range.depth() < kSlotBits)
-    return fail(ErrorCode::protocol, "the range is larger than a slot");
-  RangeReply reply;
-  std::size_t bytes = 0;
-  const auto add = [&](const MerkleTrees::Visited& object) {
-    reply.is_cut = bytes >= options_.page_bytes;
-    if (reply.is_cut) return false;
-    // What is read counts, not only what is sent: the node does nothing else meanwhile.
-    bytes += object.key.size() + object.object.size();
-    reply.objects.push_back({Bytes(object.bucket), Bytes(object.key), object.mark.state});
-    return true;
-  };
-  const Status read = trees_.visit(range, shared, add, {.first = request.from});
-  if (!read) return fail(read.error());
-  return reply;
 }
 
 AntiEntropy::Visit* AntiEntropy::visit_for(const Origin& from) {

@@ -81,8 +81,6 @@ class AntiEntropy final : public Machine {
   /// What another owner asks.
   void handle_message(Now now, const Origin& from, const TreeRequest& request, Outbox& out);
   void handle_message(Now now, const Origin& from, const LeafRequest& request, Outbox& out);
-  /// What an admin asks.
-  void handle_message(Now now, const Origin& from, const RangeRequest& request, Outbox& out);
   /// What this node asked.
   void handle_message(Now now, const Origin& from, const TreeReply& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const LeafPage& page, Outbox& out);
@@ -160,8 +158,6 @@ class AntiEntropy final : public Machine {
   void push(const ObjectName& name, Bytes object, Outbox& out);
   /// Another owner differs in a slot of which something cannot be read here, and may have that.
   void fetch_unreadable(Now now, Slot slot);
-  Result<RangeReply> look_up(const RangeRequest& request) const;
-  Result<RangeReply> objects_in(const RangeRequest& request, const SharedObjects& shared) const;
   /// The visit, when it waits for this answer.
   Visit* visit_for(const Origin& from);
   void note_pushed(Now now, Outbox& out);
@@ -182,6 +178,7 @@ class AntiEntropy final : public Machine {
   std::map<Slot, Instant> fetched_at_;
   std::optional<Visit> visit_;
   std::uint64_t compared_count_ = 0;
+  std::uint64_t wrong_tree_count_ = 0;
   std::uint64_t received_count_ = 0;
   std::uint64_t sent_count_ = 0;
 };

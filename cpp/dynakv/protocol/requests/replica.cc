@@ -5,6 +5,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/write_batch.h"
 
 namespace dynakv {
 namespace {
@@ -19,7 +20,8 @@ ObjectKind Replica::kind_of(const KeyRef& key) const {
 
 MachineInputs Replica::inputs() const {
   return {.requests = {kKindOf<ReplicaGet>, kKindOf<ReplicaPut>, kKindOf<RelayedPut>,
-                       kKindOf<HintPut>, kKindOf<HintGet>, kKindOf<ReplicaMultiGet>}};
+                       kKindOf<HintPut>, kKindOf<HintGet>, kKindOf<ReplicaMultiGet>,
+                       kKindOf<ReplicaMultiPut>}};
 }
 
 void Replica::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
@@ -91,16 +93,50 @@ bool Replica::refuse_reaped(const Origin& from, const KeyRef& key, const LayoutS
   return true;
 }
 
-void Replica::handle_message(Now, const Origin& from, const ReplicaPut& put, Outbox& out) {
+std::optional<std::uint64_t> Replica::store(const Origin& from, const Write& write, Outbox& out) {
   ++put_count_;
+  if (refuse_not_owned(from, write.key, out)) return std::nullopt;
+  if (refuse_reaped(from, write.key, write.layout, out)) return std::nullopt;
+  const auto context = objects_.merge(write.key, kind_of(write.key), write.object);
+  if (context) return context->highest_counter_of(write.actor);
+  out.answer(from, ReplicaError{context.error()});
+  return std::nullopt;
+}
+
+void Replica::handle_message(Now, const Origin& from, const ReplicaPut& put, Outbox& out) {
   const KeyRef key = key_of(put.envelope);
-  if (refuse_not_owned(from, key, out)) return;
-  if (refuse_reaped(from, key, put.envelope.layout, out)) return;
-  const auto context = objects_.merge(key, kind_of(key), put.object);
-  if (!context) return out.answer(from, ReplicaError{context.error()});
+  const auto counter = store(from, {key, put.envelope.layout, put.object, put.actor}, out);
+  if (!counter) return;
   identity_.peers().note(from.node, put.progress);
-  out.answer(from,
-             ReplicaPutReply{context->highest_counter_of(put.actor), identity_.promise_step()});
+  out.answer(from, ReplicaPutReply{*counter, identity_.promise_step()});
+}
+
+void Replica::handle_message(Now, const Origin& from, ReplicaMultiPut&& batch, Outbox& out) {
+  sometimes(Sometimes::writes_came_in_batch);
+  std::vector<KeyRef> keys;
+  keys.reserve(batch.puts.size());
+  for (const BatchedPut& put : batch.puts) {
+    const Slot slot = keys.emplace_back(put.bucket, put.key).slot();
+    view_.expect(slot);
+    objects_.expect_change(slot);
+  }
+  objects_.expect(keys);
+  ReplicaMultiPutReply reply;
+  reply.acks.reserve(keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    BatchedPut& put = batch.puts[i];
+    if (objects_.merge_needs_disk(keys[i], put.object)) {
+      sometimes(Sometimes::batched_write_waited);
+      deferred_.push_back(alone(batch, std::move(put)));
+    } else if (const auto counter = store({from.node, put.id},
+                                          {keys[i], batch.layout, put.object, put.actor}, out)) {
+      reply.acks.push_back({put.id, *counter});
+    }
+  }
+  if (reply.acks.empty()) return;
+  identity_.peers().note(from.node, batch.progress);
+  reply.progress = identity_.promise_step();
+  out.answer(from, std::move(reply));
 }
 
 void Replica::handle_message(Now now, const Origin& from, RelayedPut put, Outbox& out) {

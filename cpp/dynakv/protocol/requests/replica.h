@@ -6,6 +6,10 @@
 // actor is never used again (I20, B1, B43).
 #pragma once
 
+#include <optional>
+#include <utility>
+#include <vector>
+
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -38,11 +42,24 @@ class Replica final : public Machine {
   void handle_message(Now now, const Origin& from, const ReplicaGet& get, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaMultiGet& get, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaPut& put, Outbox& out);
+  void handle_message(Now now, const Origin& from, ReplicaMultiPut&& batch, Outbox& out);
   void handle_message(Now now, const Origin& from, RelayedPut put, Outbox& out);
   void handle_message(Now now, const Origin& from, const HintPut& put, Outbox& out);
   void handle_message(Now now, const Origin& from, const HintGet& get, Outbox& out);
 
+  /// The writes of the last batch that would have blocked on the disk. They have not been handled.
+  std::vector<Message> take_deferred() { return std::exchange(deferred_, {}); }
+
  private:
+  /// One write, alone or of a batch.
+  struct Write {
+    const KeyRef& key;
+    const LayoutStamp& layout;
+    BytesView object;
+    ActorId actor{};
+  };
+  /// Returns ReplicaPutReply::highest_counter; nothing if it has answered with an error.
+  std::optional<std::uint64_t> store(const Origin& from, const Write& write, Outbox& out);
   /// What this node's copy answers. Errors: corruption, storage.
   Status read(const ReplicaGet& get, ReplicaGetReply& reply);
   ObjectKind kind_of(const KeyRef& key) const;
@@ -57,6 +74,7 @@ class Replica final : public Machine {
   ObjectTable& objects_;
   HintTable& hints_;
   const ReapFence& fence_;
+  std::vector<Message> deferred_;
   std::uint64_t get_count_ = 0;
   std::uint64_t put_count_ = 0;
   std::uint64_t hint_count_ = 0;

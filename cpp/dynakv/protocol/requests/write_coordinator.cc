@@ -16,7 +16,7 @@
 namespace dynakv {
 
 MachineInputs WriteCoordinator::inputs() const {
-  return {.timers = {TimerKind::write_deadline},
+  return {.timers = {TimerKind::write_deadline, TimerKind::progress_notice},
           .waiter = Waiter::write_coordinator,
           .requests = {kKindOf<WriteRequest>},
           .keeps_requests = true};
@@ -200,6 +200,13 @@ void WriteCoordinator::handle_message(Now now, const Origin& from, const Replica
   advance(now, at, out);
 }
 
+void WriteCoordinator::handle_message(Now now, const Origin& from,
+                                      const ReplicaMultiPutReply& reply, Outbox& out) {
+  for (const auto& [id, highest_counter] : reply.acks) {
+    handle_message(now, {from.node, id}, ReplicaPutReply{highest_counter, reply.progress}, out);
+  }
+}
+
 void WriteCoordinator::handle_message(Now now, const Origin& from, const ReplicaError& error,
                                       Outbox& out) {
   const auto at = in_flight_.find(from.request);
@@ -268,7 +275,10 @@ void WriteCoordinator::handle_new_layout(Now now, const LayoutNews& news, Outbox
   }
 }
 
-void WriteCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
+void WriteCoordinator::handle_timer(Now now, TimerId timer, Outbox& out) {
+  if (timer.kind == TimerKind::progress_notice) {
+    return notifier_.handle_timer(now, identity_.progress(), out);
+  }
   for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
     const auto at = in_flight_.find(id);
     if (at != in_flight_.end() && !canary(Canary::deadline_ignored)) look_after(now, at, out);
@@ -335,6 +345,7 @@ void WriteCoordinator::end(Now now, Flights::iterator at, Outbox& out) {
 
 void WriteCoordinator::stop(Now now, Outbox& out) {
   sometimes(Sometimes::stopped_with_unsettled_write, !in_flight_.empty());
+  notifier_.notify(identity_.promise_step(), out);
   if (canary(Canary::stop_forgets_writes)) return;
   while (!in_flight_.empty()) end(now, in_flight_.begin(), out);
 }
@@ -450,7 +461,10 @@ void WriteCoordinator::send_copies(Now now, Flights::iterator at, Bytes&& object
       flight.explain.note(now.steady, ExplainKind::skipped, owner);
     }
   }
-  if (!others.empty()) send_to(others, at, std::move(object), out);
+  if (!others.empty()) {
+    send_to(others, at, std::move(object), out);
+    if (options_.overlaps_syncs) notifier_.note_write(now, others, out);
+  }
   if (!flight.node_errors.empty()) stand_in(now, at, out);
   advance(now, at, out);
 }
@@ -461,7 +475,7 @@ void WriteCoordinator::send_to(std::span<const NodeId> owners, Flights::iterator
   ReplicaPut put{flight.envelope(), std::move(object), flight.local.actor(),
                  identity_.promise_step()};
   const auto here = flight.route.datacenter_of(identity_.id());
-  if (!here) return out.send(owners, id, std::move(put));
+  if (!here) return out.send_write(owners, id, std::move(put), options_.batch_size_max);
   flight.relayed.clear();
   std::vector<NodeId> near;
   std::map<std::uint16_t, std::vector<NodeId>> distant;
@@ -469,7 +483,7 @@ void WriteCoordinator::send_to(std::span<const NodeId> owners, Flights::iterator
     const auto there = flight.route.datacenter_of(owner);
     (there == here ? near : distant[*there]).push_back(owner);
   }
-  out.send(near, id, put);
+  out.send_write(near, id, ReplicaPut(put), options_.batch_size_max);
   for (auto& [datacenter, others] : distant) {
     const NodeId relay = others.front();
     others.erase(others.begin());
@@ -480,6 +494,7 @@ void WriteCoordinator::send_to(std::span<const NodeId> owners, Flights::iterator
     } else {
       out.send(relay, id, RelayedPut{put, identity_.id(), std::move(others)});
     }
+    out.allow_early();
   }
 }
 

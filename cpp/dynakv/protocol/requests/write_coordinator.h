@@ -24,6 +24,7 @@
 #include "dynakv/base/id_map.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/identity/progress_notifier.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/requests/local_write.h"
@@ -75,6 +76,7 @@ class WriteCoordinator final : public Machine {
 
   void handle_message(Now now, const Origin& from, ReplicaGetReply&& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaPutReply& reply, Outbox& out);
+  void handle_message(Now now, const Origin& from, const ReplicaMultiPutReply& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
 
  private:
@@ -174,6 +176,7 @@ class WriteCoordinator final : public Machine {
   RequestIds ids_{Waiter::write_coordinator};
   Flights in_flight_;
   Deadlines deadlines_{TimerKind::write_deadline};
+  ProgressNotifier notifier_;
   /// The last write that each owner acknowledged, and when.
   struct Acknowledged {
     RequestId id{};

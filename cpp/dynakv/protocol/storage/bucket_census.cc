@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/base/hash.h"
+#include "dynakv/base/prefetch.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
 
@@ -18,10 +19,71 @@ BucketCounts counts_of_object(const KeyRef& key, const ObjectShape& shape) {
           .keys_with_siblings = shape.has_siblings ? 1u : 0u};
 }
 
+/// The counts may be differences, whose negative values have wrapped around.
+void write_bucket_counts(BytesView bucket, const BucketCounts& counts, ByteWriter& out) {
+  out.string(bucket);
+  for (const std::uint64_t value :
+       {counts.keys, counts.bytes, counts.tombstones, counts.keys_with_siblings}) {
+    out.varint((value << 1) ^ (0 - (value >> 63)));
+  }
+}
+
+BucketCounts read_bucket_counts(ByteReader& in) {
+  const auto next = [&in] {
+    const std::uint64_t value = in.varint();
+    return (value >> 1) ^ (0 - (value & 1));
+  };
+  return {next(), next(), next(), next()};
+}
+
 }  // namespace
 
+BucketCensus::BucketCensus(Store& store, const SummaryOptions& options)
+    : store_(store), journal_({store, kCensusPrefix, options}, *this) {
+  uncounted_.set();
+}
+
+Status BucketCensus::load(std::uint64_t previous_run, std::uint64_t run) {
+  if (Status loaded = journal_.load(previous_run, run); !loaded) return loaded;
+  uncounted_ = ~journal_.saved();
+  for (std::uint32_t slot = 0; cell_count_ > 0 && slot < kSlotCount; ++slot) {
+    if (uncounted_[slot]) give_up(static_cast<Slot>(slot));
+  }
+  return {};
+}
+
+void BucketCensus::write_summary(Slot slot, ByteWriter& out) const {
+  const std::unique_ptr<Page>& page = pages_[to_number(slot) / kSlotsPerPage];
+  if (!page) return;
+  for (const Cell& cell : (*page)[to_number(slot) % kSlotsPerPage]) {
+    write_bucket_counts(cell.bucket->name, cell.counts(), out);
+  }
+}
+
+void BucketCensus::read_summary(Slot slot, ByteReader& in) {
+  while (!in.at_end()) replay(slot, in);
+}
+
+void BucketCensus::replay(Slot slot, ByteReader& change) {
+  const BytesView bucket = change.string();
+  const BucketCounts difference = read_bucket_counts(change);
+  const std::uint64_t hash = hash64(bucket);
+  std::optional<std::size_t> index = find(cells_of(slot), bucket, hash);
+  if (index == cells_of(slot).size()) index = add_cell(slot, bucket, hash);
+  if (!index) return give_up(slot);
+  add_to_cell(slot, *index, difference);
+}
+
+void BucketCensus::append_change(Slot slot, BytesView bucket, const BucketCounts& difference) {
+  if (!journal_.saved()[to_number(slot)]) return;
+  change_.clear();
+  ByteWriter out(change_);
+  write_bucket_counts(bucket, difference, out);
+  journal_.append(slot, change_);
+}
+
 void BucketCensus::begin() {
-  scheduled_.set();
+  scheduled_ = uncounted_;
   has_work_ = true;
 }
 
@@ -34,6 +96,7 @@ void BucketCensus::recount(Slot slot) {
 void BucketCensus::give_up(Slot slot) {
   while (!cells_of(slot).empty()) remove_cell(slot, cells_of(slot).size() - 1);
   uncounted_.set(to_number(slot));
+  journal_.invalidate(slot);
   scheduled_.reset(to_number(slot));
   if (slot_of_place(cursor_) == to_number(slot)) cursor_.clear();
 }
@@ -68,6 +131,7 @@ std::optional<Slot> BucketCensus::count_some(ScanLimit limit) {
   for (std::uint32_t slot = first; slot < reached; ++slot) {
     if (scheduled_[slot]) uncounted_.reset(slot);
     scheduled_.reset(slot);
+    journal_.offer(static_cast<Slot>(slot));
   }
   const bool is_within_slot = !page->is_last && !page->has_damage && scheduled_[reached];
   cursor_ = is_within_slot ? std::move(page->next) : Bytes();
@@ -84,6 +148,13 @@ BucketCensus::Cells& BucketCensus::cells_of(Slot slot) {
   return (*page)[to_number(slot) % kSlotsPerPage];
 }
 
+void BucketCensus::expect(Slot slot) const {
+  const std::unique_ptr<Page>& page = pages_[to_number(slot) / kSlotsPerPage];
+  if (!page) return;
+  const Cells& cells = (*page)[to_number(slot) % kSlotsPerPage];
+  if (!cells.empty()) prefetch(cells.data());
+}
+
 std::size_t BucketCensus::find(const Cells& cells, BytesView bucket, std::uint64_t bucket_hash) {
   const auto hash = static_cast<std::uint32_t>(bucket_hash);
   auto at = std::ranges::lower_bound(cells, hash, {}, &Cell::hash);
@@ -93,19 +164,20 @@ std::size_t BucketCensus::find(const Cells& cells, BytesView bucket, std::uint64
   return cells.size();
 }
 
-std::optional<std::size_t> BucketCensus::add_cell(const KeyRef& key) {
+std::optional<std::size_t> BucketCensus::add_cell(Slot slot, BytesView bucket,
+                                                  std::uint64_t bucket_hash) {
   if (cell_count_ >= kCellsMax) return std::nullopt;
-  auto known = buckets_.find(key.bucket);
+  auto known = buckets_.find(bucket);
   if (known == buckets_.end()) {
     if (buckets_.size() >= kBucketsMax) return std::nullopt;
-    known = buckets_.emplace(key.bucket, Bucket{}).first;
+    known = buckets_.emplace(bucket, Bucket{}).first;
     known->second.name = known->first;
   }
   std::vector<std::uint16_t>& slots = known->second.slots;
-  slots.insert(std::ranges::lower_bound(slots, to_number(key.slot())), to_number(key.slot()));
+  slots.insert(std::ranges::lower_bound(slots, to_number(slot)), to_number(slot));
   ++cell_count_;
-  Cells& cells = cells_of(key.slot());
-  const Cell cell{.bucket = &known->second, .hash = static_cast<std::uint32_t>(key.bucket_hash)};
+  Cells& cells = cells_of(slot);
+  const Cell cell{.bucket = &known->second, .hash = static_cast<std::uint32_t>(bucket_hash)};
   const auto at = cells.insert(std::ranges::lower_bound(cells, cell.hash, {}, &Cell::hash), cell);
   return static_cast<std::size_t>(at - cells.begin());
 }
@@ -128,21 +200,26 @@ void BucketCensus::note_change(const KeyRef& key, const ObjectShape& before,
   std::size_t index = find(cells, key.bucket, key.bucket_hash);
   if (index == cells.size()) {
     if (before.bytes != 0) return recount(key.slot());  // the store changed by other means
-    const auto added = add_cell(key);
+    const auto added = add_cell(key.slot(), key.bucket, key.bucket_hash);
     if (!added) return give_up(key.slot());
     index = *added;
   }
   // Negative differences wrap around, and the additions wrap back.
   BucketCounts difference = counts_of_object(key, after);
   difference -= counts_of_object(key, before);
-  Cell& cell = cells[index];
+  append_change(key.slot(), key.bucket, difference);
+  add_to_cell(key.slot(), index, difference);
+}
+
+void BucketCensus::add_to_cell(Slot slot, std::size_t index, const BucketCounts& difference) {
+  Cell& cell = cells_of(slot)[index];
   cell.bytes += difference.bytes;
   cell.keys += static_cast<std::uint32_t>(difference.keys);
   cell.tombstones += static_cast<std::uint32_t>(difference.tombstones);
   cell.keys_with_siblings += static_cast<std::uint32_t>(difference.keys_with_siblings);
   cell.bucket->counts += difference;
   total_ += difference;
-  if (cell.keys == 0 && cell.tombstones == 0) remove_cell(key.slot(), index);
+  if (cell.keys == 0 && cell.tombstones == 0) remove_cell(slot, index);
 }
 
 BucketCounts BucketCensus::counts_in(const Bucket& bucket, Slot slot) const {
@@ -157,7 +234,11 @@ void BucketCensus::forget(BytesView bucket) {
   const std::uint64_t hash = hash64(bucket);
   for (auto at = buckets_.find(bucket); at != buckets_.end(); at = buckets_.find(bucket)) {
     const auto slot = static_cast<Slot>(at->second.slots.back());
-    remove_cell(slot, find(cells_of(slot), bucket, hash));
+    const std::size_t index = find(cells_of(slot), bucket, hash);
+    BucketCounts difference;
+    difference -= cells_of(slot)[index].counts();
+    append_change(slot, bucket, difference);
+    remove_cell(slot, index);
   }
 }
 

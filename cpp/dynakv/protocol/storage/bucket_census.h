@@ -1,8 +1,9 @@
 // Counts this node's objects by bucket and slot, in memory. Statistics add up the counts, and scans
 // use them to skip the slots in which a bucket has nothing.
 //
-// A start counts the stored objects in the background; ObjectTable reports every later change. A
-// slot is uncounted until then, and also while it has a corrupt record or exceeds a memory limit.
+// A start loads the counts that a SlotJournal has saved, and counts the other slots in the
+// background; ObjectTable reports every later change. A slot is uncounted until then, and also
+// while it has a corrupt record or exceeds a memory limit.
 //
 // Invariant: the counts of a counted slot equal its stored objects, the pending batch in view.
 #pragma once
@@ -19,11 +20,12 @@
 #include "dynakv/domain/object/key_ref.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
+#include "dynakv/protocol/storage/slot_journal.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
 
-class BucketCensus {
+class BucketCensus final : private SlotJournal::Summaries {
  public:
   static constexpr std::size_t kBucketsMax = 65536;
   /// Pairs of bucket and slot, 34 bytes each.
@@ -38,9 +40,12 @@ class BucketCensus {
   };
   using Buckets = std::map<Bytes, Bucket, std::less<>>;
 
-  explicit BucketCensus(Store& store) : store_(store) { uncounted_.set(); }
+  BucketCensus(Store& store, const SummaryOptions& options);
 
-  /// Schedules all slots for counting. REQUIRES: this is the first call.
+  /// See SlotJournal::load().
+  Status load(std::uint64_t previous_run, std::uint64_t run);
+  SlotJournal& journal() { return journal_; }
+  /// Schedules the uncounted slots for counting. REQUIRES: this is the first call.
   void begin();
   /// Discards the slot's counts and schedules it for counting.
   void recount(Slot slot);
@@ -53,6 +58,8 @@ class BucketCensus {
   bool follows(Slot slot, BytesView store_key) const {
     return !uncounted_[to_number(slot)] || is_behind_cursor(slot, store_key);
   }
+  /// A change in the slot will soon be noted; the processor fetches its counts meanwhile.
+  void expect(Slot slot) const;
   void note_change(const KeyRef& key, const ObjectShape& before, const ObjectShape& after);
   /// All objects of the bucket have gone.
   void forget(BytesView bucket);
@@ -86,12 +93,22 @@ class BucketCensus {
   static constexpr std::size_t kSlotsPerPage = 32;
   using Page = std::array<Cells, kSlotsPerPage>;
 
+  // summary := change*
+  // change  := bucket:string keys bytes tombstones keys_with_siblings       zigzag varints
+  bool is_known(Slot slot) const override { return !uncounted_[to_number(slot)]; }
+  void write_summary(Slot slot, ByteWriter& out) const override;
+  void read_summary(Slot slot, ByteReader& in) override;
+  void replay(Slot slot, ByteReader& change) override;
+  void append_change(Slot slot, BytesView bucket, const BucketCounts& difference);
+
+  /// Removes the cell if that leaves it empty.
+  void add_to_cell(Slot slot, std::size_t index, const BucketCounts& difference);
   bool is_behind_cursor(Slot slot, BytesView store_key) const;
   Cells& cells_of(Slot slot);
   /// The index of the bucket's cell, or the number of cells if it has none.
   static std::size_t find(const Cells& cells, BytesView bucket, std::uint64_t bucket_hash);
   /// Returns the new cell's index; nothing at a limit.
-  std::optional<std::size_t> add_cell(const KeyRef& key);
+  std::optional<std::size_t> add_cell(Slot slot, BytesView bucket, std::uint64_t bucket_hash);
   void remove_cell(Slot slot, std::size_t index);
   /// Leaves the slot uncounted, without scheduling it.
   void give_up(Slot slot);
@@ -107,6 +124,8 @@ class BucketCensus {
   BucketCounts total_;
   std::size_t cell_count_ = 0;
   std::array<std::unique_ptr<Page>, kSlotCount / kSlotsPerPage> pages_;
+  SlotJournal journal_;
+  Bytes change_;
 };
 
 }  // namespace dynakv

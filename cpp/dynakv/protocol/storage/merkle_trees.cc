@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "dynakv/base/buffered_writer.h"
 #include "dynakv/base/prefetch.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/canary.h"
@@ -16,6 +17,11 @@ namespace {
 
 /// What one scan of a range returns.
 constexpr ScanLimit kVisitChunk{32, 1u << 20};
+
+// The kinds of changes in the journal.
+constexpr std::uint8_t kEntryChanged = 0;
+constexpr std::uint8_t kEntryAdded = 1;
+constexpr std::uint8_t kEntryRemoved = 2;
 
 ObjectMark mark_of(const KeyRef& key, const Hash128& object) {
   return {static_cast<std::uint32_t>(context_scope(key)), object.low};
@@ -61,7 +67,70 @@ void MerkleTrees::read_all_anew() {
   crowded_.reset();
   growth_.reset();
   doubtful_.clear();
+  unverified_.reset();
+  journal_.invalidate_all();
   reading_ = Reading{begin_of_slot(0), kSlotCount};
+}
+
+Status MerkleTrees::load(std::uint64_t previous_run, std::uint64_t run) {
+  if (Status loaded = journal_.load(previous_run, run); !loaded) return loaded;
+  has_begun_ = journal_.saved().any();
+  if (!has_begun_) {
+    pages_ = {};
+    return {};
+  }
+  for (std::size_t number = 0; number < kSlotCount; ++number) {
+    const auto slot = static_cast<Slot>(number);
+    if (!journal_.saved()[number]) read_anew(slot);
+    for (const auto& [n, pages] : pages_) {
+      const SlotTree* tree = find(pages, slot);
+      if (tree != nullptr && tree->count() > 0) unverified_.set(number);
+      if (tree != nullptr && tree->is_crowded()) crowded_.set(number);
+    }
+  }
+  // A node that restarts often would otherwise always verify the same slots.
+  grow_at_ = run % kSlotCount;
+  if (!to_be_remade_.empty()) begin_remaking();
+  return {};
+}
+
+void MerkleTrees::write_summary(Slot slot, ByteWriter& out) const {
+  for (const auto& [n, pages] : pages_) {
+    const SlotTree* tree = find(pages, slot);
+    if (tree == nullptr || tree->count() == 0) continue;
+    out.fixed(static_cast<std::uint8_t>(n));
+    tree->write(out);
+  }
+}
+
+void MerkleTrees::read_summary(Slot slot, ByteReader& in) {
+  while (!in.at_end()) {
+    const int n = in.fixed<std::uint8_t>();
+    tree_of(n, slot) = SlotTree::read(in);
+  }
+}
+
+void MerkleTrees::append_change(int n, Token token, const Hash128& before, const Hash128& after) {
+  if (before == after) return;
+  Bytes change;
+  BufferedWriter out(&change);
+  out.fixed(static_cast<std::uint8_t>(n));
+  out.fixed(static_cast<std::uint32_t>(to_number(token) >> 32));
+  out.fixed(before == Hash128{} ? kEntryAdded : after == Hash128{} ? kEntryRemoved : kEntryChanged);
+  out.fixed(before.high ^ after.high);
+  out.fixed(before.low ^ after.low);
+  out.flush();
+  journal_.append(slot_of(token), change);
+}
+
+void MerkleTrees::replay(Slot slot, ByteReader& change) {
+  SlotTree& tree = tree_of(change.fixed<std::uint8_t>(), slot);
+  const auto token = static_cast<Token>(std::uint64_t{change.fixed<std::uint32_t>()} << 32);
+  const auto kind = change.fixed<std::uint8_t>();
+  const Hash128 difference{change.fixed<std::uint64_t>(), change.fixed<std::uint64_t>()};
+  if (kind == kEntryAdded) return tree.add(token, difference);
+  if (kind == kEntryRemoved) return tree.remove(token, difference);
+  tree.change(token, {}, difference);
 }
 
 SlotTree& MerkleTrees::tree_of(int n, Slot slot) {
@@ -91,18 +160,23 @@ void MerkleTrees::replace_trees(Slot slot, std::map<int, SlotTree> trees) {
   crowded_[to_number(slot)] = std::any_of(
       trees.begin(), trees.end(), [](const auto& each) { return each.second.is_crowded(); });
   for (auto& [n, tree] : trees) tree_of(n, slot) = std::move(tree);
+  unverified_.reset(to_number(slot));
 }
 
-void MerkleTrees::grow_some(ScanLimit limit) {
+std::optional<Slot> MerkleTrees::grow_some(ScanLimit limit) {
   if (!growth_) {
-    while (!crowded_[grow_at_]) grow_at_ = (grow_at_ + 1) % kSlotCount;
+    const SlotSet& due = crowded_.any() ? crowded_ : unverified_;
+    while (!due[grow_at_]) grow_at_ = (grow_at_ + 1) % kSlotCount;
     const auto slot = static_cast<Slot>(grow_at_);
     growth_ = Growth{slot, begin_of_slot(to_number(slot)), new_trees_for(slot)};
   }
   const Slot slot = growth_->slot;
   const Bytes end = begin_of_slot(to_number(slot) + 1u);
   const auto records = store_.scan(Space::objects, growth_->next, end, limit);
-  if (!records) return read_anew(slot);  // which goes round damage, and reports it
+  if (!records) {
+    read_anew(slot);  // which goes round damage, and reports it
+    return std::nullopt;
+  }
   for (const auto& [store_key, object] : *records) {
     const auto parts = parse_object_key(store_key);
     if (!parts) continue;
@@ -110,21 +184,35 @@ void MerkleTrees::grow_some(ScanLimit limit) {
     SlotTree& tree = growth_->trees[view_.layout().copies_of(key.bucket)];
     tree.add(key.token, entry_of(tree_name_of(key), digest_of_object(object)));
   }
-  if (!limit.is_reached_by(*records)) {
-    return replace_trees(slot, std::exchange(growth_, std::nullopt)->trees);
-  }
+  if (!limit.is_reached_by(*records)) return finish_growth() ? std::nullopt : std::optional(slot);
   growth_->next = records->back().first + '\0';
   store_.read_ahead(reads_of_ranges({{growth_->next, end}}, limit));
+  return std::nullopt;
+}
+
+bool MerkleTrees::finish_growth() {
+  const Slot slot = growth_->slot;
+  const std::map<int, Hash128> before = sure_digests_of(slot);
+  if (crowded_[to_number(slot)]) journal_.offer(slot);
+  replace_trees(slot, std::exchange(growth_, std::nullopt)->trees);
+  if (sure_digests_of(slot) == before) return true;
+  journal_.invalidate(slot);
+  journal_.offer(slot);
+  return false;
+}
+
+void MerkleTrees::begin_remaking() {
+  const std::uint32_t first = to_number(*to_be_remade_.begin());
+  std::uint32_t end = first;
+  for (; end < kSlotCount && to_be_remade_.erase(static_cast<Slot>(end)) != 0; ++end) {
+    replace_trees(static_cast<Slot>(end), new_trees_for(static_cast<Slot>(end)));
+    doubtful_.erase(static_cast<Slot>(end));
+  }
+  reading_ = Reading{begin_of_slot(first), end};
 }
 
 std::optional<Slot> MerkleTrees::read_some(ScanLimit limit) {
-  if (!reading_ && !to_be_remade_.empty()) {
-    const Slot slot = *to_be_remade_.begin();
-    to_be_remade_.erase(to_be_remade_.begin());
-    replace_trees(slot, new_trees_for(slot));
-    doubtful_.erase(slot);
-    reading_ = Reading{begin_of_slot(to_number(slot)), to_number(slot) + 1u};
-  }
+  if (!reading_ && !to_be_remade_.empty()) begin_remaking();
   if (!reading_) return std::nullopt;
   const ScanStart start{.first = reading_->next, .slot_end = reading_->end};
   auto scanned = scan_round_damage(store_, start, limit);
@@ -134,7 +222,11 @@ std::optional<Slot> MerkleTrees::read_some(ScanLimit limit) {
   }
   reading_->next = std::move(scanned->next);
   const std::uint32_t behind = slot_of_place(reading_->next);
-  if (scanned->is_last || behind >= reading_->end) {
+  const std::uint32_t finished = scanned->is_last ? reading_->end : std::min(behind, reading_->end);
+  for (std::uint32_t slot = slot_of_place(start.first); slot < finished; ++slot) {
+    journal_.offer(static_cast<Slot>(slot));
+  }
+  if (finished == reading_->end) {
     reading_.reset();
   } else {
     store_.read_ahead(reads_of_ranges({{reading_->next, begin_of_slot(reading_->end)}}, limit));
@@ -180,6 +272,7 @@ void MerkleTrees::note_change(const KeyRef& key, const Hash128& before, const Ha
   const Hash128 new_entry = entry_of(name, after);
   apply_change(tree, key.token, old_entry, new_entry);
   if (tree.is_crowded()) crowded_.set(to_number(key.slot()));
+  if (journal_.saved()[to_number(key.slot())]) append_change(n, key.token, old_entry, new_entry);
   if (growth_ && growth_->slot == key.slot() && object_key(key) < growth_->next) {
     apply_change(growth_->trees[n], key.token, old_entry, new_entry);
   }

@@ -4,9 +4,9 @@
 // Buckets may differ in N, so two nodes may share only some of a slot's objects: those of buckets
 // with an N that makes both of them owners. Trees are kept apart by N for that.
 //
-// The trees live in memory, and a start reads them from the objects, a few at a time. To store them
-// would cost each write a record; to read them needs no proof after a crash. A tree that has become
-// too small for its slot stays in use while a larger one is read beside it.
+// The trees live in memory. A start loads those that a SlotJournal has saved, and reads the others
+// from the objects, a few at a time. A tree that has become too small for its slot stays in use
+// while a larger one is read beside it; loaded trees are verified in the same way, slowly.
 //
 // Invariant 1: once a slot has been read, its digests equal those of the stored objects, the
 // pending batch in view. Invariant 2: a key whose context and siblings are equal on two nodes has
@@ -28,6 +28,7 @@
 #include "dynakv/protocol/messages/messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
+#include "dynakv/protocol/storage/slot_journal.h"
 #include "dynakv/protocol/storage/store.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
@@ -50,9 +51,14 @@ class SharedObjects {
   std::optional<std::uint16_t> other_;
 };
 
-class MerkleTrees {
+class MerkleTrees final : private SlotJournal::Summaries {
  public:
-  MerkleTrees(Store& store, const ClusterView& view) : store_(store), view_(view) {}
+  MerkleTrees(Store& store, const ClusterView& view, const SummaryOptions& options)
+      : store_(store), view_(view), journal_({store, kTreesPrefix, options}, *this) {}
+
+  /// See SlotJournal::load(). If any tree was saved, this takes the place of begin_reading().
+  Status load(std::uint64_t previous_run, std::uint64_t run);
+  SlotJournal& journal() { return journal_; }
 
   /// Begins to read all objects. Before the first call, no trees are kept; later ones do nothing.
   /// REQUIRES: the view has a layout.
@@ -69,16 +75,22 @@ class MerkleTrees {
   /// The slot's trees may be wrong: an object changed of which they are not told how it was.
   void read_anew(Slot slot) {
     if (!has_begun_) return;
-    doubtful_.insert(slot);
+    doubt(slot);
     to_be_remade_.insert(slot);
     growth_.reset();
   }
   /// Some trees have too few leaves. They are right, but a difference costs more to find.
   bool can_grow() const { return is_complete() && crowded_.any(); }
-  /// Reads on for their larger ones, up to the limit. REQUIRES: can_grow().
-  void grow_some(ScanLimit limit);
+  /// Some loaded trees have not been compared with the objects yet.
+  bool can_verify() const { return is_complete() && unverified_.any(); }
+  /// Reads on for new trees of a crowded or else an unverified slot, up to the limit. Returns the
+  /// slot if its old trees turned out wrong. REQUIRES: can_grow() or can_verify().
+  std::optional<Slot> grow_some(ScanLimit limit);
   /// Something in the slot cannot be read, although the trees may still count it.
-  void doubt(Slot slot) { doubtful_.insert(slot); }
+  void doubt(Slot slot) {
+    doubtful_.insert(slot);
+    journal_.invalidate(slot);
+  }
 
   /// Whether note_change() wants to hear of this object.
   bool follows(Slot slot, BytesView store_key) const;
@@ -139,6 +151,18 @@ class MerkleTrees {
     std::map<int, SlotTree> trees;
   };
 
+  // summary := (n:u8 tree)*
+  // change  := n:u8 token_high:u32 count_change:u8 (1 added, 2 removed) difference:2*u64
+  bool is_known(Slot slot) const override { return is_sure(slot); }
+  void write_summary(Slot slot, ByteWriter& out) const override;
+  void read_summary(Slot slot, ByteReader& in) override;
+  void replay(Slot slot, ByteReader& change) override;
+  void append_change(int n, Token token, const Hash128& before, const Hash128& after);
+
+  /// Begins to read the first run of consecutive slots in to_be_remade_.
+  void begin_remaking();
+  /// Puts the trees of growth_ into use. Returns whether the old ones were right.
+  bool finish_growth();
   SlotTree& tree_of(int n, Slot slot);
   [[gnu::noinline]] static void make(std::unique_ptr<Page>& page);
   const SlotTree* find(const Pages& pages, Slot slot) const;
@@ -161,6 +185,8 @@ class MerkleTrees {
   std::optional<Growth> growth_;
   /// Slots whose trees may not fit what can be read.
   std::set<Slot> doubtful_;
+  SlotSet unverified_;
+  SlotJournal journal_;
 };
 
 }  // namespace dynakv

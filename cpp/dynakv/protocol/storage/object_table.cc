@@ -35,7 +35,8 @@ ObjectTable::ObjectTable(const Needs& needs)
       tombstones_(needs.tombstones),
       recent_(needs.options.cache_bytes, needs.options.cache_item_bytes_max,
               [this](RecentObject& object) { versions_.note(object); }),
-      versions_(needs.options.cache_bytes / 2, needs.options.small_bytes_max) {}
+      versions_(needs.options.cache_bytes / 2, needs.options.small_bytes_max),
+      census_(needs.store, needs.summaries) {}
 
 ObjectTable::Place ObjectTable::find(const KeyRef& key) {
   RecentObject* recent = recent_.find(key);
@@ -87,6 +88,16 @@ bool ObjectTable::replaces_version(const KeyRef& key, const ObjectOutline& incom
 }
 
 void ObjectTable::expect(std::span<const KeyRef> keys) { recent_.expect(keys); }
+
+bool ObjectTable::merge_needs_disk(const KeyRef& key, BytesView encoded) {
+  const Place place = find(key);
+  if (place.recent != nullptr) return false;
+  if (has_version_of(key)) {
+    const auto incoming = decode_outline(encoded);
+    if (incoming && replaces_version(key, *incoming)) return false;
+  }
+  return store_.is_slow(place.store_key);
+}
 
 Whereabouts ObjectTable::look_for(const KeyRef& key) {
   if (RecentObject* known = recent(key); known != nullptr || recent_.is_off()) return {known};

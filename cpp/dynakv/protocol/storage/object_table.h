@@ -45,6 +45,7 @@ class ObjectTable {
     MerkleTrees& trees;
     TombstoneSlots& tombstones;
     const ObjectTableOptions& options;
+    const SummaryOptions& summaries;
   };
   explicit ObjectTable(const Needs& needs);
 
@@ -124,6 +125,14 @@ class ObjectTable {
   Whereabouts look_for(const KeyRef& key);
   /// These will soon be read. Lookups that are made together wait for memory together.
   void expect(std::span<const KeyRef> keys);
+  /// An object of the slot will soon be saved.
+  void expect_change(Slot slot) const {
+    actors_.expect(slot);
+    trees_.expect(slot);
+    census_.expect(slot);
+  }
+  /// Whether merge() of this object would wait for the disk.
+  bool merge_needs_disk(const KeyRef& key, BytesView encoded);
 
   /// A scan met something in the slot that it cannot read.
   void note_damage(Slot slot);
@@ -179,7 +188,7 @@ class ObjectTable {
   TombstoneSlots& tombstones_;
   RecentObjects recent_;
   VersionMap versions_;
-  BucketCensus census_{store_};
+  BucketCensus census_;
   Bytes store_key_;
   /// Slots that a scan made incomplete, and those that it could not read after a recovery either.
   SlotSet damaged_;

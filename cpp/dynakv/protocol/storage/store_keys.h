@@ -17,6 +17,7 @@
 //               | "forgotten/" cell:u32
 //               | "clearing/" bucket
 //               | "kept/" slot:u16 bucket_length:u8 bucket space:u8 store_key
+//               | ("trees/" | "census/") ("run" | "page/" number:u32 | "log/" sequence:u64)
 //
 //   object_key := slot:u16 bucket_length:u8 bucket token:u64 key
 //
@@ -47,6 +48,8 @@ inline constexpr BytesView kTombstonePrefix = "tombstones/";
 inline constexpr BytesView kForgottenPrefix = "forgotten/";
 inline constexpr BytesView kClearingPrefix = "clearing/";
 inline constexpr BytesView kKeptPrefix = "kept/";
+inline constexpr BytesView kTreesPrefix = "trees/";
+inline constexpr BytesView kCensusPrefix = "census/";
 
 /// REQUIRES: the bucket's name is not longer than kKeyspaceBytesMax.
 Bytes object_key(const KeyRef& key);

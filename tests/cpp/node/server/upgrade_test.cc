@@ -86,6 +86,21 @@ TEST(Upgrade, GoesNodeByNodeWhileRequestsGoOn) {
   write_some();
 }
 
+TEST(Upgrade, AnOlderOwnerGetsTheWritesOfABatchOneByOne) {
+  TestCluster cluster(3, StorageKind::rocksdb);
+  cluster.options[2].wire_version = 5;
+  cluster.restart(2);
+  const auto client = cluster.client();
+  std::vector<Operation> puts;
+  for (int i = 0; i < 300; ++i) {
+    puts.push_back(put_of("k" + std::to_string(i), "v"));
+    std::get<WriteOperation>(puts.back()).options.quorum = QuorumSize::count(3);
+  }
+  for (const Reply& reply : run(*client, std::move(puts))) {
+    ASSERT_TRUE(std::holds_alternative<WriteReply>(reply.outcome)) << text_of(reply);
+  }
+}
+
 TEST(Upgrade, ACrdtBucketIsRefusedUntilEveryNodeSupportsIt) {
   TestCluster cluster(3, StorageKind::rocksdb);
   cluster.options[2].wire_version = 6;

@@ -25,8 +25,23 @@ int coordinator_of(CoreCluster& cluster, BytesView key) {
 
 Dot dot_of(const Reply& reply) { return std::get<WriteReply>(reply.outcome).dot; }
 
-TEST(Identity, AKilledNodeGoesOnUnderItsActors) {
+TEST(Identity, I4AKilledNodeMintsNewActorsOnceItHasHeardTheMembers) {
   CoreCluster cluster(3);
+  const int i = coordinator_of(cluster, "k");
+  const Dot first = dot_of(cluster.put(0, "k", "1"));
+  cluster.crash(i);
+  cluster.start(i, 1);
+  EXPECT_FALSE(cluster.core(i).is_ready());
+  cluster.connect(i);
+  EXPECT_TRUE(cluster.core(i).is_ready());
+  EXPECT_NE(dot_of(cluster.put(0, "k", "2")).actor, first.actor);
+  EXPECT_FALSE(cluster.core(i).is_recovering());
+}
+
+TEST(Identity, AKilledNodeThatSentNothingUnsyncedGoesOnUnderItsActors) {
+  ProtocolOptions serial;
+  serial.coordinators.overlaps_syncs = false;
+  CoreCluster cluster(3, {}, {}, serial);
   const int i = coordinator_of(cluster, "k");
   const Dot first = dot_of(cluster.put(0, "k", "1"));
   cluster.crash(i);

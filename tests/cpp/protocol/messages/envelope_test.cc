@@ -85,7 +85,10 @@ TEST(EnvelopeTest, WhatOnlyMembersSendCarriesAStamp) {
   const auto types = std::make_index_sequence<std::variant_size_v<AnyMessage>>{};
   for (const Body& body : one_of_each(types)) {
     const MessageRow& row = row_of(body);
-    EXPECT_EQ(stamp_of(body) != nullptr, row.senders == senders::members) << row.name;
+    // A node's progress is the same under every layout.
+    const bool needs_stamp =
+        row.senders == senders::members && !std::holds_alternative<ProgressNotice>(body);
+    EXPECT_EQ(stamp_of(body) != nullptr, needs_stamp) << row.name;
   }
 }
 

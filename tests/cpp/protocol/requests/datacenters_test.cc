@@ -1,6 +1,7 @@
 // Requests that count owners by datacenters: near ones answer alone, and all get the write at last.
 #include <algorithm>
 
+#include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {

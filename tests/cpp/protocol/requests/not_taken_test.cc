@@ -124,7 +124,7 @@ TEST_F(NotTaken, WhatOnlyMembersMaySendIsRefusedOfOtherNodes) {
     EXPECT_TRUE(before == Knowledge(cluster_, 0));
     ++refused;
   }
-  EXPECT_EQ(refused, 14);
+  EXPECT_EQ(refused, 16);
 }
 
 TEST_F(NotTaken, AnAnswerToAQuestionThatNobodyAskedChangesNothing) {

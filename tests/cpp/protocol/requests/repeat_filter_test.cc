@@ -10,73 +10,73 @@
 namespace dynakv::testing {
 namespace {
 
-constexpr NodeId kClient{0, 1};
-constexpr NodeId kOther{0, 2};
+constexpr NodeId kRepeater{0, 1};
+constexpr NodeId kOtherSender{0, 2};
 constexpr std::uint64_t kWindow = RepeatFilter::kWindow;
 
 RequestId number(std::uint64_t n) { return static_cast<RequestId>(n); }
 
 TEST(RepeatFilter, B35ARequestIsRepeatedTheSecondTime) {
   RepeatFilter filter;
-  EXPECT_FALSE(filter.is_repeated(kClient, number(7)));
-  EXPECT_TRUE(filter.is_repeated(kClient, number(7)));
-  EXPECT_TRUE(filter.is_repeated(kClient, number(7)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(7)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(7)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(7)));
 }
 
 TEST(RepeatFilter, EachSenderHasNumbersOfItsOwn) {
   RepeatFilter filter;
-  EXPECT_FALSE(filter.is_repeated(kClient, number(7)));
-  EXPECT_FALSE(filter.is_repeated(kOther, number(7)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(7)));
+  EXPECT_FALSE(filter.is_repeated(kOtherSender, number(7)));
 }
 
 TEST(RepeatFilter, ALateRequestIsNewAndItsRepeatIsNot) {
   RepeatFilter filter;
-  EXPECT_FALSE(filter.is_repeated(kClient, number(10)));
-  EXPECT_FALSE(filter.is_repeated(kClient, number(4)));
-  EXPECT_TRUE(filter.is_repeated(kClient, number(4)));
-  EXPECT_TRUE(filter.is_repeated(kClient, number(10)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(10)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(4)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(4)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(10)));
 }
 
 // Numbers that share a bit of the window are told apart.
 TEST(RepeatFilter, ANumberOneWindowLaterIsAnotherOne) {
   RepeatFilter filter;
-  EXPECT_FALSE(filter.is_repeated(kClient, number(5)));
-  EXPECT_FALSE(filter.is_repeated(kClient, number(5 + kWindow)));
-  EXPECT_TRUE(filter.is_repeated(kClient, number(5 + kWindow)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(5)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(5 + kWindow)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(5 + kWindow)));
 }
 
 TEST(RepeatFilter, TheOldestNumberOfTheWindowIsStillKnown) {
   RepeatFilter filter;
-  EXPECT_FALSE(filter.is_repeated(kClient, number(1)));
-  EXPECT_FALSE(filter.is_repeated(kClient, number(kWindow)));
-  EXPECT_TRUE(filter.is_repeated(kClient, number(1)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(1)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(kWindow)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(1)));
 }
 
 // Better to do old work again than to leave a new request without an answer.
 TEST(RepeatFilter, ANumberBelowTheWindowIsTakenForNew) {
   RepeatFilter filter;
-  EXPECT_FALSE(filter.is_repeated(kClient, number(1)));
-  EXPECT_FALSE(filter.is_repeated(kClient, number(1 + kWindow)));
-  EXPECT_FALSE(filter.is_repeated(kClient, number(1)));
-  EXPECT_TRUE(filter.is_repeated(kClient, number(1 + kWindow))) << "it changed nothing";
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(1)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(1 + kWindow)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(1)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(1 + kWindow))) << "it changed nothing";
 }
 
 TEST(RepeatFilter, AJumpBeyondTheWindowForgetsAllOfIt) {
   RepeatFilter filter;
-  for (std::uint64_t n = 1; n <= 100; ++n) filter.is_repeated(kClient, number(n));
+  for (std::uint64_t n = 1; n <= 100; ++n) filter.is_repeated(kRepeater, number(n));
   const std::uint64_t far = std::uint64_t{1} << 40;
-  EXPECT_FALSE(filter.is_repeated(kClient, number(far)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(far)));
   for (std::uint64_t back = 1; back < kWindow; ++back) {
-    ASSERT_FALSE(filter.is_repeated(kClient, number(far - back))) << back;
+    ASSERT_FALSE(filter.is_repeated(kRepeater, number(far - back))) << back;
   }
 }
 
 // RequestIds of nodes grow in steps of eight.
 TEST(RepeatFilter, NumbersInStepsOfEightAreKept) {
   RepeatFilter filter;
-  for (std::uint64_t n = 8; n < 8 + kWindow; n += 8) filter.is_repeated(kClient, number(n));
+  for (std::uint64_t n = 8; n < 8 + kWindow; n += 8) filter.is_repeated(kRepeater, number(n));
   for (std::uint64_t n = 8; n < 8 + kWindow; n += 8) {
-    ASSERT_TRUE(filter.is_repeated(kClient, number(n))) << n;
+    ASSERT_TRUE(filter.is_repeated(kRepeater, number(n))) << n;
   }
 }
 
@@ -105,7 +105,7 @@ TEST(RepeatFilter, AgreesWithASetOfAllNumbers) {
     const std::uint64_t lowest = newest >= kWindow ? newest - kWindow + 1 : 1;
     const std::uint64_t n = lowest + random.below(newest - lowest + 3);
     const bool was_seen = !seen.insert(n).second;
-    ASSERT_EQ(filter.is_repeated(kClient, number(n)), was_seen) << n;
+    ASSERT_EQ(filter.is_repeated(kRepeater, number(n)), was_seen) << n;
     newest = std::max(newest, n);
   }
 }

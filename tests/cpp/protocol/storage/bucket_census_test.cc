@@ -66,12 +66,13 @@ class Census : public ::testing::Test {
   ActorTable actors{store, Random(1)};
   IncompleteSlots incomplete{store};
   ClusterView view;
-  MerkleTrees trees{store, view};
+  SummaryOptions summaries;
+  MerkleTrees trees{store, view, summaries};
   ReapOptions reaping;
   TombstoneSlots tombstones{store, reaping};
   /// Small, so that old objects come from the cache, the version map and the store.
   ObjectTableOptions options{.cache_bytes = 64u << 10};
-  ObjectTable table{{store, actors, incomplete, trees, tombstones, options}};
+  ObjectTable table{{store, actors, incomplete, trees, tombstones, options, summaries}};
   BucketCensus& census = table.census();
 };
 

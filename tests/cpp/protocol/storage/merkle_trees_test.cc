@@ -39,8 +39,8 @@ class Trees : public ::testing::Test {
     view_.adopt(layout_of_two());
     options_.cache_bytes = 2000;  // so that some of what changes is not in memory
     options_.cache_item_bytes_max = 300;
-    objects_.emplace(
-        ObjectTable::Needs{store_, actors_, incomplete_, trees_, tombstones_, options_});
+    objects_.emplace(ObjectTable::Needs{store_, actors_, incomplete_, trees_, tombstones_, options_,
+                                        summaries_});
   }
 
   void write(Random& random) {
@@ -76,7 +76,7 @@ class Trees : public ::testing::Test {
   }
 
   void expect_as_read_anew() {
-    MerkleTrees fresh(store_, view_);
+    MerkleTrees fresh(store_, view_, summaries_);
     fresh.begin_reading();
     while (!fresh.is_complete()) fresh.read_some(1000);
     EXPECT_EQ(trees_.object_count(), fresh.object_count());
@@ -95,7 +95,8 @@ class Trees : public ::testing::Test {
   ActorTable actors_{store_, Random(1)};
   IncompleteSlots incomplete_{store_};
   ClusterView view_;
-  MerkleTrees trees_{store_, view_};
+  SummaryOptions summaries_;
+  MerkleTrees trees_{store_, view_, summaries_};
   ReapOptions reaping_;
   TombstoneSlots tombstones_{store_, reaping_};
   ObjectTableOptions options_;

@@ -47,7 +47,8 @@ class Objects : public ::testing::Test {
   void start(std::size_t bytes, std::size_t item_bytes = 4096) {
     options.cache_bytes = bytes;
     options.cache_item_bytes_max = item_bytes;
-    table.emplace(ObjectTable::Needs{store, actors, incomplete, trees, tombstones, options});
+    table.emplace(
+        ObjectTable::Needs{store, actors, incomplete, trees, tombstones, options, summaries});
   }
   Bytes load(BytesView key) { return table->load_encoded({"b", key}).value(); }
   Result<Object> load_object(ObjectKind kind) {
@@ -77,7 +78,8 @@ class Objects : public ::testing::Test {
   ActorTable actors{store, Random(1)};
   IncompleteSlots incomplete{store};
   ClusterView view;
-  MerkleTrees trees{store, view};
+  SummaryOptions summaries;
+  MerkleTrees trees{store, view, summaries};
   ReapOptions reaping;
   TombstoneSlots tombstones{store, reaping};
   ObjectTableOptions options;
@@ -187,14 +189,15 @@ TEST(ObjectMemory, I23OfObjectsThatShrinkIsGivenBack) {
   NoStore nothing;
   ActorTable actors(nothing, Random(1));
   const ClusterView view;
-  MerkleTrees trees(nothing, view);
+  const SummaryOptions summaries;
+  MerkleTrees trees(nothing, view, summaries);
   IncompleteSlots incomplete(nothing);
   ObjectTableOptions options;
   options.cache_bytes = 16u << 20;
   const ResidentGrowth growth;
   const ReapOptions reaping;
   TombstoneSlots tombstones(nothing, reaping);
-  ObjectTable table({nothing, actors, incomplete, trees, tombstones, options});
+  ObjectTable table({nothing, actors, incomplete, trees, tombstones, options, summaries});
   for (int i = 0; i < 100'000; ++i) {
     const Bytes key = std::to_string(i);
     table.save({"b", key}, Object(), Bytes(4000, 'x'));
