@@ -2,6 +2,7 @@
 //
 // Usage: dynakv_bench [--quick] [--rounds N] [--only NAME] [--json] [--keep FILE]
 //        dynakv_bench --work NAME COUNT        measures nothing (bench/workloads.h)
+//        dynakv_bench --drive ...              loads a running cluster (bench/client_load.h)
 //
 // Prints, for each row, the median and the range of N rounds (5): operations per second, CPU time
 // of the whole process for each operation, and the ratio to the floor by round. A goal that is not
@@ -10,7 +11,9 @@
 #include <cstdlib>
 #include <cstring>
 #include <string>
+#include <vector>
 
+#include "bench/client_load.h"
 #include "bench/rows.h"
 #include "bench/temp_directory.h"
 #include "bench/workloads.h"
@@ -73,17 +76,23 @@ int work(const std::string& name, const std::string& count) {
 
 int main(int argc, char** argv) {
   if (argc == 4 && std::string(argv[1]) == "--work") return work(argv[2], argv[3]);
+  if (argc > 1 && std::string(argv[1]) == "--drive") {
+    dynakv::bench::run_client_load(std::vector<std::string>(argv + 2, argv + argc));
+    return 0;
+  }
   Report report(parse(argc, argv));
   dynakv::bench::leave_nothing_when_interrupted();
   report.begin();
   dynakv::bench::run_value_rows(report);
   dynakv::bench::run_core_rows(report);
   dynakv::bench::run_cluster_rows(report);
+  dynakv::bench::run_option_rows(report);
   dynakv::bench::run_shard_rows(report);
   dynakv::bench::run_anti_entropy_rows(report);
   dynakv::bench::run_move_rows(report);
   dynakv::bench::run_disk_rows(report);
   dynakv::bench::run_load_rows(report);
+  dynakv::bench::run_large_rows(report);
   dynakv::bench::run_overload_rows(report);
   dynakv::bench::run_wide_rows(report);
   report.end();

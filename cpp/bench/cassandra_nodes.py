@@ -1,4 +1,4 @@
-"""How the nodes of Cassandra are started that ``./dev bench peers`` measures.
+"""How the nodes of Cassandra are started that the comparisons measure.
 
 There is no package of Cassandra in Debian, so its classes come from Maven Central.
 """

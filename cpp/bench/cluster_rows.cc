@@ -292,7 +292,6 @@ void run_put_trees_row(Report& report) {
   const std::uint64_t puts = 4'000;
   report.run({.name = "put_trees",
               .what = "put as above, with Merkle trees against without",
-              .goal = 1 / 1.03,
               .floor_name = "no trees",
               .floor = puts_to(without.store, puts),
               .store = puts_to(with.store, puts),

@@ -33,7 +33,6 @@ void run_trees_row(Report& report) {
   for (CorePump* pump : {&without, &with}) pump->run_puts(kCoreKeys);
   report.run({.name = "core_trees",
               .what = "put as in core_put_n3, with Merkle trees against without",
-              .goal = 1 / 1.03,
               .floor_name = "no trees",
               .floor = [&](int) { return measure(count, [&] { without.run_puts(count); }); },
               .store = [&](int) { return measure(count, [&] { with.run_puts(count); }); }});

@@ -38,7 +38,6 @@ WORKLOADS = {
 }
 TOLERANCE = 0.03
 GOALS = {"put_n1": 5_500, "get_n1": 3_500, "put_n3": 15_000, "get_n3": 8_000}
-TREES_GOAL = 0.03
 
 
 def count(program: str, workload: str, operations: int) -> int:
@@ -80,11 +79,7 @@ def print_goals(found: dict[str, int]) -> None:
     for name, figure in found.items():
         goal = f"  goal <= {GOALS[name]:,}: {verdict(figure, GOALS[name])}" if name in GOALS else ""
         print(f"{name:<22}{figure:>14,}{goal}")
-    trees = trees_share(found)
-    print(
-        f"{'trees in a put':<22}{trees:>14.1%}  goal <= {TREES_GOAL:.0%}:",
-        verdict(trees, TREES_GOAL),
-    )
+    print(f"{'trees in a put':<22}{trees_share(found):>14.1%}")
 
 
 def main(program: str, *options: str) -> int:

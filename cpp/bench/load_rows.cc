@@ -1,60 +1,28 @@
-// Three nodes take ten million small keys: whether they stay as quick as at first, and what the
+// Three nodes take thirty million small keys: whether they stay as quick as at first, and what the
 // disk, the memory and the next start pay for it.
-#include <unistd.h>
-
+#include <algorithm>
 #include <cstdio>
-#include <filesystem>
-#include <fstream>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "bench/footprint.h"
 #include "bench/replicas.h"
 #include "bench/rows.h"
 
 namespace dynakv::bench {
 namespace {
 
-constexpr std::size_t kValueBytes = 100;
-constexpr int kParts = 10;
+constexpr std::size_t kSmallValueBytes = 100;
+constexpr int kParts = 30;
 constexpr int kLoaders = 4;
 constexpr std::size_t kKeysAtATime = 256;
-/// Rate of the first part against the last one; seconds until a node serves again.
-constexpr double kSlowdownGoal = 2;
-constexpr double kStartGoal = 1;
-
-/// What the process has written to files; bytes. Sockets use other calls. The count `write_bytes`
-/// will not do: it adds a whole folio, up to hundreds of KiB, for each small write after a sync.
-double bytes_written() {
-  std::ifstream file("/proc/self/io");
-  for (std::string name; file >> name;) {
-    double value = 0;
-    file >> value;
-    if (name == "wchar:") return value;
-  }
-  return 0;
-}
-
-double bytes_resident() {
-  std::ifstream file("/proc/self/statm");
-  double all = 0;
-  double resident = 0;
-  file >> all >> resident;
-  return resident * static_cast<double>(::sysconf(_SC_PAGESIZE));
-}
-
-double bytes_in(const std::vector<std::string>& stores) {
-  double sum = 0;
-  for (const std::string& store : stores) {
-    for (const auto& entry : std::filesystem::directory_iterator(store)) {
-      std::error_code is_gone;
-      const auto size = entry.file_size(is_gone);
-      if (!is_gone) sum += static_cast<double>(size);
-    }
-  }
-  return sum;
-}
+/// Rate of the first part against the last one; seconds until a restarted node has compared.
+constexpr double kSlowdownGoal = 1 / 0.6;
+constexpr double kComparedGoal = 30;
+/// The default memtables for objects, block cache, object cache and version map, in MiB.
+constexpr double kCachesMib = 3 * 64 + 64 + 64 + 32;
 
 void put(Client& client, std::uint64_t first, std::uint64_t last) {
   for (std::uint64_t next = first; next < last;) {
@@ -62,7 +30,7 @@ void put(Client& client, std::uint64_t first, std::uint64_t last) {
     for (; next < last && puts.size() < kKeysAtATime; ++next) {
       puts.emplace_back(WriteOperation{.bucket = Bytes(kDefaultBucket),
                                        .key = "key" + std::to_string(next),
-                                       .value = value_of(next, kValueBytes)});
+                                       .value = value_of(next, kSmallValueBytes)});
     }
     const auto batch = client.submit(std::move(puts));
     require(batch->wait_for(kPatience), "a put did not end");
@@ -86,32 +54,46 @@ double put_part(const Replicas& replicas, std::uint64_t first, std::uint64_t cou
   return static_cast<double>(count) / (wall_seconds_now() - begun);
 }
 
+void tell_restart(Replicas& replicas, Replicas::End end, const char* what) {
+  const double serves = replicas.restart(0, end);
+  const double compared = serves + replicas.seconds_until_equal();
+  std::printf("    %s serves again after %.1f s\n", what, serves);
+  tell("and was found equal to its peers after", compared, "s", kComparedGoal);
+}
+
 }  // namespace
 
 void run_load_rows(Report& report) {
   if (report.options().only != "load") return;  // it takes minutes
-  const std::uint64_t keys = report.options().count(10'000'000);
-  const double user_bytes = static_cast<double>(keys) * (kValueBytes + 11) * Replicas::kCount;
+  const std::uint64_t keys = report.options().count(30'000'000);
+  const double user_bytes = static_cast<double>(keys) * (kSmallValueBytes + 11) * Replicas::kCount;
   std::printf("load: three nodes take %llu keys of %zu B, 1,024 at a time\n",
-              static_cast<unsigned long long>(keys), kValueBytes);
+              static_cast<unsigned long long>(keys), kSmallValueBytes);
   Replicas replicas;
   replicas.start();
   const double memory = bytes_resident();
+  double memory_max = 0;
   std::vector<double> rates;
   for (int part = 0; part < kParts; ++part) {
     Foreground foreground(replicas.addresses());
     rates.push_back(
         put_part(replicas, keys / kParts * static_cast<std::uint64_t>(part), keys / kParts));
-    std::printf("    part %d of %d: %.0f a second; p99 of somebody else's puts and gets %.1f ms\n",
-                part + 1, kParts, rates.back(), foreground.p99());
+    const double grown = (bytes_resident() - memory) / Replicas::kCount / (1u << 20);
+    memory_max = std::max(memory_max, grown);
+    std::printf(
+        "    part %d of %d: %.0f a second; p99 of another client %.1f ms; %.0f MiB a node\n",
+        part + 1, kParts, rates.back(), foreground.p99(), grown);
     std::fflush(stdout);
   }
   tell("first part against the last", rates.front() / rates.back(), "x", kSlowdownGoal);
   std::printf("    written for each byte of keys and values: %.1f; kept: %.2f\n",
               bytes_written() / user_bytes, bytes_in(replicas.stores()) / user_bytes);
-  std::printf("    memory: %.0f MB more for each node\n",
-              (bytes_resident() - memory) / Replicas::kCount / 1e6);
-  tell("a node that was stopped serves again after", replicas.restart(0), "s", kStartGoal);
+  tell("most memory of a node, beyond that at its start", memory_max, "MiB", kCachesMib);
+  std::printf("    of that, filters and indexes: %.0f MiB\n",
+              static_cast<double>(replicas.sum_of("node.store_table_reader_bytes")) /
+                  Replicas::kCount / (1u << 20));
+  tell_restart(replicas, Replicas::End::kill, "a node that was killed");
+  tell_restart(replicas, Replicas::End::stop, "a node that was stopped");
   replicas.stop();
 }
 

@@ -1,4 +1,4 @@
-"""The Redis protocol against Redis, and the HTTP API against it: ``./dev bench protocols``.
+"""The Redis protocol against Valkey, and the HTTP API against it: ``./dev bench protocols``.
 
 Both systems have three processes and sync each write. The same program, dynakv_socket_load, drives
 them in alternating rounds; its argument is the first one of this script.
@@ -10,21 +10,19 @@ import argparse
 import resource
 import statistics
 import subprocess
-import sys
 import tempfile
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
 import dynakv
+import peer_servers
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
-
-from tests.resp_client import RespClient, encode, redis_server
+from tests.resp_client import RespClient, encode
 
 #: dynakv_socket_load replaces each run of six number signs by a random key number.
 KEY = "key:######"
+KEYS = 10_000
 VALUE = "x" * 100
 WAIT = encode("WAIT", 1, 0)
 IDLE_CONNECTIONS = 5000
@@ -42,21 +40,6 @@ def compare(name: str, ours: Rate, theirs: Rate, goal: float, rounds: int) -> No
         f"({ratios[0]:.2f} to {ratios[-1]:.2f})  goal {goal}",
         flush=True,
     )
-
-
-def start_redis(stack: ExitStack) -> str:
-    """Start a primary and two replicas, and return the primary's address once they follow it."""
-    directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-    durable = ("--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0")
-    primary = stack.enter_context(redis_server(directory / "primary", *durable))
-    for name in ("a", "b"):
-        stack.enter_context(
-            redis_server(directory / name, *durable, "--replicaof", *primary.split(":"))
-        )
-    with RespClient(primary) as client:
-        while client("INFO", "replication")[1].count(b"state=online") < 2:
-            time.sleep(0.1)
-    return primary
 
 
 def measure_idle_memory() -> None:
@@ -84,12 +67,20 @@ def main() -> None:
         at: list[str], request: bytes, depth: int = 1, wait: bytes = b"", clients: int = 50
     ) -> Rate:
         replies = depth + bool(wait)
-        command = [arguments.load, str(clients), str(replies), str(arguments.seconds), *at]
+        command = [
+            arguments.load,
+            str(clients),
+            str(replies),
+            str(arguments.seconds),
+            str(KEYS),
+            *at,
+        ]
         sent = request * depth + wait
-        return lambda: depth * float(subprocess.check_output(command, input=sent))
+        return lambda: depth * float(subprocess.check_output(command, input=sent).split()[-1])
 
     with ExitStack() as stack:
-        redis = [start_redis(stack)]
+        directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        redis = stack.enter_context(peer_servers.valkey(directory)).addresses
         cluster = stack.enter_context(
             dynakv.LocalCluster(3, mode="process", resp=True, http_api=True)
         )
@@ -97,7 +88,7 @@ def main() -> None:
         put, get, incr = encode("SET", KEY, VALUE), encode("GET", KEY), encode("INCR", f"n{KEY}")
         for address in (nodes[0], redis[0]):
             with RespClient(address) as client:
-                client("MSET", *(word for i in range(10_000) for word in (f"key:{i:06}", VALUE)))
+                client("MSET", *(word for i in range(KEYS) for word in (f"key:{i:06}", VALUE)))
         compare("SET", load(nodes, put), load(redis, put, wait=WAIT), 1.0, rounds)
         compare("INCR", load(nodes, incr), load(redis, incr, wait=WAIT), 1.0, rounds)
         compare(

@@ -122,9 +122,10 @@ void Replicas::stop() {
   nodes_.clear();
 }
 
-double Replicas::restart(std::size_t node) {
+double Replicas::restart(std::size_t node, End end) {
   const std::string address = nodes_[node]->address();
-  require(nodes_[node]->stop().has_value(), "a node does not stop");
+  if (end == End::kill) nodes_[node]->kill();
+  require(end == End::kill || nodes_[node]->stop().has_value(), "a node does not stop");
   nodes_[node].reset();
   const double begun = wall_seconds_now();
   nodes_[node] = start(static_cast<int>(node), address);
@@ -158,6 +159,10 @@ void Replicas::write(int node, std::uint64_t count, std::uint64_t events, What w
       good(RocksDbStore::open({.directory = store_directory(directory_of(node))}), "no store");
   const ReapOptions reaping;
   TombstoneSlots tombstones(*store, reaping);
+  for (const BytesView prefix : {kTreesPrefix, kCensusPrefix}) {
+    // Saved summaries do not know of these objects.
+    store->put(Space::node_state, Bytes(prefix) + "run", {});
+  }
   for (std::uint64_t i = 0; i < count; ++i) {
     const Bytes name = "key" + std::to_string(i);
     const KeyRef key("default", name);

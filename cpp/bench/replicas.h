@@ -78,8 +78,9 @@ class Replicas {
   /// Starts all, as one cluster.
   void start();
   void stop();
-  /// Stops a node, starts it again, and returns the seconds until it serves.
-  double restart(std::size_t node);
+  enum class End : std::uint8_t { stop, kill };
+  /// Ends a node, starts it again, and returns the seconds until it serves.
+  double restart(std::size_t node, End end = End::stop);
   /// Wipes a node, and returns the seconds that its recovery takes.
   double recover(std::size_t node);
   /// Starts one more, which is no member yet.

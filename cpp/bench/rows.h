@@ -14,6 +14,9 @@ void run_core_rows(Report& report);
 /// Three real nodes on RocksDB and sockets, beside the floor and beside each other.
 void run_cluster_rows(Report& report);
 
+/// Overlapped syncs, batched writes and saved Merkle trees, each against a cluster without them.
+void run_option_rows(Report& report);
+
 /// Two nodes that share a machine, beside one.
 void run_shard_rows(Report& report);
 
@@ -27,8 +30,11 @@ void run_move_rows(Report& report);
 /// Three nodes with a million keys that are not in memory. Only when asked for: --only disk.
 void run_disk_rows(Report& report);
 
-/// Ten million small keys. Only when asked for: --only load.
+/// Thirty million small keys. Only when asked for: --only load.
 void run_load_rows(Report& report);
+
+/// Values of 10 KB to 1 MiB. Only when asked for: --only large.
+void run_large_rows(Report& report);
 
 /// Five times as many puts as three nodes can bear. Only when asked for: --only overload.
 void run_overload_rows(Report& report);

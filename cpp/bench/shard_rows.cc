@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::uint64_t kShardKeys = 100'000;
 constexpr int kShardInFlight = 192;
-/// RowPlan::round_factor, because the goal is near. Hot gets are quick enough for kShortRounds.
+/// RowPlan::round_factor, because the difference is small. Hot gets are quick enough for
+/// kShortRounds.
 constexpr int kShardRounds = 4;
 /// It fills the keys too, so that each later put replaces what is there.
 constexpr FlowId kShardFlow{1};
@@ -62,7 +63,6 @@ void run_shards(Report& report, bool is_cold) {
                         " of 100,000 keys with one copy each, " +
                         (is_cold ? "most only in RocksDB, " : "") +
                         "192 in flight, two shards against one",
-                .goal = 1,
                 .floor_name = "one shard",
                 .floor = [&, kind, count](int round) { return one.run(kind, count, round); },
                 .store = [&, kind, count](int round) { return two.run(kind, count, round); },

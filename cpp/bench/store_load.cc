@@ -25,7 +25,8 @@ class Workload {
   explicit Workload(const StoreLoad& load)
       : load_(load), keys_(load.load), value_(load.load.value_bytes, 'v') {}
 
-  bool exhausted() const { return made_ == load_.load.operations; }
+  bool exhausted() const { return made_ == load_.load.operations || is_late_; }
+  std::uint64_t made() const { return made_; }
 
   /// Up to `batch` operations; notes their keys in `numbers`.
   std::vector<Operation> next(std::vector<std::uint64_t>& numbers) {
@@ -37,6 +38,7 @@ class Workload {
       numbers.push_back(load_.load.first_key + keys_.next());
       operations.push_back(operation(numbers.back()));
     }
+    is_late_ = load_.until > 0 && wall_seconds_now() >= load_.until;
     return operations;
   }
 
@@ -85,6 +87,7 @@ class Workload {
   FloorKeys keys_;
   Bytes value_;
   std::uint64_t made_ = 0;
+  bool is_late_ = false;
 };
 
 /// Work of the replicas, which has an end also for those that no quorum waited for.
@@ -137,7 +140,7 @@ class Driver {
     }
   }
 
-  void run() {
+  std::uint64_t run() {
     for (std::size_t i = 0; i < clients_.size(); ++i) {
       for (std::size_t flight = 0; flight < flights_[i].size(); ++flight) launch(i, flight);
     }
@@ -147,6 +150,7 @@ class Driver {
         if (descriptors_[i].revents != 0) land(i);
       }
     }
+    return workload_.made();
   }
 
  private:
@@ -223,6 +227,19 @@ std::uint64_t StoreCluster::count_all(const std::vector<std::string>& counters) 
     for (const std::string& counter : counters) sum += status.counters.at(counter);
   }
   return sum;
+}
+
+std::uint64_t drive(Client& client, const StoreLoad& load) {
+  if (load.load.in_flight > 1) return Driver({&client}, load).run();
+  // A caller that waits is faster than one that polls: it drives the sockets itself.
+  Workload workload(load);
+  std::vector<std::uint64_t> numbers;
+  while (!workload.exhausted()) {
+    const auto batch = client.submit(workload.next(numbers));
+    require(batch->wait_for(kStartPatience), "an operation did not end");
+    workload.check(batch->results(), numbers);
+  }
+  return workload.made();
 }
 
 Sample run_store_load(const StoreCluster& cluster, const std::vector<Client*>& clients,

@@ -58,7 +58,12 @@ struct StoreLoad {
   FlowId flow{};
   /// Operations that the client is given at once; in_flight is a multiple of it.
   std::size_t batch = 1;
+  /// No operation begins after this value of wall_seconds_now(); 0: no limit.
+  double until = 0;
 };
+
+/// Through a client of any cluster. Returns how many operations it did.
+std::uint64_t drive(Client& client, const StoreLoad& load);
 
 Sample run_store_load(const StoreCluster& cluster, const std::vector<Client*>& clients,
                       const StoreLoad& load);

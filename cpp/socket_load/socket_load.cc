@@ -1,10 +1,11 @@
 // A load generator for the Redis protocol and HTTP that costs little beside the servers.
 //
-//   dynakv_socket_load CONNECTIONS REPLIES SECONDS HOST:PORT... < REQUESTS
+//   dynakv_socket_load CONNECTIONS REPLIES SECONDS KEYS HOST:PORT... < REQUESTS
 //
 // Each connection sends the requests, waits for that many replies, and repeats. Every "######" in
-// them becomes a random number below 10,000. It prints the rounds per second, and fails on any
-// error reply. redis-benchmark cannot do this: it has no way to add one WAIT to each pipeline.
+// them becomes a random number below KEYS. It prints "ready" when it is connected and then the
+// rounds per second, and fails on any error reply. redis-benchmark cannot do this: it has no way to
+// add one WAIT to each pipeline.
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
@@ -24,7 +25,6 @@
 namespace {
 
 constexpr std::string_view kPlaceholder = "######";
-constexpr unsigned kKeyCount = 10'000;
 
 struct Connection {
   int socket = -1;
@@ -57,6 +57,11 @@ std::size_t reply_length(std::string_view input) {
   if (end == std::string_view::npos) return 0;
   const std::string_view head = input.substr(0, end);
   require(is_http ? head.starts_with("HTTP/1.1 2") : !head.starts_with('-') && head != "$-1", head);
+  if (head.starts_with('*')) {  // of WAITAOF: two integers
+    const std::size_t first = input.find(separator, end + 2);
+    const std::size_t last = first == std::string_view::npos ? first : input.find('\n', first + 2);
+    return last == std::string_view::npos ? 0 : last + 1;
+  }
   const std::string_view label = is_http ? "Content-Length: " : "$";
   std::size_t length = end + separator.size();
   if (const std::size_t at = head.find(label); at != std::string_view::npos) {
@@ -67,8 +72,8 @@ std::size_t reply_length(std::string_view input) {
 
 class Load {
  public:
-  Load(std::string requests, int reply_count)
-      : requests_(std::move(requests)), reply_count_(reply_count) {
+  Load(std::string requests, int reply_count, unsigned long key_count)
+      : requests_(std::move(requests)), reply_count_(reply_count), key_count_(key_count) {
     for (std::size_t at = requests_.find(kPlaceholder); at != std::string::npos;
          at = requests_.find(kPlaceholder, at + kPlaceholder.size())) {
       placeholders_.push_back(at);
@@ -77,7 +82,7 @@ class Load {
 
   void send(Connection& connection) {
     for (const std::size_t at : placeholders_) {
-      auto number = random_() % kKeyCount;
+      auto number = random_() % key_count_;
       for (std::size_t i = kPlaceholder.size(); i-- > 0; number /= 10) {
         requests_[at + i] = static_cast<char>('0' + number % 10);
       }
@@ -104,21 +109,25 @@ class Load {
  private:
   std::string requests_;
   int reply_count_;
+  unsigned long key_count_;
   std::vector<std::size_t> placeholders_;
   std::minstd_rand random_{std::random_device()()};
   std::array<char, 65536> buffer_{};
 };
 
 double run(const std::vector<std::string>& arguments) {
-  require(arguments.size() > 3, "usage: CONNECTIONS REPLIES SECONDS HOST:PORT... < REQUESTS");
-  Load load({std::istreambuf_iterator<char>(std::cin), {}}, std::stoi(arguments[1]));
+  require(arguments.size() > 4, "usage: CONNECTIONS REPLIES SECONDS KEYS HOST:PORT... < REQUESTS");
+  Load load({std::istreambuf_iterator<char>(std::cin), {}}, std::stoi(arguments[1]),
+            std::stoul(arguments[3]));
   std::vector<Connection> connections(std::stoul(arguments[0]));
   const int poller = ::epoll_create1(0);
   for (std::size_t i = 0; i < connections.size(); ++i) {
-    connections[i].socket = dial(arguments[3 + i % (arguments.size() - 3)]);
+    connections[i].socket = dial(arguments[4 + i % (arguments.size() - 4)]);
     epoll_event interest{.events = EPOLLIN, .data = {.ptr = &connections[i]}};
     ::epoll_ctl(poller, EPOLL_CTL_ADD, connections[i].socket, &interest);
   }
+  std::puts("ready");
+  std::fflush(stdout);
   const auto begun = std::chrono::steady_clock::now();
   const auto elapsed = [begun] {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - begun).count();

@@ -1,0 +1,125 @@
+// A load generator for etcd and Cassandra, through their Go clients (./dev bench peers).
+//
+//	go_load etcd|cassandra fill|put|get IN_FLIGHT SECONDS KEYS HOST:PORT...
+//
+// It prints "ready" when it is connected, and then the operations per second. Any error ends it.
+// "fill" writes each key once, however long that takes.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"math/rand/v2"
+	"os"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gocql/gocql"
+	etcd "go.etcd.io/etcd/client/v3"
+)
+
+var value = strings.Repeat("x", 100)
+
+type store struct{ put, get func(key string) error }
+
+func must[T any](result T, err error) T {
+	check(err)
+	return result
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// Requests go to the leader, which spares etcd a forwarding hop.
+func connectEtcd(addresses []string) store {
+	background := context.Background()
+	client := must(etcd.New(etcd.Config{Endpoints: addresses}))
+	for _, address := range addresses {
+		if status := must(client.Status(background, address)); status.Leader == status.Header.MemberId {
+			client.SetEndpoints(address)
+		}
+	}
+	return store{
+		put: func(key string) error {
+			_, err := client.Put(background, key, value)
+			return err
+		},
+		get: func(key string) error {
+			reply, err := client.Get(background, key)
+			if err == nil && len(reply.Kvs) != 1 {
+				return errors.New("not found: " + key)
+			}
+			return err
+		},
+	}
+}
+
+// The driver prepares the statements, and sends each to an owner of its key.
+func connectCassandra(addresses []string, inFlight int) store {
+	cluster := gocql.NewCluster(addresses...)
+	cluster.Keyspace, cluster.Consistency, cluster.ProtoVersion = "bench", gocql.Quorum, 4
+	cluster.Timeout, cluster.ConnectTimeout = time.Minute, time.Minute
+	cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy())
+	if inFlight == 1 {
+		cluster.WriteCoalesceWaitTime = 0
+	}
+	session := must(cluster.CreateSession())
+	return store{
+		put: func(key string) error {
+			return session.Query("INSERT INTO kv (key, value) VALUES (?, ?)", key, value).Exec()
+		},
+		get: func(key string) error {
+			var found []byte
+			return session.Query("SELECT value FROM kv WHERE key = ?", key).Scan(&found)
+		},
+	}
+}
+
+func main() {
+	if len(os.Args) < 7 {
+		log.Fatal("usage: go_load etcd|cassandra fill|put|get IN_FLIGHT SECONDS KEYS HOST:PORT...")
+	}
+	debug.SetGCPercent(800)
+	verb, inFlight, keys := os.Args[2], must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[5]))
+	length := must(time.ParseDuration(os.Args[4] + "s"))
+	var peer store
+	if os.Args[1] == "etcd" {
+		peer = connectEtcd(os.Args[6:])
+	} else {
+		peer = connectCassandra(os.Args[6:], inFlight)
+	}
+	request := peer.put
+	if verb == "get" {
+		request = peer.get
+	}
+
+	fmt.Println("ready")
+	begun := time.Now()
+	var next, done atomic.Int64
+	var workers sync.WaitGroup
+	for range inFlight {
+		workers.Go(func() {
+			for verb == "fill" || time.Since(begun) < length {
+				number := rand.IntN(keys)
+				if verb == "fill" {
+					if number = int(next.Add(1)) - 1; number >= keys {
+						return
+					}
+				}
+				check(request(fmt.Sprintf("key:%06d", number)))
+				done.Add(1)
+			}
+		})
+	}
+	workers.Wait()
+	fmt.Printf("%.1f\n", float64(done.Load())/time.Since(begun).Seconds())
+}

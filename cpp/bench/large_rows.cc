@@ -1,0 +1,158 @@
+// Large values: three nodes store two gigabytes, overwrite all of it, and read it back. Each
+// round has a new cluster, and measures the disk just before.
+#include <fcntl.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <thread>
+
+#include "bench/footprint.h"
+#include "bench/replicas.h"
+#include "bench/rows.h"
+
+namespace dynakv::bench {
+namespace {
+
+constexpr std::uint64_t kLargeBytes = 2'000'000'000;
+/// Of the values in flight; at least eight of them.
+constexpr std::size_t kLargeBytesInFlight = 2u << 20;
+constexpr std::size_t kSizeWithGoals = 100'000;
+
+/// Bytes per second of one writer that syncs after every 4 MiB.
+double synced_write_rate(std::uint64_t total) {
+  const TempDirectory directory;
+  const int file = ::open((directory.path() + "/probe").c_str(), O_WRONLY | O_CREAT, 0600);
+  const Bytes block = value_of(0, 4u << 20);
+  const double begun = wall_seconds_now();
+  std::uint64_t written = 0;
+  for (; written < total; written += block.size()) {
+    const auto size = ::write(file, block.data(), block.size());
+    require(size == static_cast<ssize_t>(block.size()) && ::fdatasync(file) == 0, "cannot write");
+  }
+  ::close(file);
+  return static_cast<double>(written) / (wall_seconds_now() - begun);
+}
+
+struct Pass {
+  double bytes_per_second = 0;
+  double p99_ms = 0;
+};
+
+class LargeLoad {
+ public:
+  LargeLoad(const Replicas& replicas, std::size_t value_bytes, std::uint64_t total)
+      : client_(good(Client::connect(replicas.addresses(), {}, kPatience), "no client")),
+        value_bytes_(value_bytes),
+        keys_(total / value_bytes) {}
+
+  /// Each key that many times, in order.
+  Pass run(bool is_put, std::uint64_t times) {
+    const std::size_t in_flight =
+        std::clamp<std::size_t>(kLargeBytesInFlight / value_bytes_, 8, 64);
+    std::vector<double> begun(in_flight);
+    std::vector<float> latencies;
+    std::uint64_t next = 0;
+    const auto launch = [&](std::size_t tag) {
+      if (next == keys_ * times) return;
+      std::vector<Operation> operations;
+      operations.push_back(operation(is_put, next++));
+      begun[tag] = wall_seconds_now();
+      (void)client_->submit(std::move(operations), tag);
+    };
+    const double start = wall_seconds_now();
+    for (std::size_t tag = 0; tag < in_flight; ++tag) launch(tag);
+    while (latencies.size() < keys_ * times) {
+      pollfd completions{.fd = client_->completion_fd(), .events = POLLIN, .revents = 0};
+      require(::poll(&completions, 1, 120'000) > 0, "nothing is answered");
+      for (const auto& batch : client_->drain()) {
+        check(batch->results().front());
+        latencies.push_back(static_cast<float>((wall_seconds_now() - begun[batch->tag()]) * 1e3));
+        launch(batch->tag());
+      }
+    }
+    const auto bytes = static_cast<double>(latencies.size() * value_bytes_);
+    return {bytes / (wall_seconds_now() - start), quantile(latencies, 990)};
+  }
+
+ private:
+  Operation operation(bool is_put, std::uint64_t number) const {
+    const Bytes key = "key" + std::to_string(number % keys_);
+    const OperationOptions options{.timeout = seconds(60), .flow = FlowId{1}};
+    if (!is_put) return GetOperation{Bytes(kDefaultBucket), key, options};
+    return WriteOperation{.bucket = Bytes(kDefaultBucket),
+                          .key = key,
+                          .value = value_of(number, value_bytes_),
+                          .options = options};
+  }
+
+  void check(const Reply& reply) const {
+    if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+      require(false, "an operation failed: " + error->error.message);
+    }
+    const auto* got = std::get_if<GetReply>(&reply.outcome);
+    require(got == nullptr || got->object.size() / value_bytes_ == 1, "not exactly one value");
+  }
+
+  std::unique_ptr<Client> client_;
+  const std::size_t value_bytes_;
+  const std::uint64_t keys_;
+};
+
+/// The compactions that a load leaves behind belong to its cost.
+void wait_for_compactions() {
+  for (double before = -1e9; bytes_written() - before > 1e6;) {
+    before = bytes_written();
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+}
+
+void run_size(const BenchOptions& options, std::size_t value_bytes) {
+  const std::uint64_t total = options.count(kLargeBytes);
+  const auto stored = static_cast<double>(total * Replicas::kCount);
+  std::vector<double> disk, rate, p99, amplification, space, get_rate, get_p99;
+  for (int round = 0; round < options.rounds; ++round) {
+    disk.push_back(synced_write_rate(total) / 1e6);
+    Replicas replicas;
+    replicas.start();
+    LargeLoad load(replicas, value_bytes, total);
+    const double before = bytes_written();
+    const Pass puts = load.run(true, 2);
+    wait_for_compactions();
+    rate.push_back(puts.bytes_per_second * Replicas::kCount / 1e6);
+    p99.push_back(puts.p99_ms);
+    amplification.push_back((bytes_written() - before) / (2 * stored));
+    space.push_back(bytes_in(replicas.stores()) / stored);
+    const Pass gets = load.run(false, 1);
+    get_rate.push_back(gets.bytes_per_second / 1e6);
+    get_p99.push_back(gets.p99_ms);
+    replicas.stop();
+  }
+  const auto goal = [&](double value) {
+    return value_bytes == kSizeWithGoals ? std::optional(value) : std::nullopt;
+  };
+  std::printf("large: values of %zu B\n", value_bytes);
+  tell_round_count(options.rounds);
+  tell_rounds("synced writes of the disk, MB/s", disk, 0);
+  tell_rounds("puts, MB/s of all replicas", rate, 0);
+  tell_rounds("the disk writes so many times as much", ratios_of(disk, rate), 2, goal(2));
+  tell_rounds("p99 of puts, ms", p99, 0);
+  tell_rounds("write amplification", amplification, 2, goal(3));
+  tell_rounds("disk space for each byte, WAL included", space, 2);
+  tell_rounds("gets, MB/s", get_rate, 0);
+  tell_rounds("p99 of gets, ms", get_p99, 0);
+  std::fflush(stdout);
+}
+
+}  // namespace
+
+void run_large_rows(Report& report) {
+  for (const std::size_t bytes : {std::size_t{10'000}, kSizeWithGoals, std::size_t{1} << 20}) {
+    const std::string& only = report.options().only;  // it takes minutes
+    if (only == "large" || only == "large_" + std::to_string(bytes))
+      run_size(report.options(), bytes);
+  }
+}
+
+}  // namespace dynakv::bench

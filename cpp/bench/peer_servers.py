@@ -1,0 +1,165 @@
+"""Starts the other stores of the comparisons: three processes each, on loopback."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+import cassandra_nodes
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+
+from tests.resp_client import RespClient
+
+NODES = 3
+START_SECONDS = 300
+
+
+@dataclass(frozen=True)
+class Servers:
+    """The processes of one store, and the addresses that its clients use."""
+
+    pids: list[int]
+    addresses: list[str]
+
+
+def cpu_seconds(pids: list[int]) -> float:
+    """Return the user and system time of the processes, with all their threads."""
+    ticks = 0
+    for pid in pids:
+        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+        ticks += int(fields[11]) + int(fields[12])
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def free_ports(count: int) -> list[int]:
+    """Return ports that are free at this moment; none of these servers accepts port 0."""
+    holders = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
+    ports = [holder.getsockname()[1] for holder in holders]
+    for holder in holders:
+        holder.close()
+    return ports
+
+
+def wait_for(what: str, condition: Callable[[], object]) -> None:
+    """Retry until the condition is true and raises nothing."""
+    deadline = time.monotonic() + START_SECONDS
+    while time.monotonic() < deadline:
+        with suppress(Exception):  # each client has errors of its own
+            if condition():
+                return
+        time.sleep(0.2)
+    raise SystemExit(f"{what} did not start")
+
+
+@contextmanager
+def _processes(commands: list[list[str]]) -> Iterator[list[int]]:
+    if shutil.which(commands[0][0]) is None:
+        raise SystemExit(f"{commands[0][0]} is not installed")
+    running = [
+        subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        for command in commands
+    ]
+    try:
+        yield [process.pid for process in running]
+    finally:
+        for process in running:
+            process.kill()
+            process.wait()
+
+
+@contextmanager
+def valkey(directory: Path) -> Iterator[Servers]:
+    """Run a primary and two replicas that sync every write. The address is the primary's."""
+    ports = free_ports(NODES)
+    commands = []
+    for i, port in enumerate(ports):
+        home = directory / f"r{i}"
+        home.mkdir()
+        options = {
+            "bind": "127.0.0.1",
+            "port": str(port),
+            "dir": str(home),
+            "save": "",
+            "appendonly": "yes",
+            "appendfsync": "always",
+            # A rewrite would run on into the rounds of the other store.
+            "auto-aof-rewrite-percentage": "0",
+            "repl-diskless-sync-delay": "0",
+        }
+        words = [word for name, value in options.items() for word in (f"--{name}", value)]
+        follow = ["--replicaof", "127.0.0.1", str(ports[0])] if i else []
+        commands.append(["valkey-server", *words, *follow])
+    primary = f"127.0.0.1:{ports[0]}"
+
+    def has_replicas() -> bool:
+        with RespClient(primary) as client:
+            return bool(client("INFO", "replication")[1].count(b"state=online") == NODES - 1)
+
+    with _processes(commands) as pids:
+        wait_for("Valkey", has_replicas)
+        yield Servers(pids, [primary])
+
+
+@contextmanager
+def etcd(directory: Path) -> Iterator[Servers]:
+    """Run three members with the default settings."""
+    ports = free_ports(2 * NODES)
+    addresses = [f"127.0.0.1:{port}" for port in ports[:NODES]]
+    peers = [f"http://127.0.0.1:{port}" for port in ports[NODES:]]
+    commands = []
+    for i, peer in enumerate(peers):
+        options = {
+            "name": f"n{i}",
+            "data-dir": str(directory / f"n{i}"),
+            "listen-client-urls": f"http://{addresses[i]}",
+            "advertise-client-urls": f"http://{addresses[i]}",
+            "listen-peer-urls": peer,
+            "initial-advertise-peer-urls": peer,
+            "initial-cluster": ",".join(f"n{i}={url}" for i, url in enumerate(peers)),
+        }
+        commands.append(["etcd", *(f"--{name}={value}" for name, value in options.items())])
+    health = ["etcdctl", "--endpoints", ",".join(addresses), "endpoint", "health"]
+    with _processes(commands) as pids:
+        wait_for("etcd", lambda: subprocess.run(health, capture_output=True, check=True))
+        yield Servers(pids, addresses)
+
+
+def can_run_cassandra() -> bool:
+    """Return whether its jars can be fetched and run."""
+    return bool(shutil.which("java") and shutil.which("mvn"))
+
+
+@contextmanager
+def cassandra(directory: Path) -> Iterator[Servers]:
+    """Run three nodes with the table ``bench.kv``, which has three replicas."""
+    from cassandra.cluster import Cluster  # installed for these benchmarks only
+
+    ports = free_ports(2)
+    hosts = [f"127.0.0.{i + 1}" for i in range(NODES)]
+
+    def create_table() -> bool:
+        with Cluster(hosts, port=ports[1]) as cluster:
+            session = cluster.connect()
+            if len(cluster.metadata.all_hosts()) < NODES:
+                return False
+            session.execute(
+                "CREATE KEYSPACE IF NOT EXISTS bench WITH replication = "
+                "{'class': 'SimpleStrategy', 'replication_factor': 3}"
+            )
+            session.execute(
+                "CREATE TABLE IF NOT EXISTS bench.kv (key text PRIMARY KEY, value blob)"
+            )
+            return bool(cluster.control_connection.wait_for_schema_agreement())
+
+    with _processes([cassandra_nodes.command(directory / at, at, ports) for at in hosts]) as pids:
+        wait_for("Cassandra", create_table)
+        yield Servers(pids, [f"{host}:{ports[1]}" for host in hosts])
