@@ -25,7 +25,12 @@ void ScanChecker::schedule() {
 }
 
 void ScanChecker::begin(int client, const Bytes& bucket, bool is_last) {
-  ask({.client = client, .bucket = bucket, .begun = simulation_.now(), .is_last = is_last});
+  Scan scan{.client = client, .bucket = bucket, .begun = simulation_.now(), .is_last = is_last};
+  for (const SimKey& key : is_last ? keys_of(bucket) : std::vector<SimKey>()) {
+    const std::optional<Object> copy = oracle_.common_copy(key);
+    if (copy && ObjectOutline(*copy).has_lifetime) scan.expiring.insert(key.name);
+  }
+  ask(std::move(scan));
 }
 
 void ScanChecker::ask(Scan scan) {
@@ -99,7 +104,8 @@ void ScanChecker::check(const Scan& scan) {
     if (!copy) continue;
     // Whether a lifetime has ended depends on the clock that is asked.
     const ObjectOutline object(*copy);
-    if (is_listed ? !object.has_lasting && !object.has_lifetime : object.has_lasting) {
+    const bool may_expire = object.has_lifetime || scan.expiring.contains(key.name);
+    if (is_listed ? !object.has_lasting && !may_expire : object.has_lasting) {
       oracle_.report("scan", key.text() + (is_listed ? " is deleted, and was" : " was not") +
                                  " listed by a scan at rest");
     }

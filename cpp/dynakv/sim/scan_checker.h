@@ -33,6 +33,8 @@ class ScanChecker {
     /// Where the next page begins.
     Bytes from;
     std::set<Bytes> listed;
+    /// Keys with a TTL when the last scan began. They may be listed, and reaped before it ends.
+    std::set<Bytes> expiring;
     /// At the end of a run: it must show just what is there.
     bool is_last = false;
     int refusals = 0;

@@ -12,6 +12,8 @@ constexpr TimerId kAntiEntropyTimer{TimerKind::anti_entropy, 0};
 constexpr TimerId kGrowthTimer{TimerKind::anti_entropy, 1};
 /// Nothing waits for larger trees: while clients use the node, pauses are so many times as long.
 constexpr int kGrowthPauseWhileBusy = 16;
+/// Of the objects that one step reads for the trees, so that large ones do not delay requests.
+constexpr std::size_t kTreeScanBytes = 1u << 20;
 constexpr TokenRange kWholeRing{};
 /// The ring is compared by 128 groups of 128 slots.
 constexpr int kGroupBits = kSlotBits / 2;
@@ -119,7 +121,7 @@ void AntiEntropy::handle_peer_down(Now now, const NodeId& peer, Outbox&) {
 void AntiEntropy::grow_trees(Now now, Outbox& out) {
   // Verification sets no timer of its own, so it advances once per comparison interval.
   if (!trees_.can_grow() && !trees_.can_verify()) return;
-  if (const auto wrong = trees_.grow_some(options_.scan_count)) {
+  if (const auto wrong = trees_.grow_some({options_.scan_count, kTreeScanBytes})) {
     ++wrong_tree_count_;
     objects_.census().recount(*wrong);
   }
@@ -132,7 +134,8 @@ void AntiEntropy::handle_timer(Now now, TimerId timer, Outbox& out) {
   grow_trees(now, out);
   if (timer == kGrowthTimer) return;
   if (!trees_.is_complete()) {
-    if (const auto damaged = trees_.read_some(options_.scan_count)) objects_.note_damage(*damaged);
+    const auto damaged = trees_.read_some({options_.scan_count, kTreeScanBytes});
+    if (damaged) objects_.note_damage(*damaged);
   }
   const bool is_reading = !trees_.is_complete();
   out.set_timer(kAntiEntropyTimer,
