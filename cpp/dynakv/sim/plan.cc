@@ -259,6 +259,17 @@ void draw_dead_members(Plan& plan, const PlanLimits& limits, Random random) {
   }
 }
 
+void draw_hostile_client(Plan& plan, const PlanLimits& limits, Random random) {
+  if (!random.chance(limits.hostile_client_percent, 100)) return;
+  plan.hostile_connection_count = static_cast<int>(random.between(10, 200));
+}
+
+void draw_write_path(CoordinatorOptions& options, const Random& random) {
+  options.overlaps_syncs = !random.stream("overlap").chance(1, 8);
+  Random batches = random.stream("batches");
+  if (batches.chance(1, 4)) options.batch_size_max = 1 + batches.below(3);
+}
+
 /// Simulated stores are tiny, so some count as large, and their journals wrap around often.
 void draw_summaries(Plan& plan, Random random) {
   if (!random.chance(1, 3)) return;
@@ -414,17 +425,11 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
       !random.stream("told").chance(limits.untold_clients_percent, 100);
   plan.simulation.protocol.anti_entropy.is_on =
       !random.stream("anti-entropy").chance(limits.no_anti_entropy_percent, 100);
-  Random hostile = random.stream("hostile clients");
-  if (hostile.chance(limits.hostile_client_percent, 100)) {
-    plan.hostile_connection_count = static_cast<int>(hostile.between(10, 200));
-  }
+  draw_hostile_client(plan, limits, random.stream("hostile clients"));
   if (random.stream("perturbed").chance(limits.perturbed_percent, 100)) {
     plan.perturbations = draw_perturbations(random.stream("perturbations"));
   }
-  plan.simulation.protocol.coordinators.overlaps_syncs = !random.stream("overlap").chance(1, 8);
-  if (Random batches = random.stream("batches"); batches.chance(1, 4)) {
-    plan.simulation.protocol.coordinators.batch_size_max = 1 + batches.below(3);
-  }
+  draw_write_path(plan.simulation.protocol.coordinators, random);
   draw_summaries(plan, random.stream("summaries"));
   plan.wants_real_store = random.stream("real store").chance(1, 10);
   return plan;

@@ -57,8 +57,8 @@ def test_each_key_counts_once_through_an_outage_a_restart_and_a_move():
 
 
 def test_a_large_store_has_its_counts_and_trees_as_soon_as_it_restarts():
-    with dynakv.LocalCluster(2, n=2, mode="process") as cluster:
-        bucket = cluster.client(timeout=60).bucket("large")
+    with dynakv.LocalCluster(2, n=2) as cluster:
+        bucket = cluster.client().bucket("large", timeout=60)
         # Small objects would take long to count; the large ones pass the size from which they
         # are saved.
         bucket.put_many({f"small{i}": b"v" for i in range(20_000)})

@@ -15,7 +15,7 @@ namespace {
 /// Node 0 of a cluster of three, driven step by step. The test plays its peers.
 class EarlyWrites : public ::testing::Test {
  protected:
-  void start(StartEvidence evidence = {"boot-1", "place-1"}) {
+  void start(const StartEvidence& evidence = {"boot-1", "place-1"}) {
     NodeCoreOptions options;
     options.name = "n0";
     options.protocol = protocol;
