@@ -77,6 +77,9 @@ class Comparison:
             for in_flight in (IN_FLIGHT, 1):
                 depth = min(in_flight, PIPELINE)
                 for name, verb, request, wait in [*cases, ("Valkey", "get", get, b"")]:
+                    # An idle replica may take a second to report its sync: no fair measure.
+                    if in_flight == 1 and "WAITAOF" in name:
+                        continue
                     sizes = [str(in_flight // depth), str(depth + bool(wait))]
                     program = str(BUILD / "release/bin/dynakv_socket_load")
                     command = [program, *sizes, self._seconds, str(KEYS), *servers.addresses]
