@@ -147,6 +147,8 @@ def cassandra(directory: Path) -> Iterator[Servers]:
     hosts = [f"127.0.0.{i + 1}" for i in range(NODES)]
 
     def create_table() -> bool:
+        for host in hosts:
+            socket.create_connection((host, ports[1])).close()
         with Cluster(hosts, port=ports[1]) as cluster:
             session = cluster.connect()
             if len(cluster.metadata.all_hosts()) < NODES:
