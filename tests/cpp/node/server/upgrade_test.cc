@@ -89,7 +89,7 @@ TEST(Upgrade, GoesNodeByNodeWhileRequestsGoOn) {
 TEST(Upgrade, AnOlderOwnerGetsTheWritesOfABatchOneByOne) {
   TestCluster cluster(3, StorageKind::rocksdb);
   cluster.options[2].wire_version = 5;
-  cluster.restart(2);
+  cluster.start();
   const auto client = cluster.client();
   std::vector<Operation> puts;
   for (int i = 0; i < 300; ++i) {
