@@ -136,7 +136,7 @@ void run_size(const BenchOptions& options, std::size_t value_bytes) {
   tell_round_count(options.rounds);
   tell_rounds("synced writes of the disk, MB/s", disk, 0);
   tell_rounds("puts, MB/s of all replicas", rate, 0);
-  tell_rounds("the disk writes so many times as much", ratios_of(disk, rate), 2, goal(2));
+  tell_rounds("ratio of the disk's rate to that", ratios_of(disk, rate), 2, goal(2));
   tell_rounds("p99 of puts, ms", p99, 0);
   tell_rounds("write amplification", amplification, 2, goal(3));
   tell_rounds("disk space for each byte, WAL included", space, 2);
