@@ -21,6 +21,12 @@ die() {
   exit 1
 }
 
+# The exit status that tests/stage_runner.py reports as "not run".
+cannot_run() {
+  printf '%s\n' "$*" >&2
+  exit 77
+}
+
 # copy_sources <folder>: keeps modification times, which decide what Ninja rebuilds.
 copy_sources() {
   rm -rf "$1"
@@ -31,13 +37,14 @@ copy_sources() {
   cp -a tests/platforms.sh "$1/tests"
 }
 
-# build_and_test <build folder>: runs on the platform, in its copy of the sources. Warnings are
-# shown but are not errors, as in a user's build. The build is unoptimised to save time.
+# build_and_test <build folder> <build|test>: runs on the platform, in its copy of the sources.
+# Warnings are shown but are not errors, as in a user's build. It is unoptimised to save time.
 build_and_test() {
   local program status=0
   cmake -S . -B "$1" -G Ninja -DCMAKE_BUILD_TYPE=None -DDYNAKV_TEST_FLAGS=-O0 \
     -DDYNAKV_ASSERTIONS=ON | sed -n 's/^-- \(Building with\)/\1/p'
   cmake --build "$1" -j "$JOBS" --target "${PROGRAMS[@]}" -- --quiet -k 0
+  [[ $2 == test ]] || return 0
   for program in "${PROGRAMS[@]}"; do
     "$1/bin/$program" --gtest_brief=1 --gtest_filter="${GTEST_FILTER:-*}" || status=1
   done
@@ -46,9 +53,10 @@ build_and_test() {
 
 on_debian_13() {
   local root=$PWD/build/platforms/debian-13/root
-  ((EUID == 0)) || die "debian-13 needs root, for debootstrap and chroot"
+  ((EUID == 0)) || cannot_run "debian-13 needs root, for debootstrap and chroot"
+  unshare --mount true || cannot_run "debian-13 needs the right to create a mount namespace"
   if [[ ! -e $root.bootstrapped ]]; then
-    command -v debootstrap >/dev/null || die "debian-13 needs: apt-get install debootstrap"
+    command -v debootstrap >/dev/null || cannot_run "debian-13 needs: apt-get install debootstrap"
     rm -rf "$root"
     mkdir -p "$root"
     debootstrap --variant=minbase trixie "$root" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"} >"$root.log" ||
@@ -63,7 +71,7 @@ on_debian_13() {
     echo "${DEBIAN_PACKAGES[*]}" >"$root.packages"
   fi
   copy_sources "$root/src"
-  in_root "$root" /src/tests/platforms.sh --inside /build
+  in_root "$root" /src/tests/platforms.sh --inside /build "$1"
 }
 
 # in_root <root> <command>...: the mounts are in a namespace of their own and end with the command,
@@ -79,7 +87,7 @@ in_root() {
 
 on_conda_forge() {
   local folder=$PWD/build/platforms/conda-forge
-  command -v micromamba >/dev/null || die "conda-forge needs micromamba on the PATH"
+  command -v micromamba >/dev/null || cannot_run "conda-forge needs micromamba on the PATH"
   if [[ $(cat "$folder/env.packages" 2>/dev/null) != "${CONDA_PACKAGES[*]}" ]]; then
     rm -rf "$folder"
     micromamba create -y -q -p "$folder/env" --override-channels -c conda-forge \
@@ -89,12 +97,12 @@ on_conda_forge() {
   copy_sources "$folder/src"
   # The environment's activation sets CXXFLAGS with -O2; only its search paths are wanted.
   micromamba run -p "$folder/env" env -u CXXFLAGS -u CPPFLAGS CMAKE_PREFIX_PATH="$folder/env" \
-    "$folder/src/tests/platforms.sh" --inside "$folder/build" </dev/null
+    "$folder/src/tests/platforms.sh" --inside "$folder/build" "$1" </dev/null
 }
 
 case ${1-} in
-  --inside) build_and_test "$2" ;;
-  --on) "on_${2//-/_}" ;;
+  --inside) build_and_test "$2" "$3" ;;
+  --on) "on_${2//-/_}" "$3" ;;
   *)
     (($#)) || set -- "${PLATFORMS[@]}"
     for platform in "$@"; do
@@ -105,7 +113,7 @@ case ${1-} in
     for platform in "$@"; do
       printf '== %s\n' "$platform"
       # A process of its own: "set -e" has no effect on the left of "||".
-      tests/platforms.sh --on "$platform" || failed+=("$platform")
+      tests/platforms.sh --on "$platform" test || failed+=("$platform")
     done
     ((${#failed[@]} == 0)) || die "failed on ${failed[*]}"
     printf '== passed on %s\n' "$*"
