@@ -143,8 +143,9 @@ endfunction()
 
 # The tests' targets behind libFuzzer's main program.
 function(dynakv_add_fuzzer)
-  add_executable(dynakv_fuzz ${PROJECT_SOURCE_DIR}/cpp/fuzz/fuzz_main.cc
-                             ${PROJECT_SOURCE_DIR}/tests/cpp/fuzz/fuzz_targets.cc)
+  file(GLOB targets CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/cpp/fuzz/*.cc)
+  list(FILTER targets EXCLUDE REGEX "_test\\.cc$")
+  add_executable(dynakv_fuzz ${PROJECT_SOURCE_DIR}/cpp/fuzz/fuzz_main.cc ${targets})
   target_include_directories(dynakv_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
   dynakv_link(dynakv_fuzz ${dynakv_all_layers})
   target_link_libraries(dynakv_fuzz PRIVATE GTest::gtest)

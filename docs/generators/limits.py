@@ -119,7 +119,12 @@ LIMITS = {
               r'"in_flight_bytes_max": \(([^,]+),'),
         Limit("Scan pages in flight", count, _OPTIONS, "ScanOptions::in_flight_max", _OVERLOADED),
         Limit("Connections", count, _NODE, "connection_count_max",
-              "Of clients and peers together. Further ones are closed."),
+              "Of clients and peers together. A further one displaces an unauthenticated one, or "
+              "is closed."),
+        Limit("File descriptors that connections leave free", count,
+              "adapters/asio/asio_descriptors.h", "kDescriptorReserveMax",
+              "An eighth of the process's limit if that is less. The Redis and HTTP ports leave "
+              "twice as many. Below half of it, connections are closed."),
         Limit("Time to complete a handshake", duration, _NODE, "handshake_timeout"),
         Limit("Unsent output on a connection", size, _NODE, "output_bytes_max",
               f"Replies with values become {_OVERLOADED}"),
@@ -180,9 +185,13 @@ LIMITS = {
         Limit("Inline command", size, _RESP_PARSER, "kRespLineBytesMax"),
         Limit("Reply", size, "node/frontend/caller.h", "kResponseBytesMax"),
         Limit("Pattern", size, "node/resp/arguments.cc", "kPatternBytesMax"),
-        Limit("Commands of one connection in flight", count, "node/resp/pipeline.h",
+        Limit("Keys of one connection in flight", count, "node/resp/pipeline.h",
               "kPipelineDepth", "Further ones wait."),
         Limit("Time to authenticate", duration, "node/resp/resp_frontend.cc", "kLoginTimeout"),
+        Limit("Delay after a failed login", duration, "node/resp/connection_commands.cc",
+              "kLoginDelayFirst", "Doubles with each failure of the connection, up to five times."),
+        Limit("Time in which a client neither reads its replies nor sends", duration,
+              "node/resp/resp_frontend.cc", "kReplyStallTimeout", "The connection is closed."),
     ],
     "Files and tools": [
         Limit("Backup name", size, "protocol/messages/messages.h", "kBackupNameBytesMax",

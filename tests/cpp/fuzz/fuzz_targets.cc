@@ -21,6 +21,7 @@
 #include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
+#include "tests/cpp/fuzz/resp_connection_target.h"
 #include "tests/cpp/support/certificates.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/temp_directory.h"
@@ -384,6 +385,7 @@ constexpr std::array kTargets = {
     Target{"http", read_http, sample_http},
     Target{"http_body", read_http_bodies, sample_http_bodies},
     Target{"resp", read_resp, sample_resp},
+    Target{"resp_connection", run_resp_connection, sample_resp_connections, 50},
     Target{"tls", begin_tls, sample_handshakes, 5000},
 };
 

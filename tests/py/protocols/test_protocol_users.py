@@ -76,7 +76,9 @@ def test_an_http_user_has_only_its_rights(guarded):
     base = f"https://{cluster.http_addresses[0]}/v1"
     with httpx.Client(base_url=base, verify=trust, trust_env=False) as api:
         assert api.get("/buckets/db1/keys/k").status_code == 401
+        failures = cluster.nodes[0].status().counters["node.logins_failed"]
         assert api.get("/buckets/db1/keys/k", auth=("shop", "wrong")).status_code == 401
+        assert cluster.nodes[0].status().counters["node.logins_failed"] == failures + 1
         api.auth = ("shop", password)
         assert api.get("/buckets/db1/keys/k").status_code == 404
         assert api.get("/buckets/db1/collections/p/items").status_code == 200

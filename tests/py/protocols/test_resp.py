@@ -206,8 +206,8 @@ def test_the_connection_beyond_the_limit_is_told_so():
     import resource
 
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    if hard < 11_000:
-        pytest.skip("needs 11,000 file descriptors")
+    if hard < 12_000:
+        pytest.skip("needs 12,000 file descriptors")
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with dynakv.LocalCluster(1, mode="process", resp=True) as cluster, ExitStack() as stack:
         for _ in range(10_000):

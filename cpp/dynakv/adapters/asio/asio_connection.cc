@@ -10,8 +10,10 @@
 namespace dynakv {
 namespace {
 
-constexpr std::size_t kOutputKeptMax = 1u << 20;
-/// Sent bytes kept before the rest is moved to the front.
+/// A front end has thousands of idle connections, and its budget counts only unsent bytes.
+constexpr std::size_t kFrontendOutputKeptBytes = 16u << 10;
+/// Sent bytes kept before the rest is moved to the front. No more is ever moved than was sent, so
+/// sending takes linear time.
 constexpr std::size_t kCompactBytes = 256u << 10;
 
 void set_number(int socket, int level, int name, int value) {
@@ -21,7 +23,7 @@ void set_number(int socket, int level, int name, int value) {
 
 }  // namespace
 
-void AsioConnection::configure() {
+void AsioConnection::configure(const TransportOptions& options) {
   asio::error_code ignored;
   remote = socket.remote_endpoint(ignored);
   socket.non_blocking(true, ignored);
@@ -32,8 +34,12 @@ void AsioConnection::configure() {
   set_number(handle, IPPROTO_TCP, TCP_KEEPIDLE, 5);   // seconds of silence before the first probe
   set_number(handle, IPPROTO_TCP, TCP_KEEPINTVL, 2);  // seconds between probes
   set_number(handle, IPPROTO_TCP, TCP_KEEPCNT, 3);    // unanswered probes
-  set_number(handle, IPPROTO_TCP, TCP_USER_TIMEOUT, 10'000);  // ms that sent data may be unacked
+  // Milliseconds that sent data may be unacknowledged, or wait for a full receive window.
+  if (!options.allows_late_readers) set_number(handle, IPPROTO_TCP, TCP_USER_TIMEOUT, 10'000);
 #endif
+  if (accepted && !options.serves_peers) {
+    output.kept_bytes_max = sealed_.kept_bytes_max = kFrontendOutputKeptBytes;
+  }
   established = true;
 }
 
@@ -41,12 +47,12 @@ void SocketOutput::take(std::size_t count) {
   taken_ += count;
   if (taken_ == bytes.size()) {
     taken_ = 0;
-    if (bytes.capacity() > kOutputKeptMax) {
+    if (bytes.capacity() > kept_bytes_max) {
       release(bytes);
     } else {
       bytes.clear();
     }
-  } else if (taken_ >= kCompactBytes) {
+  } else if (taken_ >= kCompactBytes && taken_ >= bytes.size() / 2) {
     bytes.erase(0, taken_);
     taken_ = 0;
   }

@@ -6,6 +6,7 @@
 // and then what waits in parts.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <memory>
@@ -29,6 +30,8 @@ class SocketOutput {
 
   /// To be appended to.
   Bytes bytes;
+  /// An empty buffer with a larger capacity is freed.
+  std::size_t kept_bytes_max = 1u << 20;
 
  private:
   std::size_t taken_ = 0;
@@ -43,7 +46,7 @@ class AsioConnection {
         input_(kInputBytesFirst) {}
 
   /// No delay, non-blocking, and an end to connections whose other side has vanished.
-  void configure();
+  void configure(const TransportOptions& options);
 
   /// Writes once, as much as the system takes. False when the connection has failed.
   bool write_once(TransportCounters& counters, asio::error_code& error);
@@ -75,6 +78,9 @@ class AsioConnection {
   asio::steady_timer stall;
   /// Of unacknowledged(), when the stall timer was set.
   std::size_t unacknowledged_before = 0;
+  /// Of `bytes_read`, at the same time.
+  std::size_t bytes_read_before = 0;
+  const std::chrono::steady_clock::time_point opened_at = std::chrono::steady_clock::now();
   const ConnectionId id;
   /// Null: bytes go as they are.
   std::unique_ptr<StreamFilter> filter;
@@ -91,6 +97,8 @@ class AsioConnection {
   /// Its part of what all connections have to send.
   std::size_t counted_output = 0;
   bool accepted = false;
+  /// See AsioTransport::set_authenticated().
+  bool is_authenticated = false;
   /// No read is under way, because reading is paused or too much output waits.
   bool read_held = false;
   /// The driver has paused reading from this connection.

@@ -35,11 +35,15 @@ void AsioReactor::run_turn() {
   Parts& parts = *parts_;
   ++parts.counters.turns;
   parts.turn_bytes = 0;
-  if (parts.io.run_one_for(kLookAtDescriptors) == 0) return check_descriptors(parts.io);
+  if (parts.io.run_one_for(kLookAtDescriptors) == 0) {
+    check_descriptors(parts.io);
+    return parts.descriptors.enforce();
+  }
   for (std::size_t count = 1; count < parts.options.event_count_max; ++count) {
     if (parts.turn_bytes >= parts.options.bytes_max || !parts.handler.takes_more()) break;
     if (parts.io.poll_one() == 0) break;
   }
+  parts.descriptors.enforce();
 }
 
 void AsioReactor::set_alarm(Instant at, Instant now) {

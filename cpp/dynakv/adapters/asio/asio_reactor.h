@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "dynakv/base/time.h"
 
@@ -37,6 +38,9 @@ class ReactorHandler {
   /// Asked after each event: whether this turn takes more of what is ready, or leaves it to the
   /// next.
   virtual bool takes_more() { return true; }
+  /// A transport has closed an accepted connection because serving it threw an exception.
+  virtual void handle_connection_exception(const std::string& /*address*/,
+                                           const std::string& /*what*/) {}
 };
 
 class AsioReactor {

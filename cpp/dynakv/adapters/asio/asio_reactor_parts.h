@@ -6,6 +6,7 @@
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "dynakv/adapters/asio/asio_descriptors.h"
 #include "dynakv/adapters/asio/asio_reactor.h"
 
 namespace dynakv {
@@ -23,6 +24,7 @@ struct AsioReactor::Parts {
   /// Read in this turn.
   std::size_t turn_bytes = 0;
   std::atomic<bool> wake_pending{false};
+  DescriptorBudget descriptors;
   ReactorCounters counters;
 };
 

@@ -70,6 +70,7 @@ Result<std::string> AsioTransport::listen(const std::string& address, bool any_i
                                             "another port (0 selects a free one)"
                                           : ""));
   }
+  if (parts_->listeners.empty()) parts_->reactor.descriptors.add(*parts_);
   parts_->listeners.push_back(listener);
   parts_->accept(listener);
   return to_address(acceptor.local_endpoint(error));
@@ -78,7 +79,8 @@ Result<std::string> AsioTransport::listen(const std::string& address, bool any_i
 ConnectionId AsioTransport::dial(const std::string& address) {
   const ConnectionPtr connection = parts_->add(tcp::socket(parts_->reactor.io));
   const auto parsed = parse_host_port(address);
-  const bool full = parts_->open_count > parts_->options.connection_count_max;
+  const bool full =
+      parts_->open_count - parts_->accepted_count > parts_->options.connection_count_max;
   if (parsed && !full) {
     parts_->connect(connection, *parsed);
     return connection->id;
@@ -110,6 +112,25 @@ std::size_t AsioTransport::output_bytes(ConnectionId id) const {
 
 std::size_t AsioTransport::output_bytes() const { return parts_->output_bytes; }
 
+void AsioTransport::set_authenticated(ConnectionId id, bool is_authenticated) {
+  if (const ConnectionPtr& connection = parts_->find(id)) {
+    connection->is_authenticated = is_authenticated;
+  }
+}
+
+bool AsioTransport::evict_unauthenticated() { return parts_->evict_unauthenticated(); }
+
+void AsioTransport::isolate(ConnectionId id, const std::function<void()>& work) {
+  try {
+    work();
+  } catch (const std::exception& thrown) {
+    if (const ConnectionPtr connection = parts_->find(id)) {
+      return parts_->drop_thrown(connection, thrown.what());
+    }
+    parts_->reactor.handler.handle_connection_exception("a closed connection", thrown.what());
+  }
+}
+
 void AsioTransport::close(ConnectionId id) {
   if (const ConnectionPtr connection = parts_->find(id)) parts_->remove(*connection);
 }
@@ -121,6 +142,7 @@ void AsioTransport::finish(ConnectionId id) {
 void AsioTransport::close_all() {
   for (const auto& listener : parts_->listeners) listener->close();
   parts_->listeners.clear();
+  parts_->reactor.descriptors.remove(*parts_);
   for (std::size_t i = 0; i < parts_->slots.size(); ++i) {
     if (const ConnectionPtr connection = parts_->slots[i]) parts_->remove(*connection);
   }
@@ -148,7 +170,8 @@ void AsioTransport::flush() {
     connection->dirty = false;
     if (!connection->open) continue;
     parts_->count_output(*connection);
-    if (!connection->awaits_writable) parts_->write(connection);
+    if (connection->awaits_writable) continue;
+    parts_->isolate(connection, [&] { parts_->write(connection); });
   }
   parts_->dirty.clear();
   for (const ConnectionPtr& connection : parts_->unread) {

@@ -14,12 +14,16 @@
 // connection on which nothing moves is closed. Invariant 3: for each connection the handler hears
 // opened once, before anything else, and closed at most once, after everything else; it does not
 // hear of closes that the driver asked for. Asio's errors end here.
+// Invariant 4: a std::exception from the handler or the filter of an accepted connection closes
+// that connection only. Invariant 5: accepted connections leave file descriptors free
+// (asio_descriptors.h).
 //
 // Threads: those of its reactor.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -35,7 +39,8 @@ namespace dynakv {
 enum class ConnectionId : std::uint64_t {};
 
 struct TransportOptions {
-  /// Open and dialling connections; beyond it, accepted ones are closed at once.
+  /// Open and dialling connections; beyond it, an accepted one displaces an unauthenticated one,
+  /// or is closed at once. Dials count only against each other.
   std::size_t connection_count_max = 4096;
   /// Bytes that wait to be sent on an accepted connection; beyond it, nothing more is read from it
   /// until half of them are gone.
@@ -44,6 +49,12 @@ struct TransportOptions {
   Duration stall_timeout = seconds(10);
   /// Bytes read from one connection before the others get their turn.
   std::size_t read_bytes_max = 256u << 10;
+  /// The other side may send for any time before it reads: input also restarts `stall_timeout`.
+  bool allows_late_readers = false;
+  /// The port may use descriptors that front ends may not.
+  bool serves_peers = false;
+  /// Sent on a connection that is refused for lack of capacity, unless there are filters.
+  BytesView full_reply;
 };
 
 struct TransportCounters {
@@ -124,6 +135,15 @@ class AsioTransport {
   std::size_t output_bytes(ConnectionId connection) const;
   /// The same for all connections together, as of the last flush().
   std::size_t output_bytes() const;
+
+  /// An accepted connection starts as unauthenticated. Such connections are closed first when
+  /// connections or descriptors run short.
+  void set_authenticated(ConnectionId connection, bool is_authenticated);
+  /// Closes the oldest of them, unless it is very new, and tells the handler. False if none was.
+  bool evict_unauthenticated();
+  /// Runs work for a connection outside the handler's calls. If it throws a std::exception, the
+  /// connection is closed and the handler is told.
+  void isolate(ConnectionId connection, const std::function<void()>& work);
 
   /// Drops the connection and its output.
   void close(ConnectionId connection);

@@ -55,6 +55,7 @@ void AsioTransport::Parts::remove(AsioConnection& connection) {
   connection.socket.close(ignored);
   connection.stall.cancel();
   --open_count;
+  if (connection.accepted) --accepted_count;
   const std::uint32_t index = index_of(connection.id);
   free_slots.push_back(index);
   slots[index] = nullptr;  // last: it may own the connection
@@ -64,6 +65,16 @@ void AsioTransport::Parts::drop(const ConnectionPtr& connection, const std::stri
   const ConnectionPtr kept = connection;
   remove(*kept);
   handler.handle_closed(kept->id, reason);
+}
+
+void AsioTransport::Parts::drop_thrown(const ConnectionPtr& connection, const std::string& what) {
+  reactor.handler.handle_connection_exception(to_address(connection->remote), what);
+  if (connection->open) drop(connection, "internal error: " + what);
+}
+
+void AsioTransport::Parts::evict(const ConnectionPtr& connection, const std::string& reason) {
+  handler.handle_resource_shortage(reason);
+  isolate(connection, [&] { drop(connection, reason); });
 }
 
 void AsioTransport::Parts::drop_dial(const ConnectionPtr& connection, const std::string& reason) {
@@ -97,7 +108,7 @@ void AsioTransport::Parts::finish(AsioConnection& connection) {
 }
 
 void AsioTransport::Parts::begin(const ConnectionPtr& connection) {
-  connection->configure();
+  connection->configure(options);
   if (filters != nullptr) {
     connection->filter = filters->begin(!connection->accepted);
     mark(connection);  // one that dialled speaks first
@@ -125,18 +136,37 @@ void AsioTransport::Parts::handle_accepted(const ListenerPtr& listener,
     });
     return;
   }
-  if (!error && open_count >= options.connection_count_max) {
-    ++counters.refused_full;  // the socket closes here
-    handler.handle_resource_shortage("cannot accept connections: the limit of " +
-                                     std::to_string(options.connection_count_max) +
-                                     " open connections is reached");
-  } else if (!error) {
+  if (error) return accept(listener);
+  if (const std::string shortage = make_room(); !shortage.empty()) {
+    refuse_full(socket, shortage);
+  } else {
     const ConnectionPtr connection = add(std::move(socket));
     ++counters.accepted;
+    ++accepted_count;
     connection->accepted = true;
-    begin(connection);
+    isolate(connection, [&] { begin(connection); });
   }
   accept(listener);
+}
+
+std::string AsioTransport::Parts::make_room() {
+  const bool is_full = open_count >= options.connection_count_max;
+  if (!is_full && DescriptorBudget::has_room_for(*this)) return {};
+  // The search visits every connection, so it ends the turn.
+  reactor.turn_bytes += reactor.options.bytes_max;
+  if (is_full ? evict_unauthenticated() : reactor.descriptors.evict_unauthenticated()) return {};
+  if (!is_full) return DescriptorBudget::describe_shortage();
+  return "the limit of " + std::to_string(options.connection_count_max) +
+         " open connections is reached";
+}
+
+void AsioTransport::Parts::refuse_full(tcp::socket& socket, const std::string& reason) {
+  ++counters.refused_full;
+  handler.handle_resource_shortage("cannot accept connections: " + reason);
+  if (filters != nullptr || options.full_reply.empty()) return;
+  asio::error_code ignored;
+  socket.non_blocking(true, ignored);
+  socket.write_some(asio::buffer(options.full_reply.data(), options.full_reply.size()), ignored);
 }
 
 void AsioTransport::Parts::connect(const ConnectionPtr& connection, const HostPort& target) {
@@ -175,7 +205,7 @@ void AsioTransport::Parts::read(const ConnectionPtr& connection) {
   if (connection->read_held) return;
   connection->socket.async_read_some(
       connection->input(), [this, connection](const asio::error_code& error, std::size_t size) {
-        if (connection->open) handle_read(connection, error, size);
+        if (connection->open) isolate(connection, [&] { handle_read(connection, error, size); });
       });
 }
 
@@ -241,6 +271,7 @@ void AsioTransport::Parts::handle_read(const ConnectionPtr& connection, asio::er
 
 void AsioTransport::Parts::watch(const ConnectionPtr& connection) {
   connection->unacknowledged_before = connection->unacknowledged();
+  connection->bytes_read_before = connection->bytes_read;
   connection->stall.expires_after(std::chrono::nanoseconds(options.stall_timeout.nanoseconds));
   connection->stall.async_wait([this, connection](const asio::error_code& cancelled) {
     if (cancelled || !connection->open || !connection->has_backlog) return;
@@ -248,8 +279,11 @@ void AsioTransport::Parts::watch(const ConnectionPtr& connection) {
     if (connection->stall.expiry() > asio::steady_timer::clock_type::now()) return;
     // The system takes more only once it is rid of megabytes: a slow reader may need longer.
     if (connection->unacknowledged() < connection->unacknowledged_before) return watch(connection);
+    if (options.allows_late_readers && connection->bytes_read > connection->bytes_read_before) {
+      return watch(connection);
+    }
     ++counters.closed_stalled;
-    drop(connection, "the peer stopped reading from the connection");
+    isolate(connection, [&] { drop(connection, "the peer stopped reading from the connection"); });
   });
 }
 
@@ -280,7 +314,8 @@ void AsioTransport::Parts::write(const ConnectionPtr& connection) {
   connection->socket.async_wait(tcp::socket::wait_write,
                                 [this, connection](const asio::error_code& failed) {
                                   connection->awaits_writable = false;
-                                  if (connection->open && !failed) write(connection);
+                                  if (!connection->open || failed) return;
+                                  isolate(connection, [&] { write(connection); });
                                 });
 }
 

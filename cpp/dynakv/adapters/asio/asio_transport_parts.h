@@ -4,6 +4,7 @@
 // connection's id is its slot's index and the number of the connection, so ids never come back.
 #pragma once
 
+#include <exception>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,7 +20,7 @@
 
 namespace dynakv {
 
-struct AsioTransport::Parts {
+struct AsioTransport::Parts final : ConnectionPool {
   using Ptr = std::shared_ptr<AsioConnection>;
   using tcp = asio::ip::tcp;
   using Endpoints = tcp::resolver::results_type;
@@ -54,6 +55,23 @@ struct AsioTransport::Parts {
     const bool is_there = index < slots.size() && slots[index] != nullptr && slots[index]->id == id;
     return is_there ? slots[index] : kNone;
   }
+  const std::vector<Ptr>& connections() const override { return slots; }
+  bool serves_peers() const override { return options.serves_peers; }
+  void evict(const Ptr& connection, const std::string& reason) override;
+  /// A dialled connection's exceptions pass: this side has chosen the other one.
+  template <typename Work>
+  void isolate(const Ptr& connection, const Work& work) {
+    try {
+      work();
+    } catch (const std::exception& thrown) {
+      if (!connection->accepted) throw;
+      drop_thrown(connection, thrown.what());
+    }
+  }
+  void drop_thrown(const Ptr& connection, const std::string& what);
+  /// Why a socket that was just accepted cannot be kept; empty if it can. May evict another one.
+  std::string make_room();
+  void refuse_full(tcp::socket& socket, const std::string& reason);
   Ptr add(tcp::socket socket);
   void remove(AsioConnection& connection);
   void drop(const Ptr& connection, const std::string& reason);
@@ -104,6 +122,7 @@ struct AsioTransport::Parts {
   std::vector<std::uint32_t> free_slots;
   std::uint64_t generation = 0;
   std::size_t open_count = 0;
+  std::size_t accepted_count = 0;
   /// What waits to be sent on all connections.
   std::size_t output_bytes = 0;
   std::vector<Ptr> dirty;

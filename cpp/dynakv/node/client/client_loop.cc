@@ -30,6 +30,16 @@ ErrorReply ended(const Operation& operation, const std::string& why, bool starte
   return {.error = {ErrorCode::closed, why}, .in_doubt = started && is_write};
 }
 
+/// A node would take the request for a malformed one, and close the connection.
+std::optional<UnsentAnswer> answer_to_oversized_value(const Body& body) {
+  const auto* write = std::get_if<WriteRequest>(&body);
+  if (write == nullptr || write->value.size() <= kValueBytesHardMax) return std::nullopt;
+  const std::string subject = write->kind == WriteKind::merge ? "the object to merge" : "the value";
+  return answer_to_unsent(
+      body, {ErrorCode::value_too_large, subject + " has " + std::to_string(write->value.size()) +
+                                             " bytes; the limit of one request is 16 MiB"});
+}
+
 }  // namespace
 
 ClientLoop::ClientLoop(std::vector<std::string> contact_points, const ClientOptions& options,
@@ -317,10 +327,13 @@ void ClientLoop::send(Send& effect) {
   const bool is_known = std::all_of(effect.to.begin(), effect.to.end(), [&](const NodeId& to) {
     return links_.knows(to, effect.message.body);
   });
-  if (is_known && links_.send(effect.to, effect.message)) return;
+  auto answer = answer_to_oversized_value(effect.message.body);
+  if (!answer && is_known && links_.send(effect.to, effect.message)) return;
   // Newer or larger than the node takes: answered here, as the node would.
-  auto answer = is_known ? answer_to_too_large(effect.message.body)
-                         : answer_to_unsent(effect.message.body, too_old_error());
+  if (!answer) {
+    answer = is_known ? answer_to_too_large(effect.message.body)
+                      : answer_to_unsent(effect.message.body, too_old_error());
+  }
   if (!answer || !answer->is_for_sender) return;
   for (const NodeId& to : effect.to) {
     session_.handle_message(link_now(), to, {effect.message.id, answer->body}, out_);

@@ -38,7 +38,12 @@ struct RightOfOperation {
 bool DataService::Operations::await_suspend(std::coroutine_handle<> caller) {
   caller_ = caller;
   outcomes_.resize(operations_.size());
-  for (std::size_t i = 0; i < operations_.size(); ++i) service_.start(*this, i);
+  try {
+    for (std::size_t i = 0; i < operations_.size(); ++i) service_.start(*this, i);
+  } catch (const std::exception&) {
+    service_.failure_ = std::current_exception();
+    return true;
+  }
   return waiting_ > 0;
 }
 
@@ -92,6 +97,7 @@ void DataService::receive(Message&& message) {
 }
 
 void DataService::advance() {
+  if (failure_) std::rethrow_exception(failure_);
   while (const auto timer = timers_.take_due(now_.steady)) {
     session_.handle_timer(now_, *timer, out_);
   }

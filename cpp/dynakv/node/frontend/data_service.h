@@ -14,6 +14,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <exception>
+#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -75,11 +77,16 @@ class DataService {
   /// The time of the node's current turn.
   Now now() const { return now_; }
   Random& random() { return random_; }
+  /// Whether the front ends have used their share of this turn. Long work must then suspend, and
+  /// continue in a later one.
+  bool is_slice_over() const { return is_slice_over_ && is_slice_over_(); }
 
   // For the node's loop.
 
   /// The sender of its requests.
   const NodeId& id() const { return session_.id(); }
+  /// Decides is_slice_over(), which is otherwise always false.
+  void set_slice(std::function<bool()> is_over) { is_slice_over_ = std::move(is_over); }
   /// Call before input is handled. The core must outlive all later calls.
   void begin_turn(Now now, const NodeCore& core);
   /// A released message of the core to id().
@@ -87,7 +94,7 @@ class DataService {
   /// Runs timers, resumes the coroutines whose operations have ended, and queues new requests.
   void advance();
   /// Whether advance() has something to do now.
-  bool has_work() const { return !out_.empty(); }
+  bool has_work() const { return !out_.empty() || failure_; }
   bool has_requests() const { return !requests_.empty(); }
   /// The next message for the core.
   std::optional<Message> take_request();
@@ -120,6 +127,9 @@ class DataService {
   std::uint64_t operation_count_ = 0;
   std::size_t held_bytes_ = 0;
   std::uint64_t requests_denied_ = 0;
+  std::function<bool()> is_slice_over_;
+  /// Thrown inside the session, which all callers share. advance() throws it again.
+  std::exception_ptr failure_;
 };
 
 }  // namespace dynakv

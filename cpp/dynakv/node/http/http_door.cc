@@ -77,7 +77,7 @@ void HttpDoor::forget(ConnectionId connection) {
 }
 
 void HttpDoor::handle_open(ConnectionId connection, bool) {
-  if (api_ && visitors_.size() >= kHttpApiConnectionsMax) {
+  if (api_ && visitors_.size() >= kHttpApiConnectionsMax && !transport_.evict_unauthenticated()) {
     handle_resource_shortage("cannot accept connections: the limit is reached");
     (void)answer(connection, {}, api_->refusal({ErrorCode::overloaded, "too many connections"}));
     return;
@@ -141,8 +141,10 @@ void HttpDoor::finish(ConnectionId connection, const HttpAnswer& page) {
   const auto visitor = visitors_.find(connection);
   if (visitor == visitors_.end() || !visitor->second.asked) return;
   const HttpRequest request = *std::exchange(visitor->second.asked, std::nullopt);
-  if (answer(connection, request, page)) serve(connection);
-  count_input(connection);
+  transport_.isolate(connection, [&] {
+    if (answer(connection, request, page)) serve(connection);
+    count_input(connection);
+  });
 }
 
 bool HttpDoor::answer(ConnectionId connection, const HttpRequest& request,

@@ -69,6 +69,11 @@ class HttpDoor final : private TransportHandler {
   /// Shows the page that a connection waits for, if it still does.
   void finish(ConnectionId connection, const HttpAnswer& answer);
 
+  /// See AsioTransport::set_authenticated().
+  void set_authenticated(ConnectionId connection, bool is_authenticated) {
+    transport_.set_authenticated(connection, is_authenticated);
+  }
+
   /// Ends connections whose time is over.
   void run_timers(Instant now);
   Instant next_timer() const { return deadlines_.next(); }

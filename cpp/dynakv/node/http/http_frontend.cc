@@ -83,8 +83,11 @@ std::optional<HttpAnswer> HttpFrontend::api_refusal(const HttpCall& call,
 }
 
 std::optional<HttpAnswer> HttpFrontend::page(HttpCall call) {
+  ClientProof proof = call.peer ? proof_in(call.request, *call.peer) : ClientProof();
+  const bool is_known = !call.peer || check_proof(context_.host.core().layout(), proof);
+  door_.set_authenticated(call.connection, is_known);
+  if (!is_known && !proof.user.empty()) context_.problems.handle_login_failed({});
   if (api_ && is_api_path(call.request.path)) {
-    ClientProof proof = call.peer ? proof_in(call.request, *call.peer) : ClientProof();
     if (auto refusal = api_refusal(call, proof)) {
       api_->add_refused(call.connection, std::move(*refusal));
     } else {

@@ -149,6 +149,7 @@ void Links::handle_bytes(ConnectionId connection, BytesView bytes) {
   Link& link = *found->second;
   link.bytes_received += bytes.size();
   handler_.note_input();
+  ahead_.clear();  // an exception may have left messages of another connection
   link.reader.feed(bytes, handler_.has_room());
   for (;;) {
     const Result<bool> has_more = read_ahead(link);
@@ -194,7 +195,11 @@ Status Links::check_peer(Link& link, const Hello& hello) {
   link.proof.names = std::move(proven->names);
   link.proof.user = login.user;
   link.proof.password_digest = login.user.empty() ? Bytes() : sha256(login.password);
-  return handler_.check_client(link.proof);
+  Status known = handler_.check_client(link.proof);
+  if (!known && !login.user.empty()) {
+    handler_.handle_login_failed(transport_.remote_address(link.connection));
+  }
+  return known;
 }
 
 void Links::report_failure(const Link& link, const std::string& remote, const std::string& reason) {
@@ -274,6 +279,7 @@ void Links::handle_ready(Link& link, const Hello& hello) {
       std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
   link.is_older = peers_[link.peer()].wire_version < kTypedBucketsSince;
   handshakes_.cancel(link.connection);
+  transport_.set_authenticated(link.connection, true);
   if (link.handshake.is_dialled()) {
     establish_dialled(link, hello);
   } else {

@@ -27,7 +27,13 @@ constexpr Command kCommands[] = {
     {"quit", "connection", -1, kNoKeys, kAnyone, quit},
     {"reset", "connection", 1, kNoKeys, kAnyone, reset},
     {"client", "connection", -2, kNoKeys, kAnyone, client,
-     "ID, GETNAME, SETNAME, SETINFO, INFO, LIST and NO-EVICT."},
+     "ID, GETNAME, SETNAME, INFO and LIST. SETINFO, NO-EVICT, NO-TOUCH and the like do nothing."},
+    {"readonly", "connection", 1, kNoKeys, kAnyone, acknowledge,
+     "No effect: every node serves reads and writes."},
+    {"readwrite", "connection", 1, kNoKeys, kAnyone, acknowledge,
+     "No effect."},
+    {"unwatch", "connection", 1, kNoKeys, kAnyone, acknowledge,
+     "No effect, because WATCH is refused."},
     {"multi", "batch", 1, kNoKeys, kAnyone, multi,
      "The commands run in order, without isolation or rollback."},
     {"exec", "batch", 1, kNoKeys, kAnyone, exec},
@@ -36,6 +42,8 @@ constexpr Command kCommands[] = {
      "Also COUNT, INFO, LIST and GETKEYS."},
     {"info", "server", -1, kNoKeys, kAnyone, info,
      "Describes this node. Key counts are estimates, and `expires` is always 0."},
+    {"role", "server", 1, kNoKeys, kAnyone, role,
+     "Always a master without replicas."},
     {"time", "server", 1, kNoKeys, kAnyone, server_time},
     {"wait", "server", 3, kNoKeys, kAnyone, wait_for_replicas,
      "Returns W - 1 at once: every write has waited for them."},
@@ -144,7 +152,7 @@ constexpr Command kCommands[] = {
 };
 
 constexpr RefusedCommands kRefused[] = {
-    {"watch unwatch", "transactions with isolation need a single primary"},
+    {"watch", "transactions with isolation need a single primary"},
     {"eval evalsha eval_ro evalsha_ro script fcall fcall_ro",
      "scripts and functions need atomic access to several keys"},
     {"lpush rpush lpushx rpushx lpop rpop blpop brpop lmpop blmpop llen lrange lindex linsert lrem "
@@ -163,8 +171,7 @@ constexpr RefusedCommands kRefused[] = {
     {"setbit getbit bitcount bitpos bitop bitfield bitfield_ro pfadd pfcount pfmerge geoadd "
      "geodist geohash geopos geosearch geosearchstore georadius georadiusbymember lcs",
      "bitmaps, HyperLogLog, geospatial indexes and LCS are not supported"},
-    {"replicaof slaveof sync psync replconf failover role cluster asking readonly readwrite "
-     "migrate",
+    {"replicaof slaveof sync psync replconf failover cluster asking migrate",
      "every node serves every key, and the cluster replicates by itself"},
     {"save bgsave bgrewriteaof lastsave dump restore shutdown acl module debug object move swapdb",
      "administer the cluster with the dynakv command"},

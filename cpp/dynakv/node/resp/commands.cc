@@ -77,7 +77,7 @@ void queue(Batch& batch, Arguments arguments) {
 }
 
 void note_duration(Server& server, const Command& command, Instant begun) {
-  const Now now = server.context.service->now();
+  const Now now = server.context.service.now();
   const Duration configured = server.context.options.slow_request;
   if (now.steady - begun < (configured > Duration{} ? configured : kSlowCommandTime)) return;
   server.slow_commands.push_front(
@@ -87,7 +87,9 @@ void note_duration(Server& server, const Command& command, Instant begun) {
 
 }  // namespace
 
-Task<> execute(Session& session, const Command* command, Arguments arguments, RespWriter& reply) {
+Task<> execute(Execution execution, const Command* command, Arguments arguments) {
+  Session& session = execution.session;
+  RespWriter& reply = execution.reply;
   const std::size_t reply_start = reply.bytes.size();
   const Instant begun = session.caller.service().now().steady;
   std::string error;
@@ -102,7 +104,14 @@ Task<> execute(Session& session, const Command* command, Arguments arguments, Re
     }
     has_run = true;
     ++session.server.commands;
-    Call call{session, command->name, arguments, {session.caller, session.database}, reply};
+    reply.is_limited = command->right != Right::write;
+    const bool is_lookup = command->right == Right::read && command->keys.step != 0;
+    LookupCounts* lookups = is_lookup ? &session.server.lookups : nullptr;
+    Call call{session,
+              command->name,
+              arguments,
+              {session.caller, session.database, execution.pacer, lookups},
+              reply};
     if (command->right) session.caller.require(*command->right, call.database.bucket());
     co_await command->handler(call);
   } catch (const CommandError& failed) {
@@ -115,6 +124,7 @@ Task<> execute(Session& session, const Command* command, Arguments arguments, Re
   if (session.batch && !has_run) session.batch->has_error = true;
   ++session.server.errors;
   reply.bytes.resize(reply_start);
+  if (reply_start == 0) release(reply.bytes);
   reply.error(error);
 }
 

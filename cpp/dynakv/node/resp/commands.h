@@ -51,8 +51,15 @@ std::span<const RefusedCommands> refused_commands();
 /// Null if there is none. Case does not matter.
 const Command* find_command(BytesView name);
 
+/// Where a command runs.
+struct Execution {
+  Session& session;
+  Pacer& pacer;
+  RespWriter& reply;
+};
+
 /// Runs or queues a command, and appends its reply, which may be an error. `command` is that of the
 /// first argument.
-Task<> execute(Session& session, const Command* command, Arguments arguments, RespWriter& reply);
+Task<> execute(Execution execution, const Command* command, Arguments arguments);
 
 }  // namespace dynakv::resp

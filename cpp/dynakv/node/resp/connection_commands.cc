@@ -1,46 +1,37 @@
-// Commands that concern the connection, and batches.
+// Commands that concern the connection.
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "dynakv/adapters/openssl/openssl_digest.h"
-#include "dynakv/node/resp/commands.h"
 #include "dynakv/node/resp/handlers.h"
 
 namespace dynakv::resp {
 namespace {
 
-constexpr std::size_t kClientNameBytesMax = 256;
+/// Doubles with each failed login of a connection.
+constexpr Duration kLoginDelayFirst = milliseconds(100);
+constexpr int kLoginDelayDoublings = 5;
+/// Far longer than any generated password. Longer ones are not hashed.
+constexpr std::size_t kHashedPasswordBytesMax = 4096;
 
-void log_in(Session& session, BytesView user, BytesView password) {
+Task<> log_in(Call& call, BytesView user, BytesView password) {
+  Session& session = call.session;
   // Without TLS there are no users. Redis's default user then accepts any password.
-  if (!session.is_encrypted && user == "default") return;
-  ClientProof proof{session.caller.proof.names, Bytes(user), sha256(password)};
-  if (!session.is_encrypted || user.empty() ||
-      !check_proof(session.caller.service().layout(), proof)) {
-    throw CommandError("WRONGPASS invalid username-password pair or user is disabled.");
+  if (!session.is_encrypted && user == "default") co_return;
+  if (session.is_encrypted && !user.empty() && password.size() <= kHashedPasswordBytesMax) {
+    ClientProof proof{session.caller.proof.names, Bytes(user), sha256(password)};
+    if (check_proof(session.caller.service().layout(), proof)) {
+      session.caller.proof = std::move(proof);
+      co_return;
+    }
   }
-  session.caller.proof = std::move(proof);
-}
-
-void set_client_name(Session& session, const Bytes& name) {
-  if (std::ranges::any_of(name, [](char c) { return c < '!' || c > '~'; })) {
-    throw CommandError("ERR Client names cannot contain spaces, newlines or special characters.");
-  }
-  if (name.size() > kClientNameBytesMax) {
-    throw CommandError("ERR Client names cannot be longer than 256 bytes.");
-  }
-  session.name = name;
-}
-
-std::string describe_client(const Session& session, Instant now) {
-  const Bytes& user = session.caller.proof.user;
-  std::string shown_user = user.empty() ? "default" : printable(user);
-  std::ranges::replace(shown_user, ' ', '_');
-  return "id=" + std::to_string(session.id) + " addr=" + session.address + " name=" + session.name +
-         " age=" + std::to_string((now - session.connected_at).milliseconds() / 1000) +
-         " db=" + std::to_string(session.database) + " user=" + shown_user +
-         " resp=" + (session.is_resp3 ? "3" : "2") + "\n";
+  session.server.context.problems.handle_login_failed(session.address);
+  session.delayed_until = session.caller.service().now().steady +
+                          kLoginDelayFirst * (std::int64_t{1} << session.failed_login_count);
+  session.failed_login_count = std::min(session.failed_login_count + 1, kLoginDelayDoublings);
+  co_await call.pacer().pace();
+  throw CommandError("WRONGPASS invalid username-password pair or user is disabled.");
 }
 
 }  // namespace
@@ -72,7 +63,8 @@ Task<> hello(Call& call) {
   const Bytes* name = nullptr;
   for (std::size_t i = 2; i < arguments.size(); ++i) {
     if (is_keyword(arguments[i], "auth") && i + 2 < arguments.size()) {
-      log_in(session, arguments[i + 1], arguments[i + 2]);
+      co_await log_in(call, arguments[i + 1], arguments[i + 2]);
+      co_await call.pacer().pace();
       i += 2;
     } else if (is_keyword(arguments[i], "setname") && i + 1 < arguments.size()) {
       name = &arguments[++i];
@@ -106,9 +98,9 @@ Task<> auth(Call& call) {
         "ERR AUTH <password> called without any password configured for the default "
         "user. Are you sure your configuration is correct?");
   }
-  log_in(call.session, has_user ? BytesView(call.arguments[1]) : "default", call.arguments.back());
+  const BytesView user = has_user ? BytesView(call.arguments[1]) : "default";
+  co_await log_in(call, user, call.arguments.back());
   call.reply.ok();
-  co_return;
 }
 
 Task<> select_database(Call& call) {
@@ -135,55 +127,7 @@ Task<> reset(Call& call) {
   co_return;
 }
 
-Task<> client(Call& call) {
-  Session& session = call.session;
-  const Instant now = session.caller.service().now().steady;
-  if (is_subcommand(call, "id", 2, 2)) {
-    call.reply.count(session.id);
-  } else if (is_subcommand(call, "getname", 2, 2)) {
-    call.reply.bulk_or_null(session.name.empty() ? std::nullopt : std::optional(session.name));
-  } else if (is_subcommand(call, "setname", 3, 3)) {
-    set_client_name(session, call.arguments[2]);
-    call.reply.ok();
-  } else if (is_subcommand(call, "setinfo", 4, 4) || is_subcommand(call, "no-evict", 3, 3)) {
-    call.reply.ok();
-  } else if (is_subcommand(call, "info", 2, 2)) {
-    call.reply.verbatim(describe_client(session, now));
-  } else if (is_subcommand(call, "list", 2, 2)) {
-    session.caller.require(Right::admin, {});
-    std::string lines;
-    for (const auto& [id, other] : session.server.sessions) lines += describe_client(*other, now);
-    call.reply.verbatim(lines);
-  } else {
-    throw unknown_subcommand(call);
-  }
-  co_return;
-}
-
-Task<> multi(Call& call) {
-  if (call.session.batch) throw CommandError("ERR MULTI calls can not be nested");
-  call.session.batch = Batch{};
-  call.reply.ok();
-  co_return;
-}
-
-Task<> exec(Call& call) {
-  if (!call.session.batch) throw CommandError("ERR EXEC without MULTI");
-  Batch batch = std::move(*call.session.batch);
-  call.session.batch.reset();
-  if (batch.has_error) {
-    throw CommandError("EXECABORT Transaction discarded because of previous errors.");
-  }
-  call.reply.array(batch.commands.size());
-  for (Arguments& arguments : batch.commands) {
-    const Command* queued = find_command(arguments.front());
-    co_await execute(call.session, queued, std::move(arguments), call.reply);
-  }
-}
-
-Task<> discard(Call& call) {
-  if (!call.session.batch) throw CommandError("ERR DISCARD without MULTI");
-  call.session.batch.reset();
+Task<> acknowledge(Call& call) {
   call.reply.ok();
   co_return;
 }

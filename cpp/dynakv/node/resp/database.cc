@@ -19,10 +19,24 @@ StepResults results_in(Outcome& outcome) {
   return {results.begin(), results.end()};
 }
 
+std::size_t object_bytes_in(const std::vector<Outcome>& outcomes) {
+  std::size_t bytes = 0;
+  for (const Outcome& each : outcomes) {
+    if (const auto* got = std::get_if<GetReply>(&each)) bytes += got->object.size();
+  }
+  return bytes;
+}
+
 }  // namespace
 
-Database::Database(const Caller& caller, int index)
-    : caller_(&caller), index_(index), bucket_("db" + std::to_string(index)) {}
+Bytes bucket_of_database(int index) { return "db" + std::to_string(index); }
+
+Database::Database(const Caller& caller, int index, Pacer& pacer, LookupCounts* lookups)
+    : caller_(&caller),
+      pacer_(&pacer),
+      lookups_(lookups),
+      index_(index),
+      bucket_(bucket_of_database(index)) {}
 
 bool Database::exists() const {
   const Layout* layout = caller_->service().layout();
@@ -30,12 +44,16 @@ bool Database::exists() const {
 }
 
 StoredKey Database::stored_in(Outcome& outcome) const {
-  return {object_or_throw(outcome), caller_->wall()};
+  StoredKey stored(object_or_throw(outcome), caller_->wall());
+  if (lookups_ != nullptr) ++(stored.exists() ? lookups_->hits : lookups_->misses);
+  return stored;
 }
 
 Task<StoredKey> Database::read(BytesView key) const {
   AnyOperation get = GetOperation{bucket_, Bytes(key)};
   std::vector<Outcome> outcomes = co_await caller_->service().run(caller_->proof, {&get, 1});
+  const Pacer::Charge charge(*pacer_, object_bytes_in(outcomes));
+  co_await pacer_->pace();
   co_return stored_in(outcomes.front());
 }
 
@@ -47,7 +65,9 @@ Task<> Database::read_each(std::span<const Bytes> keys, const TakeKey& take) con
     gets.reserve(window.size());
     for (const Bytes& key : window) gets.emplace_back(GetOperation{bucket_, key});
     std::vector<Outcome> outcomes = co_await caller_->service().run(caller_->proof, gets);
+    const Pacer::Charge charge(*pacer_, object_bytes_in(outcomes));
     for (std::size_t i = 0; i < window.size(); ++i) {
+      co_await pacer_->pace();
       StoredKey stored = stored_in(outcomes[i]);
       take(window[i], stored);
     }
@@ -86,7 +106,9 @@ Task<std::int64_t> Database::apply_each(std::span<const KeyWrite> writes) const 
   if (!writes.empty() && !exists()) co_await caller_->create_typed_bucket(bucket_);
   std::int64_t sum = 0;
   bool has_changed_any = false;
+  const Pacer::Charge charge(*pacer_, writes.size_bytes());
   while (!writes.empty()) {
+    co_await pacer_->pace();
     const auto window = writes.first(std::min(writes.size(), kOperationWindow));
     writes = writes.subspan(window.size());
     std::vector<AnyOperation> operations;

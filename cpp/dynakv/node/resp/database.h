@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "dynakv/node/frontend/caller.h"
+#include "dynakv/node/resp/pacer.h"
 #include "dynakv/node/resp/stored_key.h"
 
 namespace dynakv::resp {
@@ -23,14 +24,24 @@ struct KeyWrite {
   TypedOperation operation;
 };
 
+/// Reads of keys that have found a value, and those that have not.
+struct LookupCounts {
+  std::uint64_t hits = 0;
+  std::uint64_t misses = 0;
+};
+
+Bytes bucket_of_database(int index);
+
 class Database {
  public:
-  /// The caller must outlive the database, and the database the tasks that it returns.
-  Database(const Caller& caller, int index);
+  /// The referents must outlive the database, and the database the tasks that it returns. Reads
+  /// are counted in `lookups`, unless it is null.
+  Database(const Caller& caller, int index, Pacer& pacer, LookupCounts* lookups = nullptr);
 
   int index() const { return index_; }
   const Bytes& bucket() const { return bucket_; }
   const Caller& caller() const { return *caller_; }
+  Pacer& pacer() const { return *pacer_; }
   /// False until the first write.
   bool exists() const;
 
@@ -57,6 +68,8 @@ class Database {
   Task<std::optional<StepResults>> send(WriteOperation write) const;
 
   const Caller* caller_;
+  Pacer* pacer_;
+  LookupCounts* lookups_;
   int index_;
   Bytes bucket_;
 };

@@ -19,14 +19,22 @@ Task<> auth(Call& call);
 Task<> select_database(Call& call);
 Task<> quit(Call& call);
 Task<> reset(Call& call);
+Task<> acknowledge(Call& call);
+
+// client_commands.cc
 Task<> client(Call& call);
+
+// batch_commands.cc
 Task<> multi(Call& call);
 Task<> exec(Call& call);
 Task<> discard(Call& call);
 
+// info_command.cc
+Task<> info(Call& call);
+
 // server_commands.cc
 Task<> command(Call& call);
-Task<> info(Call& call);
+Task<> role(Call& call);
 Task<> server_time(Call& call);
 Task<> wait_for_replicas(Call& call);
 Task<> config(Call& call);
@@ -95,6 +103,8 @@ Task<> sintercard(Call& call);
 
 /// Throws unless the argument is the index of a database.
 int database_argument(BytesView argument);
+/// Throws unless the name is valid.
+void set_client_name(Session& session, const Bytes& name);
 CommandError unknown_subcommand(const Call& call);
 /// Whether the call has this subcommand. Throws if it has, with too few or too many arguments; they
 /// are counted from the command's name.

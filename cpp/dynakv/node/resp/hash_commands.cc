@@ -29,7 +29,10 @@ Task<> hsetnx(Call& call) {
 Task<> hget(Call& call) {
   const StoredKey stored = co_await call.database.read(call.key());
   if (call.name == "hmget") call.reply.array(call.from(2).size());
-  for (const Bytes& field : call.from(2)) call.reply.bulk_or_null(stored.field(field));
+  for (const Bytes& field : call.from(2)) {
+    call.reply.bulk_or_null(stored.field(field));
+    if (call.reply.is_pause_due()) co_await call.pacer().pace();
+  }
 }
 
 Task<> hgetall(Call& call) {
@@ -104,7 +107,9 @@ Task<> hrandfield(Call& call) {
   } else if (chosen.empty()) {
     reply.null();
   }
+  const Pacer::Charge charge(call.pacer(), chosen.size() * sizeof(void*));
   for (const auto* field : chosen) {
+    if (call.reply.is_pause_due()) co_await call.pacer().pace();
     if (has_values && reply.is_resp3) reply.array(2);
     reply.bulk(field->first);
     if (has_values) reply.bulk(field->second.text());

@@ -112,7 +112,7 @@ Task<> copy(Call& call) {
   if (index == call.database.index() && arguments[2] == call.key()) {
     throw CommandError("ERR source and destination objects are the same");
   }
-  const Database target(call.session.caller, index);
+  const Database target(call.session.caller, index, call.pacer());
   const StoredKey source = co_await call.database.read(call.key());
   bool is_copied = false;
   if (source.exists()) is_copied = co_await copy_to(target, arguments[2], source, replaces);

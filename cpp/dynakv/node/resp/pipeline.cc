@@ -1,6 +1,7 @@
 #include "dynakv/node/resp/pipeline.h"
 
 #include <algorithm>
+#include <exception>
 #include <utility>
 
 #include "dynakv/base/hash.h"
@@ -12,8 +13,7 @@ namespace {
 constexpr std::size_t kTrackedKeyCountMax = 8;
 /// No further command starts while those in flight hold this much.
 constexpr std::size_t kRunningBytesMax = std::size_t{4} << 20;
-/// Of replies in one call of advance(), so that one connection cannot hold up the others.
-constexpr std::size_t kTurnBytesMax = std::size_t{256} << 10;
+constexpr std::size_t kInputPieceBytes = std::size_t{64} << 10;
 
 /// A web page can make a browser send a request to this port, with commands in its body.
 bool begins_http_request(BytesView name) {
@@ -30,40 +30,113 @@ Pipeline::Pipeline(Session session, std::function<void()> wake)
 Pipeline::~Pipeline() { session_.server.sessions.erase(session_.id); }
 
 void Pipeline::feed(BytesView received) {
-  if (!has_ended_) parser_.feed(received);
+  if (has_ended_) return;
+  if (backlog_.empty() && parser_.unread_bytes() < kInputPieceBytes) return parser_.feed(received);
+  if (backlog_.empty() || backlog_.back().size() + received.size() > kInputPieceBytes) {
+    backlog_.emplace_back();
+  }
+  backlog_.back().append(received);
+  backlog_bytes_ += received.size();
 }
 
-void Pipeline::abandon() {
+void Pipeline::discard_input() {
   has_ended_ = true;
+  backlog_.clear();
+  backlog_bytes_ = 0;
   parser_ = RespParser();
   for (const Job& job : next_) job_bytes_ -= job.bytes;
   next_.clear();
 }
 
-std::size_t Pipeline::held_bytes() const {
-  return parser_.held_bytes() + job_bytes_ + (session_.batch ? session_.batch->bytes : 0);
+void Pipeline::cancel() {
+  discard_input();
+  session_.batch.reset();
+  is_cancelled_ = true;
+  for (Job& job : running_) job.pacer.cancel();
 }
 
-void Pipeline::advance(Bytes& output, bool may_start) {
-  const std::size_t output_before = output.size();
+bool Pipeline::is_delayed() const {
+  return session_.caller.service().now().steady < session_.delayed_until;
+}
+
+std::size_t Pipeline::held_bytes() const {
+  std::size_t bytes = backlog_bytes_ + parser_.held_bytes() + job_bytes_ + reply_bytes_;
+  for (const Job& job : running_) bytes += job.pacer.charged_bytes();
+  return bytes + (session_.batch ? session_.batch->bytes : 0);
+}
+
+void Pipeline::advance(Bytes& output, std::size_t room) {
+  room_ = room;
   is_advancing_ = true;
-  while (true) {
-    for (; !running_.empty() && running_.front().is_done; running_.pop_front()) {
-      output += running_.front().reply.bytes;
-      job_bytes_ -= running_.front().bytes;
-    }
-    if (session_.is_closing) abandon();
-    if (!may_start || has_ended_ || running_.size() >= kPipelineDepth) break;
-    if (output.size() - output_before > kTurnBytesMax) {
+  emit_replies(output);
+  while (resume_one() || start_one()) {
+    emit_replies(output);
+    if (!is_cancelled_ && session_.caller.service().is_slice_over()) {
       wake_();
       break;
     }
-    // A command that runs alone may change how the next one is parsed.
-    if (!running_.empty() && (running_.back().keys.empty() || job_bytes_ > kRunningBytesMax)) break;
-    if ((next_.empty() && !parse_next()) || must_wait(next_.front())) break;
-    start_next();
   }
   is_advancing_ = false;
+}
+
+void Pipeline::emit_replies(Bytes& output) {
+  for (; !running_.empty() && running_.front().is_done; running_.pop_front()) {
+    Job& job = running_.front();
+    room_ -= std::min(room_, job.reply.bytes.size());
+    job_bytes_ -= job.bytes;
+    reply_bytes_ -= job.reply_bytes;
+    running_key_count_ -= job.keys.size();
+    if (output.empty() && job.reply.bytes.size() > output.capacity()) {
+      output = std::move(job.reply.bytes);
+    } else {
+      output += job.reply.bytes;
+    }
+  }
+  if (session_.is_closing) discard_input();
+}
+
+bool Pipeline::has_memory_for(const Job& job) const {
+  return room_ > 0 && (&job == &running_.front() || reply_bytes_ <= kRunningBytesMax);
+}
+
+void Pipeline::count_reply(Job& job) {
+  reply_bytes_ += job.reply.bytes.size() - std::exchange(job.reply_bytes, job.reply.bytes.size());
+}
+
+bool Pipeline::handle_pause(Job& job) {
+  count_reply(job);
+  // The driver then counts the memory, and continues the job if it is suspended.
+  if (!is_advancing_) wake_();
+  return has_memory_for(job) && !is_delayed() && !session_.caller.service().is_slice_over();
+}
+
+bool Pipeline::resume_one() {
+  if (is_delayed() && !is_cancelled_) return false;
+  const auto job = std::ranges::find_if(running_, [this](const Job& each) {
+    return each.pacer.is_suspended() && (is_cancelled_ || has_memory_for(each));
+  });
+  if (job == running_.end()) return false;
+  job->pacer.resume();
+  return true;
+}
+
+bool Pipeline::start_one() {
+  if (room_ == 0 || has_ended_) return false;
+  // A command that runs alone may change how the next one is parsed.
+  if (!running_.empty() &&
+      (running_.back().keys.empty() || job_bytes_ + reply_bytes_ > kRunningBytesMax)) {
+    return false;
+  }
+  if (next_.empty() && !parse_next()) {
+    if (backlog_.empty()) return false;
+    parser_.feed(backlog_.front());
+    backlog_bytes_ -= backlog_.front().size();
+    backlog_.pop_front();
+    return true;
+  }
+  if (must_wait(next_.front())) return false;
+  start_next();
+  return true;
 }
 
 bool Pipeline::parse_next() {
@@ -74,10 +147,10 @@ bool Pipeline::parse_next() {
   if (!request) return false;
   const bool is_command = request->kind == RespRequest::Kind::command;
   if (is_command && begins_http_request(request->arguments.front())) {
-    abandon();
+    discard_input();
     return false;
   }
-  Job& job = next_.emplace_back();
+  Job& job = next_.emplace_back(*this);
   job.request = std::move(*request);
   const Arguments& arguments = job.request.arguments;
   for (const Bytes& each : arguments) job.bytes += sizeof(Bytes) + each.size();
@@ -92,6 +165,7 @@ bool Pipeline::parse_next() {
 
 bool Pipeline::must_wait(const Job& job) const {
   if (job.keys.empty()) return !running_.empty();
+  if (running_key_count_ + job.keys.size() > kPipelineDepth) return true;
   return std::ranges::any_of(running_, [&job](const Job& other) {
     if (other.is_done) return false;
     if (job.command->right == Right::read && other.command->right == Right::read) return false;
@@ -102,6 +176,8 @@ bool Pipeline::must_wait(const Job& job) const {
 void Pipeline::start_next() {
   running_.splice(running_.end(), next_);
   Job& job = running_.back();
+  running_key_count_ += job.keys.size();
+  has_started_any_ = true;
   if (job.request.kind == RespRequest::Kind::command) {
     job.task = run(job);
     return job.task.start();
@@ -110,14 +186,22 @@ void Pipeline::start_next() {
   job.is_done = true;
   ++session_.server.errors;
   if (session_.batch) session_.batch->has_error = true;
-  if (job.request.kind == RespRequest::Kind::malformed) abandon();
+  if (job.request.kind == RespRequest::Kind::malformed) discard_input();
 }
 
 Task<> Pipeline::run(Job& job) {
-  co_await execute(session_, job.command, std::move(job.request.arguments), job.reply);
+  try {
+    const Execution execution{session_, job.pacer, job.reply};
+    co_await execute(execution, job.command, std::move(job.request.arguments));
+  } catch (const std::exception& thrown) {
+    release(job.reply.bytes);
+    job.reply.error("INDOUBT internal error; the connection is closed");
+    ++session_.server.errors;
+    session_.is_closing = true;
+    session_.server.context.problems.handle_connection_exception(session_.address, thrown.what());
+  }
   job.is_done = true;
-  job.bytes += job.reply.bytes.size();
-  job_bytes_ += job.reply.bytes.size();
+  count_reply(job);
   if (!is_advancing_) wake_();
 }
 

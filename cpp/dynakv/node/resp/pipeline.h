@@ -1,8 +1,11 @@
-// The commands of one connection, from its input to its replies.
+// One connection as a machine with bytes in and bytes out: it has no socket and reads no clock.
 //
 // Invariant 1: replies leave in the order of the commands. Invariant 2: a command starts only when
 // no earlier one that shares a key with it is running, unless both only read. A command without
-// keys, or with many, runs alone. Invariant 3: at most kPipelineDepth commands are in flight.
+// keys, or with many, runs alone. Invariant 3: at most kPipelineDepth keys are in flight.
+// Invariant 4: while the output has no room, no command starts or continues; while the commands
+// hold large replies, only the first one does. Invariant 5: an exception in a command ends the
+// connection, and nothing else.
 //
 // Threads: the node's.
 #pragma once
@@ -14,6 +17,7 @@
 #include <optional>
 
 #include "dynakv/node/resp/commands.h"
+#include "dynakv/node/resp/pacer.h"
 #include "dynakv/node/resp/resp_parser.h"
 #include "dynakv/node/resp/session.h"
 
@@ -23,7 +27,7 @@ inline constexpr std::size_t kPipelineDepth = 64;
 
 class Pipeline {
  public:
-  /// `wake` is called when a command has ended; advance() must follow later.
+  /// `wake` is called when there is more to do; advance() must follow later.
   Pipeline(Session session, std::function<void()> wake);
   ~Pipeline();
   Pipeline(const Pipeline&) = delete;
@@ -31,45 +35,73 @@ class Pipeline {
 
   Session& session() { return session_; }
   void feed(BytesView received);
-  /// Starts what may start, and appends the replies that are due. With `may_start` false it only
-  /// does the latter.
-  void advance(Bytes& output, bool may_start);
-  /// Discards the input; commands in flight still end.
-  void abandon();
+  /// Starts and continues what may run, and appends the replies that are due. `room` is the number
+  /// of bytes that the output may still take; the last reply may exceed it. Without a call of
+  /// `wake`, it must be called again when there is new room, and at Session::delayed_until.
+  void advance(Bytes& output, std::size_t room);
+  /// Discards the input, and ends the commands in flight at their next pause.
+  void cancel();
 
   /// No command is in flight, so it may be destroyed.
   bool is_idle() const { return running_.empty(); }
-  /// It takes no more commands: after QUIT, a protocol error or abandon().
+  /// It takes no more commands: after QUIT, a protocol error or cancel().
   bool has_ended() const { return has_ended_; }
-  std::size_t unread_bytes() const { return parser_.unread_bytes(); }
+  bool has_started_any() const { return has_started_any_; }
+  bool is_delayed() const;
+  std::size_t unread_bytes() const { return backlog_bytes_ + parser_.unread_bytes(); }
+  /// Input, arguments, working memory, and replies that advance() has not given out.
   std::size_t held_bytes() const;
 
  private:
   struct Job {
+    explicit Job(Pipeline& pipeline)
+        : pacer([this, &pipeline] { return pipeline.handle_pause(*this); }) {}
+
     RespRequest request;
     const Command* command = nullptr;
     /// Hashes; none if the command runs alone.
     ShortList<std::uint64_t> keys;
+    /// Of the arguments.
     std::size_t bytes = 0;
+    /// Of the reply, when it was last counted in `reply_bytes_`.
+    std::size_t reply_bytes = 0;
     bool is_done = false;
     RespWriter reply;
+    Pacer pacer;
     Task<> task;
   };
 
-  /// False if no complete request has arrived.
+  void discard_input();
+  void emit_replies(Bytes& output);
+  /// Each of these two returns false if it had nothing to do.
+  bool resume_one();
+  bool start_one();
+  /// False if the parser needs more input.
   bool parse_next();
   bool must_wait(const Job& job) const;
+  bool has_memory_for(const Job& job) const;
+  /// Whether the job may continue without a suspension.
+  bool handle_pause(Job& job);
+  void count_reply(Job& job);
   void start_next();
   Task<> run(Job& job);
 
   Session session_;
   std::function<void()> wake_;
+  /// Input that the parser gets piece by piece, which bounds the time of one call.
+  std::list<Bytes> backlog_;
+  std::size_t backlog_bytes_ = 0;
   RespParser parser_;
   /// At most one, which has been parsed and must wait. Both are lists, because a job must not move.
   std::list<Job> next_;
   std::list<Job> running_;
   std::size_t job_bytes_ = 0;
+  std::size_t reply_bytes_ = 0;
+  std::size_t running_key_count_ = 0;
+  std::size_t room_ = 0;
   bool has_ended_ = false;
+  bool has_started_any_ = false;
+  bool is_cancelled_ = false;
   bool is_advancing_ = false;
 };
 

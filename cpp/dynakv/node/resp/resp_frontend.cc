@@ -1,18 +1,19 @@
 #include "dynakv/node/resp/resp_frontend.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "dynakv/adapters/system/system_clock.h"
-#include "dynakv/base/check.h"
 
 namespace dynakv {
 namespace {
 
 /// Connections beyond the limit are accepted only to be told so.
 constexpr std::size_t kRefusedConnectionCount = 64;
+constexpr BytesView kTooManyClients = "-ERR max number of clients reached\r\n";
 constexpr std::size_t kUnreadInputBytesMax = std::size_t{256} << 10;
-/// Client libraries write a whole pipeline before they read its first reply.
+/// Without input or output, while replies wait.
 constexpr Duration kReplyStallTimeout = seconds(60);
 constexpr Duration kLoginTimeout = seconds(10);
 constexpr Duration kOutputCheckInterval = milliseconds(5);
@@ -20,13 +21,16 @@ constexpr Duration kOutputCheckInterval = milliseconds(5);
 }  // namespace
 
 RespFrontend::RespFrontend(const FrontendContext& context)
-    : server_{.context = context, .started_at = system_now().steady},
+    : server_{.context = {context.options, context.host, context.problems, *context.service},
+              .started_at = system_now().steady},
+      is_encrypted_(context.tls != nullptr),
       transport_(context.reactor,
                  {.connection_count_max = resp::kConnectionCountMax + kRefusedConnectionCount,
-                  .unread_output_bytes_max = context.options.output_bytes_max,
-                  .stall_timeout = kReplyStallTimeout},
+                  .unread_output_bytes_max = std::numeric_limits<std::size_t>::max(),
+                  .stall_timeout = kReplyStallTimeout,
+                  .allows_late_readers = true,
+                  .full_reply = kTooManyClients},
                  *this) {
-  DYNAKV_CHECK(context.service != nullptr);
   if (context.tls != nullptr) transport_.set_filters(*context.tls, "-ERR use TLS\r\n");
 }
 
@@ -37,21 +41,22 @@ Result<std::string> RespFrontend::listen(const std::string& address, bool any_in
 }
 
 void RespFrontend::handle_open(ConnectionId connection, bool) {
-  if (clients_.size() >= resp::kConnectionCountMax) {
+  if (transport_.connection_count() > resp::kConnectionCountMax &&
+      !transport_.evict_unauthenticated()) {
     ++server_.connections_refused;
     handle_resource_shortage("cannot accept connections: the limit is reached");
     if (Bytes* output = transport_.output(connection)) {
-      *output += "-ERR max number of clients reached\r\n";
+      *output += kTooManyClients;
     }
     return transport_.finish(connection);
   }
   const Instant now = system_now().steady;
   resp::Session session{.server = server_,
-                        .caller = Caller(*server_.context.service),
+                        .caller = Caller(server_.context.service),
                         .id = ++server_.connections_accepted,
                         .address = transport_.remote_address(connection),
                         .connected_at = now,
-                        .is_encrypted = server_.context.tls != nullptr};
+                        .is_encrypted = is_encrypted_};
   if (session.is_encrypted) login_deadlines_.set(connection, now + kLoginTimeout);
   clients_.try_emplace(connection, std::move(session), [this, connection] { wake(connection); });
 }
@@ -74,8 +79,9 @@ bool RespFrontend::handle_end_of_input(ConnectionId connection) {
 }
 
 void RespFrontend::handle_closed(ConnectionId connection, const std::string&) {
-  Client& client = clients_.at(connection);
-  client.is_gone = client.has_ended_input = true;
+  const auto found = clients_.find(connection);
+  if (found == clients_.end()) return;
+  found->second.is_gone = found->second.has_ended_input = true;
   wake(connection);
 }
 
@@ -96,23 +102,50 @@ void RespFrontend::wake(ConnectionId connection) {
 }
 
 void RespFrontend::serve() {
-  for (const ConnectionId connection : std::exchange(ready_, {})) {
+  // A client that has more to do joins the end of the queue, so all take turns.
+  for (std::size_t count = ready_.size(); count > 0; --count) {
+    const ConnectionId connection = ready_.front();
+    ready_.pop_front();
     const auto found = clients_.find(connection);
-    if (found != clients_.end()) advance(connection, found->second);
+    if (found == clients_.end()) continue;
+    bool has_thrown = true;
+    transport_.isolate(connection, [&] {
+      advance(connection, found->second);
+      has_thrown = false;
+    });
+    if (has_thrown) disconnect(connection, clients_.at(connection));
+    if (server_.context.service.is_slice_over()) return;
   }
+}
+
+void RespFrontend::follow_login(ConnectionId connection, Client& client) {
+  const bool is_established =
+      client.pipeline.has_started_any() && client.pipeline.session().is_authenticated();
+  if (std::exchange(client.is_established, is_established) == is_established) return;
+  transport_.set_authenticated(connection, is_established);
+  if (!is_established) login_deadlines_.set(connection, system_now().steady + kLoginTimeout);
 }
 
 void RespFrontend::advance(ConnectionId connection, Client& client) {
   resp::Pipeline& pipeline = client.pipeline;
+  const NodeOptions& options = server_.context.options;
+  // With the input and one more reply, this stays within the default budget.
+  const std::size_t output_bytes_max = options.output_bytes_max / 2;
   client.is_ready = false;
-  const bool has_room =
-      transport_.output_bytes(connection) <= server_.context.options.output_bytes_max;
+  const std::size_t room =
+      output_bytes_max - std::min(output_bytes_max, transport_.output_bytes(connection));
   Bytes discarded;
   Bytes* output = transport_.output(connection);
-  pipeline.advance(output != nullptr ? *output : discarded, has_room);
+  pipeline.advance(output != nullptr ? *output : discarded, room);
+  if (discarded.size() >= room && output == nullptr) wake(connection);
   held_bytes_ -= std::exchange(client.counted_bytes, pipeline.held_bytes());
   held_bytes_ += client.counted_bytes;
-  transport_.set_reading_paused(connection, pipeline.unread_bytes() > kUnreadInputBytesMax);
+  follow_login(connection, client);
+  const bool has_room = transport_.output_bytes(connection) < output_bytes_max;
+  // Client libraries write a whole pipeline before they read its first reply.
+  const std::size_t unread_bytes_max =
+      has_room ? kUnreadInputBytesMax : frontend_budget(options) / 4;
+  transport_.set_reading_paused(connection, pipeline.unread_bytes() > unread_bytes_max);
 
   const bool has_run_all = client.has_ended_input && has_room && !client.is_ready;
   const bool is_finished = pipeline.is_idle() && (pipeline.has_ended() || has_run_all);
@@ -120,17 +153,19 @@ void RespFrontend::advance(ConnectionId connection, Client& client) {
     transport_.finish(connection);
     held_bytes_ -= client.counted_bytes;
     login_deadlines_.cancel(connection);
-    output_checks_.cancel(connection);
+    wake_times_.cancel(connection);
     clients_.erase(connection);
   } else if (is_finished || !has_room) {
-    output_checks_.set(connection, system_now().steady + kOutputCheckInterval);
+    wake_times_.set(connection, system_now().steady + kOutputCheckInterval);
+  } else if (pipeline.is_delayed()) {
+    wake_times_.set(connection, pipeline.session().delayed_until);
   }
 }
 
 void RespFrontend::disconnect(ConnectionId connection, Client& client) {
   transport_.close(connection);
   client.is_gone = true;
-  client.pipeline.abandon();
+  client.pipeline.cancel();
   held_bytes_ -= std::exchange(client.counted_bytes, 0);
   wake(connection);
 }
@@ -155,7 +190,7 @@ void RespFrontend::evict_largest() {
 }
 
 void RespFrontend::run_timers(Instant now) {
-  while (const auto connection = output_checks_.take_due(now)) wake(*connection);
+  while (const auto connection = wake_times_.take_due(now)) wake(*connection);
   while (const auto connection = login_deadlines_.take_due(now)) {
     Client& client = clients_.at(*connection);
     const auto peer = transport_.proven_peer(*connection);
@@ -168,7 +203,7 @@ void RespFrontend::run_timers(Instant now) {
 
 Instant RespFrontend::next_timer() const {
   if (!ready_.empty()) return system_now().steady;
-  return std::min(login_deadlines_.next(), output_checks_.next());
+  return std::min(login_deadlines_.next(), wake_times_.next());
 }
 
 void RespFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const {
@@ -176,7 +211,8 @@ void RespFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const 
   counters["node.resp_connections"] = clients_.size();
   counters["node.resp_commands"] = server_.commands;
   counters["node.resp_errors"] = server_.errors;
-  counters["node.resp_connections_refused"] = server_.connections_refused;
+  counters["node.resp_connections_refused"] =
+      server_.connections_refused + transport_.counters().refused_full;
   counters["node.resp_connections_evicted"] = server_.connections_evicted;
 }
 

@@ -1,14 +1,15 @@
 // The port of the Redis protocol: its connections, their flow control and their memory.
 //
-// Invariant 1: a connection starts no command while `output_bytes_max` of replies wait for it, and
-// is not read while commands wait to start. Invariant 2: when all connections hold more than
-// frontend_budget(), the largest are closed. Invariant 3: commands that were received completely
-// still run after the client has closed the connection, as in Redis.
+// Invariant 1: a connection runs no command while half of `output_bytes_max` waits for it, and
+// is read only a bounded distance ahead of its commands. Invariant 2: when all connections hold
+// more than frontend_budget(), the largest are closed. Invariant 3: commands that were received
+// completely still run after the client has closed the connection, as in Redis.
 //
 // Threads: the node's.
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -44,6 +45,8 @@ class RespFrontend final : public Frontend, private TransportHandler {
     std::size_t counted_bytes = 0;
     bool is_ready = false;
     bool has_sent = false;
+    /// It has authenticated and sent a command.
+    bool is_established = false;
     bool has_ended_input = false;
     /// The socket is closed, so replies are discarded.
     bool is_gone = false;
@@ -60,16 +63,20 @@ class RespFrontend final : public Frontend, private TransportHandler {
   /// The next serve() advances it.
   void wake(ConnectionId connection);
   void advance(ConnectionId connection, Client& client);
+  /// Keeps the login deadline and the transport informed; RESET logs a client out.
+  void follow_login(ConnectionId connection, Client& client);
   void disconnect(ConnectionId connection, Client& client);
   void evict_largest();
 
   resp::Server server_;
+  const bool is_encrypted_;
   std::unordered_map<ConnectionId, Client> clients_;
-  std::vector<ConnectionId> ready_;
+  std::deque<ConnectionId> ready_;
   /// When a client must have authenticated.
   TimerQueue<ConnectionId> login_deadlines_;
-  /// For clients that wait until their output has drained, which the transport does not report.
-  TimerQueue<ConnectionId> output_checks_;
+  /// For clients that wait after a failed login, or until their output has drained, which the
+  /// transport does not report.
+  TimerQueue<ConnectionId> wake_times_;
   std::size_t held_bytes_ = 0;
   /// Last, so that it calls into nothing that is destroyed.
   AsioTransport transport_;

@@ -1,5 +1,6 @@
 #include "dynakv/node/resp/resp_writer.h"
 
+#include <algorithm>
 #include <string>
 
 #include "dynakv/node/frontend/caller.h"
@@ -17,12 +18,20 @@ void RespWriter::header(char type, std::size_t size) { line(type, std::to_string
 void RespWriter::integer(std::int64_t number) { line(':', std::to_string(number)); }
 
 void RespWriter::bulk(BytesView value) {
-  if (bytes.size() + value.size() > kResponseBytesMax) {
+  if (is_limited && bytes.size() + value.size() > kResponseBytesMax) {
     throw RequestFailed(ErrorCode::value_too_large,
                         "the reply would exceed 64 MiB; ask for less at a time");
   }
   header('$', value.size());
   bytes.append(value).append("\r\n");
+}
+
+bool RespWriter::is_pause_due() {
+  constexpr std::size_t kPauseBytes = std::size_t{64} << 10;
+  paused_at_ = std::min(paused_at_, bytes.size());
+  if (bytes.size() - paused_at_ < kPauseBytes) return false;
+  paused_at_ = bytes.size();
+  return true;
 }
 
 void RespWriter::bulk_or_null(const std::optional<Bytes>& value) {
@@ -33,8 +42,9 @@ void RespWriter::bulk_or_null(const std::optional<Bytes>& value) {
 void RespWriter::verbatim(BytesView text) {
   if (!is_resp3) return bulk(text);
   constexpr BytesView kFormat = "txt:";
-  header('=', kFormat.size() + text.size());
-  bytes.append(kFormat).append(text).append("\r\n");
+  const std::size_t start = bytes.size();
+  bulk(Bytes(kFormat).append(text));
+  bytes[start] = '=';
 }
 
 }  // namespace dynakv

@@ -36,10 +36,17 @@ class RespWriter {
     for (const auto& value : values) bulk(value);
   }
 
+  /// True once for every 64 KiB that were written; a loop over many elements then pauses.
+  bool is_pause_due();
+
   bool is_resp3 = false;
+  /// Off for the reply to a write, which must not fail once the write is applied.
+  bool is_limited = true;
   Bytes bytes;
 
  private:
+  std::size_t paused_at_ = 0;
+
   void line(char type, BytesView text);
   void header(char type, std::size_t size);
 };

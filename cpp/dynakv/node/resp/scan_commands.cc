@@ -78,6 +78,12 @@ ScanFilter filter_argument(std::span<const Bytes> options, bool allows_type) {
   return filter;
 }
 
+std::size_t bytes_of_keys(const std::vector<Bytes>& names) {
+  std::size_t bytes = 0;
+  for (const Bytes& name : names) bytes += name.size();
+  return bytes;
+}
+
 /// About `filter.count` keys from the cursor on. They may not exist any more.
 Task<CursorPage> list_from(const Database& database, std::uint64_t cursor, ScanFilter filter) {
   CursorPage listed;
@@ -96,10 +102,15 @@ Task<CursorPage> list_from(const Database& database, std::uint64_t cursor, ScanF
     if (page.next.empty() || (has_enough && listed.next > cursor)) break;
     question.from = std::move(page.next);
   }
-  std::erase_if(listed.keys, [&](const Bytes& key) {
-    return (listed.next != 0 && cursor_of_key(key) >= listed.next) ||
-           !glob_matches(filter.pattern, key);
-  });
+  const Glob glob(filter.pattern);
+  std::vector<Bytes> candidates = std::exchange(listed.keys, {});
+  const Pacer::Charge charge(database.pacer(), bytes_of_keys(candidates));
+  co_await database.pacer().pace();
+  for (Bytes& key : candidates) {
+    if (listed.next != 0 && cursor_of_key(key) >= listed.next) continue;
+    if (glob.matches(key)) listed.keys.push_back(std::move(key));
+    co_await database.pacer().pace();
+  }
   co_return listed;
 }
 
@@ -107,6 +118,7 @@ Task<CursorPage> list_from(const Database& database, std::uint64_t cursor, ScanF
 Task<CursorPage> scan_from(const Database& database, std::uint64_t cursor, ScanFilter filter) {
   CursorPage listed = co_await list_from(database, cursor, filter);
   CursorPage confirmed{.next = listed.next};
+  const Pacer::Charge charge(database.pacer(), 2 * bytes_of_keys(listed.keys));
   const Database::TakeKey confirm = [&](BytesView key, StoredKey& stored) {
     if (stored.exists() && (filter.type.empty() || is_keyword(filter.type, stored.type_name()))) {
       confirmed.keys.emplace_back(key);
@@ -148,9 +160,10 @@ Task<> scan_elements(Call& call) {
   const bool is_hash = call.name == "hscan";
   const StoredKey::Cells& cells = is_hash ? stored.fields() : stored.members();
   const ScanFilter filter = cells.empty() ? ScanFilter() : filter_argument(call.from(3), false);
+  const Glob glob(filter.pattern);
   std::vector<Bytes> elements;
   for (const auto& [name, cell] : cells) {
-    if (!glob_matches(filter.pattern, name)) continue;
+    if (!glob.matches(name)) continue;
     elements.emplace_back(name);
     if (is_hash) elements.push_back(cell.text());
   }
@@ -162,11 +175,13 @@ Task<> scan_elements(Call& call) {
 Task<> keys(Call& call) {
   const ScanFilter filter{.pattern = pattern_argument(call.arguments[1]), .count = kPageKeyCount};
   RespWriter elements;
+  Pacer::Charge charge(call.pacer());
   std::size_t count = 0;
   std::uint64_t cursor = 0;
   do {
     const CursorPage page = co_await scan_from(call.database, cursor, filter);
     for (const Bytes& key : page.keys) elements.bulk(key);
+    charge.set(elements.bytes.size());
     count += page.keys.size();
     cursor = page.next;
   } while (cursor != 0);
@@ -218,7 +233,7 @@ Task<> flush(Call& call) {
   }
   std::vector<Database> databases{call.database};
   for (int index = 0; call.name == "flushall" && index < kDatabaseCount; ++index) {
-    const Database other(call.session.caller, index);
+    const Database other(call.session.caller, index, call.pacer());
     if (other.exists() && index != call.database.index()) databases.push_back(other);
   }
   for (const Database& each : databases) call.session.caller.require(Right::write, each.bucket());

@@ -1,6 +1,4 @@
 // Commands that describe the server, as clients and monitoring tools expect them.
-#include <unistd.h>
-
 #include <algorithm>
 #include <limits>
 #include <map>
@@ -45,13 +43,16 @@ std::map<std::string, std::string> settings_of(const Server& server) {
   return settings;
 }
 
-void get_settings(Call& call) {
-  auto settings = settings_of(call.session.server);
-  std::erase_if(settings, [&](const auto& setting) {
-    return std::ranges::none_of(call.from(2), [&](const Bytes& pattern) {
-      return glob_matches(lower_case(pattern_argument(pattern)), setting.first);
-    });
-  });
+Task<> get_settings(Call& call) {
+  const auto all = settings_of(call.session.server);
+  std::map<std::string, std::string> settings;
+  for (const Bytes& pattern : call.from(2)) {
+    const Glob glob(lower_case(pattern_argument(pattern)));
+    for (const auto& setting : all) {
+      if (glob.matches(setting.first)) settings.insert(setting);
+    }
+    co_await call.pacer().pace();
+  }
   call.reply.map(settings.size());
   for (const auto& [name, value] : settings) {
     call.reply.bulk(name);
@@ -99,68 +100,6 @@ void report_keys(Call& call) {
   call.reply.bulks(found);
 }
 
-std::string info_line(const char* name, const std::string& value) {
-  return name + (":" + value) + "\r\n";
-}
-
-std::string info_line(const char* name, std::uint64_t value) {
-  return info_line(name, std::to_string(value));
-}
-
-/// Extrapolates from this node's replicas, so it needs no request.
-std::string keyspace_lines(const Session& session, const NodeStatus& status) {
-  const Layout* layout = session.caller.service().layout();
-  const auto owned = status.slots.find(status.id);
-  if (layout == nullptr || owned == status.slots.end() || owned->second == 0) return {};
-  std::string lines;
-  for (int index = 0; index < kDatabaseCount; ++index) {
-    const Bytes bucket = Database(session.caller, index).bucket();
-    const auto counted = std::ranges::find(status.buckets, bucket, &CountedBucket::name);
-    if (counted == status.buckets.end() || counted->counts.keys == 0 ||
-        !check_right(layout, session.caller.proof, NeededRight{Right::read, bucket})) {
-      continue;
-    }
-    const auto copies = static_cast<std::uint64_t>(layout->properties_of(bucket).n);
-    const auto usual_copies = static_cast<std::uint64_t>(layout->defaults().n);
-    const std::uint64_t count =
-        counted->counts.keys * kSlotCount * usual_copies / (owned->second * copies);
-    lines += info_line(bucket.c_str(), "keys=" + std::to_string(count) + ",expires=0,avg_ttl=0");
-  }
-  return lines;
-}
-
-std::vector<std::pair<std::string, std::string>> info_sections(const Session& session) {
-  const Server& server = session.server;
-  NodeStatus status = server.context.host.status();
-  const auto uptime_s = static_cast<std::uint64_t>(
-      (session.caller.service().now().steady - server.started_at).milliseconds() / 1000);
-  const std::uint64_t cached_bytes = status.counters["node.store_memtable_bytes"] +
-                                     status.counters["node.store_block_cache_bytes"] +
-                                     status.counters["node.store_table_reader_bytes"];
-  return {
-      {"Server", info_line("redis_version", kRedisVersion) + info_line("redis_mode", "standalone") +
-                     info_line("server_name", "dynakv") +
-                     info_line("dynakv_node", printable(status.name)) +
-                     info_line("arch_bits", 8 * sizeof(void*)) +
-                     info_line("process_id", std::to_string(::getpid())) +
-                     info_line("run_id", to_string(status.id)) +
-                     info_line("tcp_port", server.port) + info_line("uptime_in_seconds", uptime_s)},
-      {"Clients", info_line("connected_clients", server.sessions.size()) +
-                      info_line("maxclients", kConnectionCountMax) + "blocked_clients:0\r\n"},
-      {"Memory",
-       info_line("used_memory", cached_bytes) + "maxmemory:0\r\nmaxmemory_policy:noeviction\r\n"},
-      {"Persistence", "loading:0\r\n"},
-      {"Stats", info_line("total_connections_received", server.connections_accepted) +
-                    info_line("total_commands_processed", server.commands) +
-                    info_line("total_error_replies", server.errors) +
-                    info_line("rejected_connections", server.connections_refused) +
-                    info_line("evicted_clients", server.connections_evicted)},
-      {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
-      {"Cluster", "cluster_enabled:0\r\n"},
-      {"Keyspace", keyspace_lines(session, status)},
-  };
-}
-
 }  // namespace
 
 Task<> command(Call& call) {
@@ -179,6 +118,7 @@ Task<> command(Call& call) {
     for (const Bytes& name : call.from(2)) {
       const Command* found = find_command(name);
       found != nullptr ? describe_command(*found, reply) : reply.null();
+      if (reply.is_pause_due()) co_await call.pacer().pace();
     }
   } else if (is_subcommand(call, "getkeys", 3, kAnyCount)) {
     report_keys(call);
@@ -188,18 +128,11 @@ Task<> command(Call& call) {
   co_return;
 }
 
-Task<> info(Call& call) {
-  std::string text;
-  for (const auto& section : info_sections(call.session)) {
-    const std::string name = lower_case(section.first);
-    const auto selects = [&name](const Bytes& word) {
-      return is_keyword(word, name) || is_keyword(word, "all") || is_keyword(word, "default") ||
-             is_keyword(word, "everything");
-    };
-    if (call.arguments.size() > 1 && std::ranges::none_of(call.from(1), selects)) continue;
-    text += (text.empty() ? "# " : "\r\n# ") + section.first + "\r\n" + section.second;
-  }
-  call.reply.verbatim(text);
+Task<> role(Call& call) {
+  call.reply.array(3);
+  call.reply.bulk("master");
+  call.reply.integer(0);  // the replication offset
+  call.reply.array(0);    // its replicas
   co_return;
 }
 
@@ -226,12 +159,13 @@ Task<> wait_for_replicas(Call& call) {
 Task<> config(Call& call) {
   Server& server = call.session.server;
   if (is_subcommand(call, "get", 3, kAnyCount)) {
-    get_settings(call);
+    co_await get_settings(call);
   } else if (is_subcommand(call, "set", 4, kAnyCount)) {
     set_settings(call);
   } else if (is_subcommand(call, "resetstat", 2, 2)) {
     call.session.caller.require(Right::admin, {});
     server.commands = server.errors = 0;
+    server.lookups = {};
     call.reply.ok();
   } else {
     throw unknown_subcommand(call);

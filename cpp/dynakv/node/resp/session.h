@@ -33,8 +33,16 @@ struct SlowCommand {
   BytesView name;
 };
 
+/// What commands need of their node. It has no sockets, so a test can drive a connection.
+struct ServerContext {
+  const NodeOptions& options;
+  FrontendHost& host;
+  ConnectionProblems& problems;
+  DataService& service;
+};
+
 struct Server {
-  FrontendContext context;
+  ServerContext context;
   std::uint64_t port = 0;
   Instant started_at;
   /// By ID.
@@ -44,6 +52,7 @@ struct Server {
   std::uint64_t connections_evicted = 0;
   std::uint64_t commands = 0;
   std::uint64_t errors = 0;
+  LookupCounts lookups;
   /// The newest first.
   std::deque<SlowCommand> slow_commands;
   std::uint64_t slow_command_count = 0;
@@ -74,6 +83,9 @@ struct Session {
   bool is_resp3 = false;
   /// QUIT was received.
   bool is_closing = false;
+  int failed_login_count = 0;
+  /// After a failed login, no command continues before this time.
+  Instant delayed_until;
   int database = 0;
   Bytes name;
   std::optional<Batch> batch;
@@ -85,6 +97,7 @@ struct Call {
   void limit_arguments(std::size_t count) const;
   WallTime wall() const { return session.caller.wall(); }
   Random& random() const { return session.caller.service().random(); }
+  Pacer& pacer() const { return database.pacer(); }
   /// The arguments from this index on.
   std::span<const Bytes> from(std::size_t index) const {
     return std::span(arguments).subspan(index);

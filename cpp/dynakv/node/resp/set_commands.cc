@@ -18,6 +18,7 @@ Task<Members> combine(const Database& database, std::span<const Bytes> names, Co
   Members result;
   std::size_t bytes = 0;
   bool is_first = true;
+  Pacer::Charge charge(database.pacer());
   const Database::TakeKey take = [&](BytesView, StoredKey& stored) {
     const StoredKey::Cells& members = stored.members();
     if (!std::exchange(is_first, false) && how != Combination::all) {
@@ -29,6 +30,7 @@ Task<Members> combine(const Database& database, std::span<const Bytes> names, Co
     for (const auto& member : members) {
       if (result.emplace(member.first).second) bytes += 2 * sizeof(Bytes) + member.first.size();
     }
+    charge.set(bytes);
     if (bytes > kResponseBytesMax) throw CommandError("ERR the union would exceed 64 MiB");
   };
   co_await database.read_each(names, take);
@@ -48,7 +50,10 @@ Task<> change_members(Call& call) {
 Task<> sismember(Call& call) {
   const StoredKey stored = co_await call.database.read(call.key());
   if (call.name == "smismember") call.reply.array(call.from(2).size());
-  for (const Bytes& member : call.from(2)) call.reply.count(stored.members().count(member));
+  for (const Bytes& member : call.from(2)) {
+    call.reply.count(stored.members().count(member));
+    if (call.reply.is_pause_due()) co_await call.pacer().pace();
+  }
 }
 
 Task<> scard(Call& call) {
@@ -67,7 +72,11 @@ Task<> srandmember(Call& call) {
   } else if (chosen.empty()) {
     call.reply.null();
   }
-  for (const auto* member : chosen) call.reply.bulk(member->first);
+  const Pacer::Charge charge(call.pacer(), chosen.size() * sizeof(void*));
+  for (const auto* member : chosen) {
+    call.reply.bulk(member->first);
+    if (call.reply.is_pause_due()) co_await call.pacer().pace();
+  }
 }
 
 Task<> spop(Call& call) {
@@ -119,12 +128,16 @@ Task<> combine_sets(Call& call) {
                                                            : Combination::all;
   const bool stores = call.name.ends_with("store");
   const std::span<const Bytes> sources = call.from(stores ? 2 : 1);
-  const Members members = co_await combine(call.database, sources, how);
+  Members members = co_await combine(call.database, sources, how);
   if (!stores) {
     call.reply.set(members.size());
-    for (const Bytes& member : members) call.reply.bulk(member);
+    for (; !members.empty(); members.erase(members.begin())) {
+      call.reply.bulk(*members.begin());
+      if (call.reply.is_pause_due()) co_await call.pacer().pace();
+    }
     co_return;
   }
+  if (members.size() > kTypedCountMax) throw RequestFailed(typed_limit_error());
   TypedOperation operation{.steps = {{StepKind::clear}}};
   for (const Bytes& member : members) operation.steps.push_back({StepKind::add_member, member});
   co_await call.database.apply(call.key(), operation);

@@ -28,6 +28,21 @@ struct StoppedForGood {
   Error error;
 };
 
+/// Of front-end work in one turn. Handing their requests to the core may take as long again.
+constexpr Duration kFrontendSlice = milliseconds(5);
+
+/// An exception may leave the core in mid-step, so it must end more than the connection that has
+/// delivered the input.
+template <typename Input>
+void enter_core(const Input& input) {
+  try {
+    input();
+  } catch (const std::exception& error) {
+    throw StoppedForGood{
+        {ErrorCode::internal, std::string("internal check failed: ") + error.what()}};
+  }
+}
+
 }  // namespace
 
 NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> store, Random random)
@@ -37,13 +52,15 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
       local_(local_id(random.stream("local requests"))),
       links_(reactor_,
              {.transport = {.connection_count_max = options.connection_count_max,
-                            .stall_timeout = options.output_stall_timeout},
+                            .stall_timeout = options.output_stall_timeout,
+                            .serves_peers = true},
               .handshake_timeout = options.handshake_timeout,
               .wire_version = options.wire_version},
              *this, random.stream("links")),
       backups_(*store_, options_, [this] { reactor_.wake(); }) {
   if (options_.http_api || !options_.resp.empty()) {
     service_ = std::make_unique<DataService>(options_, random.stream("data service"));
+    service_->set_slice([this] { return is_slice_over(); });
   }
 }
 
@@ -186,6 +203,7 @@ void NodeLoop::turn() {
 }
 
 void NodeLoop::end_turn() {
+  if (service_ != nullptr) slice_end_ = system_now().steady + kFrontendSlice;
   do {
     run_timers();
     if (runner_->has_open_step()) finish_step();
@@ -205,7 +223,8 @@ void NodeLoop::end_turn() {
     }
     backpressure_.reclaim_memory(*runner_, link_now().steady);
   } while (runner_->has_open_step() || !own_answers_.empty() ||
-           (local_.has_waiting() && takes_local_requests()) || has_service_work());
+           (local_.has_waiting() && takes_local_requests()) ||
+           (has_service_work() && !is_slice_over()));
   publish();
   arm_alarm();
 }
@@ -233,7 +252,8 @@ void NodeLoop::advance_service() {
   do {
     service_->advance();
     frontends_.serve();
-  } while (service_->has_work());
+  } while (service_->has_work() && !is_slice_over());
+  const Instant end = system_now().steady + kFrontendSlice;
   while (takes_local_requests() && runner_->step_bytes() <= options_.unsynced_bytes_max) {
     auto request = service_->take_request();
     if (!request) return;
@@ -246,8 +266,11 @@ void NodeLoop::advance_service() {
     } else {
       service_->receive({request->id, refused(known.error())});
     }
+    if (system_now().steady >= end) return;
   }
 }
+
+bool NodeLoop::is_slice_over() const { return system_now().steady >= slice_end_; }
 
 bool NodeLoop::has_service_work() const {
   if (service_ == nullptr) return false;
@@ -390,6 +413,7 @@ void NodeLoop::arm_alarm() {
   Instant next =
       std::min({runner_->next_wake(), links_.next_timer(), frontends_.next_timer(), drained_by_});
   if (service_ != nullptr) next = std::min(next, service_->next_timer());
+  if (has_service_work()) next = link_now().steady;
   if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);
 }
 
@@ -437,12 +461,16 @@ void NodeLoop::handle_peer_down(const NodeId& peer) {
   runner_->handle_peer_down(link_now(), peer);
 }
 
+void NodeLoop::expect(std::span<const Message> messages) {
+  enter_core([&] { runner_->expect(messages); });
+}
+
 void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
   if (const auto* backup = std::get_if<BackupRequest>(&message.body)) {
     return backups_.begin({from, message.id}, *backup);
   }
   if (meter_ != nullptr) meter_->note_message(link_now().steady, from, message);
-  runner_->handle_message(link_now(), from, std::move(message));
+  enter_core([&] { runner_->handle_message(link_now(), from, std::move(message)); });
 }
 
 void NodeLoop::handle_message_skipped(const NodeId& from, RequestId id) {
@@ -458,7 +486,7 @@ void NodeLoop::handle_refusal(const Refusal& refusal) {
     board_.refusal = refusal.error.message;
   }
   const NodeId before = core().id();
-  runner_->handle_refusal(link_now(), refusal);
+  enter_core([&] { runner_->handle_refusal(link_now(), refusal); });
   if (core().id() == before) return;
   log_.write(LogLevel::warning,
              "taking over the identity of the lost node with this name, and recovering its data");

@@ -99,7 +99,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   void handle_refusal(const Refusal& refusal) override;
   void handle_peer_up(const Hello& hello) override;
   void handle_peer_down(const NodeId& peer) override;
-  void expect(std::span<const Message> messages) override { runner_->expect(messages); }
+  void expect(std::span<const Message> messages) override;
   void handle_peer_message(const NodeId& from, Message&& message) override;
   Status check_client(const ClientProof& proof) override {
     return check_proof(core().layout(), proof);
@@ -114,6 +114,12 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   void handle_handshake_failed(const HandshakeFailure& failure) override;
   void handle_resource_shortage(const std::string& reason) override {
     monitor_.handle_resource_shortage(reason);
+  }
+  void handle_login_failed(const std::string& address) override {
+    monitor_.handle_login_failed(address);
+  }
+  void handle_connection_exception(const std::string& address, const std::string& what) override {
+    monitor_.handle_connection_exception(address, what);
   }
   void handle_wake() override;
   /// Writes share a sync. What writes nothing is answered at once, unless it comes through a front
@@ -145,6 +151,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   /// Lets the front ends go on with what has ended, and hands their requests to the runner.
   void advance_service();
   bool has_service_work() const;
+  bool is_slice_over() const;
   void send(Send& effect);
   void note_reply(const Send& effect, const ExplainRecord& record);
   void answer_too_large(Send& effect);
@@ -174,6 +181,8 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   std::optional<Now> now_;
   LocalRequests local_;
   Instant drained_by_ = Instant::far_future();
+  /// When the front ends must leave the rest of their work to the next turn.
+  Instant slice_end_;
   /// Answers of this node to itself, for requests that nobody else can be asked.
   std::vector<std::pair<NodeId, Message>> own_answers_;
   /// Whom to be connected to may have changed.

@@ -62,6 +62,8 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   for (const auto& [name, value] : store.gauges()) count(name.c_str(), value);
   count("handshakes_failed", handshakes_failed_);
   count("resource_shortages", resource_shortages_);
+  count("logins_failed", logins_failed_);
+  count("connection_exceptions", connection_exceptions_);
   count("start_time", static_cast<std::uint64_t>(started_at_.milliseconds / 1000));
   // After gauges(), which checks the free space.
   count("disk_full", is_out_of_space(store, sources.runner) ? 1 : 0);
@@ -99,6 +101,20 @@ void NodeMonitor::handle_handshake_failed(const HandshakeFailure& failure) {
 void NodeMonitor::handle_resource_shortage(const std::string& reason) {
   ++resource_shortages_;
   warn_throttled(shortage_throttle_, reason, reason);
+}
+
+void NodeMonitor::handle_login_failed(const std::string& address) {
+  ++logins_failed_;
+  const std::string from = address.empty() ? "" : " from " + address.substr(0, address.rfind(':'));
+  const std::string line = "a login" + from + " failed: wrong user or password";
+  warn_throttled(handshake_throttle_, line, line);
+}
+
+void NodeMonitor::handle_connection_exception(const std::string& address, const std::string& what) {
+  ++connection_exceptions_;
+  const std::string cause = printable(what, kErrorTextBytesMax);
+  warn_throttled(exception_throttle_, cause,
+                 "an internal error ended the connection from " + address + ": " + cause);
 }
 
 void NodeMonitor::warn_throttled(LogThrottle& throttle, const std::string& topic,

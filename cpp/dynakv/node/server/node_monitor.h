@@ -41,6 +41,8 @@ class NodeMonitor final : public ConnectionProblems {
 
   void handle_handshake_failed(const HandshakeFailure& failure) override;
   void handle_resource_shortage(const std::string& reason) override;
+  void handle_login_failed(const std::string& address) override;
+  void handle_connection_exception(const std::string& address, const std::string& what) override;
   /// Logs when the disk becomes full, and when it has space again.
   void follow_disk(DurableStore& store, const StepRunner& runner);
 
@@ -58,9 +60,12 @@ class NodeMonitor final : public ConnectionProblems {
   const WallTime started_at_;
   LogThrottle handshake_throttle_;
   LogThrottle shortage_throttle_;
+  LogThrottle exception_throttle_;
   bool was_disk_full_ = false;
   std::uint64_t handshakes_failed_ = 0;
   std::uint64_t resource_shortages_ = 0;
+  std::uint64_t logins_failed_ = 0;
+  std::uint64_t connection_exceptions_ = 0;
 };
 
 }  // namespace dynakv

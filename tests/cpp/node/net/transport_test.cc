@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <vector>
 #include <asio/io_context.hpp>
@@ -24,7 +25,10 @@ class Door final : public TransportHandler {
     (dialled ? dialled_open : accepted_open) += 1;
     last = connection;
   }
-  void handle_bytes(ConnectionId, BytesView bytes) override { received += bytes; }
+  void handle_bytes(ConnectionId, BytesView bytes) override {
+    if (bytes == "throw") throw std::length_error("too long");
+    received += bytes;
+  }
   void handle_closed(ConnectionId, const std::string& reason) override { closed = reason; }
 
   int dialled_open = 0;
@@ -39,6 +43,9 @@ class TransportTest : public ::testing::Test, private ReactorHandler {
  protected:
   void handle_wake() override { ++wakes_; }
   bool takes_more() override { return takes_more_; }
+  void handle_connection_exception(const std::string&, const std::string& what) override {
+    exceptions_.push_back(what);
+  }
 
   /// Turns until it holds; the alarm ends a turn in which nothing happens.
   template <typename Predicate>
@@ -55,6 +62,7 @@ class TransportTest : public ::testing::Test, private ReactorHandler {
   }
 
   int wakes_ = 0;
+  std::vector<std::string> exceptions_;
   bool takes_more_ = true;
   AsioReactor reactor_{{}, *this};
   std::vector<Door*> doors_;
@@ -79,6 +87,44 @@ TEST_F(TransportTest, TwoDoorsOnOneReactorKeepTheirConnectionsApart) {
   ASSERT_TRUE(turns_until([&] { return !first.received.empty() && !second.received.empty(); }));
   EXPECT_EQ(first.received, "for the first");
   EXPECT_EQ(second.received, "for the second");
+}
+
+TEST_F(TransportTest, AnExceptionClosesOnlyItsConnection) {
+  Door door(reactor_);
+  Door caller(reactor_);
+  doors_ = {&door, &caller};
+  const std::string address = door.transport.listen("127.0.0.1:0", false).value();
+  const ConnectionId failing = caller.transport.dial(address);
+  const ConnectionId other = caller.transport.dial(address);
+  ASSERT_TRUE(turns_until([&] { return caller.dialled_open == 2 && door.accepted_open == 2; }));
+  caller.transport.output(failing)->append("throw");
+  ASSERT_TRUE(turns_until([&] { return caller.transport.connection_count() == 1; }));
+  EXPECT_EQ(door.closed, "internal error: too long");
+  EXPECT_EQ(exceptions_, std::vector<std::string>{"too long"});
+  caller.transport.output(other)->append("more");
+  EXPECT_TRUE(turns_until([&] { return door.received == "more"; }));
+}
+
+TEST_F(TransportTest, AtTheLimitOnlyAnUnauthenticatedConnectionIsDisplaced) {
+  Door door(reactor_, {.connection_count_max = 2});
+  Door caller(reactor_);
+  doors_ = {&door, &caller};
+  const std::string address = door.transport.listen("127.0.0.1:0", false).value();
+  caller.transport.dial(address);
+  ASSERT_TRUE(turns_until([&] { return door.accepted_open == 1; }));
+  const ConnectionId known = door.last;
+  door.transport.set_authenticated(known, true);
+  caller.transport.dial(address);
+  ASSERT_TRUE(turns_until([&] { return door.accepted_open == 2; }));
+  const ConnectionId idle = door.last;
+  ASSERT_TRUE(turns_until([&] {
+    if (door.accepted_open == 2 && caller.transport.connection_count() == 2) {
+      caller.transport.dial(address);
+    }
+    return door.accepted_open == 3;
+  }));
+  EXPECT_NE(door.transport.output(known), nullptr);
+  EXPECT_EQ(door.transport.output(idle), nullptr);
 }
 
 TEST_F(TransportTest, ATurnTakesAsMuchAsItsHandlerWants) {

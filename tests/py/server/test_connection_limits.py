@@ -1,0 +1,74 @@
+"""Connections leave a node its file descriptors, and oversized requests leave it connected."""
+
+import os
+import resource
+import socket
+from contextlib import ExitStack, suppress
+from pathlib import Path
+
+import dynakv
+import pytest
+
+LIMIT = 256
+
+
+def connect(address):
+    host, _, port = address.rpartition(":")
+    return socket.create_connection((host, int(port)), timeout=30)
+
+
+def ping(connection):
+    with suppress(ConnectionError):
+        connection.sendall(b"PING\r\n")
+        return connection.recv(7) == b"+PONG\r\n"
+    return False
+
+
+@pytest.fixture
+def server():
+    """Yield a node in a process of its own, and the ID of that process."""
+    with dynakv.LocalCluster(1, mode="process", resp=True, http_api=True) as cluster:
+        with connect(cluster.resp_addresses[0]) as connection:
+            connection.sendall(b"INFO server\r\nQUIT\r\n")
+            text = connection.makefile().read()
+        yield cluster, int(text.partition("process_id:")[2].split()[0])
+
+
+def free_descriptors(pid):
+    return LIMIT - sum(int(each.name) < LIMIT for each in Path(f"/proc/{pid}/fd").iterdir())
+
+
+@pytest.mark.slow
+def test_idle_connections_to_all_ports_leave_room_for_files_and_clients(server, wait_until):
+    cluster, pid = server
+    kv = cluster.client()
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (LIMIT, LIMIT))
+    with ExitStack() as stack:
+        for addresses in (cluster.resp_addresses, cluster.http_addresses, cluster.addresses):
+            last = [stack.enter_context(connect(addresses[0])) for _ in range(200)][-1]
+        assert last.recv(1) == b""
+        assert free_descriptors(pid) >= LIMIT // 16
+        kv.put("k", os.urandom(100))
+        wait_until(lambda: ping(stack.enter_context(connect(cluster.resp_addresses[0]))))
+
+
+@pytest.mark.slow
+def test_a_lowered_limit_closes_connections_of_front_ends(server, wait_until):
+    cluster, pid = server
+    with ExitStack() as stack:
+        for _ in range(300):
+            assert ping(stack.enter_context(connect(cluster.resp_addresses[0])))
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (LIMIT, LIMIT))
+        wait_until(lambda: free_descriptors(pid) >= LIMIT // 8)
+        with connect(cluster.resp_addresses[0]) as late:
+            assert late.recv(100) == b"-ERR max number of clients reached\r\n"
+        cluster.client().put("k", b"v")
+
+
+@pytest.mark.parametrize("size", [(16 << 20) + 1, 18 << 20])
+def test_a_merge_beyond_the_limit_is_refused_by_name(kv, key, size):
+    batch = kv._connection.native.merge([(b"default", key.encode(), bytes(size))], 10)
+    batch.wait()
+    (error,) = batch.take_writes()
+    assert isinstance(error, dynakv.ValueTooLarge)
+    assert "16 MiB" in str(error)
