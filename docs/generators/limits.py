@@ -42,6 +42,7 @@ _TYPES = "domain/object/typed_operation.h"
 _USERS = "domain/bucket/users.h"
 _LAYOUT = "domain/layout/layout.h"
 _HTTP = "node/http/http_door.h"
+_HTTP_CONNECTION = "node/http/http_connection.h"
 _RESP_PARSER = "node/resp/resp_parser.h"
 _CERTIFICATES = "adapters/openssl/openssl_certificates.h"
 _CONFIG = "_server/config.py"
@@ -158,22 +159,35 @@ LIMITS = {
     ],
     "HTTP port": [
         Limit("Connections", count, _HTTP, "kHttpConnectionsMax"),
-        Limit("Request with its headers", size, "adapters/beast/beast_http.h",
-              "kHttpRequestBytesMax"),
-        Limit("Pipelined requests", count, _HTTP, "kHttpAtOnceMax"),
-        Limit("Time until the first request", duration, _HTTP, "kHttpPatience"),
-        Limit("Time between requests", duration, _HTTP, "kHttpIdleMax"),
-        Limit("Time to produce a response", duration, _HTTP, "kHttpPageMax"),
+        Limit("Request line; header fields; chunk extensions with trailer fields", size,
+              "adapters/beast/beast_http.h", "kHttpRequestBytesMax", "Each. Status 414 or 400."),
+        Limit("Pipelined requests", count, _HTTP_CONNECTION, "kHttpAtOnceMax",
+              "Status 429. Requests to the HTTP API do not count."),
+        Limit("Unsent output on a connection", size, _HTTP_CONNECTION, "kHttpUnsentBytesMax",
+              "Further requests wait."),
+        Limit("Time until the first request", duration, _HTTP_CONNECTION, "kHttpPatience"),
+        Limit("Time between requests", duration, _HTTP_CONNECTION, "kHttpIdleMax",
+              "With TLS, a request without credentials ends its connection."),
+        Limit("Time to send a body; time to produce a response", duration, _HTTP_CONNECTION,
+              "kHttpPageMax", "Status 408; status 504."),
+        Limit("Delay after a failed login", duration, "node/http/http_router.h", "kHttpLoginDelay",
+              "The connection is then closed."),
     ],
     "HTTP API": [
         Limit("Connections, instead of the limit above", count, _HTTP, "kHttpApiConnectionsMax",
               "Status 503."),
+        Limit("Request line, instead of the limit above", size, "adapters/beast/beast_http.h",
+              "kHttpLineBytesMax", "Status 414."),
         Limit("Request body", size, "node/api/http_api.h", "kApiBodyBytesMax",
               "Status 413. Twice `value_bytes_max` if that is more."),
         Limit("Nesting of JSON", count, "node/api/documents.h", "kJsonDepthMax"),
+        Limit("Elements of JSON", count, "node/api/documents.h", "kJsonElementCountMax"),
         Limit("Operations in a batch", count, "node/api/routes.h", "kBatchOperationCountMax"),
+        Limit("Values in the response to a batch", size, "node/frontend/caller.h",
+              "kResponseBytesMax", "At most an eighth of `in_flight_bytes_max`."),
         Limit("Entries in a page", count, "node/api/query.h", "kPageSizeMax"),
-        Limit("`timeout`", duration, "node/api/query.h", "kTimeoutSecondsMax"),
+        Limit("`timeout`; time of a whole batch", duration, "node/api/query.h",
+              "kTimeoutSecondsMax"),
     ],
     "Redis protocol": [
         Limit("Connections", count, "node/resp/session.h", "kConnectionCountMax",
@@ -214,7 +228,7 @@ INTERNAL = frozenset(
     kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kMultiPutMax
     kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
-    kKeyspaceBytesMax kSortKeyBoundBytesMax kStepCountMax
+    kKeyspaceBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     """.split()  # noqa: SIM905
 )
 

@@ -21,6 +21,7 @@
 #include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
+#include "tests/cpp/fuzz/http_connection_target.h"
 #include "tests/cpp/fuzz/resp_connection_target.h"
 #include "tests/cpp/support/certificates.h"
 #include "tests/cpp/support/core_cluster.h"
@@ -294,16 +295,19 @@ void read_http(BytesView input) {
       const auto next = reader.next();
       if (!next) return;
       if (!next->has_value()) break;
-      DYNAKV_CHECK(!encode_http(**next, {}).empty());
+      Bytes response;
+      encode_http(**next, {}, {}, response);
+      DYNAKV_CHECK(!response.empty());
     }
   }
 }
 
 std::vector<Bytes> sample_http_bodies() {
   return {
-      "PUT /v1/buckets/b/keys/k?w=1 HTTP/1.1\r\nContent-Length: 2\r\n\r\nab"
-      "GET /v1/buckets HTTP/1.1\r\n\r\n",
-      "POST /v1/batch HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"};
+      "PUT /v1/buckets/b/keys/k?w=1 HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nab"
+      "GET /v1/buckets HTTP/1.0\r\n\r\n",
+      "POST /v1/batch HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: "
+      "chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"};
 }
 
 void read_http_bodies(BytesView input) {
@@ -318,7 +322,8 @@ void read_http_bodies(BytesView input) {
       if (!next->has_value()) break;
       DYNAKV_CHECK((*next)->body.size() <= kBodyBytesMax);
     }
-    DYNAKV_CHECK(reader.held_bytes() <= kHttpRequestBytesMax + kBodyBytesMax);
+    DYNAKV_CHECK(reader.unread_bytes() <= kHttpLineBytesMax);
+    DYNAKV_CHECK(reader.partial().body.size() <= kBodyBytesMax);
   }
 }
 
@@ -384,6 +389,7 @@ constexpr std::array kTargets = {
     Target{"login", read_login, sample_logins},
     Target{"http", read_http, sample_http},
     Target{"http_body", read_http_bodies, sample_http_bodies},
+    Target{"http_connection", run_http_connection, sample_http_connections, 300},
     Target{"resp", read_resp, sample_resp},
     Target{"resp_connection", run_resp_connection, sample_resp_connections, 50},
     Target{"tls", begin_tls, sample_handshakes, 5000},

@@ -214,7 +214,7 @@ def test_a_missed_quorum_says_whether_the_write_is_in_doubt():
 
 
 def test_bodies_in_flight_are_bounded():
-    head = "PUT /v1/buckets/b/keys/k{}?timeout=25 HTTP/1.1\r\nContent-Length: 1000000\r\n\r\n"
+    head = "PUT /v1/buckets/b/keys/k{}?timeout=25 HTTP/1.0\r\nContent-Length: 1000000\r\n\r\n"
     options = {"storage": "memory", "http_api": True, "in_flight_bytes_max": 40 << 20}
     with dynakv.LocalCluster(3, **options) as cluster, ExitStack() as stack:
         address = host_and_port(cluster.http_addresses[0])

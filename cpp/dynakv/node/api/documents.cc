@@ -1,6 +1,7 @@
 #include "dynakv/node/api/documents.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 #include <limits>
 #include <utility>
@@ -16,26 +17,61 @@ namespace {
 
 constexpr double kTtlSecondsMax = 100 * 365 * 86400.0;
 
-/// Checked before parsing, so that nesting costs no memory.
-bool is_too_deep(BytesView text) {
+/// Checked before parsing, so that an excess costs no memory.
+void check_structure(BytesView text) {
   int depth = 0;
+  int elements = 0;
   bool is_in_string = false;
-  for (std::size_t i = 0; i < text.size() && depth <= kJsonDepthMax; ++i) {
+  for (std::size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
     if (is_in_string && c == '\\') ++i;
     if (c == '"') is_in_string = !is_in_string;
-    if (!is_in_string && (c == '[' || c == '{')) ++depth;
-    if (!is_in_string && (c == ']' || c == '}')) --depth;
+    if (is_in_string) continue;
+    // The library would take it for the end of the body.
+    if (c == '\0') refuse("the body is not valid JSON: it contains a zero byte");
+    if (c == ']' || c == '}') --depth;
+    if ((c == '[' || c == '{') && ++depth > kJsonDepthMax) {
+      refuse("the JSON is nested deeper than " + std::to_string(kJsonDepthMax) + " levels");
+    }
+    if ((c == ',' || c == '[' || c == '{') && ++elements > kJsonElementCountMax) {
+      refuse("the JSON has more than " + std::to_string(kJsonElementCountMax) + " elements");
+    }
   }
-  return depth > kJsonDepthMax;
 }
 
-bool is_utf8(BytesView bytes) {
-  if (std::ranges::all_of(bytes, [](char c) { return (c & 0x80) == 0; })) return true;
-  // The library has no other way to ask: it either drops or replaces invalid sequences.
-  const Json text(bytes);
-  return text.dump(-1, ' ', false, Json::error_handler_t::ignore).size() ==
-         text.dump(-1, ' ', false, Json::error_handler_t::replace).size();
+/// The size of the UTF-8 sequence with which the bytes begin; 0 if it is invalid (RFC 3629).
+std::size_t sequence_bytes(BytesView bytes) {
+  const auto at = [bytes](std::size_t i) { return static_cast<unsigned char>(bytes[i]); };
+  if (at(0) < 0x80) return 1;
+  const std::size_t size = at(0) < 0xe0 ? 2 : at(0) < 0xf0 ? 3 : 4;
+  if (at(0) < 0xc2 || at(0) > 0xf4 || bytes.size() < size) return 0;
+  const int least = at(0) == 0xe0 ? 0xa0 : at(0) == 0xf0 ? 0x90 : 0x80;
+  const int most = at(0) == 0xed ? 0x9f : at(0) == 0xf4 ? 0x8f : 0xbf;
+  if (at(1) < least || at(1) > most) return 0;
+  for (std::size_t i = 2; i < size; ++i) {
+    if ((at(i) & 0xc0) != 0x80) return 0;
+  }
+  return size;
+}
+
+/// Messages quote names with printable(). JSON can show their letters as the user wrote them.
+std::string with_letters(BytesView message) {
+  constexpr std::size_t kEscapeBytes = 4;
+  std::string text;
+  while (!message.empty()) {
+    Bytes escaped;
+    for (BytesView rest = message;
+         escaped.size() < 4 && rest.size() >= kEscapeBytes && rest.starts_with("\\x");
+         rest.remove_prefix(kEscapeBytes)) {
+      unsigned char byte = 0;
+      std::from_chars(rest.data() + 2, rest.data() + kEscapeBytes, byte, 16);
+      escaped += static_cast<char>(byte);
+    }
+    const std::size_t size = escaped.empty() ? 0 : sequence_bytes(escaped);
+    text += size > 1 ? BytesView(escaped).substr(0, size) : message.substr(0, 1);
+    message.remove_prefix(size > 1 ? size * kEscapeBytes : 1);
+  }
+  return text;
 }
 
 int status_of(ErrorCode code) {
@@ -84,9 +120,7 @@ void refuse(std::string message) {
 }
 
 Json parse_object(BytesView body) {
-  if (is_too_deep(body)) {
-    refuse("the JSON is nested deeper than " + std::to_string(kJsonDepthMax) + " levels");
-  }
+  check_structure(body);
   Json parsed;
   try {
     parsed = Json::parse(body);
@@ -113,6 +147,15 @@ std::string text_of(const Json& document) {
 
 HttpAnswer json_answer(const Json& document) {
   return {200, text_of(document) + "\n", "application/json"};
+}
+
+bool is_utf8(BytesView bytes) {
+  while (!bytes.empty()) {
+    const std::size_t size = sequence_bytes(bytes);
+    if (size == 0) return false;
+    bytes.remove_prefix(size);
+  }
+  return true;
 }
 
 Json bytes_json(BytesView bytes) {
@@ -153,7 +196,7 @@ Json problem_json(int status, std::string_view code, const std::string& detail) 
   return {{"type", "urn:dynakv:error:" + std::string(code)},
           {"title", title},
           {"status", status},
-          {"detail", detail},
+          {"detail", with_letters(detail)},
           {"code", code},
           {"in_doubt", false}};
 }
@@ -221,7 +264,7 @@ Json content_json(const Object& object, WallTime wall) {
     if (value.type == DataType::none) return Json::object();
     Json document = typed_json(value, wall);
     document["type"] = value.type_name();
-    if (!value.content_type.empty()) document["content_type"] = value.content_type;
+    if (!value.content_type.empty()) document["content_type"] = bytes_json(value.content_type);
     return document;
   }
   Json siblings = Json::array();
@@ -229,7 +272,7 @@ Json content_json(const Object& object, WallTime wall) {
     const Payload& payload = shown.sibling->payload;
     Json sibling = {{"value", bytes_json(payload.value)},
                     {"ttl", ttl_json(payload.expires_at_ms, wall)}};
-    if (!payload.content_type.empty()) sibling["content_type"] = payload.content_type;
+    if (!payload.content_type.empty()) sibling["content_type"] = bytes_json(payload.content_type);
     siblings.push_back(std::move(sibling));
   }
   if (siblings.empty()) return Json::object();
@@ -244,6 +287,12 @@ namespace dynakv {
 
 HttpAnswer problem(int status, std::string_view code, const std::string& detail) {
   return api::problem_answer(api::problem_json(status, code, detail));
+}
+
+HttpAnswer problem_with_status(int status, const Error& error, bool in_doubt) {
+  api::Json document = api::problem_json(error, in_doubt);
+  document["status"] = status;
+  return api::problem_answer(document);
 }
 
 HttpAnswer problem(const Error& error, bool in_doubt) {

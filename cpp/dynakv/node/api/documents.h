@@ -18,16 +18,19 @@ namespace dynakv::api {
 using Json = nlohmann::json;
 
 inline constexpr int kJsonDepthMax = 8;
+/// Array elements and object members of a request body. It bounds the parser's time and memory.
+inline constexpr int kJsonElementCountMax = 65536;
 
 [[noreturn]] void refuse(std::string message);
 
-/// Throws unless the body is a JSON object of limited depth.
+/// Throws unless the body is a JSON object of limited depth and size.
 Json parse_object(BytesView body);
 /// Throws unless it is an object that has no other members than these.
 void check_members(const Json& object, std::initializer_list<std::string_view> names);
 std::string text_of(const Json& document);
 HttpAnswer json_answer(const Json& document);
 
+bool is_utf8(BytesView bytes);
 Json bytes_json(BytesView bytes);
 /// `what` names it in an error.
 Bytes bytes_from(const Json& json, std::string_view what);

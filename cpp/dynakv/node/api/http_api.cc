@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "dynakv/domain/object/item_key.h"
+#include "dynakv/node/api/preconditions.h"
 #include "dynakv/node/api/routes.h"
 #include "dynakv/node/support/percent_encoding.h"
 
@@ -40,7 +41,7 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "buckets/B/collections/P/T/K", api::get_typed, kReadTerms},
     {"POST", "buckets/B/collections/P/T/K", api::operate, kWriteTerms},
     {"DELETE", "buckets/B/collections/P/T/K", api::write_key, kWriteTerms},
-    {"GET", "buckets", api::list_buckets, " limit after "},
+    {"GET", "buckets", api::list_buckets, " limit after cursor "},
     {"GET", "buckets/B/keys", api::list_keys, " prefix limit after cursor "},
     {"GET", "buckets/B/collections/P/items", api::list_items,
      " start stop prefix reverse limit after cursor r timeout "},
@@ -103,7 +104,26 @@ void set_names(api::RoutedCall& call, const PathNames& names) {
   call.keyspace = item_keyspace_of(call.keyspace);
 }
 
-Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request) {
+HttpAnswer problem_of_field(const FieldRefusal& refused) {
+  const ErrorCode code =
+      refused.status == 412 ? ErrorCode::condition_failed : ErrorCode::invalid_argument;
+  HttpAnswer answer = problem_with_status(refused.status, {code, refused.detail}, false);
+  if (refused.status == 415) answer.fields.emplace_back("Accept-Encoding", "identity");
+  return answer;
+}
+
+Task<HttpAnswer> run_route(const ApiRoute& route, api::RoutedCall& call) {
+  const HttpRequest& request = call.request;
+  std::optional<FieldRefusal> refused;
+  if (!request.is_read()) refused = check_write_fields(request);
+  if (refused) co_return problem_of_field(*refused);
+  HttpAnswer answer = co_await route.handler(call);
+  if (request.is_read()) refused = evaluate_read_conditions(request, answer);
+  if (refused) co_return problem_of_field(*refused);
+  co_return answer;
+}
+
+Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request, api::WorkShare& share) {
   const BytesView path = BytesView(request.path).substr(BytesView("/v1/").size());
   const BytesView method = request.method == "HEAD" ? BytesView("GET") : request.method;
   std::string allowed;
@@ -114,14 +134,16 @@ Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request) {
       allowed.append(allowed.empty() ? "" : ", ").append(route.method);
       continue;
     }
-    api::RoutedCall call{caller, request, api::Query(request.query, route.parameters)};
+    api::RoutedCall call{caller, request, api::Query(request.query, route.parameters), share,
+                         caller.service().now().steady + api::kRequestTimeMax};
     set_names(call, *names);
-    co_return co_await route.handler(call);
+    co_return co_await run_route(route, call);
   }
   if (allowed.empty()) {
     co_return problem(404, "no_route",
                       "no such route; see /v1/openapi.json, and write a slash in a name as %2F");
   }
+  if (allowed.starts_with("GET")) allowed += ", HEAD";
   HttpAnswer answer = problem(405, "method_not_allowed", "this route takes " + allowed);
   answer.fields.emplace_back("Allow", allowed);
   co_return answer;
@@ -130,7 +152,7 @@ Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request) {
 }  // namespace
 
 void HttpApi::add(ConnectionId connection, HttpRequest request, ClientProof proof) {
-  const std::size_t bytes = request.body.size();
+  const std::size_t bytes = sizeof(Exchange) + request.bytes();
   held_bytes_ += bytes;
   exchanges_.push_back(
       {{connection}, std::move(request), Caller(service_, std::move(proof)), bytes});
@@ -145,15 +167,21 @@ void HttpApi::add_refused(ConnectionId connection, HttpAnswer answer) {
 Task<> HttpApi::run(Exchanges::iterator exchange) {
   HttpAnswer& answer = exchange->response.answer;
   try {
-    answer = co_await route_request(exchange->caller, exchange->request);
+    answer = co_await route_request(exchange->caller, exchange->request, share_);
   } catch (const RequestFailed& failed) {
     answer = problem(failed.error, failed.in_doubt);
+  } catch (const std::exception& error) {
+    answer = problem({ErrorCode::internal, "the request failed: " + printable(error.what(), 200)},
+                     !exchange->request.is_read());
+    answer.closes = true;
   }
   finished_.push_back(exchange);
 }
 
 std::optional<HttpApi::Response> HttpApi::next_response() {
-  for (; !queued_.empty(); queued_.pop_front()) {
+  share_.resume_paused();
+  for (; !queued_.empty() && share_.has_time(); queued_.pop_front()) {
+    share_.spend(queued_.front()->bytes);
     queued_.front()->task = run(queued_.front());
     queued_.front()->task.start();
   }

@@ -6,12 +6,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <list>
 #include <optional>
 #include <string>
 
 #include "dynakv/adapters/asio/asio_transport.h"
 #include "dynakv/node/api/problem.h"
+#include "dynakv/node/api/work_share.h"
 #include "dynakv/node/frontend/caller.h"
 
 namespace dynakv {
@@ -28,8 +30,14 @@ class HttpApi {
     HttpAnswer answer;
   };
 
-  explicit HttpApi(DataService& service) : service_(service) {}
+  /// `connection_bytes` returns what the port's connections hold of the budget.
+  HttpApi(DataService& service, std::size_t budget, std::function<std::size_t()> connection_bytes)
+      : service_(service), share_(budget, std::move(connection_bytes)) {}
 
+  /// Requests without a body are refused last.
+  bool has_capacity_for(const HttpRequest& request) const {
+    return held_bytes() < share_.budget() * (request.body.empty() ? 2 : 1);
+  }
   /// Queues a request of an authenticated caller.
   void add(ConnectionId connection, HttpRequest request, ClientProof proof);
   /// Queues the response to one that is not served.
@@ -37,8 +45,13 @@ class HttpApi {
   /// Starts the queued requests, and returns a response if any is ready. See Frontend::serve().
   std::optional<Response> next_response();
 
-  /// The bodies of the requests in flight, or what was made of them.
-  std::size_t held_bytes() const { return held_bytes_; }
+  /// Renews the work that next_response() may do.
+  void begin_turn() { share_.begin_turn(); }
+  /// next_response() has something to do without further input.
+  bool has_work() const { return !queued_.empty() || !finished_.empty() || share_.has_paused(); }
+
+  /// The requests in flight, and what was read or built for them.
+  std::size_t held_bytes() const { return held_bytes_ + share_.held_bytes(); }
   std::uint64_t request_count() const { return request_count_; }
   /// Responses with a 5xx status.
   std::uint64_t error_count() const { return error_count_; }
@@ -56,6 +69,7 @@ class HttpApi {
   Task<> run(Exchanges::iterator exchange);
 
   DataService& service_;
+  api::WorkShare share_;
   Exchanges exchanges_;
   std::deque<Exchanges::iterator> queued_;
   std::deque<Exchanges::iterator> finished_;

@@ -17,13 +17,20 @@ namespace {
 constexpr const char* kContextField = "DynaKV-Context";
 
 /// Any client may have stored any bytes as the content type.
+Bytes content_type_field(BytesView stored, BytesView value) {
+  const bool has_controls = std::ranges::any_of(
+      stored, [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; });
+  if (has_controls || stored.find_first_not_of(' ') == BytesView::npos) {
+    return "application/octet-stream";
+  }
+  // str_codec stores this type, which HTTP clients would decode as ASCII or Latin-1.
+  if (stored == "text/plain" && is_utf8(value)) return "text/plain; charset=utf-8";
+  return Bytes(stored);
+}
+
 HttpAnswer value_answer(BytesView value, BytesView content_type, std::int64_t ttl_ms) {
-  const bool is_usable = !content_type.empty() && std::ranges::all_of(content_type, [](char c) {
-    return c >= ' ' && c <= '~';
-  });
-  HttpAnswer answer{200, Bytes(value),
-                    is_usable ? Bytes(content_type) : "application/octet-stream"};
-  if (ttl_ms > 0) answer.fields.emplace_back("DynaKV-TTL", std::to_string((ttl_ms + 999) / 1000));
+  HttpAnswer answer{200, Bytes(value), content_type_field(content_type, value)};
+  if (ttl_ms > 0) answer.fields.emplace_back("DynaKV-TTL", std::to_string((ttl_ms - 1) / 1000 + 1));
   return answer;
 }
 
@@ -145,6 +152,77 @@ std::size_t window_of(std::span<const StoredName> names) {
   return seen.size();
 }
 
+/// The results of a batch, within the size that its connection is sure to deliver. Only the results
+/// of reads are ever left out, since they can be asked for again.
+class BatchResults {
+ public:
+  explicit BatchResults(WorkShare& share)
+      : share_(share),
+        charge_(share.charge_response()),
+        bytes_max_(std::min(kResponseBytesMax, share.budget() / 2)) {}
+
+  bool is_full() const { return is_full_; }
+
+  void add(Outcome& outcome, const StoredName& name, WallTime wall) {
+    const bool is_read = std::holds_alternative<GetReply>(outcome);
+    if (is_read && is_full_) return add_skipped();
+    const std::string result = text_of(outcome_json(outcome, name, wall));
+    share_.spend(result.size());
+    // The first result may have any size, so a batch that is sent again makes progress.
+    const bool fits = count_ == 0 ? share_.has_room_for(0)
+                                  : text_.size() + result.size() <= bytes_max_ &&
+                                        share_.has_room_for(result.size());
+    if (!is_read || fits || result.size() <= kSmallResultBytes) return append(result);
+    is_full_ = true;
+    add_skipped();
+  }
+
+  void add_skipped() {
+    if (skipped_.empty()) {
+      skipped_ = text_of(
+          problem_json(503, "overloaded",
+                       "not run: the batch reached the limit on its response (at most " +
+                           std::to_string(bytes_max_) + " bytes) or on its time (" +
+                           std::to_string(kTimeoutSecondsMax) + " s); send this operation again"));
+    }
+    append(skipped_);
+  }
+
+  HttpAnswer take_answer() { return {200, std::move(text_.append("]}\n")), "application/json"}; }
+
+ private:
+  /// Leaving out such a result would save nothing.
+  static constexpr std::size_t kSmallResultBytes = 512;
+
+  void append(BytesView result) {
+    text_.append(count_++ == 0 ? "" : ",").append(result);
+    charge_.set(text_.size());
+  }
+
+  WorkShare& share_;
+  WorkShare::Charge charge_;
+  std::size_t bytes_max_;
+  std::string text_ = "{\"results\":[";
+  std::string skipped_;
+  std::size_t count_ = 0;
+  bool is_full_ = false;
+};
+
+void limit_timeout(AnyOperation& operation, Duration time_left) {
+  auto* get = std::get_if<GetOperation>(&operation);
+  Duration& timeout =
+      (get != nullptr ? get->options : std::get<WriteOperation>(operation).options).timeout;
+  timeout = std::min(timeout == Duration{} ? kServiceTimeout : timeout, time_left);
+}
+
+std::size_t bytes_read(const std::vector<Outcome>& outcomes) {
+  std::size_t bytes = 0;
+  for (const Outcome& outcome : outcomes) {
+    if (const auto* got = std::get_if<GetReply>(&outcome)) bytes += got->object.size();
+  }
+  return bytes;
+}
+
 }  // namespace
 
 Task<HttpAnswer> get_key(RoutedCall& call) {
@@ -152,6 +230,7 @@ Task<HttpAnswer> get_key(RoutedCall& call) {
   Outcome outcome = co_await call.caller.run(std::move(get));
   const Object object = object_or_throw(outcome);
   HttpAnswer answer = content_answer(object, call.caller.wall());
+  call.share.spend(answer.text.size());
   answer.fields.emplace_back(kContextField,
                              context_text(object.context(), call.keyspace, call.key));
   co_return answer;
@@ -165,15 +244,12 @@ Task<HttpAnswer> write_key(RoutedCall& call) {
     write.kind = WriteKind::remove;
   } else {
     write.value = std::move(request.body);
-    write.content_type = request.content_type;
+    write.content_type = request.field("content-type").value_or("");
   }
   if (const auto ttl = call.query.number("ttl")) write.ttl = ttl_from(*ttl);
-  if (!request.context.empty()) set_context(write, request.context);
-  if (!request.if_match.empty() ||
-      (!request.if_none_match.empty() && request.if_none_match != "*")) {
-    refuse("entity tags are not supported; use If-None-Match: *, or a context with if_unchanged");
-  }
-  set_conditions(write, {call.query.flag("overwrite"), request.if_none_match == "*",
+  const BytesView seen = request.field("dynakv-context").value_or("");
+  if (!seen.empty()) set_context(write, seen);
+  set_conditions(write, {call.query.flag("overwrite"), request.field("if-none-match").has_value(),
                          call.query.flag("if_unchanged")});
   Outcome outcome = co_await call.caller.run(std::move(write));
   const Context& context = reply_or_throw<WriteReply>(outcome).context;
@@ -183,8 +259,8 @@ Task<HttpAnswer> write_key(RoutedCall& call) {
 }
 
 Task<HttpAnswer> run_batch(RoutedCall& call) {
-  // The connection is closed if a response takes longer than 30 s.
-  const Instant last_start = call.caller.service().now().steady + seconds(20);
+  // An operation that starts later than this would too often end in doubt.
+  constexpr Duration kLeastTimeLeft = seconds(1);
   std::vector<StoredName> names;
   std::vector<AnyOperation> operations;
   {
@@ -205,25 +281,24 @@ Task<HttpAnswer> run_batch(RoutedCall& call) {
       }
     }
   }
-  const Json skipped = problem_json(503, "overloaded",
-                                    "not run: the batch reached its limit of "
-                                    "64 MiB or 20 s; send the rest again");
-  std::string results;
-  for (std::size_t first = 0; first < operations.size();) {
+  release(call.request.body);
+  BatchResults results(call.share);
+  WorkShare::Charge unencoded = call.share.charge_work();
+  std::size_t done = 0;
+  while (done < operations.size() && !results.is_full() && call.time_left() >= kLeastTimeLeft) {
     const auto window =
-        std::span(operations).subspan(first, window_of(std::span(names).subspan(first)));
-    std::vector<Outcome> outcomes;
-    if (results.size() < kResponseBytesMax && call.caller.service().now().steady < last_start) {
-      outcomes = co_await call.caller.service().run(call.caller.proof, window);
+        std::span(operations).subspan(done, window_of(std::span(names).subspan(done)));
+    for (AnyOperation& operation : window) limit_timeout(operation, call.time_left());
+    std::vector<Outcome> outcomes = co_await call.caller.service().run(call.caller.proof, window);
+    unencoded.set(bytes_read(outcomes));
+    for (Outcome& outcome : outcomes) {
+      co_await call.share.pace();
+      results.add(outcome, names[done++], call.caller.wall());
     }
-    for (std::size_t i = 0; i < window.size(); ++i, ++first) {
-      if (first > 0) results += ',';
-      results += text_of(
-          outcomes.empty() ? skipped : outcome_json(outcomes[i], names[first], call.caller.wall()));
-    }
+    unencoded.set(0);
   }
-  HttpAnswer answer{200, "{\"results\":[" + results + "]}\n", "application/json"};
-  co_return answer;
+  for (; done < operations.size(); ++done) results.add_skipped();
+  co_return results.take_answer();
 }
 
 }  // namespace dynakv::api

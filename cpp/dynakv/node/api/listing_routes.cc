@@ -17,13 +17,33 @@ namespace {
 constexpr int kRequestsPerPageMax = 64;
 constexpr std::size_t kPageBytesMax = std::size_t{4} << 20;
 
+/// Starting further requests for a page would risk the connection's timeout.
+bool is_late(const RoutedCall& call) { return call.time_left() < kServiceTimeout * 3; }
+
+bool is_page_link(BytesView text) {
+  const std::size_t mark = text.find('?', text.find("/v1/buckets"));
+  return mark != BytesView::npos && (text.find("cursor=", mark) != BytesView::npos ||
+                                     text.find("after=", mark) != BytesView::npos);
+}
+
+/// Any name is a valid position, so a link in its place would silently select a wrong page.
+Bytes after_in(const Query& query) {
+  Bytes after = query.bytes("after");
+  if (is_page_link(after)) {
+    refuse("after takes a name, not a page's next; next is the path of the following request");
+  }
+  return after;
+}
+
 /// The page is named after the last segment of the path.
 HttpAnswer page_answer(const RoutedCall& call, Json entries, const char* parameter,
                        BytesView next) {
   Json page = Json::object({{"next", nullptr}});
   page[call.resource] = std::move(entries);
   if (!next.empty()) page["next"] = call.request.path + call.query.with(parameter, next);
-  return json_answer(page);
+  HttpAnswer answer = json_answer(page);
+  call.share.spend(answer.text.size());
+  return answer;
 }
 
 /// A scan also lists keys that only a stale replica has.
@@ -57,7 +77,8 @@ ItemRange range_in(const Query& query) {
   };
   end_before(sort_key_bound(query, "stop"));
   end_before(end_of_prefix(prefix));
-  const Bytes after = sort_key_bound(query, "after");
+  const Bytes after = after_in(query);
+  if (after.size() > kSortKeyBytesMax) refuse("after is longer than any sort key");
   const Bytes cursor = from_opaque_text(query.bytes("cursor"), "cursor");
   if (cursor.size() > kSortKeyBoundBytesMax) refuse("cursor is malformed");
   if (range.is_reversed) {
@@ -73,7 +94,8 @@ ItemRange range_in(const Query& query) {
 
 Task<HttpAnswer> list_buckets(RoutedCall& call) {
   const std::uint32_t limit = call.query.page_size();
-  const Bytes after = call.query.bytes("after");
+  const Bytes after =
+      std::max(after_in(call.query), from_opaque_text(call.query.bytes("cursor"), "cursor"));
   call.caller.require(Right::read, {});
   std::set<Bytes> names;
   const auto add = [&](BytesView name) {
@@ -82,6 +104,10 @@ Task<HttpAnswer> list_buckets(RoutedCall& call) {
   };
   ScanQuestion question{.count_max = kPageSizeMax};
   do {
+    if (call.time_left() <= Duration{}) {
+      throw RequestFailed(ErrorCode::timeout, "listing the buckets took longer than " +
+                                                  std::to_string(kTimeoutSecondsMax) + " s");
+    }
     KeyPage page = co_await call.caller.list(question);
     for (const Bytes& keyspace : page.keys) add(bucket_of_keyspace(keyspace));
     question.from = std::move(page.next);
@@ -91,13 +117,16 @@ Task<HttpAnswer> list_buckets(RoutedCall& call) {
   if (has_more) names.erase(std::prev(names.end()));
   Json listed = Json::array();
   for (const Bytes& name : names) listed.push_back(bytes_json(name));
-  co_return page_answer(call, std::move(listed), "after",
-                        has_more ? BytesView(*names.rbegin()) : BytesView());
+  const BytesView last = has_more ? BytesView(*names.rbegin()) : BytesView();
+  if (is_page_link(last)) {
+    co_return page_answer(call, std::move(listed), "cursor", opaque_text(last));
+  }
+  co_return page_answer(call, std::move(listed), "after", last);
 }
 
 Task<HttpAnswer> list_keys(RoutedCall& call) {
   const std::uint32_t limit = call.query.page_size();
-  const Bytes after = call.query.bytes("after");
+  const Bytes after = after_in(call.query);
   ScanQuestion question{call.keyspace, call.query.bytes("prefix"),
                         from_opaque_text(call.query.bytes("cursor"), "cursor")};
   if (question.prefix.size() > kKeyBytesMax || after.size() > kKeyBytesMax ||
@@ -111,7 +140,7 @@ Task<HttpAnswer> list_keys(RoutedCall& call) {
     KeyPage page = co_await call.caller.list(question);
     co_await add_existing(call, page.keys, listed);
     question.from = std::move(page.next);
-    if (question.from.empty()) break;
+    if (question.from.empty() || is_late(call)) break;
   }
   co_return page_answer(call, std::move(listed), "cursor", opaque_text(question.from));
 }
@@ -123,6 +152,7 @@ Task<HttpAnswer> list_items(RoutedCall& call) {
   Json listed = Json::array();
   Bytes next;
   std::size_t bytes = 0;
+  WorkShare::Charge charge = call.share.charge_work();
   for (int requests = 0; requests < kRequestsPerPageMax && listed.size() < limit; ++requests) {
     if (bytes > kPageBytesMax) break;
     next.clear();
@@ -139,10 +169,12 @@ Task<HttpAnswer> list_items(RoutedCall& call) {
       listed.push_back(std::move(content));
       bytes += item.object.size();
     }
+    charge.set(bytes);
     next = std::move(page.next);
-    if (next.empty()) break;
+    if (next.empty() || is_late(call)) break;
     read.range.continue_at(next);
   }
+  co_await call.share.pace();
   co_return page_answer(call, std::move(listed), "cursor", opaque_text(next));
 }
 

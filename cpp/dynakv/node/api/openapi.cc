@@ -14,14 +14,14 @@ namespace {
 constexpr std::string_view kDocument = R"json({
 "openapi": "3.1.0",
 "info": {"title": "DynaKV", "version": "1",
-  "description": "Path segments are percent-encoded bytes. Users need TLS."},
+  "description": "Paths are percent-encoded bytes. Users need TLS. Bodies have no content coding."},
 "security": [{}, {"password": []}],
 "paths": {
   "/v1/openapi.json": {"get": {"operationId": "describe", "summary": "This document.",
     "responses": {"200": {"description": "OpenAPI 3.1.", "json": {"type": "object"}}}}},
   "/v1/buckets": {"get": {"operationId": "listBuckets",
       "summary": "List the buckets in byte order.",
-    "parameters": ["@limit", "@after"],
+    "parameters": ["@limit", "@after", "@cursor"],
     "responses": {"200": {"description": "A page.",
         "json": {"type": "object", "required": ["buckets", "next"],
       "properties": {"buckets": {"type": "array", "items": "#Bytes"}, "next": "#Next"}}}}}},
@@ -109,8 +109,10 @@ constexpr std::string_view kDocument = R"json({
     "if_unchanged": {"description": "Fail if there is a value that the context lacks.",
       "schema": {"type": "boolean"}},
     "limit": {"schema": {"type": "integer", "minimum": 1, "maximum": 1000, "default": 100}},
-    "after": {"description": "Resume after this name.", "schema": {"type": "string"}},
-    "cursor": {"description": "Set by the link in next.", "schema": {"type": "string"}},
+    "after": {"description": "Resume after this name. It is not a page's next.",
+        "schema": {"type": "string"}},
+    "cursor": {"description": "Set by the link in next.",
+        "schema": {"type": "string"}},
     "prefix": {"schema": {"type": "string"}},
     "start": {"description": "The least sort key.", "schema": {"type": "string"}},
     "stop": {"description": "The first sort key beyond the range.", "schema": {"type": "string"}},
@@ -130,12 +132,12 @@ constexpr std::string_view kDocument = R"json({
     "Quorum": {"type": "string", "pattern": "^([1-9]|quorum|all|local_quorum|each_quorum)$"},
     "Next": {"description": "The path of the next page.", "type": ["string", "null"]},
     "Siblings": {"type": "array", "items": {"type": "object", "required": ["value"],
-      "properties": {"value": "#Bytes", "content_type": {"type": "string"}, "ttl": "#TimeLeft"}}},
+      "properties": {"value": "#Bytes", "content_type": "#Bytes", "ttl": "#TimeLeft"}}},
     "Entry": {"type": "object", "required": ["context"], "properties": {
       "key": "#Bytes", "status": {"type": "integer"}, "context": {"type": "string"},
       "type": {"enum": ["value", "siblings", "counter", "set", "map"]},
       "value": {"description": "Bytes, or the content of a counter, set or map."},
-      "content_type": {"type": "string"}, "ttl": "#TimeLeft", "siblings": "#Siblings"}},
+      "content_type": "#Bytes", "ttl": "#TimeLeft", "siblings": "#Siblings"}},
     "Operation": {"type": "object", "required": ["op", "bucket", "key"],
         "additionalProperties": false, "properties": {
       "op": {"enum": ["get", "put", "delete"]}, "bucket": "#Bytes", "collection": "#Bytes",
@@ -170,7 +172,7 @@ constexpr std::string_view kTypedPath = R"json({"parameters": ["@bucket", "@key"
     "counters": {"type": "object", "additionalProperties": "#Integer"},
         "exists": {"type": "boolean"}}}}}},
 "delete": {"summary": "Delete the key, whatever its type.",
-    "parameters": ["@w", "@sloppy", "@timeout"],
+    "parameters": ["@context", "@w", "@sloppy", "@timeout"],
   "responses": {"204": "!Written"}}})json";
 
 Json typed_path(const Json& type) {

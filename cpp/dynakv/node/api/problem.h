@@ -11,5 +11,7 @@ namespace dynakv {
 
 HttpAnswer problem(int status, std::string_view code, const std::string& detail);
 HttpAnswer problem(const Error& error, bool in_doubt = false);
+/// The same with another status than the error's own.
+HttpAnswer problem_with_status(int status, const Error& error, bool in_doubt);
 
 }  // namespace dynakv

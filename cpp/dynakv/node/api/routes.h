@@ -6,22 +6,29 @@
 
 #include "dynakv/adapters/beast/beast_http.h"
 #include "dynakv/node/api/query.h"
+#include "dynakv/node/api/work_share.h"
 #include "dynakv/node/frontend/caller.h"
 
 namespace dynakv::api {
 
 inline constexpr std::size_t kBatchOperationCountMax = 1000;
+/// For all operations of one request. It is less than the connection allows for a response.
+inline constexpr Duration kRequestTimeMax = seconds(kTimeoutSecondsMax);
 
 struct RoutedCall {
   const Caller& caller;
   HttpRequest& request;
   Query query;
+  WorkShare& share;
+  Instant deadline;
   /// The bucket, or its item keyspace if the path names a collection.
   Bytes keyspace;
   /// As it is stored. In a collection without a sort key, the prefix of its items.
   Bytes key;
   /// The last fixed segment of the path, such as "counters".
   std::string resource;
+
+  Duration time_left() const { return deadline - caller.service().now().steady; }
 };
 
 // key_routes.cc

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -10,21 +11,27 @@
 namespace dynakv {
 namespace {
 
-/// For the other side to take the last answer.
-constexpr Duration kFarewell = seconds(1);
+/// Between checks whether a connection that is to end has sent its output.
+constexpr Duration kSentCheckInterval = milliseconds(10);
 /// Connections beyond the API's limit are accepted only to be told so.
 constexpr std::size_t kHttpRefusedCount = 64;
 
 }  // namespace
 
+HttpAnswer read_only_refusal() {
+  return {.status = 405,
+          .text = "only GET and HEAD are supported\n",
+          .fields = {{"Allow", "GET, HEAD"}}};
+}
+
 HttpDoor::HttpDoor(AsioReactor& reactor, Pages pages, ConnectionProblems* problems,
                    std::optional<HttpApiLimits> api)
     : pages_(std::move(pages)),
       problems_(problems),
-      api_(api),
+      api_(std::move(api)),
       transport_(reactor,
                  {.connection_count_max =
-                      api ? kHttpApiConnectionsMax + kHttpRefusedCount : kHttpConnectionsMax},
+                      api_ ? kHttpApiConnectionsMax + kHttpRefusedCount : kHttpConnectionsMax},
                  *this) {}
 
 void HttpDoor::set_filters(StreamFilters& filters) {
@@ -32,136 +39,149 @@ void HttpDoor::set_filters(StreamFilters& filters) {
   transport_.set_filters(filters, "HTTP/1.0 400 Use https\r\n\r\nUse https\n");
 }
 
+void HttpDoor::drive(ConnectionId connection, const Input& input) {
+  const auto found = visitors_.find(connection);
+  if (found == visitors_.end()) return;
+  Visitor& visitor = found->second;
+  HttpConnection& machine = visitor.machine;
+  bool has_thrown = true;
+  transport_.isolate(connection, [&] {
+    if (Bytes* out = transport_.output(connection)) {
+      const Now now = system_now();
+      input(machine, now, *out);
+      machine.advance(now, *out, transport_.output_bytes(connection));
+    }
+    has_thrown = false;
+  });
+  if (has_thrown) return handle_closed(connection, "serving the connection has failed");
+  input_bytes_ -= std::exchange(visitor.counted_bytes, machine.held_bytes());
+  input_bytes_ += visitor.counted_bytes;
+  deadlines_.set(connection, machine.deadline());
+  if (machine.is_blocked()) blocked_.insert(connection);
+  if (api_ || machine.is_blocked() || !machine.is_ahead()) {
+    return transport_.set_reading_paused(connection, machine.is_ahead());
+  }
+  transport_.close(connection);
+  handle_closed(connection, "too much request data while a response was pending");
+}
+
 void HttpDoor::run_timers(Instant now) {
   while (const auto connection = deadlines_.take_due(now)) {
-    if (transport_.output_bytes(*connection) > 0) {
+    // A refused connection has no machine, and may never finish its TLS handshake.
+    const bool is_served = visitors_.contains(*connection);
+    bool is_over = !is_served;
+    drive(*connection, [&](HttpConnection& machine, Now clock, Bytes& out) {
+      is_over = machine.expire({now, clock.wall}, out);
+    });
+    if (!is_over) continue;
+    if (is_served && transport_.output_bytes(*connection) > 0) {
       // The transport ends it if the other side takes nothing.
-      deadlines_.set(*connection, now + kFarewell);
+      deadlines_.set(*connection, now + kSentCheckInterval);
       continue;
     }
-    transport_.close(*connection);
-    forget(*connection);
+    transport_.finish(*connection);
+    handle_closed(*connection, "its time is over");
   }
 }
 
 void HttpDoor::flush() {
   transport_.flush();
-  if (!api_ || held_bytes() <= api_->held_bytes_max) return;
-  std::vector<std::pair<std::size_t, ConnectionId>> sizes;
-  sizes.reserve(visitors_.size());
-  for (const auto& [connection, visitor] : visitors_) {
-    sizes.emplace_back(visitor.counted_bytes + transport_.output_bytes(connection), connection);
+  if (!blocked_.empty()) {
+    for (const ConnectionId connection : std::exchange(blocked_, {})) {
+      if (transport_.output_bytes(connection) <= kHttpUnsentBytesMax) {
+        drive(connection, [](HttpConnection&, Now, Bytes&) {});
+      } else {
+        blocked_.insert(connection);
+      }
+    }
+    transport_.flush();
   }
-  std::ranges::sort(sizes, std::greater());
-  for (const auto& [bytes, connection] : sizes) {
-    if (bytes == 0 || held_bytes() <= api_->held_bytes_max / 4 * 3) return;
+  if (api_ && held_bytes() > api_->held_bytes_max) evict_largest();
+}
+
+void HttpDoor::evict_largest() {
+  // The results of writes cannot be asked for again, so they go last.
+  std::vector<std::tuple<bool, std::size_t, ConnectionId>> holders;
+  for (const auto& [connection, visitor] : visitors_) {
+    const std::size_t output = transport_.output_bytes(connection);
+    const bool is_expendable = !visitor.machine.reports_write() || output == 0;
+    const std::size_t bytes = visitor.counted_bytes + output;
+    if (bytes > 0) holders.emplace_back(is_expendable, bytes, connection);
+  }
+  std::ranges::sort(holders, std::greater());
+  // One stays, or a response above the budget could never be read.
+  if (!holders.empty()) holders.pop_back();
+  for (const auto& [is_expendable, bytes, connection] : holders) {
+    if (held_bytes() <= api_->held_bytes_max / 4 * (is_expendable ? 3 : 4)) return;
     transport_.close(connection);
     handle_closed(connection, "evicted to free memory");
   }
 }
 
-void HttpDoor::count_input(ConnectionId connection) {
-  const auto found = visitors_.find(connection);
-  if (found == visitors_.end()) return;
-  Visitor& visitor = found->second;
-  input_bytes_ -= std::exchange(visitor.counted_bytes, visitor.reader.held_bytes());
-  input_bytes_ += visitor.counted_bytes;
-  if (!api_) return;
-  const bool is_ahead = visitor.asked && visitor.reader.unread_bytes() > kHttpRequestBytesMax;
-  transport_.set_reading_paused(connection, is_ahead);
+HttpConnection::Handlers HttpDoor::handlers_for(ConnectionId connection) {
+  HttpConnection::Handlers handlers;
+  handlers.serve = [this, connection](HttpRequest request) -> std::optional<HttpAnswer> {
+    // Until a response says otherwise; see note_response().
+    transport_.set_authenticated(connection, true);
+    if (!api_ && !request.is_read()) return read_only_refusal();
+    auto answer = pages_({connection, std::move(request), transport_.proven_peer(connection)});
+    if (answer) note_response(connection, *answer);
+    return answer;
+  };
+  if (!api_) return handlers;
+  handlers.refusal = api_->refusal;
+  handlers.screen = [this, connection](const HttpRequest& request) {
+    auto refusal = api_->screen({connection, request, transport_.proven_peer(connection)});
+    transport_.set_authenticated(connection, !refusal);
+    return refusal;
+  };
+  return handlers;
 }
 
-void HttpDoor::forget(ConnectionId connection) {
-  const auto visitor = visitors_.extract(connection);
-  if (visitor) input_bytes_ -= visitor.mapped().counted_bytes;
+void HttpDoor::note_response(ConnectionId connection, const HttpAnswer& answer) {
+  if (answer.closes) transport_.set_authenticated(connection, false);
+}
+
+void HttpDoor::note_failed_login(ConnectionId connection) {
+  if (problems_ != nullptr) problems_->handle_login_failed(transport_.remote_address(connection));
 }
 
 void HttpDoor::handle_open(ConnectionId connection, bool) {
+  const Now now = system_now();
   if (api_ && visitors_.size() >= kHttpApiConnectionsMax && !transport_.evict_unauthenticated()) {
     handle_resource_shortage("cannot accept connections: the limit is reached");
-    (void)answer(connection, {}, api_->refusal({ErrorCode::overloaded, "too many connections"}));
-    return;
+    const Error full{ErrorCode::overloaded, "too many connections"};
+    if (Bytes* out = transport_.output(connection)) {
+      encode_http({}, api_->refusal(503, full, false), now.wall, *out);
+    }
+    return deadlines_.set(connection, now.steady + kHttpLinger);
   }
-  visitors_.emplace(connection, Visitor{HttpReader(api_ ? api_->body_bytes_max : 0)});
-  deadlines_.set(connection, system_now().steady + kHttpPatience);
+  HttpConnection machine(now.steady, api_ ? api_->body_bytes_max : 0, handlers_for(connection));
+  deadlines_.set(connection, machine.deadline());
+  visitors_.emplace(connection, Visitor{std::move(machine)});
 }
 
 void HttpDoor::handle_bytes(ConnectionId connection, BytesView bytes) {
-  const auto visitor = visitors_.find(connection);
-  if (visitor == visitors_.end()) return;  // it was told goodbye
-  visitor->second.reader.feed(bytes);
-  if (!visitor->second.asked) {
-    serve(connection);
-    return count_input(connection);
-  }
-  count_input(connection);
-  if (api_ || visitor->second.reader.unread_bytes() <= kHttpRequestBytesMax) return;
-  transport_.close(connection);
-  handle_closed(connection, "too much request data while a response was pending");
+  drive(connection, [bytes](HttpConnection& machine, Now, Bytes&) { machine.receive(bytes); });
 }
 
-void HttpDoor::serve(ConnectionId connection) {
-  Visitor& visitor = visitors_.at(connection);
-  for (int count = 0;; ++count) {
-    auto request = visitor.reader.next();
-    if (!request) {
-      const Error& error = request.error();
-      (void)answer(connection, {},
-                   api_ ? api_->refusal(error) : HttpAnswer{400, error.message + "\n"});
-      return;
-    }
-    if (!request->has_value()) return wait_for_body(connection, visitor);
-    if (count == kHttpAtOnceMax) {
-      (void)answer(connection, {}, {429, "too many pipelined requests; wait for the responses\n"});
-      return;
-    }
-    HttpRequest head{.method = (*request)->method, .keeps_open = (*request)->keeps_open};
-    const bool is_served = api_ || head.method == "GET" || head.method == "HEAD";
-    const auto page =
-        is_served ? pages_({connection, std::move(**request), transport_.proven_peer(connection)})
-                  : HttpAnswer{405, "only GET and HEAD are supported\n"};
-    if (!page) {
-      visitor.asked = std::move(head);
-      deadlines_.set(connection, system_now().steady + kHttpPageMax);
-      return;
-    }
-    if (!answer(connection, head, *page)) return;
-  }
+bool HttpDoor::handle_end_of_input(ConnectionId connection) {
+  drive(connection, [](HttpConnection& machine, Now, Bytes&) { machine.end_input(); });
+  return visitors_.contains(connection);
 }
 
-void HttpDoor::wait_for_body(ConnectionId connection, Visitor& visitor) {
-  const HttpReader::Waiting waiting = visitor.reader.take_waiting();
-  if (waiting == HttpReader::Waiting::no) return;
-  deadlines_.set(connection, system_now().steady + kHttpPageMax);
-  if (waiting != HttpReader::Waiting::for_continue) return;
-  if (Bytes* out = transport_.output(connection)) *out += "HTTP/1.1 100 Continue\r\n\r\n";
-}
-
-void HttpDoor::finish(ConnectionId connection, const HttpAnswer& page) {
-  const auto visitor = visitors_.find(connection);
-  if (visitor == visitors_.end() || !visitor->second.asked) return;
-  const HttpRequest request = *std::exchange(visitor->second.asked, std::nullopt);
-  transport_.isolate(connection, [&] {
-    if (answer(connection, request, page)) serve(connection);
-    count_input(connection);
+void HttpDoor::finish(ConnectionId connection, const HttpAnswer& answer) {
+  note_response(connection, answer);
+  drive(connection, [&answer](HttpConnection& machine, Now now, Bytes& out) {
+    machine.respond(now, answer, out);
   });
-}
-
-bool HttpDoor::answer(ConnectionId connection, const HttpRequest& request,
-                      const HttpAnswer& answer) {
-  if (Bytes* out = transport_.output(connection)) *out += encode_http(request, answer);
-  const Duration patience = request.keeps_open ? kHttpIdleMax : kFarewell;
-  deadlines_.set(connection, system_now().steady + patience);
-  if (!request.keeps_open) {
-    forget(connection);
-    transport_.set_reading_paused(connection, false);
-  }
-  return request.keeps_open;
 }
 
 void HttpDoor::handle_closed(ConnectionId connection, const std::string&) {
   deadlines_.cancel(connection);
-  forget(connection);
+  blocked_.erase(connection);
+  const auto visitor = visitors_.extract(connection);
+  if (visitor) input_bytes_ -= visitor.mapped().counted_bytes;
 }
 
 }  // namespace dynakv

@@ -1,4 +1,5 @@
-// The connections of a node's HTTP port. Without the data API, it takes only GET and HEAD.
+// The sockets of a node's HTTP port, each of which drives an HttpConnection.
+// Without the data API, it takes only GET and HEAD.
 //
 // It stands on the node's reactor beside the port for messages, with connections of its own.
 // Invariant 1: a connection that asks for nothing whole within kHttpPatience ends (I26). Invariant
@@ -10,28 +11,28 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "dynakv/adapters/asio/asio_transport.h"
 #include "dynakv/adapters/beast/beast_http.h"
 #include "dynakv/base/timer_queue.h"
+#include "dynakv/node/http/http_connection.h"
 #include "dynakv/node/net/connection_problems.h"
 
 namespace dynakv {
 
 inline constexpr std::size_t kHttpConnectionsMax = 64;
-/// From the begin of a connection to its first request.
-inline constexpr Duration kHttpPatience = seconds(5);
-/// Sent without waiting for the answers: a few bytes ask for a page of many.
-inline constexpr int kHttpAtOnceMax = 4;
-/// For a page that is not there at once.
-inline constexpr Duration kHttpPageMax = seconds(30);
-/// Between two requests. Longer than monitoring systems usually wait between theirs.
-inline constexpr Duration kHttpIdleMax = seconds(90);
-
 /// The limit on connections with the data API.
 inline constexpr std::size_t kHttpApiConnectionsMax = 4096;
+
+struct HttpCall {
+  ConnectionId connection{};
+  HttpRequest request;
+  /// Whom TLS has proven; nothing without TLS.
+  std::optional<ProvenPeer> peer;
+};
 
 /// What the data API needs of the port.
 struct HttpApiLimits {
@@ -40,15 +41,13 @@ struct HttpApiLimits {
   /// closed.
   std::size_t held_bytes_max = 0;
   /// The response to a request that could not be read, or to a connection beyond the limit.
-  HttpAnswer (*refusal)(const Error& error) = nullptr;
+  HttpAnswer (*refusal)(int status, const Error& error, bool in_doubt) = nullptr;
+  /// May refuse a request before its body is read.
+  std::function<std::optional<HttpAnswer>(const HttpCall& call)> screen;
 };
 
-struct HttpCall {
-  ConnectionId connection{};
-  HttpRequest request;
-  /// Whom TLS has proven; nothing without TLS.
-  std::optional<ProvenPeer> peer;
-};
+/// The response to a method other than GET and HEAD outside the data API.
+HttpAnswer read_only_refusal();
 
 class HttpDoor final : private TransportHandler {
  public:
@@ -69,10 +68,8 @@ class HttpDoor final : private TransportHandler {
   /// Shows the page that a connection waits for, if it still does.
   void finish(ConnectionId connection, const HttpAnswer& answer);
 
-  /// See AsioTransport::set_authenticated().
-  void set_authenticated(ConnectionId connection, bool is_authenticated) {
-    transport_.set_authenticated(connection, is_authenticated);
-  }
+  /// Counts and logs a wrong user or password.
+  void note_failed_login(ConnectionId connection);
 
   /// Ends connections whose time is over.
   void run_timers(Instant now);
@@ -84,6 +81,7 @@ class HttpDoor final : private TransportHandler {
  private:
   void handle_open(ConnectionId connection, bool dialled) override;
   void handle_bytes(ConnectionId connection, BytesView bytes) override;
+  bool handle_end_of_input(ConnectionId connection) override;
   void handle_closed(ConnectionId connection, const std::string& reason) override;
   void handle_filter_failed(ConnectionId, const std::string& address,
                             const std::string& reason) override {
@@ -94,26 +92,26 @@ class HttpDoor final : private TransportHandler {
   }
 
   struct Visitor {
-    HttpReader reader;
-    /// Its page is on the way, and the next requests wait.
-    std::optional<HttpRequest> asked;
+    HttpConnection machine;
     /// Its part of `input_bytes_`.
     std::size_t counted_bytes = 0;
   };
 
-  /// Answers the requests that have come.
-  void serve(ConnectionId connection);
-  /// The request's body has not arrived yet.
-  void wait_for_body(ConnectionId connection, Visitor& visitor);
-  void count_input(ConnectionId connection);
-  void forget(ConnectionId connection);
-  /// False: nothing more is taken from this connection.
-  bool answer(ConnectionId connection, const HttpRequest& request, const HttpAnswer& answer);
+  using Input = std::function<void(HttpConnection& machine, Now now, Bytes& out)>;
+
+  /// Gives the connection's machine an input, lets it advance, and follows its new state.
+  void drive(ConnectionId connection, const Input& input);
+  HttpConnection::Handlers handlers_for(ConnectionId connection);
+  /// A client that is sent away, as one without credentials is, yields its place to new ones.
+  void note_response(ConnectionId connection, const HttpAnswer& answer);
+  void evict_largest();
 
   const Pages pages_;
   ConnectionProblems* const problems_;
   const std::optional<HttpApiLimits> api_;
   std::map<ConnectionId, Visitor> visitors_;
+  /// Their next request waits until more of their output is sent.
+  std::set<ConnectionId> blocked_;
   std::size_t input_bytes_ = 0;
   TimerQueue<ConnectionId> deadlines_;
   /// Last: its end may not call into what is gone already.

@@ -19,10 +19,7 @@ std::string host_of(std::string authority) {
     authority = authority.substr(1, authority.size() - 2);
   }
   if (authority.ends_with('.')) authority.pop_back();
-  for (char& c : authority) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return authority;
+  return in_lower_case(authority);
 }
 
 bool is_ip_address(const std::string& host) {

@@ -70,10 +70,12 @@ HttpAnswer readiness(const NodeStatus& status) {
 }  // namespace
 
 ClientProof proof_in(const HttpRequest& request, const ProvenPeer& peer) {
-  constexpr std::string_view kScheme = "Basic ";
+  constexpr std::string_view kScheme = "basic ";
   ClientProof proof{peer.names, {}, {}};
-  if (!request.authorization.starts_with(kScheme)) return proof;
-  const auto login = decode_base64(BytesView(request.authorization).substr(kScheme.size()));
+  BytesView given = request.field("authorization").value_or("");
+  if (in_lower_case(given.substr(0, kScheme.size())) != kScheme) return proof;
+  given.remove_prefix(std::min(given.find_first_not_of(' ', kScheme.size()), given.size()));
+  const auto login = decode_base64(given);
   // An empty name would be nobody's.
   const std::size_t colon = login ? login->find(':') : Bytes::npos;
   if (colon == Bytes::npos || colon == 0) return proof;
@@ -92,22 +94,20 @@ Result<KeyPlace> place_in(const std::string& path) {
     return fail(ErrorCode::invalid_argument, "the path must be " + path.substr(0, first + 1) +
                                                  "BUCKET/KEY, with %25 for a percent sign");
   }
+  if (const Status valid = validate_bucket_name(*bucket); !valid) return fail(valid.error());
   return KeyPlace{std::move(*bucket), std::move(*key)};
 }
 
 std::optional<HttpAnswer> refuse_look(const HttpRequest& request,
                                       const std::optional<ProvenPeer>& peer, const Layout* layout) {
-  if (!peer || request.path.starts_with("/health/")) return std::nullopt;
-  const ClientProof proof = proof_in(request, *peer);
-  if (const Status known = check_proof(layout, proof); !known) {
-    return HttpAnswer{401, known.error().message + "\n"};
-  }
+  if (!peer) return std::nullopt;
   if (!request.path.starts_with(kOwnersPath) && !request.path.starts_with(kVersionsPath)) {
     return std::nullopt;
   }
   const auto place = place_in(request.path);
   if (!place) return std::nullopt;  // its page says what is wrong
-  const Status allowed = check_right(layout, proof, NeededRight{Right::read, place->bucket});
+  const Status allowed =
+      check_right(layout, proof_in(request, *peer), NeededRight{Right::read, place->bucket});
   if (allowed) return std::nullopt;
   return HttpAnswer{403, allowed.error().message + "\n"};
 }

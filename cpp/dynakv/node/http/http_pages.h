@@ -38,7 +38,7 @@ Result<KeyPlace> place_in(const std::string& path);
 /// The certificate's names, and the user of a Basic authorization.
 ClientProof proof_in(const HttpRequest& request, const ProvenPeer& peer);
 
-/// What who may not see this page gets instead. `peer`: nothing without TLS.
+/// The response to a caller without the right to see the page. `peer`: nothing without TLS.
 std::optional<HttpAnswer> refuse_look(const HttpRequest& request,
                                       const std::optional<ProvenPeer>& peer, const Layout* layout);
 

@@ -68,7 +68,9 @@ Result<LocalRequest> read_for(const std::string& path) {
 
 HttpAnswer versions_page(const Body& reply, const Layout* layout) {
   if (const auto* error = std::get_if<ErrorReply>(&reply)) {
-    return {503, error->error.message + "\n"};
+    const ErrorCode code = error->error.code;
+    const bool is_invalid = code == ErrorCode::invalid_argument || code == ErrorCode::key_too_large;
+    return {is_invalid ? 400 : 503, error->error.message + "\n"};
   }
   const auto& got = std::get<GetReply>(reply);
   Object object;

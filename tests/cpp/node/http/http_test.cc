@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -38,12 +39,13 @@ TEST(HttpReader, NonsenseAndBodiesAreRefused) {
   const std::vector<std::string> requests = {
       std::string("\x16\x03\x01 not HTTP\r\n\r\n"),
       "GET / HTTP/9.9\r\n\r\n",
-      "GET / HTTP/1.1\r\nContent-Length: 5\r\n\r\nhello",
-      "GET / HTTP/1.1\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\nhello!",
-      "GET / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-      "GET / HTTP/1.1\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-      "GET / HTTP/1.1\r\nA: " + long_name,
-      "GET /" + long_name + " HTTP/1.1\r\n\r\n"};
+      "GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhello",
+      "GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\nhello!",
+      "GET / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+      "GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nTransfer-Encoding: "
+      "chunked\r\n\r\n0\r\n\r\n",
+      "GET / HTTP/1.1\r\nHost: a\r\nA: " + long_name,
+      "GET /" + long_name + " HTTP/1.1\r\nHost: a\r\n\r\n"};
   for (const std::string& request : requests) {
     HttpReader reader;
     reader.feed(request);
@@ -65,6 +67,7 @@ class HttpDoorTest : public ::testing::Test, private ReactorHandler {
 
   AsioReactor reactor_{{}, *this};
   HttpDoor door_{reactor_, [this](const HttpCall& call) -> std::optional<HttpAnswer> {
+                   if (call.request.path == "/throw") throw std::length_error("test");
                    if (call.request.path != "/later") return HttpAnswer{200, call.request.path};
                    waiting_ = call.connection;
                    return std::nullopt;
@@ -88,7 +91,8 @@ TEST_F(HttpDoorTest, WhoAsksForNothingLosesTheConnection) {
 
 TEST_F(HttpDoorTest, AConnectionStaysForTheNextRequestOrEndsAsItWasAsked) {
   Stranger once(address_);
-  once.send("GET /a HTTP/1.1\r\nConnection: close\r\n\r\nGET /b HTTP/1.1\r\n\r\n");
+  once.send(
+      "GET /a HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\nGET /b HTTP/1.1\r\nHost: a\r\n\r\n");
   while (door_.next_timer() == Instant::far_future()) turn();
   turn();
   door_.run_timers(door_.next_timer() + seconds(2));
@@ -100,7 +104,7 @@ TEST_F(HttpDoorTest, AConnectionStaysForTheNextRequestOrEndsAsItWasAsked) {
 TEST_F(HttpDoorTest, WhoDoesNotWaitForAnswersIsSentAway) {
   Stranger greedy(address_);
   std::string requests;
-  for (int i = 0; i < 3000; ++i) requests += "GET / HTTP/1.1\r\n\r\n";
+  for (int i = 0; i < 3000; ++i) requests += "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
   greedy.send(requests);
   while (door_.next_timer() == Instant::far_future()) turn();
   turn();
@@ -112,7 +116,9 @@ TEST_F(HttpDoorTest, WhoDoesNotWaitForAnswersIsSentAway) {
 
 TEST_F(HttpDoorTest, APageMayComeLaterAndTheNextRequestsWaitForIt) {
   Stranger visitor(address_);
-  visitor.send("GET /later HTTP/1.1\r\n\r\nGET /next HTTP/1.1\r\nConnection: close\r\n\r\n");
+  visitor.send(
+      "GET /later HTTP/1.1\r\nHost: a\r\n\r\nGET /next HTTP/1.1\r\nHost: a\r\nConnection: "
+      "close\r\n\r\n");
   while (waiting_ == ConnectionId{}) turn();
   turn();
   EXPECT_LE(door_.next_timer(), system_now().steady + kHttpPageMax);
@@ -128,11 +134,23 @@ TEST_F(HttpDoorTest, APageMayComeLaterAndTheNextRequestsWaitForIt) {
 
 TEST_F(HttpDoorTest, WhoWaitsForAPageMaySayNoMoreThanARequest) {
   Stranger visitor(address_);
-  visitor.send("GET /later HTTP/1.1\r\n\r\n");
+  visitor.send("GET /later HTTP/1.1\r\nHost: a\r\n\r\n");
   while (waiting_ == ConnectionId{}) turn();
   visitor.send(std::string(3 * kHttpRequestBytesMax, 'x'));
   while (door_.next_timer() != Instant::far_future()) turn();
   EXPECT_TRUE(visitor.is_closed());
+}
+
+TEST_F(HttpDoorTest, AnExceptionClosesOnlyItsConnection) {
+  Stranger failing(address_);
+  failing.send("GET /later HTTP/1.1\r\nHost: a\r\n\r\nGET /throw HTTP/1.0\r\n\r\n");
+  while (waiting_ == ConnectionId{}) turn();
+  door_.finish(std::exchange(waiting_, {}), {});
+  EXPECT_TRUE(failing.is_closed());
+  Stranger other(address_);
+  other.send("GET /later HTTP/1.0\r\n\r\n");
+  while (waiting_ == ConnectionId{}) turn();
+  EXPECT_EQ(door_.held_bytes(), 0u);
 }
 
 TEST(Metrics, EachCounterOfANodeHasANameAndEachNameACounter) {
