@@ -2,20 +2,26 @@
 
 Three processes of the earlier release take writes. They are stopped and started with this release,
 one after the other, and then with the earlier one again. No acknowledged write may be missing.
+If the earlier release has collections, data types and the Redis protocol, those are written at each
+step and read through every node, and a counter is incremented all the time.
 """
 
 from __future__ import annotations
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 import threading
 import time
+from contextlib import ExitStack
 from pathlib import Path
 
 import dynakv
+
+from tests.releases import features
 
 NAMES = ("n1", "n2", "n3")
 PATIENCE_S = 60.0
@@ -24,8 +30,9 @@ PATIENCE_S = 60.0
 class Process:
     """A node that is started by one release or the other."""
 
-    def __init__(self, name: str, folder: Path, members: dict[str, str]) -> None:
+    def __init__(self, name: str, folder: Path, members: dict[str, str], resp: str | None) -> None:
         self.name = name
+        self.resp = resp
         self._folder = folder
         self._members = members
         self._process: subprocess.Popen[bytes] | None = None
@@ -35,6 +42,7 @@ class Process:
         members = [f"--member={name}={address}" for name, address in self._members.items()]
         command = [python, "-m", "dynakv", "serve", "--name", self.name]
         command += ["--data-dir", str(self._folder / self.name), *members]
+        command += ["--resp", self.resp] if self.resp else []
         with (self._folder / f"{self.name}.log").open("ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self._folder)
 
@@ -74,6 +82,62 @@ class Writer(threading.Thread):
         self.join(PATIENCE_S)
 
 
+class Incrementer(threading.Thread):
+    """Adds to a counter all the time, and keeps the bounds of its value."""
+
+    def __init__(self, client: dynakv.Client) -> None:
+        super().__init__(daemon=True)
+        self._counter = client.bucket(features.TYPED).counter("increments")
+        self._is_over = threading.Event()
+        self._acked = self._in_doubt = 0
+
+    def run(self) -> None:
+        """Until `finish`."""
+        while not self._is_over.is_set():
+            try:
+                self._counter.add(1)
+                self._acked += 1
+            except dynakv.DynakvError as error:
+                self._in_doubt += error.in_doubt
+
+    def finish(self) -> bool:
+        """Stop, and return whether the counter is within its bounds."""
+        self._is_over.set()
+        self.join(PATIENCE_S)
+        value = self._counter.get(r="all")
+        print(f"{self._acked:,} increments acknowledged, {self._in_doubt} in doubt, read {value:,}")
+        return 0 < self._acked <= value <= self._acked + self._in_doubt
+
+
+class FeatureCheck:
+    """Writes `features` through one node after another, and reads all so far through each."""
+
+    def __init__(self, client: dynakv.Client, nodes: list[Process]) -> None:
+        self._client = client.with_options(timeout=PATIENCE_S)
+        self._addresses = [node.resp for node in nodes if node.resp]
+        self.tags: list[str] = []
+
+    def step(self) -> int:
+        """Return the number of differences."""
+        for address in self._addresses:
+            self.tags.append(f"set {len(self.tags)}")
+            features.write(self._client, address, self.tags[-1])
+        found = [
+            f"through {address}: {difference}"
+            for address in self._addresses
+            for tag in self.tags
+            for difference in features.differences(self._client, address, tag)
+        ]
+        sys.stdout.writelines(f"{line}\n" for line in found)
+        return len(found)
+
+
+def has_features(python: str) -> bool:
+    """Return whether the release of this interpreter has `features`."""
+    script = "from tests.releases import features; print(features.are_available())"
+    return subprocess.check_output([python, "-c", script], text=True).strip() == "True"
+
+
 def wait_for_all(client: dynakv.Client) -> None:
     """Wait until all nodes are ready."""
     deadline = time.monotonic() + PATIENCE_S
@@ -90,10 +154,11 @@ def missing(client: dynakv.Client, acked: list[str]) -> int:
     return sum(isinstance(each, dynakv.DynakvError) or not each.exists for each in found.values())
 
 
-def free_addresses() -> dict[str, str]:
-    """Return an address for each node that nobody uses now."""
-    with dynakv.LocalCluster(len(NAMES), storage="memory") as cluster:
-        return dict(zip(NAMES, cluster.addresses, strict=True))
+def free_addresses(count: int) -> list[str]:
+    """Return addresses that are not in use now."""
+    with ExitStack() as stack:
+        held = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        return [f"127.0.0.1:{each.getsockname()[1]}" for each in held]
 
 
 def main() -> int:
@@ -101,8 +166,12 @@ def main() -> int:
     earlier = os.path.abspath(sys.argv[1])
     failures = 0
     with tempfile.TemporaryDirectory() as name:
-        members = free_addresses()
-        nodes = [Process(each, Path(name), members) for each in NAMES]
+        free, with_features = free_addresses(2 * len(NAMES)), has_features(earlier)
+        members = {each: free.pop() for each in NAMES}
+        nodes = [
+            Process(each, Path(name), members, free.pop() if with_features else None)
+            for each in NAMES
+        ]
         try:
             for node in nodes:
                 node.start(earlier)
@@ -110,11 +179,18 @@ def main() -> int:
             wait_for_all(client)
             writer = Writer(client)
             writer.start()
+            check, incrementer = FeatureCheck(client, nodes), None
+            if with_features:
+                features.create_buckets(client)
+                incrementer = Incrementer(client)
+                incrementer.start()
+            failures += check.step()
             for release, python in (("this release", sys.executable), ("back again", earlier)):
                 for node in nodes:
                     node.stop()
                     node.start(python)
                     wait_for_all(client)
+                    failures += check.step()
                 acked = list(writer.acked)
                 lost = missing(client, acked)
                 failures += lost
@@ -125,6 +201,9 @@ def main() -> int:
                     print(f"  {listed:,} keys listed")
             writer.halt()
             print(f"{writer.failed} writes failed meanwhile")
+            if incrementer is not None:
+                failures += not incrementer.finish()
+                print(f"{len(check.tags)} sets of items, data types and Redis keys were compared")
             client.close()
         finally:
             for node in nodes:

@@ -6,6 +6,8 @@
     contexts/       bytes(context), named by key
     pickles/        results, statuses, options and errors; NAME.json has their plain attributes
     placement.json  owners of some keys in each bucket
+    features/       a second cluster with `tests.releases.features`, if the release has them
+    backups/        a backup of that cluster
 """
 
 from __future__ import annotations
@@ -17,6 +19,8 @@ from pathlib import Path
 from typing import Any
 
 import dynakv
+
+from tests.releases import features
 
 BUCKETS: dict[str, Any] = {
     "likes": {"conflict": "lww"},
@@ -114,8 +118,28 @@ def write_pickles(cluster: dynakv.LocalCluster, folder: Path) -> None:
         (folder / f"{name}.json").write_text(json.dumps(plain_attributes(thing)))
 
 
+def open_features(folder: Path, **fields: Any) -> dynakv.LocalCluster:
+    """Start the second cluster in `folder`."""
+    return dynakv.LocalCluster(3, data_dir=folder / "features", listen=LISTEN, resp=True, **fields)
+
+
+def write_features(folder: Path) -> None:
+    patient = dynakv.RequestOptions(timeout=60)
+    with open_features(folder) as cluster:
+        kv = cluster.client(options=patient)
+        features.create_buckets(kv)
+        features.write(kv, cluster.resp_addresses[0], "flushed")
+    with open_features(folder) as cluster:
+        cluster.kill(2)
+        kv = cluster.client(options=patient)
+        features.write(kv, cluster.nodes[0].resp_address, "missed")
+        kv.admin.backup_to(folder / "backups", "release", timeout=60)
+
+
 def write(folder: Path) -> None:
     """Fill the empty `folder` with the installed release."""
+    if features.are_available():
+        write_features(folder)
     with open_cluster(folder) as cluster:
         contexts = write_keys(cluster)
         write_pickles(cluster, folder / "pickles")

@@ -13,7 +13,7 @@ import pytest
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
-from tests.releases import DATA_FILE, FOLDER, data, recorded
+from tests.releases import DATA_FILE, FOLDER, data, features, recorded
 
 PATIENT = dynakv.RequestOptions(timeout=30)
 DELETED = [(b, key) for b in ("default", "likes") for key in ("deleted", "deleted without n2")]
@@ -49,7 +49,7 @@ def assert_whole(kv):
 
 
 def test_the_releases_have_snapshots():
-    assert {"8691680", "f8612e8"} <= set(recorded())
+    assert {"8691680", "f8612e8", "dd24f601"} <= set(recorded())
 
 
 def test_a_cluster_of_each_release_opens_whole(stored):
@@ -98,6 +98,23 @@ def test_offline_tools_read_each_release_without_changing_it(stored):
         cluster.wait_until("hints_drained")
         assert_whole(kv)
     assert [path.read_bytes() for path in files] == before
+
+
+@pytest.mark.parametrize("source", ["in place", "features", "backups"])
+@pytest.mark.parametrize("release", sorted(set(recorded()) - {"8691680", "f8612e8"}))
+def test_collections_data_types_and_redis_keys_of_each_release_open(release, source, tmp_path):
+    unpack(FOLDER / release / DATA_FILE, tmp_path)
+    if source == "in place":
+        opened = data.open_features(tmp_path)
+    else:
+        opened = dynakv.LocalCluster(3, storage="memory", resp=True)
+    with opened as cluster:
+        kv = cluster.client(options=PATIENT)
+        if source != "in place":
+            kv.admin.restore([tmp_path / source], timeout=30)
+        for tag in ("flushed", "missed"):
+            assert features.differences(kv, cluster.resp_addresses[2], tag) == []
+        assert kv.bucket(features.TYPED).counter("missed counter").add(5) == 2**62
 
 
 def test_pickles_of_each_release_load(stored, request):
