@@ -13,6 +13,7 @@ spec:
     - {name: http, port: 7480}
 ---
 # For clients of the Redis protocol and the HTTP API; it balances over the ready nodes.
+# These clients verify the Service's name, so each node's certificate must list it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -9,11 +9,11 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from dynakv._backup.s3 import open_s3
+from dynakv._backup.s3 import is_refusal, open_s3
 from dynakv._backup.storage import Directory, Folder
 from dynakv._backup.stored import BackupInfo, OnProgress, StoredBackup, no_progress, some_of
 from dynakv._common.arguments import Seconds, as_seconds, check_number
-from dynakv._common.exceptions import ConfigError, CorruptionError, StorageError
+from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError
 from dynakv._common.paths import absolute_path
 
 _AGE_MAX_S = 100 * 365 * 86400.0
@@ -192,8 +192,9 @@ class BackupStore:
             try:
                 if (backup := self._backup(name)).exists:
                     found.append(backup)
-            except StorageError as error:
-                if not (skip_denied and isinstance(error.__cause__, PermissionError)):
+            except DynakvError as error:
+                cause = error.__cause__
+                if not (skip_denied and (isinstance(cause, PermissionError) or is_refusal(cause))):
                     raise
         return sorted(found, key=lambda each: (_started_at(each), each.name))
 

@@ -28,7 +28,7 @@ from dynakv._backup.store import BackupStore, check_backup_name
 from dynakv._backup.stored import BackupInfo, OnProgress, StoredBackup, some_of
 from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError
 from dynakv._common.item_keys import bucket_of
-from dynakv._common.reading import readable
+from dynakv._common.names import name_from
 from dynakv._data.requests import reworded
 
 CHUNK_BYTES = 4 << 20
@@ -49,7 +49,8 @@ def claim_backup(
         raise ConfigError(f"{store.location} is itself a backup; give the location that holds it")
     if name is None and resume and (interrupted := _interrupted(existing, cluster)):
         with interrupted.folder.lock() as is_held:
-            if is_held and (backup := store._backup(interrupted.name)).is_resumable:
+            backup = StoredBackup(interrupted.name, interrupted.folder)
+            if is_held and backup.is_resumable:
                 yield backup
                 return
     if name is None:
@@ -59,7 +60,7 @@ def claim_backup(
         if not is_held:
             raise ConfigError(f"another process is writing {folder.location}")
         try:
-            backup = store._backup(name)
+            backup = StoredBackup(name, folder)
             _check_writable(backup, cluster, resume=resume)
             yield backup
         finally:
@@ -152,7 +153,7 @@ def _read_bucket(
         while reads:
             yield finish_oldest()
     except DynakvError as error:
-        name = readable(bucket_of(bucket))
+        name = name_from(bucket_of(bucket))
         raise reworded(error, f"cannot read bucket {name!r}: {error.message}") from None
 
 

@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 from collections.abc import Callable
@@ -172,3 +173,24 @@ def test_a_configuration_file_is_shown_with_the_origin_of_each_value(tmp_path: P
     path.write_text('name = "a"\ndata_dri = "/d"\n')
     code, output = show()
     assert (code, "did you mean data_dir?" in output.replace("\n", " ")) == (2, True), output
+
+
+def test_the_documented_certificates_have_the_names_of_the_services(tmp_path: Path) -> None:
+    page = (ROOT / "docs/operations/deployment.md").read_text().partition("## Kubernetes")[2]
+    commands = re.findall(r"^\$ dynakv (certs (?:.*\\\n)*.*)", page, re.MULTILINE)
+    script = "".join(f'"$0" -m dynakv {command}\n' for command in commands)
+    subprocess.run(["bash", "-ec", script, sys.executable], cwd=tmp_path, check=True)
+    documents = yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text())
+    services = [each["metadata"]["name"] for each in documents if each["kind"] == "Service"]
+    assert "dynakv-clients" in services
+    certs = tmp_path / "certs"
+    trust = ssl.create_default_context(cafile=certs / "ca.crt")
+    config = dynakv.NodeConfig(
+        name="dynakv-0", storage="memory", tls=certs / "dynakv-0", resp="127.0.0.1:0", n=1, r=1, w=1
+    )
+    with dynakv.Node(config) as node:
+        address = "127.0.0.1", int(node.resp_address.rpartition(":")[2])
+        for service in services:
+            for domain in ("", ".default", ".default.svc", ".default.svc.cluster.local"):
+                with socket.create_connection(address, timeout=30) as plain:
+                    trust.wrap_socket(plain, server_hostname=service + domain).close()
