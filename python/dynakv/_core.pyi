@@ -10,7 +10,7 @@ from dynakv._common.options import ReadRepair
 version: str
 replicas_max: int
 
-SiblingFields = tuple[bytes, tuple[int, int], Context, int, str, int, int]
+SiblingFields = tuple[bytes, tuple[int, int], Context, int, bytes, int, int]
 
 class PeerFields(TypedDict):
     id: str
@@ -322,7 +322,7 @@ class Client:
         self,
         bucket: bytes,
         items: Sequence[tuple[bytes, bytes]],
-        content_type: str,
+        content_type: bytes,
         choices: _Choices,
         timeout: float,
         flow: int,

@@ -54,7 +54,7 @@ inline void release(Bytes& bytes) {
   std::construct_at(&bytes);
 }
 
-/// A short, printable form for messages: printable ASCII unchanged, other bytes as \xNN. Longer
+/// A short, printable form for messages: printable UTF-8 unchanged, other bytes as \xNN. Longer
 /// input is cut at `count_max` bytes and ends in "...".
 std::string printable(BytesView bytes, std::size_t count_max = 64);
 

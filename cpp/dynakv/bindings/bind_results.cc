@@ -89,9 +89,10 @@ py::list typed_version(Got& got) {
     if (newest == nullptr || each.payload.written_at > newest->payload.written_at) newest = &each;
   }
   const Bytes value = shown.type == DataType::scalar ? shown.cells.begin()->second.text() : Bytes();
-  fields.append(py::make_tuple(
-      py::bytes(value), as_tuple(newest->dot), ContextToken{object.context(), got.scope()},
-      newest->payload.written_at.packed, Bytes(shown.content_type), 0, shown.expires_at_ms));
+  fields.append(py::make_tuple(py::bytes(value), as_tuple(newest->dot),
+                               ContextToken{object.context(), got.scope()},
+                               newest->payload.written_at.packed,
+                               py::bytes(Bytes(shown.content_type)), 0, shown.expires_at_ms));
   return fields;
 }
 
@@ -102,7 +103,8 @@ py::list siblings_of(Got& got) {
     const Payload& payload = shown.sibling->payload;
     fields.append(py::make_tuple(py::bytes(payload.value), as_tuple(shown.sibling->dot),
                                  ContextToken{shown.covers, got.scope()}, payload.written_at.packed,
-                                 payload.content_type, payload.write_id, payload.expires_at_ms));
+                                 py::bytes(payload.content_type), payload.write_id,
+                                 payload.expires_at_ms));
   }
   return fields;
 }

@@ -29,7 +29,8 @@ from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, enco
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError
 from dynakv._common.item_keys import item_keyspace
-from dynakv._common.reading import counted, readable
+from dynakv._common.names import name_from
+from dynakv._common.reading import counted
 from dynakv._core import Member
 from dynakv._data.ranges import may_have_items
 from dynakv._data.requests import reworded
@@ -138,7 +139,7 @@ class BackupAdmin(UserAdmin):
             settings = Settings.of(self._run(newest_layout(self.layout), timeout))
             names = sorted({*occupied, *settings.buckets})
             warnings += [
-                f"bucket {readable(each)!r} has R + W <= N, so recent writes may be missing"
+                f"bucket {name_from(each)!r} has R + W <= N, so recent writes may be missing"
                 for each in names
                 if replicas_of(it := settings.properties(each), "r") < overlapping_r(it)
             ]

@@ -11,7 +11,7 @@ from collections.abc import Callable, Generator
 from typing import TypeVar
 
 from dynakv import _core
-from dynakv._common.arguments import bucket_name
+from dynakv._common.arguments import listed_bucket_name
 from dynakv._common.exceptions import ConfigError, DynakvError, RequestTimeout
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
@@ -54,7 +54,7 @@ def change_bucket(
 
     Without a name, it is about all buckets that have no properties of their own.
     """
-    bucket = DEFAULTS if name is None else bucket_name(name)
+    bucket = DEFAULTS if name is None else listed_bucket_name(name)
     texts = property_texts(changes)
     has_keys = False
     while True:

@@ -9,7 +9,7 @@ from dynakv import _core
 from dynakv._admin.bucket_changes import Steps, responsive_members
 from dynakv._common.arguments import bucket_name
 from dynakv._common.exceptions import AuthError, DynakvError, NoNodesAvailable, VersionMismatch
-from dynakv._common.reading import readable
+from dynakv._common.names import name_from
 from dynakv._core import Layout
 
 _SLOT_COUNT = 16384
@@ -110,7 +110,7 @@ def bucket_stats(latest: Callable[[], Layout], name: str | None) -> Steps[dict[s
         buckets = {each.encode() for each in layout.buckets}
         buckets.update(*(report["buckets"] for report in first.values()))
     return {
-        name or readable(each): max(
+        name or name_from(each): max(
             (_add_up(reports.values(), each, layout.properties(each)["n"]) for reports in rounds),
             key=lambda stats: stats.coverage,
         )

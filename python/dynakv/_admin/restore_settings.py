@@ -14,6 +14,7 @@ from dynakv._backup.requests import Requests
 from dynakv._backup.source import Selection, Source
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import AuthError, ConfigError, DynakvError
+from dynakv._common.names import name_from
 from dynakv._common.reading import counted, readable
 
 UsersOutcome = Literal["none", "restored", "unchanged", "not restored"]
@@ -24,7 +25,7 @@ _USUAL_N = 3
 
 
 def _title(bucket: bytes) -> str:
-    return f"the properties of bucket {readable(bucket)!r}" if bucket else "the cluster defaults"
+    return f"the properties of bucket {name_from(bucket)!r}" if bucket else "the cluster defaults"
 
 
 def _differences(saved: Properties, present: Properties) -> str:
@@ -117,7 +118,7 @@ class SettingsRestore:
             return
         if name in self._present.buckets or name in self._occupied:
             raise ConfigError(
-                f"bucket {readable(name)!r} has conflict="
+                f"bucket {name_from(name)!r} has conflict="
                 f"{self._saved.properties(name)['conflict']!r} in the backup and "
                 f"{self._present.properties(name)['conflict']!r} in this cluster. Nothing was "
                 "restored; drop that bucket first, or select the others with --bucket"
@@ -161,7 +162,7 @@ class SettingsRestore:
 
     def _change(self, bucket: bytes, changes: Properties) -> None:
         before = self._native.layout()
-        name = bucket.decode() if bucket else None
+        name = name_from(bucket) if bucket else None
         if name is None and changes.items() <= before.properties(bucket).items():
             return
         layout = self._run(change_bucket(self._native.layout, name, changes, is_new=False))

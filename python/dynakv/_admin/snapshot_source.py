@@ -28,8 +28,9 @@ from dynakv._common.exceptions import (
     VersionMismatch,
 )
 from dynakv._common.item_keys import bucket_of
+from dynakv._common.names import name_from
 from dynakv._common.paths import absolute_path
-from dynakv._common.reading import by_name, readable
+from dynakv._common.reading import by_name
 from dynakv._core import Layout, StoredCopies
 from dynakv._server.cluster_config import ADDRESSES_FILE
 
@@ -125,7 +126,7 @@ def _gaps(
             lost = sum(len(a) == len(owners) for a, owners in zip(absent, slots, strict=True))
             gaps.append(
                 f"the data of {nodes} is missing, so {len(short):,} of {len(slots):,} slots"
-                + (f" of bucket {readable(name)!r}" if name else "")
+                + (f" of bucket {name_from(name)!r}" if name else "")
                 + " may lack acknowledged writes"
                 + (f", and {lost:,} have no replica at all" if lost else "")
             )

@@ -22,7 +22,7 @@ _HAS_EXPIRY = 2
 
 class _Value(NamedTuple):
     raw: bytes
-    content_type: str
+    content_type: bytes
     expires_at_ms: int
 
 
@@ -43,7 +43,7 @@ def _only_value(encoded: bytes) -> _Value:
     flags, _written_at = stream.read(1)[0], stream.read(8)
     expires_at_ms = int.from_bytes(stream.read(8), "little") if flags & _HAS_EXPIRY else 0
     stream.read(8)  # the write ID
-    content_type = stream.read(varint()).decode()
+    content_type = stream.read(varint())
     return _Value(stream.read(varint()), content_type, expires_at_ms)
 
 

@@ -11,7 +11,7 @@ from dynakv._backup.store import BackupStore
 from dynakv._backup.stored import OnProgress, StoredBackup, some_of
 from dynakv._common.exceptions import ConfigError, CorruptionError
 from dynakv._common.item_keys import KeyName, bucket_of
-from dynakv._common.reading import readable
+from dynakv._common.names import name_from
 
 PARTIAL_ADVICE = "Nothing was restored; --partial (partial=True) restores the keys that are there"
 
@@ -36,9 +36,9 @@ class Selection:
     def check_buckets(self, known: set[bytes]) -> None:
         """Refuse the name of a bucket that the backup does not have: it is probably misspelt."""
         if unknown := sorted((self.buckets or set()) - known):
-            names = some_of([repr(readable(name)) for name in sorted(known)], ", ")
+            names = some_of([repr(name_from(name)) for name in sorted(known)], ", ")
             raise ConfigError(
-                f"the backup has no bucket {readable(unknown[0])!r}; it has: {names or 'none'}"
+                f"the backup has no bucket {name_from(unknown[0])!r}; it has: {names or 'none'}"
             )
 
 
@@ -107,7 +107,7 @@ def _unfinished(backup: StoredBackup, manifest: Manifest) -> str:
     chunks, _ = backup.unbroken_chain(lambda *_: None)
     last = chunks[-1].bucket if chunks else b""
     rest = {bucket_of(name) for name in manifest.bucket_names if name >= last}
-    names = [repr(readable(name)) for name in sorted(rest)]
+    names = [repr(name_from(name)) for name in sorted(rest)]
     return (
         f"it has not finished and has no manifest.json; after {sum(c.keys for c in chunks):,} "
         f"keys, the rest of these buckets is missing: {some_of(names, ', ') or 'none'}"

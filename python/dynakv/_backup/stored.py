@@ -26,7 +26,8 @@ from dynakv._backup.format import (
 from dynakv._backup.storage import PARTIAL_SUFFIX, Folder
 from dynakv._common.exceptions import CorruptionError, VersionMismatch
 from dynakv._common.item_keys import bucket_of
-from dynakv._common.reading import counted, readable
+from dynakv._common.names import name_from
+from dynakv._common.reading import counted
 
 BackupState = Literal["complete", "running", "incomplete", "damaged", "unsupported"]
 OnProgress = Callable[[str, int, int | None], None]
@@ -261,4 +262,5 @@ class StoredBackup:
     def _note_bad(self, chunk: Chunk, problem: str) -> None:
         self._bad.add(chunk.file)
         keys = counted(chunk.keys, "key")
-        self.problems.append(f"{problem} ({keys} of bucket {readable(bucket_of(chunk.bucket))!r})")
+        bucket = name_from(bucket_of(chunk.bucket))
+        self.problems.append(f"{problem} ({keys} of bucket {bucket!r})")

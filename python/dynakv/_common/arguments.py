@@ -11,6 +11,7 @@ from numbers import Number, Real
 from uuid import UUID
 
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, KeyTooLarge, ValueTooLarge
+from dynakv._common.names import EscapedName
 
 Key = str | bytes | bytearray | memoryview
 Seconds = float | timedelta
@@ -100,6 +101,11 @@ def checked_value(raw: bytes) -> bytes:
     return raw
 
 
+def stored_name(what: str, name: object) -> bytes:
+    """Return the bytes of a bucket name or content type, also of one that a node has returned."""
+    return name.raw if isinstance(name, EscapedName) else utf8(what, name)
+
+
 def bucket_name(name: object) -> bytes:
     """Return a bucket name's bytes.
 
@@ -108,12 +114,21 @@ def bucket_name(name: object) -> bytes:
     ConfigError
         It is not a str, or does not have 1 to 255 bytes.
     """
-    encoded = utf8("a bucket's name", name)
+    encoded = stored_name("a bucket's name", name)
     if not 0 < len(encoded) <= 255:
         raise ConfigError(
             f"a bucket's name must be 1 to 255 bytes long; this one has {len(encoded)}"
         )
+    if encoded.endswith(b"\xff"):  # that would name the collections of another bucket
+        raise ConfigError("a bucket's name must not end with the byte 0xff")
     return encoded
+
+
+def listed_bucket_name(name: object) -> bytes:
+    """Return the name of a bucket that is to have properties; clients read those as UTF-8."""
+    if isinstance(name, EscapedName):
+        raise ConfigError(f"bucket {name!r} cannot have properties, because its name is not UTF-8")
+    return bucket_name(name)
 
 
 def split_address(address: str) -> tuple[str, int] | None:

@@ -12,6 +12,7 @@ from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 NEVER = 0
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
+_LAST_MS = (datetime.max.replace(tzinfo=UTC) - _EPOCH) // _MILLISECOND
 # The extra day lets a value with the longest TTL be rewritten by a client whose clock is behind.
 _AHEAD_MAX = timedelta(seconds=LIFETIME_MAX_S + DAY_S)
 
@@ -59,12 +60,17 @@ def as_milliseconds(expires_at: object) -> int:
         raise ConfigError(f"expires_at is {expires_at}, without a time zone; set its tzinfo")
     if expires_at - datetime.now(UTC) > _AHEAD_MAX:
         raise ConfigError(f"expires_at is {expires_at}; use a time at most 100 years from now")
-    return max((expires_at - _EPOCH) // _MILLISECOND, 1)
+    return unix_milliseconds(expires_at)
+
+
+def unix_milliseconds(moment: datetime) -> int:
+    """Return a time with a time zone in the core's form, within the years 1970 to 9999."""
+    return min(max((moment - _EPOCH) // _MILLISECOND, 1), _LAST_MS)
 
 
 def as_datetime(at_ms: int) -> datetime | None:
     """Return an expiry time for users; None for never."""
-    return None if at_ms == NEVER else _EPOCH + at_ms * _MILLISECOND
+    return None if at_ms == NEVER else _EPOCH + min(at_ms, _LAST_MS) * _MILLISECOND
 
 
 def latest(times_ms: Iterable[int]) -> int:

@@ -28,8 +28,9 @@ from dynakv._common.item_keys import (
     item_key,
     item_keyspace,
 )
+from dynakv._common.names import name_from
 from dynakv._common.options import RequestOptions
-from dynakv._common.reading import counted, readable
+from dynakv._common.reading import counted
 from dynakv._core import Context
 from dynakv._data.requests import PART, PLAIN, BucketBase, Connection, reworded
 from dynakv._values.results import GetResult
@@ -120,7 +121,7 @@ class CollectionBase(BucketBase[V]):
     @property
     def name(self) -> str:
         """The name of the bucket that holds the collection."""
-        return readable(bucket_of(self._name))
+        return name_from(bucket_of(self._name))
 
     @property
     def partition_key(self) -> bytes:

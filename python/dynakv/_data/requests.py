@@ -22,9 +22,9 @@ from dynakv._common.exceptions import (
     TooManySiblings,
 )
 from dynakv._common.expiry import NEVER, PERMANENT, Expiry, expiry_of
+from dynakv._common.names import name_bytes, name_from
 from dynakv._common.options import OptionArguments, ReadRepair, RequestOptions, time_left
 from dynakv._common.portable import PortableGot
-from dynakv._common.reading import readable
 from dynakv._core import Context
 from dynakv._data.flows import Flow
 from dynakv._data.steps import ALWAYS, Step
@@ -110,7 +110,7 @@ class Scan:
 
 def all_buckets(listed: Iterable[bytes], layout: _core.Layout) -> list[str]:
     """Put together which buckets there are."""
-    names = {readable(name) for name in listed}
+    names = {name_from(name) for name in listed}
     return sorted(names | set(layout.buckets))
 
 
@@ -214,7 +214,7 @@ class BucketBase(Generic[V]):
     @property
     def name(self) -> str:
         """The bucket's name."""
-        return readable(self._name)
+        return name_from(self._name)
 
     @property
     def codec(self) -> Codec[V]:
@@ -281,7 +281,7 @@ class BucketBase(Generic[V]):
         return self._connection.native.put(
             self._name,
             items,
-            self._codec.content_type,
+            name_bytes(self._codec.content_type),
             options.write_choices,
             timeout or self._time(options),
             self._flow().number,

@@ -5,8 +5,9 @@ from __future__ import annotations
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar, Unpack, cast
 
-from dynakv._common.arguments import Key, Seconds, encode_key
+from dynakv._common.arguments import Key, Seconds, encode_key, key_bytes
 from dynakv._common.exceptions import ConfigError, WrongType
+from dynakv._common.names import name_from
 from dynakv._common.options import OptionArguments
 from dynakv._data import steps
 from dynakv._data.requests import BucketBase
@@ -70,7 +71,9 @@ class TypedKey(Generic[B]):
         if may_be_number and (number := _as_integer(cast(bytes, content))) is not None:
             return number
         held = "plain value" if kind == "value" else kind
-        raise WrongType(f"key {self._key!r} holds a {held}, not a {self._type}")
+        raise WrongType(
+            f"key {name_from(key_bytes(self._key))!r} holds a {held}, not a {self._type}"
+        )
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self._key!r} in {self._bucket!r}>"

@@ -13,9 +13,9 @@ from dynakv import _core
 from dynakv._common.arguments import (
     NAME_BYTES_MAX,
     VALUE_BYTES_MAX,
-    bucket_name,
     check_address,
     check_real,
+    listed_bucket_name,
     utf8,
 )
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError
@@ -379,7 +379,7 @@ class NodeConfig:
         result = {}
         for bucket, changes in self.buckets.items():
             _check_mapping(f"bucket {bucket!r}", changes, '{"conflict": "lww"}')
-            result[bucket_name(bucket)] = property_texts(changes)
+            result[listed_bucket_name(bucket)] = property_texts(changes)
         return result
 
     @classmethod

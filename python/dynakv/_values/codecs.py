@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from dynakv._common.arguments import utf8
+from dynakv._common.arguments import stored_name
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError
 from dynakv._common.portable import portable
 
@@ -45,7 +45,7 @@ class Codec(Generic[V]):
     decode: Callable[[bytes], V]
 
     def __post_init__(self) -> None:
-        if len(utf8("a codec's content_type", self.content_type)) > 255:
+        if len(stored_name("a codec's content_type", self.content_type)) > 255:
             raise ConfigError("a codec's content_type can have at most 255 bytes")
 
     def dump(self, value: V, key: bytes) -> bytes:

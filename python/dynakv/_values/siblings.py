@@ -8,6 +8,7 @@ from typing import Any, Generic, NamedTuple, TypeVar, cast
 
 from dynakv import _core
 from dynakv._common.expiry import NEVER, as_datetime
+from dynakv._common.names import name_from
 from dynakv._core import Context
 from dynakv._values.codecs import Codec
 
@@ -98,7 +99,7 @@ class Sibling(Generic[V_co]):
             dot=Dot(actor, counter),
             context=context,
             written_at_packed=written_at,
-            content_type=content_type,
+            content_type=name_from(content_type) if content_type else "",
             expires_at_ms=expires_at_ms,
         )
         sibling._write_id = write_id

@@ -12,6 +12,7 @@ from rich.filesize import decimal
 
 import dynakv
 from dynakv._admin.obstacles import obstacles
+from dynakv._common.names import name_bytes
 from dynakv._common.reading import by_name, counted
 from dynakv.cli._escapes import printable
 from dynakv.cli._output import (
@@ -298,7 +299,10 @@ def _print(
         others = layout.properties(b"")
         data = {"layout_version": layout.version, "buckets": buckets, "others": others}
         if stats is not None:
-            data["stats"] = {name: asdict(each) for name, each in stats.items()}
+            data["stats"] = {  # backslash escapes could give two buckets one key
+                name_bytes(name).decode(errors="surrogateescape"): asdict(each)
+                for name, each in stats.items()
+            }
         print_data(data if without is None else data | {"not_told": without})
         return
     columns = ["bucket", ">n", ">r", ">w", "conflict", "quorum", "read repair"]

@@ -16,6 +16,7 @@ import typer
 import dynakv
 from dynakv import ConfigError, DynakvError, StorageError
 from dynakv._common.item_keys import KeyName, item_key, item_keyspace
+from dynakv._common.names import name_bytes
 from dynakv._common.reading import counted
 from dynakv.cli._escapes import json_text
 from dynakv.cli._output import (
@@ -30,12 +31,12 @@ from dynakv.cli._output import (
 )
 from dynakv.cli._progress import Progress
 from dynakv.cli._replacement import is_stream, partial_path, replacing
-from dynakv.cli._typed_json import CONTENT_TYPES, typed_json
+from dynakv.cli._typed_json import CONTENT_TYPES, is_typed, typed_json
 
 __all__ = ["export"]
 
-_Place = tuple[str, bool, bytes]  # a bucket, whether it is an item, and the stored key
-_LINE_START = b'{"bucket": '
+_Place = tuple[bytes, bool, bytes]  # a bucket, whether it is an item, and the stored key
+_LINE_START = b'{"bucket'
 
 
 def _key_fields(key: bytes, *, is_item: bool) -> dict[str, Any]:
@@ -47,10 +48,17 @@ def _key_fields(key: bytes, *, is_item: bool) -> dict[str, Any]:
     return partition_key | bytes_as_data("sort_key", name.key)
 
 
+def _content_type_field(content_type: str) -> dict[str, str]:
+    raw = name_bytes(content_type)
+    if is_typed(content_type):  # as text, it would turn a plain value into a counter, set or map
+        return {"content_type_base64": base64.b64encode(raw).decode()}
+    return bytes_as_data("content_type", raw)
+
+
 def _lines_of(bucket: str, found: dynakv.GetResult[bytes], *, is_item: bool) -> Iterator[bytes]:
     for sibling in found.siblings:
         data: dict[str, Any] = {
-            "bucket": bucket,
+            **bytes_as_data("bucket", name_bytes(bucket)),
             **_key_fields(found.key, is_item=is_item),
         }
         if content_type := CONTENT_TYPES.get(found.type or ""):
@@ -58,7 +66,7 @@ def _lines_of(bucket: str, found: dynakv.GetResult[bytes], *, is_item: bool) -> 
         else:
             data |= bytes_as_data("value", sibling.raw)
             if sibling.content_type:
-                data["content_type"] = sibling.content_type
+                data |= _content_type_field(sibling.content_type)
         if sibling.written_at:
             data["written_at"] = sibling.written_at.isoformat()
         data |= expiry_as_data(sibling)
@@ -77,9 +85,9 @@ def _place_in(number: int, text: bytes) -> _Place | None:
     try:
         data = json.loads(text)
         if "key" in data or "key_base64" in data:
-            return str(data["bucket"]), False, _bytes_in(data, "key")
+            return _bytes_in(data, "bucket"), False, _bytes_in(data, "key")
         key = item_key(_bytes_in(data, "partition_key"), _bytes_in(data, "sort_key"))
-        return str(data["bucket"]), True, key
+        return _bytes_in(data, "bucket"), True, key
     except (KeyError, TypeError, OverflowError, ValueError, RecursionError):
         raise ConfigError(f"cannot continue: line {number} is not an export record") from None
 
@@ -119,10 +127,11 @@ def _keys_after(
     client: dynakv.Client, names: Sequence[str], last: _Place | None
 ) -> Iterator[Iterator[bytes]]:
     """Yield the lines of each key: bucket by bucket, first the plain keys and then the items."""
-    for name, is_item in product(names, (False, True)):
-        if last and (name, is_item) < last[:2]:
+    for name, is_item in product(sorted(names, key=name_bytes), (False, True)):
+        keyspace = name_bytes(name), is_item
+        if last and keyspace < last[:2]:
             continue
-        after = last[2] if last and (name, is_item) == last[:2] else None
+        after = last[2] if last and keyspace == last[:2] else None
         bucket = client.bucket(name)
         for found in bucket._scan_items(after) if is_item else bucket.scan(after=after):
             yield _lines_of(name, found, is_item=is_item)

@@ -15,6 +15,7 @@ from dynakv._common.expiry import expiry_of
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
 from dynakv.cli._escapes import printable, quoted
+from dynakv.cli._import_check import ImportCheck
 from dynakv.cli._importer import Counts, Importer
 from dynakv.cli._output import At, Json, Timeout, connect, print_data, reports_errors, say
 from dynakv.cli._progress import Progress
@@ -72,6 +73,16 @@ def _counted(records: Iterator[Record], progress: Progress) -> Iterator[Record]:
     for count, record in enumerate(records):
         progress(count)
         yield record
+
+
+def _check(staging: Staging, check: ImportCheck, name: str) -> None:
+    try:
+        with Progress("checking", staging.key_count()) as progress:
+            for count, records in enumerate(staging.by_key()):
+                progress(count)
+                check.add(records)
+    except DynakvError as error:
+        raise reworded(error, f"{name}: {error.message}. Nothing was imported.") from None
 
 
 def _write(staging: Staging, importer: Importer, name: str) -> None:
@@ -248,6 +259,7 @@ def load(
             if repeated is _Repeated.ERROR:
                 _refuse_repetition(staging)
         patient = client.with_options(timeout=timeout)
+        _check(staging, ImportCheck(patient, repeated), name)
         importer = Importer(patient, overwrite=overwrite, repeated=repeated)
         _write(staging, importer, name)
     if not importer.counts.keys:

@@ -8,39 +8,32 @@ import thus tells a key that was interrupted from one that was resolved.
 
 from __future__ import annotations
 
-import math
-import time
 import warnings
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 import dynakv
 from dynakv import (
     ConditionFailed,
-    ConfigError,
     Context,
     DynakvError,
     SiblingsWarning,
-    TooManySiblings,
 )
 from dynakv._common.expiry import Expiry, as_datetime
 from dynakv._data.bucket import KeyOperations
-from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART, reworded
+from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART
 from dynakv._data.size_estimate import SizeEstimate
 from dynakv._data.steps import ALWAYS, ONLY_IF_ABSENT
-from dynakv.cli._escapes import quoted
+from dynakv.cli._import_values import ValueChoice, about
 from dynakv.cli._output import raw_bucket
 from dynakv.cli._records import Record
-from dynakv.cli._typed_json import holds_same, is_typed, steps_for
+from dynakv.cli._typed_json import holds_same, steps_for
 
 __all__ = ["Counts", "Importer"]
 
 _PENDING = "application/x-dynakv-import-pending"
 _BATCH_BYTES = 4 << 20
-_KEY_BYTES_MAX = 32 << 20  # more than a node accepts for the siblings of one key
-_VALUE_OVERHEAD_BYTES = 512
 
 
 @dataclass
@@ -61,28 +54,6 @@ class Counts:
         return self.written + self.there_already + self.left_alone + self.expired
 
 
-def _end_ms(record: Record) -> float:
-    """Return when a record would expire if it were written now."""
-    ttl, at_ms = record.expiry
-    return (time.time() + ttl) * 1000 if ttl else at_ms or math.inf
-
-
-@contextmanager
-def _about(record: Record) -> Iterator[None]:
-    """Name the line and the key in the errors of a block."""
-    try:
-        yield
-    except DynakvError as error:
-        cause = error.message
-        if isinstance(error, TooManySiblings):
-            cause = (
-                "the file has more values for this key than the sibling limit allows; import it "
-                "with "
-                "--overwrite and --repeated last or first"
-            )
-        raise reworded(error, f"line {record.line}, key {quoted(record.key)}: {cause}") from None
-
-
 class Importer:
     """Takes the records of one key after another, and writes them in batches.
 
@@ -92,7 +63,7 @@ class Importer:
     def __init__(self, client: dynakv.Client, *, overwrite: bool, repeated: str) -> None:
         self._client = client
         self._condition = OVERWRITE if overwrite else IF_ABSENT
-        self._repeated = repeated
+        self._choice = ValueChoice(client, repeated)
         self._batch: list[list[Record]] = []
         self._batch_bytes = 0
         # A refused write returns the key's present values, which may be large.
@@ -101,14 +72,11 @@ class Importer:
 
     def add(self, records: Iterable[Record]) -> None:
         """Queue the records of one key."""
-        values = self._chosen(records)
+        values = self._choice.of(records)
+        self.counts.values_dropped = self._choice.dropped
         if not values:
             self.counts.expired += 1
             return
-        for record in values:
-            if is_typed(record.content_type):
-                with _about(record):
-                    self._check_typed(record)
         self._batch.append(values)
         self._batch_bytes += sum(len(each.value) for each in values)
         count_max = PART
@@ -116,49 +84,6 @@ class Importer:
             count_max = min(PART, self._present[values[0].bucket].keys_per_batch)
         if len(self._batch) >= count_max or self._batch_bytes >= _BATCH_BYTES:
             self.flush()
-
-    def _check_typed(self, record: Record) -> None:
-        steps_for(record.content_type, record.value, record.expiry)
-        if self._client.bucket(record.bucket).properties.conflict != "crdt":
-            raise ConfigError(
-                f"a counter, set or map needs a crdt bucket; create {record.bucket!r} with "
-                "dynakv bucket create NAME --conflict crdt"
-            )
-
-    def _chosen(self, records: Iterable[Record]) -> list[Record]:
-        """Return the distinct, unexpired values that a key is to have."""
-        values: dict[tuple[bytes, str], Record] = {}
-        size = 0
-        for record in records:
-            if values and self._repeated != "siblings":
-                self.counts.values_dropped += 1
-                if self._repeated == "first":
-                    continue
-                values.clear()
-                size = 0
-            same = record.value, record.content_type
-            size += 0 if same in values else len(record.value) + _VALUE_OVERHEAD_BYTES
-            values[same] = max(record, values.get(same, record), key=_end_ms)
-            if size > _KEY_BYTES_MAX and len(values) > 1:
-                if not self._keeps_one_value(record.bucket):
-                    with _about(record):
-                        raise TooManySiblings
-                kept = self._live(values.values())
-                values = {(each.value, each.content_type): each for each in kept}
-                size = 0
-        return self._live(values.values())
-
-    def _keeps_one_value(self, bucket: str) -> bool:
-        return self._client.bucket(bucket).properties.conflict != "siblings"
-
-    def _live(self, values: Iterable[Record]) -> list[Record]:
-        """Return the unexpired values; in a bucket without siblings, only the last."""
-        now_ms = time.time() * 1000
-        live = [each for each in values if each.expiry.ttl or _end_ms(each) > now_ms]
-        if len(live) > 1 and self._keeps_one_value(live[0].bucket):
-            self.counts.values_dropped += len(live) - 1
-            return [max(reversed(live), key=lambda each: each.line)]
-        return live
 
     def flush(self) -> None:
         """Write what is queued.
@@ -168,22 +93,22 @@ class Importer:
         DynakvError
             The first write that failed; the other keys of the batch are completed before.
         """
-        groups: dict[tuple[str, bytes, str, Expiry], list[list[Record]]] = {}
+        groups: dict[tuple[str, bytes, str, bool, Expiry], list[list[Record]]] = {}
         for values in self._batch:
             first = values[0]
             content_type = first.content_type if len(values) == 1 else _PENDING
-            terms = (first.bucket, first.collection, content_type, first.expiry)
+            terms = (first.bucket, first.collection, content_type, first.is_typed, first.expiry)
             groups.setdefault(terms, []).append(values)
         self._batch, self._batch_bytes = [], 0
         # Unlike put_many, this has all groups in flight together: each key may have its own expiry.
         started = []
-        for (_, _, content_type, expiry), group in groups.items():
+        for (_, _, content_type, is_typed, expiry), group in groups.items():
             handle = self._handle(group[0][0], content_type)
             items = [(values[0].key, values[0].value) for values in group]
-            if is_typed(content_type):
+            if is_typed:
                 condition = ONLY_IF_ABSENT if self._condition == IF_ABSENT else ALWAYS
                 for values, (key, value) in zip(group, items, strict=True):
-                    with _about(values[0]):
+                    with about(values[0]):
                         steps = steps_for(content_type, value, expiry)
                         batch = handle._start_operate(key, steps, handle._options, 0, condition)
                     started.append(([values], batch, handle._wrote_many([(key, value)], batch)))
@@ -209,7 +134,7 @@ class Importer:
         if found is not None:
             self._meet_existing(values, found)
         elif isinstance(outcome, DynakvError):
-            with _about(values[0]):
+            with about(values[0]):
                 raise outcome
         elif len(values) > 1:
             self._add_siblings(values[0], outcome.context, values[1:])
@@ -219,11 +144,13 @@ class Importer:
     def _meet_existing(self, values: list[Record], found: dynakv.GetResult[bytes]) -> None:
         present = {sibling.raw for sibling in found.siblings}
         missing = [each for each in values if each.value not in present]
-        if is_typed(values[0].content_type):
+        if values[0].is_typed:
             missing = [
                 each for each in values if not holds_same(found, each.content_type, each.value)
             ]
-        for sibling in found.siblings:
+        # An application may have given a value that content type itself.
+        is_final = len(values) == 1 and values[0].content_type == _PENDING
+        for sibling in () if is_final else found.siblings:
             if sibling.content_type == _PENDING and sibling.raw == values[0].value:
                 return self._add_siblings(values[0], sibling.context, missing)
         if missing:
@@ -244,7 +171,7 @@ class Importer:
         return bucket.collection(record.collection) if record.collection else bucket
 
     def _put(self, record: Record, context: Context | None) -> None:
-        with _about(record), warnings.catch_warnings(action="ignore", category=SiblingsWarning):
+        with about(record), warnings.catch_warnings(action="ignore", category=SiblingsWarning):
             self._handle(record, record.content_type).put(
                 record.key,
                 record.value,

@@ -16,7 +16,7 @@ import os
 import sys
 import warnings
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from itertools import zip_longest
 from typing import Annotated, Any, ParamSpec
@@ -39,6 +39,7 @@ from dynakv import (
     SiblingsWarning,
     TooManySiblings,
 )
+from dynakv._common.names import name_from
 from dynakv._data.requests import reworded
 from dynakv.cli._escapes import json_text, printable, quoted
 
@@ -322,12 +323,24 @@ def sibling_advice() -> Iterator[None]:
             say(f"dynakv: warning: {str(each.message).rpartition('; ')[0]}. {advice}", stderr=True)
 
 
+def _stored_names(given: object) -> object:
+    """Let arguments that are not UTF-8 name the buckets with those bytes."""
+    if isinstance(given, list):
+        return [_stored_names(each) for each in given]
+    if isinstance(given, str):
+        with suppress(UnicodeEncodeError):  # the command refuses such a name
+            return name_from(given.encode(errors="surrogateescape"))
+    return given
+
+
 def reports_errors(command: Callable[Parameters, None]) -> Callable[Parameters, None]:
     """Have a command end with a message and an exit code instead of a traceback."""
 
     @functools.wraps(command)
     def wrapped(*args: Parameters.args, **kwargs: Parameters.kwargs) -> None:
         try:
+            for option in kwargs.keys() & {"bucket", "buckets"}:
+                kwargs[option] = _stored_names(kwargs[option])
             command(*args, **kwargs)
         except DynakvError as error:
             code = exit_code_of(error)

@@ -14,11 +14,14 @@ from typing import Any, NamedTuple
 
 from dynakv import ConfigError, DynakvError, json_codec
 from dynakv._common.arguments import bucket_name, checked_value, encode_key
-from dynakv._common.expiry import PERMANENT, Expiry, expiry_of
+from dynakv._common.expiry import PERMANENT, Expiry, expiry_of, unix_milliseconds
 from dynakv._common.item_keys import encode_partition_key, encode_sort_key
+from dynakv._common.names import name_from
+from dynakv.cli._escapes import quoted
 from dynakv.cli._json_input import BLANK, Number, compact_json, json_objects, kind_of
 from dynakv.cli._table_input import DELIMITERS, TableFormat, table_rows
 from dynakv.cli._text_input import LineError
+from dynakv.cli._typed_json import is_typed
 
 __all__ = ["Record", "Schema", "read_records"]
 
@@ -38,7 +41,15 @@ class Record(NamedTuple):
     key: bytes
     value: bytes
     content_type: str
+    is_typed: bool
+    """The value is the JSON of a counter, set or map."""
     expiry: Expiry
+
+    @property
+    def title(self) -> str:
+        """The key for messages; an item's with its collection."""
+        where = f" in collection {quoted(self.collection)}" if self.collection else ""
+        return quoted(self.key) + where
 
 
 @lru_cache(maxsize=1024)
@@ -123,7 +134,7 @@ def _expiry_in(fields: _Fields) -> Expiry | None:
                 f"'expires_at' is {text[:40]!r}; use ISO 8601 with a time zone, such as "
                 "2030-01-31T12:00:00Z"
             )
-        return expiry_of(None, moment)
+        return Expiry(at_ms=unix_milliseconds(moment))
     if text := fields.text("ttl").strip():
         try:
             seconds = float(text)
@@ -171,12 +182,14 @@ class Schema:
         try:
             collection, key = self._keys(fields)
             value, content_type = self._value(fields, given)
-            expiry = None
+            expiry = literal_type = None
             # In a file with a schema of its own, these names may mean something else.
             if self.value == "value":
                 content_type = fields.text("content_type") or content_type
+                literal_type = fields.binary("content_type")
                 expiry = _expiry_in(fields)
-            if len(_utf8("content type", content_type)) > _CONTENT_TYPE_BYTES_MAX:
+            raw_type = literal_type or _utf8("content type", content_type)
+            if len(raw_type) > _CONTENT_TYPE_BYTES_MAX:
                 raise ConfigError(f"a content type has at most {_CONTENT_TYPE_BYTES_MAX} bytes")
             bucket = self._bucket(fields)
             return Record(
@@ -185,7 +198,8 @@ class Schema:
                 collection,
                 key,
                 checked_value(value),
-                content_type,
+                name_from(raw_type),
+                not literal_type and is_typed(content_type),
                 expiry or self.expiry,
             )
         except DynakvError as error:
@@ -197,7 +211,8 @@ class Schema:
         is_data = "bucket" in (
             _folded(name or "") for name in (self.key, self.value, self.collection)
         )
-        name = ("" if is_data else fields.text("bucket")) or self.bucket
+        own = "" if is_data else name_from(fields.binary("bucket") or b"") or fields.text("bucket")
+        name = own or self.bucket
         if not name:
             raise ConfigError("the record has no bucket; specify one with --bucket")
         bucket_name(name)

@@ -8,14 +8,28 @@ from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager
 from itertools import groupby
 from operator import attrgetter
+from typing import Any
 
 from dynakv import StorageError
 from dynakv._common.expiry import Expiry
+from dynakv._common.names import name_bytes, name_from
 from dynakv.cli._records import Record
 
 __all__ = ["Staging", "staged"]
 
 _KEY = "bucket, collection, key_hash, key"
+
+
+def _row(record: Record) -> tuple[Any, ...]:
+    line, bucket, collection, key, value, content_type, is_typed, expiry = record
+    place = name_bytes(bucket), collection, key
+    return line, *place, value, name_bytes(content_type), is_typed, *expiry, zlib.crc32(key)
+
+
+def _record(row: tuple[Any, ...]) -> Record:
+    line, bucket, collection, key, value, content_type, is_typed, ttl, at_ms, _ = row
+    place = name_from(bucket), collection, key
+    return Record(line, *place, value, name_from(content_type), bool(is_typed), Expiry(ttl, at_ms))
 
 
 class Staging:
@@ -24,12 +38,11 @@ class Staging:
     def __init__(self, database: sqlite3.Connection, records: Iterable[Record]) -> None:
         self._database = database
         database.execute(
-            "CREATE TABLE records (line, bucket, collection, key, value, content_type, ttl, "
-            "expires_at_ms, key_hash)"
+            "CREATE TABLE records (line, bucket, collection, key, value, content_type, is_typed, "
+            "ttl, expires_at_ms, key_hash)"
         )
         database.executemany(
-            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-            ((*record[:-1], *record.expiry, zlib.crc32(record.key)) for record in records),
+            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", map(_row, records)
         )
         database.execute(f"CREATE INDEX by_key ON records ({_KEY})")
 
@@ -52,7 +65,7 @@ class Staging:
         A bucket's or collection's keys come in the order of a hash, as `SizeEstimate` needs them.
         """
         rows = self._database.execute(f"SELECT * FROM records ORDER BY {_KEY}, rowid")
-        records = (Record._make((*row[:-3], Expiry(*row[-3:-1]))) for row in rows)
+        records = map(_record, rows)
         return (group for _, group in groupby(records, attrgetter("bucket", "collection", "key")))
 
 

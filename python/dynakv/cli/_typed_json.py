@@ -11,7 +11,7 @@ import json
 from typing import Any
 
 import dynakv
-from dynakv import ConfigError
+from dynakv import ConfigError, ValueTooLarge
 from dynakv._common.expiry import Expiry
 from dynakv._data import steps
 
@@ -19,6 +19,10 @@ __all__ = ["CONTENT_TYPES", "holds_same", "is_typed", "printed_value", "steps_fo
 
 CONTENT_TYPES = {kind: f"application/x-dynakv-{kind}" for kind in ("counter", "set", "map")}
 _KINDS = {content_type: kind for kind, content_type in CONTENT_TYPES.items()}
+# As in domain/object/typed_operation.h and typed_editor.cc.
+_ENTRIES_MAX = 10_000
+_BYTES_MAX = 1 << 20
+_COUNTER_BYTES = 8
 
 
 def is_typed(content_type: str) -> bool:
@@ -76,9 +80,22 @@ def holds_same(found: dynakv.GetResult[bytes], content_type: str, text: bytes) -
     return found.type == _KINDS[content_type] and found.data == _loaded(content_type, text)
 
 
+def _check_size(data: int | frozenset[bytes] | dict[bytes, bytes | int]) -> None:
+    if isinstance(data, int):
+        return
+    parts = [*data, *data.values()] if isinstance(data, dict) else data
+    size = sum(_COUNTER_BYTES if isinstance(each, int) else len(each) for each in parts)
+    if len(data) > _ENTRIES_MAX or size > _BYTES_MAX:
+        raise ValueTooLarge(
+            f"the set or map has {len(data):,} entries and {size:,} bytes; the limits are "
+            f"{_ENTRIES_MAX:,} and {_BYTES_MAX:,}"
+        )
+
+
 def steps_for(content_type: str, text: bytes, expiry: Expiry) -> list[steps.Step]:
     """Return the steps that replace a key by the counter, set or map of a record."""
     data = _loaded(content_type, text)
+    _check_size(data)
     made = steps.clear()
     if isinstance(data, dict):
         for field, value in data.items():

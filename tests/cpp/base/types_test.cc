@@ -61,6 +61,12 @@ TEST(Bytes, PrintableShowsEveryByteOnce) {
   EXPECT_EQ(printable("abcdef", 3), "abc...");
   EXPECT_EQ(printable("abc", 3), "abc");
   EXPECT_EQ(printable(""), "");
+  EXPECT_EQ(printable("bücher 日本 🙂"), "bücher 日本 🙂");
+  EXPECT_EQ(printable("ü", 1), "\\xc3...");
+  // A C1 control, a line separator, an overlong form and a surrogate.
+  for (const BytesView unsafe : {"\xc2\x9b", "\xe2\x80\xa8", "\xe0\x80\x8a", "\xed\xa0\x80"}) {
+    EXPECT_EQ(printable(unsafe).size(), 4 * unsafe.size());
+  }
   std::set<std::string> shown;
   for (int byte = 0; byte < 256; ++byte) shown.insert(printable(Bytes(1, static_cast<char>(byte))));
   EXPECT_EQ(shown.size(), 256u) << "two bytes look alike";

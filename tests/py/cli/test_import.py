@@ -13,7 +13,7 @@ import pytest
 
 pytest.importorskip("typer")
 
-from dynakv.cli import _importer, _records, _text_input
+from dynakv.cli import _import_check, _importer, _records, _text_input
 
 CONTENT = {b"a": ['Köln, "old"'.encode()], b"007": [b"1.50"]}
 JSONL = '{"key": "a", "value": "Köln, \\"old\\""}\n{"key": "007", "value": "1.50"}\n'
@@ -156,7 +156,8 @@ def test_a_record_names_its_bucket_or_takes_the_option(run_cli, load, kv, key, s
     assert kv.bucket(f"{key}-own")["l"] == b"w"
 
 
-def test_a_value_that_the_nodes_refuse_names_its_line(load):
+def test_a_value_that_older_nodes_refuse_names_its_line(load, monkeypatch):
+    monkeypatch.setattr(_import_check, "node_limits", lambda _: {})  # they report none
     failed = load(f"key,value\nk,v\nlarge,{'x' * (2 << 20)}\n", exits=1)
     assert "line 3, key large: the value has 2097152 bytes" in failed.stderr
     assert "incomplete (1 key written)" in failed.stderr

@@ -146,7 +146,8 @@ Status validate_listed_name(BytesView name) {
 }
 
 std::string title_of_bucket(BytesView name) {
-  return name == kOtherBuckets ? "the defaults" : "bucket '" + printable(name) + "'";
+  if (name == kOtherBuckets) return "the defaults";
+  return "bucket '" + printable(bucket_of_keyspace(name), kBucketNameBytesMax) + "'";
 }
 
 }  // namespace dynakv

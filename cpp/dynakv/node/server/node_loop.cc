@@ -568,6 +568,9 @@ std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
   auto values =
       monitor_.counters({counters_, reactor_, links_, access_, backpressure_, *runner_, *store_});
   values["node.last_backup_time"] = backups_.last_backup().started_at();
+  values["node.value_bytes_max"] = options_.protocol.admission.value_bytes_max;
+  values["node.sibling_count_max"] = options_.protocol.coordinators.sibling_count_max;
+  values["node.object_bytes_max"] = options_.protocol.coordinators.object_bytes_max;
   if (service_ != nullptr) values["node.requests_denied"] += service_->requests_denied();
   frontends_.add_to(values);
   return values;

@@ -1,0 +1,100 @@
+"""Finds, before an import writes anything, the records that the cluster would refuse."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import lru_cache
+
+import dynakv
+from dynakv import (
+    AuthError,
+    ConfigError,
+    DynakvError,
+    TooManySiblings,
+    ValueTooLarge,
+    VersionMismatch,
+)
+from dynakv._admin.snapshots import probe
+from dynakv._common.expiry import as_datetime, as_milliseconds
+from dynakv._data import steps
+from dynakv.cli._import_values import ValueChoice, about
+from dynakv.cli._records import Record
+from dynakv.cli._typed_json import steps_for
+
+__all__ = ["ImportCheck"]
+
+
+def node_limits(client: dynakv.Client) -> dict[str, int]:
+    """Return the lowest of each limit among the nodes that report it; older releases do not."""
+    statuses = probe(client._connection.native, client.layout.members)
+    counters = [each["counters"] for each in statuses if not isinstance(each, DynakvError)]
+    return {
+        name: min(reported)
+        for name in ("value_bytes_max", "sibling_count_max", "object_bytes_max")
+        if (reported := [each[f"node.{name}"] for each in counters if f"node.{name}" in each])
+    }
+
+
+class ImportCheck:
+    """Takes the records of one key after another, and raises what writing them would raise."""
+
+    def __init__(self, client: dynakv.Client, repeated: str) -> None:
+        self._client = client
+        self._choice = ValueChoice(client, repeated)
+        self._limits = node_limits(client)
+        self._has_users = bool(client.layout.users())
+        self._conflict = lru_cache(1)(lambda name: client.bucket(name).properties.conflict)
+        self._keyspace: tuple[str, bool] | None = None
+
+    def add(self, records: Iterable[Record]) -> None:
+        values = self._choice.of(records)
+        for count, record in enumerate(values, 1):
+            with about(record):
+                if self._keyspace != (keyspace := (record.bucket, bool(record.collection))):
+                    self._check_keyspace(record)
+                    self._keyspace = keyspace
+                self._check_value(record)
+                if self._exceeds("sibling_count_max", count):
+                    raise TooManySiblings
+        if len(values) > 1 and self._exceeds("object_bytes_max", sum(len(v.value) for v in values)):
+            with about(values[-1]):
+                raise TooManySiblings
+
+    def _exceeds(self, limit: str, amount: int) -> bool:
+        return amount > self._limits.get(limit, amount)
+
+    def _check_keyspace(self, record: Record) -> None:
+        if record.collection and self._conflict(record.bucket) == "lww":
+            raise ConfigError(
+                f"bucket {record.bucket!r} has conflict='lww', so it cannot hold collections"
+            )
+        if not self._has_users and not record.collection:
+            return
+        # Only a node knows this client's rights, and whether all members support collections.
+        # Clearing a key on the condition that it is absent changes nothing in any bucket.
+        bucket = self._client.bucket(record.bucket)
+        keys = bucket.collection(record.collection) if record.collection else bucket
+        batch = keys._start_operate(
+            record.key, steps.clear(), keys._options, 0, steps.ONLY_IF_ABSENT
+        )
+        batch.wait()
+        (outcome,) = batch.take_writes()
+        if isinstance(outcome, (AuthError, VersionMismatch) if record.collection else AuthError):
+            raise outcome
+
+    def _check_value(self, record: Record) -> None:
+        is_crdt = self._conflict(record.bucket) == "crdt"
+        if record.is_typed:
+            steps_for(record.content_type, record.value, record.expiry)
+            if not is_crdt:
+                raise ConfigError(
+                    f"a counter, set or map needs a crdt bucket; create {record.bucket!r} with "
+                    "dynakv bucket create NAME --conflict crdt"
+                )
+        elif self._exceeds("value_bytes_max", len(record.value)):
+            raise ValueTooLarge(
+                f"the value has {len(record.value)} bytes, and value_bytes_max is "
+                f"{self._limits['value_bytes_max']}; split the value, or raise that on all nodes"
+            )
+        if record.expiry.at_ms and not is_crdt:  # Redis clients set later ones in crdt buckets
+            as_milliseconds(as_datetime(record.expiry.at_ms))

@@ -1,0 +1,84 @@
+"""Chooses the values that a key gets from its records in an import."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+
+import dynakv
+from dynakv import DynakvError, TooManySiblings
+from dynakv._data.requests import reworded
+from dynakv.cli._records import Record
+
+__all__ = ["ValueChoice", "about"]
+
+_KEY_BYTES_MAX = 32 << 20  # more than a node accepts for the siblings of one key
+_VALUE_OVERHEAD_BYTES = 512
+
+
+def _end_ms(record: Record) -> float:
+    """Return when a record would expire if it were written now."""
+    ttl, at_ms = record.expiry
+    return (time.time() + ttl) * 1000 if ttl else at_ms or math.inf
+
+
+@contextmanager
+def about(record: Record) -> Iterator[None]:
+    """Name the line and the key in the errors of a block."""
+    try:
+        yield
+    except DynakvError as error:
+        cause = error.message
+        if isinstance(error, TooManySiblings):
+            cause = (
+                "the file has more values for this key than the sibling limit allows; import it "
+                "with --overwrite and --repeated last or first"
+            )
+        raise reworded(error, f"line {record.line}, key {record.title}: {cause}") from None
+
+
+class ValueChoice:
+    """Applies --repeated, expiry and the bucket's conflict policy."""
+
+    def __init__(self, client: dynakv.Client, repeated: str) -> None:
+        self._client = client
+        self._repeated = repeated
+        self.dropped = 0
+        """Records that lost against another one for the same key."""
+
+    def of(self, records: Iterable[Record]) -> list[Record]:
+        """Return the distinct, unexpired values that a key is to have."""
+        values: dict[tuple[bytes, str], Record] = {}
+        size = 0
+        for record in records:
+            if values and self._repeated != "siblings":
+                self.dropped += 1
+                if self._repeated == "first":
+                    continue
+                values.clear()
+                size = 0
+            same = record.value, record.content_type
+            size += 0 if same in values else len(record.value) + _VALUE_OVERHEAD_BYTES
+            values[same] = max(record, values.get(same, record), key=_end_ms)
+            if size > _KEY_BYTES_MAX and len(values) > 1:
+                if not self._keeps_one_value(record.bucket):
+                    with about(record):
+                        raise TooManySiblings
+                kept = self._live(values.values())
+                values = {(each.value, each.content_type): each for each in kept}
+                size = 0
+        return self._live(values.values())
+
+    def _keeps_one_value(self, bucket: str) -> bool:
+        return self._client.bucket(bucket).properties.conflict != "siblings"
+
+    def _live(self, values: Iterable[Record]) -> list[Record]:
+        """Return the unexpired values; in a bucket without siblings, only the last."""
+        now_ms = time.time() * 1000
+        live = [each for each in values if each.expiry.ttl or _end_ms(each) > now_ms]
+        if len(live) > 1 and self._keeps_one_value(live[0].bucket):
+            self.dropped += len(live) - 1
+            return [max(reversed(live), key=lambda each: each.line)]
+        return live
