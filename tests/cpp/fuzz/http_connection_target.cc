@@ -179,8 +179,8 @@ std::vector<Bytes> sample_http_connections() {
               http_request("GET http://localhost/v1/buckets/b/keys?prefix=k&cursor=AAE"),
           "\x37" + http_request("HEAD /v1/buckets?after=a") + http_request("GET /owners/b/%00") +
               http_request("GET /status", "", "Authorization: basic YTpi\r\n"),
-          "\x25GET /health/ready HTTP/1.0\r\nConnection: keep-alive\r\n\r\nGET /metrics "
-          "HTTP/1.0\r\n\r\n"};
+          "\x25GET /health/ready HTTP/1.0\r\nConnection: keep-alive\r\n\r\n" +
+              http_request("GET /metrics")};
 }
 
 void run_http_connection(BytesView input) {
