@@ -19,8 +19,12 @@ Bytes behind(BytesView key) { return Bytes(key) + '\0'; }
 /// they would wait for the disk. It keeps no records.
 class CachingScanner final : public Scanner {
  public:
-  CachingScanner(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& objects, CacheUse use)
-      : cursor_(db, objects, 0, use) {}
+  CachingScanner(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& objects, CacheUse use,
+                 RocksDbEmptyRanges& empty_ranges)
+      : cursor_(db, objects, 0, use) {
+    // Only a scan that does not wait for the disk runs on the strand that writes.
+    cursor_.use_empty_ranges(empty_ranges, use == CacheUse::only);
+  }
 
   /// Returns whether every scan succeeded.
   bool run(const ReadAhead& reads) {
@@ -93,7 +97,8 @@ class RocksDbReadAhead::Rehearsal final : public Scanner {
 bool RocksDbReadAhead::add(ReadAhead wish, const PendingChanges& pending) {
   collect();
   if (jobs_.size() >= kJobsMax) return false;
-  if (wish.is_interactive && CachingScanner(db_, objects_, CacheUse::only).run(wish)) return false;
+  if (wish.is_interactive && CachingScanner(db_, objects_, CacheUse::only, empty_ranges_).run(wish))
+    return false;
   auto job = std::make_unique<Job>(Job{.wish = std::move(wish)});
   for (const PendingChange& change : pending.all(Space::objects))
     job->changed.push_back(change.key);
@@ -116,7 +121,7 @@ void RocksDbReadAhead::read_waiting() {
     waiting_.erase(waiting_.begin());
     lock.unlock();
     if (job.wish.is_interactive) {
-      CachingScanner(db_, objects_, CacheUse::fill).run(job.wish);
+      CachingScanner(db_, objects_, CacheUse::fill, empty_ranges_).run(job.wish);
     } else {
       Rehearsal(*this, job).run();
     }

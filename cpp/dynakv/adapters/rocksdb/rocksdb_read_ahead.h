@@ -30,9 +30,10 @@ namespace dynakv {
 
 class RocksDbReadAhead {
  public:
-  /// Both must outlive this.
-  RocksDbReadAhead(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& objects)
-      : db_(db), objects_(objects) {}
+  /// All must outlive this.
+  RocksDbReadAhead(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& objects,
+                   RocksDbEmptyRanges& empty_ranges)
+      : db_(db), objects_(objects), empty_ranges_(empty_ranges) {}
 
   /// See Store::read_ahead(). `pending`: what is not written yet.
   bool add(ReadAhead wish, const PendingChanges& pending);
@@ -81,6 +82,7 @@ class RocksDbReadAhead {
 
   rocksdb::DB& db_;
   rocksdb::ColumnFamilyHandle& objects_;
+  RocksDbEmptyRanges& empty_ranges_;
   std::vector<std::unique_ptr<Job>> jobs_;
   Pieces pieces_;
   /// Brought since all pieces were dropped.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "dynakv/adapters/rocksdb/rocksdb_batch.h"
+#include "dynakv/adapters/rocksdb/rocksdb_empty_ranges.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
@@ -36,6 +37,13 @@ class RocksDbCursor {
   RocksDbCursor(const RocksDbCursor&) = delete;
   RocksDbCursor& operator=(const RocksDbCursor&) = delete;
 
+  /// Scans seek past these ranges. They add the ones that they find if `learns`, which REQUIRES
+  /// that nothing is written while the cursor exists.
+  void use_empty_ranges(RocksDbEmptyRanges& ranges, bool learns) {
+    empty_ranges_ = &ranges;
+    learns_ = learns;
+  }
+
   /// Adds the records to `found` as they will be after `changes`, which are of the same range.
   /// Errors: corruption, storage.
   Status scan(RecordScan wanted, ChangeRange changes, Records& found);
@@ -45,11 +53,19 @@ class RocksDbCursor {
  private:
   rocksdb::ReadOptions options() const;
   void seek(BytesView first, BytesView last);
+  /// Moves to the next record. `last` is the end of the scan.
+  void next(BytesView last);
+  /// Moves to the first record from `key` on. `is_adjacent`: the iterator is at the key before it.
+  void move_up(BytesView key, BytesView last, bool is_adjacent);
+  /// Moves to the last record before `key`. `is_adjacent`: the iterator is at that key.
+  void move_down(rocksdb::Iterator& stored, BytesView key, BytesView first, bool is_adjacent);
 
   rocksdb::DB& db_;
   rocksdb::ColumnFamilyHandle& family_;
   const std::size_t bytes_at_a_time_;
   const CacheUse cache_;
+  RocksDbEmptyRanges* empty_ranges_ = nullptr;
+  bool learns_ = false;
   /// The iterator points to this. RocksDB lets it change before a seek (IterReseekNewUpperBound).
   rocksdb::Slice end_;
   std::unique_ptr<rocksdb::Iterator> stored_;

@@ -43,6 +43,8 @@ void stop_counting_on_this_thread() {
 constexpr std::size_t kSmallObjectBytes = 512;
 /// After reclaim_space(), a file with this share of deletions is compacted.
 constexpr double kReclaimDeletionRatio = 0.2;
+/// A file with a run of this many deletions is compacted, since scans step over each of them.
+constexpr std::size_t kDeletionRun = 16384;
 
 }  // namespace
 
@@ -78,9 +80,9 @@ struct RocksDbStore::Parts {
   std::unique_ptr<RocksDbMark> mark;
   std::shared_ptr<RocksDbHealth> health;
   std::shared_ptr<rocksdb::Cache> block_cache;
-  /// Marks no file until reclaim_space() gives it a ratio.
+  /// Marks files with long runs of deletions, and more once reclaim_space() gives it a ratio.
   std::shared_ptr<rocksdb::CompactOnDeletionCollectorFactory> deletions =
-      rocksdb::NewCompactOnDeletionCollectorFactory(0, 0);
+      rocksdb::NewCompactOnDeletionCollectorFactory(2 * kDeletionRun, kDeletionRun);
   /// The pending batch is to be flushed once it is written.
   bool must_flush = false;
   /// Null when nothing bounds compactions.
@@ -92,6 +94,7 @@ struct RocksDbStore::Parts {
   std::mutex closing;
   /// What is above serves its threads until it is gone.
   std::unique_ptr<rocksdb::DB> db;
+  RocksDbEmptyRanges empty_ranges;
   std::unique_ptr<RocksDbReadAhead> ahead;
   /// What the last is_slow() found in memory. The get() that follows needs no second lookup.
   struct Probed {
@@ -164,7 +167,7 @@ Status RocksDbStore::Parts::open_database() {
   const Result<ManifestExtent> extent = sync_manifest(env(), options.directory);
   if (!extent) return fail(extent.error());
   if (Status begun = mark->begin(sequence, *extent); !begun) return begun;
-  ahead = std::make_unique<RocksDbReadAhead>(*db, family(Space::objects));
+  ahead = std::make_unique<RocksDbReadAhead>(*db, family(Space::objects), empty_ranges);
   is_open = true;
   return {};
 }
@@ -220,6 +223,7 @@ Result<std::vector<std::pair<Bytes, Bytes>>> RocksDbStore::scan(Space space, Byt
   }
   if (!next) return found;
   RocksDbCursor cursor(*parts_->db, parts_->family(space));
+  if (space == Space::objects) cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned =
       cursor.scan({*next, last, limit}, parts_->pending.range(space, *next, last), found);
   if (!scanned) return fail(scanned.error());
@@ -231,6 +235,7 @@ Result<std::vector<std::pair<Bytes, Bytes>>> RocksDbStore::scan_backward(BytesVi
                                                                          ScanLimit limit) {
   Records found;
   RocksDbCursor cursor(*parts_->db, parts_->family(Space::objects));
+  cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned = cursor.scan_backward(
       {first, last, limit}, parts_->pending.range(Space::objects, first, last), found);
   if (!scanned) return fail(scanned.error());
@@ -309,6 +314,7 @@ Status RocksDbStore::write_step() {
   std::ranges::transform(objects, keys.begin(), &PendingChange::key);
   const AnnouncedKeys announced(keys);
   const rocksdb::Status status = parts_->db->Write(rocksdb::WriteOptions(), &batch);
+  if (status.ok()) parts_->empty_ranges.note_written(objects);
   if (const auto failure = health.failure()) return fail(*failure);  // the listener came first
   if (is_no_space(status)) {
     health.note_refusal();
