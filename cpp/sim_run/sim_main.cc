@@ -91,8 +91,9 @@ struct SeedRun {
 SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
   PlanLimits limits;
   if (arguments.fixed_members) {
-    limits.slot_moves_percent = limits.resizes_percent = limits.called_dead_percent =
-        limits.datacenters_percent = limits.scans_percent = limits.mixed_releases_percent = 0;
+    limits.slot_moves_percent = limits.resizes_percent = limits.quorum_steps_percent =
+        limits.called_dead_percent = limits.datacenters_percent = limits.scans_percent =
+            limits.mixed_releases_percent = 0;
   }
   if (arguments.clears) limits.clears_percent = 100;
   if (arguments.collections) {

@@ -86,6 +86,7 @@ void set_context(WriteOperation& write, const ContextToken* context, std::uint64
   unwrap(check_scope(context->scope, scope));
   write.has_context = true;
   write.context = context->context;
+  write.observation = context->observation;
   write.context_scope = scope;
 }
 

@@ -10,6 +10,7 @@
 #include "dynakv/bindings/results.h"
 #include "dynakv/domain/object/context_token.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/object/typed_value.h"
 
@@ -44,10 +45,16 @@ std::string text_of(const ContextToken& token) {
 
 ContextToken united(const ContextToken& a, const ContextToken& b) {
   unwrap(check_same_key(a, b));
-  ContextToken both = a;
-  both.context.join(b.context);
-  return both;
+  return join_tokens(a, b);
 }
+
+ContextToken token_of(Got& got) {
+  return {got.object().context(), got.scope(),
+          encode_observation(observe_read(got.object(), got.wall()))};
+}
+
+/// Equal contexts may differ in their observations.
+ContextToken causal_part_of(const ContextToken& token) { return {token.context, token.scope}; }
 
 bool has_entries(Got& got) { return traits_of(got.object().kind()).has_entries; }
 
@@ -89,8 +96,7 @@ py::list typed_version(Got& got) {
     if (newest == nullptr || each.payload.written_at > newest->payload.written_at) newest = &each;
   }
   const Bytes value = shown.type == DataType::scalar ? shown.cells.begin()->second.text() : Bytes();
-  fields.append(py::make_tuple(py::bytes(value), as_tuple(newest->dot),
-                               ContextToken{object.context(), got.scope()},
+  fields.append(py::make_tuple(py::bytes(value), as_tuple(newest->dot), token_of(got),
                                newest->payload.written_at.packed,
                                py::bytes(Bytes(shown.content_type)), 0, shown.expires_at_ms));
   return fields;
@@ -101,10 +107,12 @@ py::list siblings_of(Got& got) {
   py::list fields;
   for (const ShownSibling& shown : shown_siblings(got.object(), got.wall())) {
     const Payload& payload = shown.sibling->payload;
-    fields.append(py::make_tuple(py::bytes(payload.value), as_tuple(shown.sibling->dot),
-                                 ContextToken{shown.covers, got.scope()}, payload.written_at.packed,
-                                 py::bytes(payload.content_type), payload.write_id,
-                                 payload.expires_at_ms));
+    fields.append(
+        py::make_tuple(py::bytes(payload.value), as_tuple(shown.sibling->dot),
+                       ContextToken{shown.covers, got.scope(),
+                                    encode_observation(observe_write(shown.sibling->dot))},
+                       payload.written_at.packed, py::bytes(payload.content_type), payload.write_id,
+                       payload.expires_at_ms));
   }
   return fields;
 }
@@ -149,11 +157,14 @@ void bind_context(py::module_& module) {
            "Whether neither context descends from the other.")
       .def("__or__", &united, py::is_operator())
       .def(
-          "__eq__", [](const ContextToken& a, const ContextToken& b) { return a == b; },
+          "__eq__",
+          [](const ContextToken& a, const ContextToken& b) {
+            return causal_part_of(a) == causal_part_of(b);
+          },
           py::is_operator())
       .def("__hash__",
            [](const ContextToken& token) {
-             return static_cast<std::int64_t>(hash64(encode_token(token)) >> 2);
+             return static_cast<std::int64_t>(hash64(encode_token(causal_part_of(token))) >> 2);
            })
       .def(py::pickle([](const ContextToken& token) { return py::bytes(encode_token(token)); },
                       [](const py::bytes& token) {
@@ -176,10 +187,7 @@ void bind_results(py::module_& module) {
              if (value == nullptr) return py::none();
              return py::bytes(*value);
            })
-      .def_property_readonly("context",
-                             [](Got& got) {
-                               return ContextToken{got.object().context(), got.scope()};
-                             })
+      .def_property_readonly("context", &token_of)
       .def_property_readonly(
           "answered", [](const Got& got) { return node_names(got.layout(), got.reply().answered); })
       .def_property_readonly(
@@ -195,7 +203,9 @@ void bind_results(py::module_& module) {
   py::class_<Wrote>(module, "Wrote", py::is_final())
       .def_property_readonly("context",
                              [](const Wrote& wrote) {
-                               return ContextToken{wrote.reply.context, wrote.scope};
+                               return ContextToken{
+                                   wrote.reply.context, wrote.scope,
+                                   encode_observation(observe_write(wrote.value_dot()))};
                              })
       .def_property_readonly("dot", [](const Wrote& wrote) { return as_tuple(wrote.reply.dot); })
       .def_property_readonly(

@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "dynakv/domain/layout/layout.h"
@@ -77,6 +78,9 @@ struct Wrote {
   const char* verb = "";
   std::uint64_t scope = 0;
   std::shared_ptr<const Layout> layout;
+
+  /// Nil unless the write was a put: a register's deletion has a dot too.
+  Dot value_dot() const { return std::string_view(verb) == "put" ? reply.dot : Dot{}; }
 };
 
 }  // namespace dynakv

@@ -22,6 +22,9 @@ namespace dynakv {
   X(increment_folds_mark,       "I30: an increment folds a mark into a new run")                  \
   X(any_node_drops_marks,       "I30: any node drops a mark without a subtotal")                  \
   X(present_member_gets_no_dot, "I31: adding a present member makes no new dot")                  \
+  X(delete_spares_continued_run, "I30: a delete by context keeps all of a run that continued")    \
+  X(deadline_takes_later_writes, "I32: a deadline removes what was written after it passed")      \
+  X(condition_misses_delete,    "I33: if_context passes although what was read is deleted")       \
   X(quorum_counts_twice,        "B33: a node that answers twice counts twice")                    \
   X(quorum_one_too_few,         "I9: one acknowledgement less than W is enough")                  \
   X(removed_member_returns,     "B37: a removed id comes back with an old state")                 \

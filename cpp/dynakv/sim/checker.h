@@ -105,6 +105,7 @@ std::unique_ptr<Checker> make_expiry_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_freshness_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_layout_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_outcome_checker(const Evidence& evidence);
+std::unique_ptr<Checker> make_overlap_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_provenance_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_quorum_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_recovery_checker(const Evidence& evidence);

@@ -1,4 +1,5 @@
 #include "dynakv/sim/cluster_probe.h"
+#include "dynakv/domain/layout/next_layout.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -34,11 +35,20 @@ const BucketProperties& ClusterProbe::bucket_of(const SimKey& key) const {
 }
 
 bool ClusterProbe::was_resized(const Bytes& bucket) const {
+  // Layouts that move no slot are not recorded, so the plan says whether R and W may change.
+  if (std::ranges::any_of(plan_.layout_changes, &PlannedChange::is_quorum_step)) return true;
   const int n = simulation_.layout().properties_of(bucket).n;
   const auto& placements = simulation_.placements();
   return std::any_of(placements.begin(), placements.end(), [&](const auto& placement) {
     return placement.layout.properties_of(bucket).n != n || placement.layout.copies_of(bucket) != n;
   });
+}
+
+std::shared_ptr<const Ring> ClusterProbe::known_ring_of(const Layout& layout) const {
+  for (const auto& [known, ring] : simulation_.placements()) {
+    if (has_same_places(layout, known)) return ring;
+  }
+  return nullptr;
 }
 
 std::vector<NodeId> ClusterProbe::owners_of(const SimKey& key) const {

@@ -48,8 +48,10 @@ class ClusterProbe {
   bool is_register(const SimKey& key) const {
     return bucket_of(key).kind == ObjectKind::last_write_wins;
   }
-  /// Whether the bucket's N has changed or is changing.
+  /// Whether the bucket's N, R or W has changed or is changing.
   bool was_resized(const Bytes& bucket) const;
+  /// Null if no node has had a layout with these owners.
+  std::shared_ptr<const Ring> known_ring_of(const Layout& layout) const;
   std::vector<NodeId> owners_of(const SimKey& key) const;
   bool owns_now(const NodeId& node, const SimKey& key) const;
   /// The owner's node number if it is running and not recovering, otherwise -1.

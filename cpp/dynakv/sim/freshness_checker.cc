@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/sim/checker.h"
 #include "dynakv/sim/sim_sometimes.h"
 
@@ -76,6 +77,12 @@ class FreshnessChecker final : public Checker {
     }
   }
 
+  void on_write_sent(const WriteRequest& request, const Write& write) override {
+    // Nodes of older releases do not receive the observation.
+    if (request.observation.empty() || !plan().simulation.wire_versions.empty()) return;
+    observed_[write.value] = decode_observation(request.observation).value().live;
+  }
+
   // A precondition is not a compare-and-set: two concurrent writes may both pass. But it must not
   // overlook a value that a quorum held before.
   void on_acknowledged(const Started& started, const WriteReply&, const Acked&) override {
@@ -89,6 +96,10 @@ class FreshnessChecker final : public Checker {
     const KeyHistory& past = history().of(started.key);
     for (const Acked& earlier : past.acked) {
       if (earlier.at >= started.at || !earlier.is_strict || earlier.w + r <= bucket.n) continue;
+      if (has_removed_any(earlier, observed_[write.value])) {
+        report("I33", write.value + " of " + started.key.text() +
+                          " passed its condition although a value that it had read was deleted");
+      }
       const auto event = past.events.find(earlier.reached.dot);
       if (event == past.events.end() || write.seen.front().covers(event->first)) continue;
       // Only other writes count: this one has superseded the event by now.
@@ -108,6 +119,13 @@ class FreshnessChecker final : public Checker {
     Datacenters in;
     Reached reached;
   };
+
+  static bool has_removed_any(const Acked& removal, const std::vector<Dot>& values) {
+    const std::optional<std::set<Dot>>& left = removal.reached.left;
+    return left && std::ranges::any_of(values, [&](const Dot& dot) {
+             return removal.reached.covered.covers(dot) && !left->contains(dot);
+           });
+  }
 
   /// Whether the read must see the write, provided that both quorums were strict.
   bool is_promised(const Started& read, const Acked& acked, const Datacenters& in) const {
@@ -158,6 +176,8 @@ class FreshnessChecker final : public Checker {
   }
 
   std::map<SimKey, std::vector<Shown>> shown_;
+  /// By the value of a conditional write: the values that its client had read.
+  std::map<Bytes, std::vector<Dot>> observed_;
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "dynakv/sim/layout_changer.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <numeric>
 #include <string>
@@ -76,6 +77,25 @@ std::optional<Layout> LayoutChanger::other_copies(const Layout& present,
   if (has_losses && w_of(properties) < w_min) return std::nullopt;
   const auto next = with_copies(present, bucket, properties, simulation_.ring_of(present).get());
   return next ? std::optional(*next) : std::nullopt;
+}
+
+std::optional<Layout> LayoutChanger::other_quorums(const Layout& present,
+                                                   const PlannedChange& planned) {
+  constexpr int kTriesMax = 8;
+  Random random(planned.seed);
+  const BucketProperties& now = present.defaults();
+  for (int i = 0; i < kTriesMax; ++i) {
+    std::array sizes{now.n, now.r.count_of(now.n), now.w.count_of(now.n)};
+    auto& [n, r, w] = sizes;
+    sizes.at(random.below(sizes.size())) += random.chance(1, 2) ? 1 : -1;
+    if (std::min({n, r, w}) < 1) continue;
+    BucketProperties wanted = now;
+    wanted.n = n;
+    wanted.r = QuorumSize::count(std::min(r, n));
+    wanted.w = QuorumSize::count(std::min(w, n));
+    if (auto next = with_bucket(present, Bytes(kOtherBuckets), wanted)) return std::move(*next);
+  }
+  return std::nullopt;
 }
 
 std::vector<Member> LayoutChanger::with_newcomers(const Layout& present, Random& random) const {
@@ -186,6 +206,7 @@ void LayoutChanger::change(const PlannedChange& planned) {
   if (present == nullptr) return;
   const bool calls_dead = planned.dead >= 0;
   const auto next = calls_dead                   ? without_host(*present, planned)
+                    : planned.is_quorum_step     ? other_quorums(*present, planned)
                     : planned.is_resize          ? other_copies(*present, planned)
                     : planned.moved_percent == 0 ? other_bucket(*present)
                                                  : other_owners(*present, planned);

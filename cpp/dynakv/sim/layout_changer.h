@@ -40,6 +40,7 @@ class LayoutChanger {
   /// What the client wishes; nothing when that cannot be now.
   std::optional<Layout> other_bucket(const Layout& present);
   std::optional<Layout> other_owners(const Layout& present, const PlannedChange& planned);
+  static std::optional<Layout> other_quorums(const Layout& present, const PlannedChange& planned);
   std::optional<Layout> other_copies(const Layout& present, const PlannedChange& planned);
   std::optional<Layout> without_host(const Layout& present, const PlannedChange& planned);
   bool is_known_to_survivors(const Layout& present, const Member& dead) const;

@@ -72,6 +72,10 @@ class Oracle {
   const std::vector<Context>* flow_read(FlowId flow, const SimKey& key) const {
     return history_.reads_of({flow, key});
   }
+  /// Of the last of these reads. REQUIRES: there is one.
+  const Bytes& last_observation(FlowId flow, const SimKey& key) const {
+    return history_.observation_of({flow, key});
+  }
   /// Whether a scan that began at `begun` must list the key.
   bool must_be_listed(const SimKey& key, Instant begun) const;
   bool do_all_owners_agree() const;

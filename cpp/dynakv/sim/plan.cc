@@ -214,6 +214,22 @@ void draw_resizes(Plan& plan, const PlanLimits& limits, Random random) {
   }
 }
 
+void draw_quorum_steps(Plan& plan, const PlanLimits& limits, Random random) {
+  if (!random.chance(limits.quorum_steps_percent, 100)) return;
+  if (plan.may_lose_data() || plan.datacenter_count > 0) return;
+  for (std::int64_t i = random.between(4, 12); i > 0; --i) {
+    PlannedChange change = draw_change(plan, random);
+    change.is_quorum_step = true;
+    change.seed = random.next();
+    plan.layout_changes.push_back(change);
+  }
+}
+
+void draw_kind_change(Plan& plan, const PlanLimits& limits, Random random) {
+  if (!random.chance(limits.kind_changes_percent, 100)) return;
+  plan.kind_change_at = Instant{random.between(1'000'000'000, plan.length.nanoseconds)};
+}
+
 void draw_scans(Plan& plan, const PlanLimits& limits, Random random) {
   if (!random.chance(limits.scans_percent, 100)) return;
   for (std::int64_t i = random.between(1, 10); i > 0; --i) {
@@ -362,6 +378,15 @@ BytesView written_bucket_of(const Body& body) {
   return {};
 }
 
+bool Plan::may_lose_data() const {
+  const auto loses = [this](const PlannedFault& fault) {
+    const bool loses_unsynced =
+        fault.kind == FaultKind::power_loss || fault.kind == FaultKind::sync_failure;
+    return loses_data(fault.kind) || (loses_unsynced && !simulation.sync_before_effects);
+  };
+  return exceeds_loss_budget || std::ranges::any_of(faults, loses);
+}
+
 std::string datacenter_name(const Plan& plan, int index) {
   return "dc" + std::to_string(1 + index % plan.datacenter_count);
 }
@@ -394,10 +419,9 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   draw_slot_moves(plan, limits, random.stream("slot moves"));
   draw_resizes(plan, limits, random.stream("resizes"));
   draw_dead_members(plan, limits, random.stream("dead members"));
+  draw_quorum_steps(plan, limits, random.stream("quorum steps"));
   draw_scans(plan, limits, random.stream("scans"));
-  if (Random kinds = random.stream("kinds"); kinds.chance(limits.kind_changes_percent, 100)) {
-    plan.kind_change_at = Instant{kinds.between(1'000'000'000, plan.length.nanoseconds)};
-  }
+  draw_kind_change(plan, limits, random.stream("kinds"));
   Random releases = random.stream("releases");
   if (releases.chance(limits.mixed_releases_percent, 100)) {
     for (int i = 0; i < plan.simulation.node_count; ++i) {

@@ -108,6 +108,8 @@ struct PlannedChange {
   int dead = -1;
   /// Draws who they are.
   std::uint64_t seed = 0;
+  /// The default bucket's N, R or W takes one step up or down.
+  bool is_quorum_step = false;
 };
 
 /// A client lists the bucket of this key.
@@ -185,6 +187,8 @@ struct Plan {
   /// what is still promised then.
   bool exceeds_loss_budget = false;
 
+  /// Whether some node may lose data that it has acknowledged.
+  bool may_lose_data() const;
   bool has(FaultKind kind) const {
     return std::any_of(faults.begin(), faults.end(),
                        [kind](const PlannedFault& fault) { return fault.kind == kind; });
@@ -237,6 +241,8 @@ struct PlanLimits {
   std::uint32_t slot_moves_percent = 30;
   /// Of all plans: in how many do buckets with keys get another N. 0: as recorded seeds.
   std::uint32_t resizes_percent = 15;
+  /// Of the plans that lose no data: in how many does a sequence of steps change N, R and W.
+  std::uint32_t quorum_steps_percent = 15;
   /// Of the wipes: of how many nodes does an operator say then that they are gone for ever. 0: as
   /// recorded seeds.
   std::uint32_t called_dead_percent = 40;

@@ -143,6 +143,17 @@ class QuorumChecker final : public Checker {
  public:
   using Checker::Checker;
 
+  // The simulation records only the layouts that move slots.
+  void on_message(int, const Message& message) override {
+    const auto* change = std::get_if<LayoutChange>(&message.body);
+    if (change == nullptr) return;
+    auto next = decode_layout(change->layout);
+    if (!next) return;
+    if (auto ring = cluster().known_ring_of(*next)) {
+      proposed_.push_back({std::move(*next), std::move(ring)});
+    }
+  }
+
   void on_item_listed(const Started& started, const GetReply& reply, const Object& item) override {
     on_read(started, reply, item);
   }
@@ -222,8 +233,11 @@ class QuorumChecker final : public Checker {
  private:
   bool was_ever_true(const std::function<bool(const Simulation::Placement&)>& condition) const {
     const auto& placements = simulation().placements();
-    return std::any_of(placements.rbegin(), placements.rend(), condition);
+    return std::any_of(placements.rbegin(), placements.rend(), condition) ||
+           std::ranges::any_of(proposed_, condition);
   }
+
+  std::vector<Simulation::Placement> proposed_;
 };
 
 }  // namespace

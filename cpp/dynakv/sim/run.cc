@@ -244,6 +244,7 @@ WriteOperation Run::write_of(PlannedKind kind, FlowId flow, const SimKey& key) c
   write.has_context = true;
   write.context = kind == PlannedKind::if_context ? reads.back() : reads.front();
   write.context_scope = context_scope(key.bucket, key.name);
+  if (kind == PlannedKind::if_context) write.observation = oracle_.last_observation(flow, key);
   return write;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "dynakv/domain/object/observation.h"
+
 namespace dynakv::checks {
 namespace {
 
@@ -150,6 +152,7 @@ void RunHistory::note_read(const Started& started, const Object& shown) {
   std::vector<Context>& reads = session_reads_[session];
   if (reads.size() == kReadsKept) reads.erase(reads.begin());
   reads.push_back(shown.context());
+  observations_[session] = encode_observation(observe_read(shown, WallTime{}));
 }
 
 void RunHistory::note_reaped(const ReapRequest& request) {

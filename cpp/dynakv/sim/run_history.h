@@ -132,6 +132,7 @@ class RunHistory {
   const Context* context_of(const SessionKey& session) const;
   /// The contexts of the session's last few reads of the key, oldest first, or null.
   const std::vector<Context>* reads_of(const SessionKey& session) const;
+  const Bytes& observation_of(const SessionKey& session) const { return observations_.at(session); }
   std::uint64_t acked_writes() const { return acked_writes_; }
   std::uint64_t answered_gets() const { return answered_gets_; }
   std::uint64_t failed_operations() const { return failed_operations_; }
@@ -164,6 +165,7 @@ class RunHistory {
   std::map<SimKey, KeyHistory> keys_;
   std::map<SessionKey, Context> session_contexts_;
   std::map<SessionKey, std::vector<Context>> session_reads_;
+  std::map<SessionKey, Bytes> observations_;
   /// Tries that carry a deadline, by client and request.
   std::map<std::pair<int, RequestId>, Write*> timed_tries_;
   std::uint64_t acked_writes_ = 0;

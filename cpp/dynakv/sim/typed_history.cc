@@ -24,6 +24,10 @@ bool counts(const TypedRecord& view, const TypedRecord& increment) {
   return (view.shown.value_or(0) & amount_of_increment(increment.item)) != 0;
 }
 
+bool observes(const TypedRecord& reset, const TypedRecord& increment) {
+  return (reset.observed & amount_of_increment(increment.item)) != 0;
+}
+
 std::string at_time(const TypedRecord& view) {
   return " at " + std::to_string((view.ended - Instant{}).milliseconds()) + " ms";
 }
@@ -32,16 +36,22 @@ std::string check_increment(const Records& records, const TypedRecord& view,
                             const TypedRecord& increment) {
   const auto may_have_removed = [&](const TypedRecord& other) {
     if (!may_reflect(view, other)) return false;
-    if (other.kind != RecordKind::reset) return other.kind == RecordKind::expire;
+    if (other.kind == RecordKind::expire) return increment.begun <= other.passed_at;
+    if (other.kind == RecordKind::reset_by_context) return observes(other, increment);
+    if (other.kind != RecordKind::reset) return false;
     return other.shown ? counts(other, increment) : may_reflect(other, increment);
   };
   const auto has_removed = [&](const TypedRecord& other) {
+    if (other.kind == RecordKind::reset_by_context) {
+      return must_reflect(view, other) && must_reflect(other, increment) &&
+             observes(other, increment);
+    }
     return other.kind == RecordKind::reset && must_reflect(view, other) && counts(other, increment);
   };
   if (!counts(view, increment)) {
     const bool is_lost =
         must_reflect(view, increment) && std::ranges::none_of(records, may_have_removed);
-    return is_lost ? "lacks an acknowledged increment that no reset observed" : "";
+    return is_lost ? "lacks an acknowledged increment that no reset or expiry covers" : "";
   }
   if (!may_reflect(view, increment)) return "counts an increment that failed or had not begun";
   return std::ranges::any_of(records, has_removed) ? "counts an increment that a reset observed"

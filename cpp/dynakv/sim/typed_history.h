@@ -1,4 +1,4 @@
-// I30, I31: checks what clients were told about one counter or set against each other.
+// I30, I31, I32: checks what clients were told about one counter or set against each other.
 //
 // The n-th increment of a counter adds 4^n, so a value identifies the increments in it and exposes
 // one that was counted twice or subtracted twice. A reset returns the value that it removed, which
@@ -23,6 +23,8 @@ struct TypedRecord {
   enum class Kind : std::uint8_t {
     increment,
     reset,
+    /// A delete with the context of an earlier read.
+    reset_by_context,
     expire,
     add,
     remove,
@@ -45,6 +47,10 @@ struct TypedRecord {
   std::optional<std::int64_t> shown;
   /// How many replies had come when it ended. Several may come at one instant.
   std::uint64_t reply_count = 0;
+  /// Of a reset by context: the value that its read returned.
+  std::int64_t observed = 0;
+  /// Of an expire: an increment that begins later is past its deadline on every clock.
+  Instant passed_at = Instant::far_future();
 };
 
 /// Each returns a description of the first violation, or an empty string.

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/object/typed_value.h"
 
@@ -47,9 +48,9 @@ TypedOperation typed_operation_for(BytesView key, const checks::TypedRecord& rec
   return operation;
 }
 
-/// As TypedRecord::shown. Coordinators drop what has expired, so no clock is needed.
-std::int64_t shown_by_object(BytesView key, const Object& object) {
-  const TypedValue value = read_typed(object, WallTime{});
+/// As TypedRecord::shown. Coordinators drop what has expired, so a reply needs no clock.
+std::int64_t shown_by_object(BytesView key, const Object& object, WallTime wall = {}) {
+  const TypedValue value = read_typed(object, wall);
   if (!is_set_key(key)) {
     return value.cells.empty() ? 0 : saturated(value.cells.begin()->second.number().value_or(-1));
   }
@@ -118,15 +119,37 @@ void TypedWorkload::schedule() {
   }
 }
 
-void TypedWorkload::start(int client, const Bytes& key, Record record,
-                          const OperationOptions& options) {
+void TypedWorkload::begin_record(const Bytes& key, Record record, Duration timeout) {
   record.begun = simulation_.now();
   // No write is applied after its deadline (I28); the factor allows for clock drift.
-  record.ended = record.begun + std::max(options.timeout, plan_.simulation.client.timeout) * 2;
+  record.ended = record.begun + std::max(timeout, plan_.simulation.client.timeout) * 2;
   std::vector<Record>& history = histories_[key];
   // It may end at once, so it is known before it starts.
   pending_.emplace(simulation_.next_operation(), std::pair(key, history.size()));
   history.push_back(record);
+}
+
+void TypedWorkload::schedule_delete(const Bytes& key, const Object& read, std::int64_t shown) {
+  Random random = Random(plan_.seed ^ reply_count_).stream("delete by context");
+  const Instant at = simulation_.now() + milliseconds(random.between(0, 1500));
+  if (random.chance(1, 2) || at >= Instant{} + plan_.length) return;
+  const auto client = static_cast<int>(random.below(static_cast<unsigned>(plan_.client_count)));
+  WriteOperation remove{.bucket = Bytes(kTypedBucket),
+                        .key = key,
+                        .kind = WriteKind::remove,
+                        .has_context = true,
+                        .context = read.context(),
+                        .context_scope = context_scope(kTypedBucket, key),
+                        .observation = encode_observation(observe_read(read, WallTime{}))};
+  simulation_.at(at, [this, client, shown, remove = std::move(remove)] {
+    begin_record(remove.key, {.kind = TypedKind::reset_by_context, .observed = shown}, {});
+    simulation_.start(client, remove);
+  });
+}
+
+void TypedWorkload::start(int client, const Bytes& key, Record record,
+                          const OperationOptions& options) {
+  begin_record(key, record, options.timeout);
   if (record.kind == TypedKind::read) {
     simulation_.start(client, GetOperation{Bytes(kTypedBucket), key, options});
     return;
@@ -157,16 +180,18 @@ bool TypedWorkload::take(const Reply& reply) {
     record.is_strict = got->is_strict;
     const Object object = got->object.empty() ? Object() : decode_object(got->object).value();
     record.shown = shown_by_object(key, object);
+    if (key.starts_with('c') || key.starts_with('m')) schedule_delete(key, object, *record.shown);
   } else {
     const auto& written = std::get<WriteReply>(reply.outcome);
     record.is_strict = written.is_strict;
-    if (!is_set_key(key) && record.kind != TypedKind::expire) {
+    const bool has_value = record.kind == TypedKind::increment || record.kind == TypedKind::reset;
+    if (!is_set_key(key) && has_value) {
       record.shown = static_cast<std::int64_t>(written.results.at(0));
     }
   }
   record.is_strict = record.is_strict && do_quorums_intersect();
   // A later reset would hide what went wrong on the two sides of a partition.
-  if (record.kind != TypedKind::read && !may_lose_data() && are_all_running()) {
+  if (record.kind != TypedKind::read && !plan_.may_lose_data() && are_all_running()) {
     record_joined_state(key);
   }
   return true;
@@ -174,11 +199,12 @@ bool TypedWorkload::take(const Reply& reply) {
 
 void TypedWorkload::record_joined_state(const Bytes& key) {
   const Object joined = cluster_.joined({key, Bytes(kTypedBucket)});
-  histories_.at(key).push_back({.kind = TypedKind::joined_state,
-                                .begun = simulation_.now(),
-                                .ended = simulation_.now(),
-                                .shown = shown_by_object(key, joined),
-                                .reply_count = reply_count_});
+  histories_.at(key).push_back(
+      {.kind = TypedKind::joined_state,
+       .begun = simulation_.now(),
+       .ended = simulation_.now(),
+       .shown = shown_by_object(key, joined, cluster_.walls_at(simulation_.now()).earliest),
+       .reply_count = reply_count_});
 }
 
 bool TypedWorkload::are_all_running() const {
@@ -188,18 +214,10 @@ bool TypedWorkload::are_all_running() const {
   return true;
 }
 
-bool TypedWorkload::may_lose_data() const {
-  const auto loses = [this](const PlannedFault& fault) {
-    const bool loses_unsynced =
-        fault.kind == FaultKind::power_loss || fault.kind == FaultKind::sync_failure;
-    return loses_data(fault.kind) || (loses_unsynced && !plan_.simulation.sync_before_effects);
-  };
-  return plan_.exceeds_loss_budget || std::ranges::any_of(plan_.faults, loses);
-}
-
 bool TypedWorkload::do_quorums_intersect() const {
   const BucketProperties& bucket = plan_.simulation.defaults;
-  return bucket.r.count_of(bucket.n) + bucket.w.count_of(bucket.n) > bucket.n && !may_lose_data();
+  return bucket.r.count_of(bucket.n) + bucket.w.count_of(bucket.n) > bucket.n &&
+         !plan_.may_lose_data();
 }
 
 bool TypedWorkload::perform_on_all(const Bytes& key, Record::Kind kind) {
@@ -213,7 +231,13 @@ bool TypedWorkload::perform_on_all(const Bytes& key, Record::Kind kind) {
   return histories_.at(key)[index].outcome == TypedOutcome::acknowledged;
 }
 
-void TypedWorkload::check_history(const Bytes& key, const std::vector<Record>& records) {
+void TypedWorkload::check_history(const Bytes& key, std::vector<Record>& records) {
+  const checks::WallRange walls = cluster_.walls_at(simulation_.now());
+  const std::int64_t skew_ms = walls.latest.milliseconds - walls.earliest.milliseconds;
+  for (Record& record : records) {
+    if (record.kind != TypedKind::expire) continue;
+    record.passed_at = record.ended + milliseconds(record.item + skew_ms + 2);
+  }
   const bool is_set = is_set_key(key);
   const std::string problem =
       is_set ? checks::check_set_history(records) : checks::check_counter_history(records);

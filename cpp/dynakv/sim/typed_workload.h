@@ -35,13 +35,16 @@ class TypedWorkload {
  private:
   using Record = checks::TypedRecord;
 
+  /// For the operation that starts next.
+  void begin_record(const Bytes& key, Record record, Duration timeout);
+  /// After half of the reads of a counter, a client soon deletes what was read.
+  void schedule_delete(const Bytes& key, const Object& read, std::int64_t shown);
   void start(int client, const Bytes& key, Record record, const OperationOptions& options);
   /// Runs an operation on all owners to its end, and returns whether it succeeded.
   bool perform_on_all(const Bytes& key, Record::Kind kind);
-  void check_history(const Bytes& key, const std::vector<Record>& records);
+  void check_history(const Bytes& key, std::vector<Record>& records);
   /// Whether a read quorum always includes a replica of each earlier strict write.
   bool do_quorums_intersect() const;
-  bool may_lose_data() const;
   bool are_all_running() const;
   void record_joined_state(const Bytes& key);
 

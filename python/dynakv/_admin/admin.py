@@ -108,12 +108,14 @@ class Admin(BackupAdmin, BucketAdmin):
 
         If reads are guaranteed to see every acknowledged write, the guarantee holds throughout the
         change. A change that could break it is rejected, and the error lists the steps in which to
-        make it safely.
+        make it safely. A change that lowers ``r`` or ``w`` waits, up to `timeout`, until every
+        member uses the present quorums and the owners hold the earlier writes; it then raises
+        `QuorumUnavailable`, which names the member.
 
         When ``n`` increases, the new replicas copy the bucket's keys first and serve reads once all
-        of them are complete. When it decreases, the surplus replicas are dropped. Requests are
-        served throughout. `moves_left` reports the remaining work, and `give_up` cancels the change
-        while ``kv.layout.stage`` is ``"moving"``.
+        of them are complete. When it decreases, the remaining replicas copy what they lack, and the
+        surplus ones are dropped. Requests are served throughout. `moves_left` reports the remaining
+        work, and `give_up` cancels the change while ``kv.layout.stage`` is ``"moving"``.
 
         Examples
         --------

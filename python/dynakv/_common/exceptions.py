@@ -277,8 +277,9 @@ class SiblingsError(_WithResult):
 class ConditionFailed(_WithResult):
     """The condition of a put, ``if_absent`` or ``if_context``, was not met.
 
-    `Bucket.update` also raises it if there is no resolver and every attempt conflicted with another
-    writer. Nothing was written. Read the current value and decide whether to write again.
+    `Bucket.update` also raises it if every attempt conflicted with another writer, and
+    `Bucket.delete` if its context does not record how much of a counter to remove. Nothing was
+    written. Read the current value and decide whether to write again.
 
     Attributes
     ----------

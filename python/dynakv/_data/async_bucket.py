@@ -148,22 +148,22 @@ class AsyncKeyOperations(BucketBase[V]):
         """Read a key, apply `fn` to its value and write the result; see `Bucket.update`."""
         check_number("attempts", attempts, 1, 1_000_000)
         expiry = new_expiry(ttl)
-        may_insist = (resolver or self._resolver) is not None
         for attempt in range(1, attempts + 1):
             found = await self.get(key, **options)
             value = fn(self._current(found, resolver))
-            careful = attempt < attempts or not may_insist
             ends = expiry_arguments(found, expiry)
             try:
                 wrote = await self.put(
-                    key, value, context=found.context, if_context=careful, **ends, **options
+                    key, value, context=found.context, if_context=True, **ends, **options
                 )
-            except ConditionFailed:
-                if attempt == attempts:
+            except DynakvError as error:
+                if attempt < attempts and isinstance(error, ConditionFailed):
+                    await asyncio.sleep(backoff(attempt))
+                    continue
+                if attempt < attempts or not self._may_add_sibling(found, resolver, error):
                     raise
-                await asyncio.sleep(backoff(attempt))
-            else:
-                return self._updated(found, value, wrote, expiry)
+                wrote = await self.put(key, value, context=found.context, **ends, **options)
+            return self._updated(found, value, wrote, expiry)
         raise AssertionError("unreachable")
 
     def counter(self, key: Key) -> AsyncCounter:

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Self, TypeVar, Unpack, cast, overload
 
 from dynakv._common.arguments import Key, Seconds, as_seconds, check_number, encode_key
-from dynakv._common.exceptions import ConditionFailed
+from dynakv._common.exceptions import ConditionFailed, DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.item_keys import item_keyspace
 from dynakv._common.options import OptionArguments
@@ -138,9 +138,10 @@ class KeyOperations(BucketMany[V]):
         overwrite : bool
             Replace all versions that a quorum read finds.
         if_absent, if_context : bool
-            Write only if a quorum read finds no value (`if_absent`), or no version that `context`
-            does not cover (`if_context`). This is not an atomic compare-and-set: two concurrent
-            writers can both succeed, and their values become siblings.
+            Write only if a quorum read finds no value (`if_absent`), or finds that no value was
+            written or deleted since `context` was read (`if_context`). This is not an atomic
+            compare-and-set: two concurrent writers can both succeed, and their values become
+            siblings.
         ttl : float, seconds, or timedelta, optional
             The time until the value expires, at most 100 years. Without `ttl` or `expires_at` the
             value is permanent, even if it replaces one that had a TTL; `update` keeps the expiry.
@@ -185,7 +186,13 @@ class KeyOperations(BucketMany[V]):
 
         The delete removes only the versions that `context` covers or, without a context, those that
         the current session has read or written. If the session has not accessed the key, it removes
-        all versions that a quorum read finds.
+        all versions that a quorum read finds. Of a counter, it removes the increments that were
+        read together with `context`.
+
+        Raises
+        ------
+        ConditionFailed
+            If `context` is that of a write, and the counter has been incremented since.
         """
         encoded = encode_key(key)
         batch = self._start_delete(encoded, self._merged(options), 0, context)
@@ -204,9 +211,9 @@ class KeyOperations(BucketMany[V]):
     ) -> GetResult[V]:
         """Read a key, resolve its siblings, apply `fn`, and write the result with the read context.
 
-        If a concurrent write is detected, the whole cycle is retried, so `fn` may be called several
-        times. With a resolver, the last attempt writes unconditionally: it may create a sibling,
-        but no write is lost.
+        If a concurrent write or delete is detected, the whole cycle is retried, so `fn` may be
+        called several times. With a resolver, in a bucket that keeps siblings, the last attempt
+        stores its value beside a concurrent write, so no write is lost.
 
         Parameters
         ----------
@@ -227,7 +234,8 @@ class KeyOperations(BucketMany[V]):
         Raises
         ------
         ConditionFailed
-            If every attempt conflicted with a concurrent write and there is no resolver.
+            If every attempt conflicted, and the last one could not become a sibling or met a
+            delete. Nothing was written.
         SiblingsError
             If the key has siblings and there is no resolver.
 
@@ -238,22 +246,22 @@ class KeyOperations(BucketMany[V]):
         """
         check_number("attempts", attempts, 1, 1_000_000)
         expiry = new_expiry(ttl)
-        may_insist = (resolver or self._resolver) is not None
         for attempt in range(1, attempts + 1):
             found = self.get(key, **options)
             value = fn(self._current(found, resolver))
-            careful = attempt < attempts or not may_insist
             ends = expiry_arguments(found, expiry)
             try:
                 wrote = self.put(
-                    key, value, context=found.context, if_context=careful, **ends, **options
+                    key, value, context=found.context, if_context=True, **ends, **options
                 )
-            except ConditionFailed:
-                if attempt == attempts:
+            except DynakvError as error:
+                if attempt < attempts and isinstance(error, ConditionFailed):
+                    self._connection.pause(backoff(attempt))
+                    continue
+                if attempt < attempts or not self._may_add_sibling(found, resolver, error):
                     raise
-                self._connection.pause(backoff(attempt))
-            else:
-                return self._updated(found, value, wrote, expiry)
+                wrote = self.put(key, value, context=found.context, **ends, **options)
+            return self._updated(found, value, wrote, expiry)
         raise AssertionError("unreachable")
 
     def watch(

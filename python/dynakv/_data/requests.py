@@ -18,6 +18,8 @@ from dynakv._common.exceptions import (
     ConditionFailed,
     ConfigError,
     DynakvError,
+    QuorumTimeout,
+    QuorumUnavailable,
     SiblingsWarning,
     TooManySiblings,
 )
@@ -407,6 +409,19 @@ class BucketBase(Generic[V]):
 
     def _current(self, found: GetResult[V], resolver: Resolver[V] | None) -> V | None:
         return found.resolve(resolver).value if found.exists else None
+
+    def _may_add_sibling(
+        self, found: GetResult[V], resolver: Resolver[V] | None, error: DynakvError
+    ) -> bool:
+        """Whether an update whose last conditional put failed may write without the condition."""
+        if (resolver or self._resolver) is None or self.properties.conflict != "siblings":
+            return False
+        if isinstance(error, (QuorumUnavailable, QuorumTimeout)):
+            return not error.in_doubt  # a sloppy write needs no owners
+        if not isinstance(error, ConditionFailed) or not isinstance(error.result, GetResult):
+            return False
+        # Without a concurrent value, the conflict was a delete, which a sibling would undo.
+        return any(not found.context.descends(each.context) for each in error.result.siblings)
 
     def _updated(
         self, found: GetResult[V], value: V, wrote: PutResult, expiry: Expiry | None

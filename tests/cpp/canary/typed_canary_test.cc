@@ -14,7 +14,7 @@
 namespace dynakv {
 namespace {
 
-Plan plan_with_only_data_types(std::uint64_t seed) {
+Plan plan_with_only_data_types(std::uint64_t seed, bool needs_overlap) {
   PlanLimits limits;
   limits.operation_count = 1600;
   limits.length = seconds(40);
@@ -28,6 +28,9 @@ Plan plan_with_only_data_types(std::uint64_t seed) {
   plan.key_count = 1;
   // Both sides of a partition must acknowledge writes.
   plan.simulation.defaults.r = plan.simulation.defaults.w = QuorumSize::count(1);
+  // Only a strict delete must have seen what its context covers.
+  if (needs_overlap)
+    plan.simulation.defaults.r = plan.simulation.defaults.w = QuorumSize::majority();
   std::erase_if(plan.faults, [](const PlannedFault& fault) {
     return fault.kind == FaultKind::split || loses_data(fault.kind);
   });
@@ -46,7 +49,8 @@ TEST_P(TypedCanary, IsCaught) {
     return violation.invariant == "I30" || violation.invariant == "I31";
   };
   for (std::uint64_t seed = 1; seed <= kSeedCountMax; ++seed) {
-    const Plan plan = plan_with_only_data_types(seed);
+    const Plan plan = plan_with_only_data_types(
+        seed, GetParam() == &row_of(DomainCanary::delete_spares_continued_run));
     planted_canary = GetParam();
     const std::vector<Violation> violations = run_plan(plan).violations;
     planted_canary = nullptr;
@@ -65,6 +69,8 @@ INSTANTIATE_TEST_SUITE_P(DataTypes, TypedCanary,
                                            &row_of(DomainCanary::increment_folds_mark),
                                            &row_of(DomainCanary::any_node_drops_marks),
                                            &row_of(DomainCanary::present_member_gets_no_dot),
+                                           &row_of(DomainCanary::delete_spares_continued_run),
+                                           &row_of(DomainCanary::deadline_takes_later_writes),
                                            &row_of(Canary::increment_is_retried)),
                          [](const auto& row) { return std::string(row.param->name); });
 

@@ -14,6 +14,7 @@ inline void ask_plainly(PlanLimits& limits) {
   limits.layout_changes_percent = 0;
   limits.slot_moves_percent = 0;
   limits.resizes_percent = 0;
+  limits.quorum_steps_percent = 0;
   limits.called_dead_percent = 0;
   limits.datacenters_percent = 0;
   limits.scans_percent = 0;

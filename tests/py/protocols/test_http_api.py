@@ -54,6 +54,30 @@ def test_a_value_keeps_its_bytes_and_type_and_cannot_run_as_a_page(served, api, 
     )
 
 
+def test_a_delete_by_context_removes_the_increments_that_it_saw(served, api, key):
+    path = f"/buckets/typed/keys/{key}"
+    with served.client() as kv:
+        counter = kv.bucket("typed").counter(key)
+        counter.add(100)
+        seen = {CONTEXT: api.get(path).headers[CONTEXT]}
+        counter.add(1)
+        assert api.delete(path, headers=seen).status_code == 204
+        assert counter.get() == 1
+
+
+@pytest.mark.parametrize("bucket", ["plain", "votes", "typed"])
+def test_if_unchanged_fails_after_a_delete(api, key, bucket):
+    path = f"/buckets/{bucket}/keys/{key}"
+
+    def put_after(response):
+        seen = {CONTEXT: response.headers[CONTEXT]}
+        return api.put(path, content=b"new", headers=seen, params={"if_unchanged": "true"})
+
+    written, read, deleted = api.put(path, content=b"old"), api.get(path), api.delete(path)
+    statuses = [put_after(each).status_code for each in (written, read, deleted)]
+    assert statuses == [412, 412, 204]
+
+
 def test_a_stored_content_type_cannot_add_a_header(api, key):
     put = {
         "op": "put",

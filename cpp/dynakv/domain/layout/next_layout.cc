@@ -31,13 +31,12 @@ Status check_overlap(const BucketProperties& before, const BucketProperties& aft
   if (w_before + r <= n) {
     return refuse("reads with r=" + std::to_string(r) + " could miss writes acknowledged by " +
                   std::to_string(w_before) + " nodes; raise w to " + std::to_string(n - r + 1) +
-                  " first, run a repair (dynakv repair --wait), and then lower r");
+                  " first, and then lower r");
   }
   if (w + r_before <= n) {
     return refuse("nodes that still read with r=" + std::to_string(r_before) +
                   " could miss writes with w=" + std::to_string(w) + "; raise r to " +
-                  std::to_string(n - w + 1) +
-                  " first, and lower w after that change has reached every node");
+                  std::to_string(n - w + 1) + " first, and then lower w");
   }
   return {};
 }

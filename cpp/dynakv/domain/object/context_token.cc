@@ -1,16 +1,19 @@
 #include "dynakv/domain/object/context_token.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/v1_format.h"
 
 namespace dynakv {
 namespace {
 
 constexpr std::uint8_t kTokenMagic = 0xdc;
-constexpr std::uint8_t kVersion = 2;
+constexpr std::uint8_t kVersion = 3;
+constexpr std::uint8_t kVersionWithoutObservation = 2;
 /// Applications may have stored tokens of release 8691680.
 constexpr std::uint8_t kVersionOldest = 1;
 constexpr std::size_t kCrcBytes = 4;
@@ -27,9 +30,10 @@ Bytes encode_token(const ContextToken& token) {
   Bytes bytes;
   ByteWriter out(bytes);
   out.fixed(kTokenMagic);
-  out.fixed(kVersion);
+  out.fixed(token.observation.empty() ? kVersionWithoutObservation : kVersion);
   out.fixed(token.scope);
   encode_context(token.context, out);
+  out.raw(token.observation);
   out.fixed(crc32c(bytes));
   return bytes;
 }
@@ -52,9 +56,35 @@ Result<ContextToken> decode_token(BytesView bytes) {
   }
   ContextToken token;
   token.scope = in.fixed<std::uint64_t>();
-  token.context = version == kVersion ? decode_context(in) : decode_v1_context(in);
-  if (!in.finished()) return refused_token("the context token is malformed");
+  token.context = version == kVersionOldest ? decode_v1_context(in) : decode_context(in);
+  if (version == kVersion) token.observation = in.raw(std::max<std::size_t>(in.left(), 1));
+  if (!in.finished() || !decode_observation(token.observation)) {
+    return refused_token("the context token is malformed");
+  }
   return token;
+}
+
+ContextToken join_tokens(const ContextToken& a, const ContextToken& b) {
+  Observation one = decode_observation(a.observation).value();
+  const Observation other = decode_observation(b.observation).value();
+  std::erase_if(one.live, [&](const Dot& dot) {
+    return b.context.covers(dot) && std::ranges::find(other.live, dot) == other.live.end();
+  });
+  for (const Dot& dot : other.live) {
+    if (!a.context.covers(dot) && one.live.size() < kObservedDotsMax) one.live.push_back(dot);
+  }
+  if (one.subtotals && other.subtotals) {
+    for (const auto& [run, mark] : *other.subtotals) {
+      Entry& newest = one.subtotals->try_emplace(run, mark).first->second;
+      if (mark.seen > newest.seen) newest = mark;
+    }
+  }
+  if (!other.subtotals || (one.subtotals && one.subtotals->size() > kObservedSubtotalsMax)) {
+    one.subtotals.reset();
+  }
+  ContextToken both{a.context, a.scope, encode_observation(one)};
+  both.context.join(b.context);
+  return both;
 }
 
 Status check_scope(std::uint64_t of_context, std::uint64_t of_key) {

@@ -151,9 +151,7 @@ void Object::shorten_context() {
 }
 
 std::size_t Object::expire(WallTime wall) {
-  if (traits_of(kind_).has_entries) {
-    return EntryTable(*this).is_expired(wall) ? std::exchange(siblings_, {}).size() : 0;
-  }
+  if (traits_of(kind_).has_entries) return expire_entries(wall);
   switch (traits_of(kind_).join_rule) {
     case JoinRule::causal:
       return expire_siblings(wall);
@@ -161,6 +159,16 @@ std::size_t Object::expire(WallTime wall) {
       return expire_register(wall);
   }
   return 0;
+}
+
+std::size_t Object::expire_entries(WallTime wall) {
+  const EntryTable table(*this);
+  if (table.is_expired(wall)) return std::exchange(siblings_, {}).size();
+  std::vector<bool> lapsed;
+  lapsed.reserve(table.rows.size());
+  for (const EntryRow& row : table.rows) lapsed.push_back(row.is_lapsed);
+  edit(lapsed, {});
+  return lapsed.size() - siblings_.size();
 }
 
 std::size_t Object::expire_siblings(WallTime wall) {

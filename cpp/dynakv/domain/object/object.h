@@ -80,8 +80,8 @@ class Object {
 
   /// Drops the values that have expired and keeps their dots in the context, so that they cannot
   /// come back (B20). An expired register becomes a deletion with the same stamp and dot. Returns
-  /// how many values were dropped. An expired `crdt` object loses all entries and gets no reset
-  /// marks, so the result is only for readers.
+  /// how many values were dropped. A `crdt` object gets no reset marks for the entries that it
+  /// loses, so the result is only for readers.
   std::size_t expire(WallTime wall);
 
   /// Makes the context cover the siblings and nothing that is gone. REQUIRES: the kind is causal,
@@ -101,6 +101,7 @@ class Object {
   bool operator==(const Object&) const = default;
 
  private:
+  std::size_t expire_entries(WallTime wall);
   std::size_t expire_siblings(WallTime wall);
   std::size_t expire_register(WallTime wall);
   void put_sibling(const Context& seen, Sibling&& fresh);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,8 +39,10 @@ class TypedEditor {
     for (std::size_t i = 0; i < stored_count_; ++i) index_row(i);
     // An expired key, a hidden type or a leftover deadline must not reappear later.
     const DataType shown = type_;
-    erase_data([shown](const EntryRow& row) { return row.entry.type != shown; });
-    if (shown == DataType::none) erase_deadlines();
+    erase_data([shown](const EntryRow& row) { return row.entry.type != shown || row.is_lapsed; });
+    if (shown == DataType::none || (!deadlines_.empty() && table_.rows[deadlines_[0]].is_lapsed)) {
+      erase_deadlines();
+    }
   }
 
   Status check(TypedCondition condition) const {
@@ -54,6 +57,9 @@ class TypedEditor {
     if (condition == TypedCondition::if_unchanged && std::ranges::any_of(table_.rows, is_unseen)) {
       return failed("the key has a value that the context does not cover; read it and try again");
     }
+    if (condition == TypedCondition::if_unchanged && lacks_observed_entry()) {
+      return fail(removed_since_read());
+    }
     return {};
   }
 
@@ -66,7 +72,9 @@ class TypedEditor {
     }
     switch (step.kind) {
       case StepKind::clear:
-        return clear(writer_.clears_only_seen);
+        if (!writer_.clears_only_seen) return clear(false);
+        if (const Status marked = mark_observed_subtotals(); !marked) return fail(marked.error());
+        return clear(true);
       case StepKind::put:
         return put(step);
       case StepKind::increment:
@@ -137,10 +145,50 @@ class TypedEditor {
     return writer_.seen != nullptr && writer_.seen->covers(row.dot);
   }
 
+  bool lacks_observed_entry() const {
+    if (writer_.observed == nullptr || canary(DomainCanary::condition_misses_delete)) return false;
+    const auto stored = std::span(table_.rows).first(stored_count_);
+    return std::ranges::any_of(writer_.observed->live, [&](const Dot& dot) {
+      const auto at = std::ranges::lower_bound(stored, dot, {}, &EntryRow::dot);
+      return at == stored.end() || at->dot != dot || at->is_erased;
+    });
+  }
+
+  /// A delete by context must remove the part that it saw of each run that has continued since.
+  Status mark_observed_subtotals() {
+    if (canary(DomainCanary::delete_spares_continued_run)) return {};
+    const Observation* observed = writer_.observed;
+    for (std::size_t i = 0; i < stored_count_; ++i) {
+      const EntryRow& row = table_.rows[i];
+      if (row.is_erased || row.entry.kind != EntryKind::subtotal || is_seen(row)) continue;
+      if (writer_.seen == nullptr || !writer_.seen->covers(row.entry.run)) continue;
+      if (observed == nullptr || !observed->subtotals) {
+        return fail(ErrorCode::condition_failed,
+                    "a counter has changed since this context was made, and the context does not "
+                    "record its value; nothing was deleted; use the context of a new read, or "
+                    "delete without a context");
+      }
+      const auto seen = observed->subtotals->find(row.entry.run);
+      if (seen == observed->subtotals->end()) continue;
+      const EntryRow* newest = table_.newest_mark(row.entry.run);
+      if (newest != nullptr && newest->entry.seen >= seen->second.seen) continue;
+      erase_marks_of(row.entry.run);
+      add(seen->second);
+    }
+    return {};
+  }
+
+  void erase_marks_of(const Dot& run) {
+    for (auto [at, end] = table_.marks.equal_range(run); at != end; ++at) {
+      table_.rows[at->second].is_erased = true;
+    }
+  }
+
   void index_row(std::size_t index) {
     const Entry& entry = table_.rows[index].entry;
     if (entry.kind == EntryKind::deadline) deadlines_.push_back(index);
     if (entry.type == DataType::none) return;
+    newest_stamp_ = std::max(newest_stamp_, table_.rows[index].written_at);
     ++data_count_;
     if (const auto at = named_.find(entry.name); at != named_.end()) at->second.push_back(index);
   }
@@ -173,13 +221,8 @@ class TypedEditor {
     if (std::exchange(row.is_erased, true)) return;
     --data_count_;
     if (row.entry.kind != EntryKind::subtotal) return;
-    const Entry mark{.kind = EntryKind::mark,
-                     .run = row.entry.run,
-                     .seen = row.dot.counter,
-                     .total = row.entry.total};
-    for (auto [at, end] = table_.marks.equal_range(mark.run); at != end; ++at) {
-      table_.rows[at->second].is_erased = true;
-    }
+    const Entry mark = row.reset_mark();
+    erase_marks_of(mark.run);
     if (mark.run.actor != actor_ && !canary(DomainCanary::reset_leaves_no_marks)) add(mark);
   }
 
@@ -285,6 +328,8 @@ class TypedEditor {
     if (!exists()) return 0;
     erase_deadlines();
     add({.kind = EntryKind::deadline, .deadline_ms = deadline_ms});
+    // It applies to every entry that it has seen, also to one from a clock that is ahead.
+    if (deadline_ms != 0) table_.rows.back().written_at = newest_stamp_;
     return 1;
   }
 
@@ -316,6 +361,8 @@ class TypedEditor {
   /// The rows of the names that the operation mentions.
   std::map<BytesView, ShortList<std::size_t>> named_;
   ShortList<std::size_t> deadlines_;
+  /// The latest of this writer's clock and of all data.
+  HybridTime newest_stamp_ = HybridTime::from_wall(writer_.wall);
   bool has_grown_ = false;
 };
 

@@ -6,6 +6,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/object/object.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/typed_operation.h"
 
 namespace dynakv {
@@ -20,6 +21,8 @@ struct TypedWriter {
   const Context* seen = nullptr;
   /// A clear step spares the entries that `seen` does not cover.
   bool clears_only_seen = false;
+  /// What the client saw together with `seen`.
+  const Observation* observed = nullptr;
 };
 
 /// REQUIRES: the object is of the kind crdt.

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "dynakv/base/check.h"
+#include "dynakv/domain/canary.h"
 
 namespace dynakv {
 namespace {
@@ -39,12 +40,31 @@ EntryTable::EntryTable(const Object& object) {
     const Entry& added = rows.back().entry;
     if (added.kind == EntryKind::mark) marks.emplace(added.run, rows.size() - 1);
   }
+  if (!canary(DomainCanary::deadline_takes_later_writes)) mark_lapsed();
+}
+
+void EntryTable::mark_lapsed() {
+  const std::int64_t deadline = deadline_ms();
+  if (deadline == 0) return;
+  // A deadline in the past takes effect when it is set.
+  HybridTime set_at;
+  for (const EntryRow& row : rows) {
+    if (row.entry.kind == EntryKind::deadline || row.expires_at_ms != 0) {
+      set_at = std::max(set_at, row.written_at);
+    }
+  }
+  const auto is_later = [&](const EntryRow& row) {
+    return row.entry.type != DataType::none && row.written_at > set_at &&
+           row.written_at.milliseconds() >= deadline;
+  };
+  if (std::ranges::none_of(rows, is_later)) return;
+  for (EntryRow& row : rows) row.is_lapsed = row.entry.kind != EntryKind::mark && !is_later(row);
 }
 
 DataType EntryTable::type() const {
   const EntryRow* newest = nullptr;
   for (const EntryRow& row : rows) {
-    if (row.is_erased || row.entry.type == DataType::none) continue;
+    if (!row.is_live() || row.entry.type == DataType::none) continue;
     if (newest == nullptr || row.is_newer_than(*newest)) newest = &row;
   }
   return newest == nullptr ? DataType::none : newest->entry.type;
@@ -54,7 +74,7 @@ std::int64_t EntryTable::deadline_ms() const {
   std::optional<std::int64_t> of_deadlines;
   std::optional<std::int64_t> of_data;
   for (const EntryRow& row : rows) {
-    if (row.is_erased) continue;
+    if (!row.is_live()) continue;
     if (row.entry.kind == EntryKind::deadline) {
       of_deadlines = later_deadline(of_deadlines, row.entry.deadline_ms);
     } else if (row.entry.kind == EntryKind::value) {
@@ -100,7 +120,7 @@ std::map<BytesView, Cell> EntryTable::cells(DataType of_type) const {
   std::map<BytesView, Cell> found;
   for (std::size_t i = 0; i < rows.size(); ++i) {
     const EntryRow& row = rows[i];
-    if (!row.is_erased && row.entry.type == of_type) add_to(found[row.entry.name], i);
+    if (row.is_live() && row.entry.type == of_type) add_to(found[row.entry.name], i);
   }
   return found;
 }
@@ -125,7 +145,7 @@ TypedValue read_typed(const Object& object, WallTime wall) {
   if (type == DataType::none || table.is_expired(wall)) return {};
   TypedValue shown{type, table.cells(type), table.deadline_ms(), {}};
   shown.entry_count = static_cast<std::size_t>(std::ranges::count_if(
-      table.rows, [type](const EntryRow& row) { return row.entry.type == type; }));
+      table.rows, [type](const EntryRow& row) { return row.is_live() && row.entry.type == type; }));
   if (type == DataType::scalar) {
     shown.content_type = table.rows[shown.cells.begin()->second.row].content_type;
   }

@@ -25,7 +25,15 @@ struct EntryRow {
   /// Set only on a value that was converted from another kind of object.
   std::int64_t expires_at_ms = 0;
   bool is_erased = false;
+  /// The key's deadline had passed when another entry was written, so this one is gone whatever
+  /// the reader's clock shows.
+  bool is_lapsed = false;
 
+  bool is_live() const { return !is_erased && !is_lapsed; }
+  /// The mark that removes this subtotal from its run.
+  Entry reset_mark() const {
+    return {.kind = EntryKind::mark, .run = entry.run, .seen = dot.counter, .total = entry.total};
+  }
   bool is_newer_than(const EntryRow& other) const {
     return written_at != other.written_at ? written_at > other.written_at : dot > other.dot;
   }
@@ -69,6 +77,11 @@ class EntryTable {
   std::vector<EntryRow> rows;
   /// The indices of the marks, by run.
   std::multimap<Dot, std::size_t> marks;
+
+ private:
+  /// A writer that did not know of the deadline may have added entries after it passed. They start
+  /// the key anew, so the deadline and the entries before it lapse.
+  void mark_lapsed();
 };
 
 /// What a reader sees of an object.

@@ -9,6 +9,7 @@
 #include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/domain/object/context_token.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/node/api/problem.h"
 
@@ -229,8 +230,17 @@ Bytes from_opaque_text(BytesView text, std::string_view what) {
   return std::move(*bytes);
 }
 
-std::string context_text(const Context& context, BytesView keyspace, BytesView key) {
-  return opaque_text(encode_token({context, context_scope(keyspace, key)}));
+std::string context_text(const Object& object, BytesView keyspace, BytesView key, WallTime wall) {
+  // The context must fit a header.
+  constexpr std::size_t kSubtotalsInHeaderMax = 64;
+  const Bytes seen = encode_observation(observe_read(object, wall, kSubtotalsInHeaderMax));
+  return opaque_text(encode_token({object.context(), context_scope(keyspace, key), seen}));
+}
+
+std::string context_text(const Context& context, BytesView keyspace, BytesView key,
+                         const Dot& value) {
+  const Bytes seen = encode_observation(observe_write(value));
+  return opaque_text(encode_token({context, context_scope(keyspace, key), seen}));
 }
 
 void set_context(WriteOperation& write, BytesView text) {
@@ -239,6 +249,7 @@ void set_context(WriteOperation& write, BytesView text) {
   write.has_context = true;
   write.context = std::move(token.context);
   write.context_scope = token.scope;
+  write.observation = std::move(token.observation);
 }
 
 Json typed_json(const TypedValue& value, WallTime wall) {

@@ -46,7 +46,11 @@ HttpAnswer problem_answer(const Json& document);
 /// Unpadded URL-safe Base64, for contexts and cursors. The command line prints contexts like this.
 std::string opaque_text(BytesView bytes);
 Bytes from_opaque_text(BytesView text, std::string_view what);
-std::string context_text(const Context& context, BytesView keyspace, BytesView key);
+/// The context of a read.
+std::string context_text(const Object& object, BytesView keyspace, BytesView key, WallTime wall);
+/// The context of a write. `value` is the dot of a put, and nil for a delete.
+std::string context_text(const Context& context, BytesView keyspace, BytesView key,
+                         const Dot& value);
 void set_context(WriteOperation& write, BytesView text);
 
 /// `value` and `ttl` of a counter, set, map or plain value of a `crdt` bucket.

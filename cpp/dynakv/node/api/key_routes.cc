@@ -127,16 +127,17 @@ AnyOperation operation_in_batch(const Json& given, const StoredName& name, const
   return write;
 }
 
-Json outcome_json(Outcome& outcome, const StoredName& name, WallTime wall) {
+Json outcome_json(Outcome& outcome, const StoredName& name, WallTime wall, bool is_put) {
   try {
     if (const auto* written = std::get_if<WriteReply>(&outcome)) {
       return {{"status", 204},
-              {"context", context_text(written->context, name.first, name.second)}};
+              {"context", context_text(written->context, name.first, name.second,
+                                       is_put ? written->dot : Dot{})}};
     }
     const Object object = object_or_throw(outcome);
     Json content = content_json(object, wall);
     content["status"] = content.empty() ? 404 : content.contains("siblings") ? 409 : 200;
-    content["context"] = context_text(object.context(), name.first, name.second);
+    content["context"] = context_text(object, name.first, name.second, wall);
     return content;
   } catch (const RequestFailed& failed) {
     return problem_json(failed.error, failed.in_doubt);
@@ -163,10 +164,10 @@ class BatchResults {
 
   bool is_full() const { return is_full_; }
 
-  void add(Outcome& outcome, const StoredName& name, WallTime wall) {
+  void add(Outcome& outcome, const StoredName& name, WallTime wall, bool is_put) {
     const bool is_read = std::holds_alternative<GetReply>(outcome);
     if (is_read && is_full_) return add_skipped();
-    const std::string result = text_of(outcome_json(outcome, name, wall));
+    const std::string result = text_of(outcome_json(outcome, name, wall, is_put));
     share_.spend(result.size());
     // The first result may have any size, so a batch that is sent again makes progress.
     const bool fits = count_ == 0 ? share_.has_room_for(0)
@@ -232,7 +233,7 @@ Task<HttpAnswer> get_key(RoutedCall& call) {
   HttpAnswer answer = content_answer(object, call.caller.wall());
   call.share.spend(answer.text.size());
   answer.fields.emplace_back(kContextField,
-                             context_text(object.context(), call.keyspace, call.key));
+                             context_text(object, call.keyspace, call.key, call.caller.wall()));
   co_return answer;
 }
 
@@ -252,9 +253,11 @@ Task<HttpAnswer> write_key(RoutedCall& call) {
   set_conditions(write, {call.query.flag("overwrite"), request.field("if-none-match").has_value(),
                          call.query.flag("if_unchanged")});
   Outcome outcome = co_await call.caller.run(std::move(write));
-  const Context& context = reply_or_throw<WriteReply>(outcome).context;
+  const WriteReply& written = reply_or_throw<WriteReply>(outcome);
   HttpAnswer answer{.status = 204};
-  answer.fields.emplace_back(kContextField, context_text(context, call.keyspace, call.key));
+  answer.fields.emplace_back(kContextField,
+                             context_text(written.context, call.keyspace, call.key,
+                                          request.method == "DELETE" ? Dot{} : written.dot));
   co_return answer;
 }
 
@@ -293,7 +296,10 @@ Task<HttpAnswer> run_batch(RoutedCall& call) {
     unencoded.set(bytes_read(outcomes));
     for (Outcome& outcome : outcomes) {
       co_await call.share.pace();
-      results.add(outcome, names[done++], call.caller.wall());
+      // The service may have moved from the operation, which leaves its kind as it was.
+      const auto* write = std::get_if<WriteOperation>(&operations[done]);
+      const bool is_put = write != nullptr && write->kind == WriteKind::put;
+      results.add(outcome, names[done++], call.caller.wall(), is_put);
     }
     unencoded.set(0);
   }

@@ -165,7 +165,8 @@ Task<HttpAnswer> list_items(RoutedCall& call) {
       Json content = content_json(object, call.caller.wall());
       if (content.empty()) continue;
       content["key"] = bytes_json(item.sort_key);
-      content["context"] = context_text(object.context(), call.keyspace, call.key + item.sort_key);
+      content["context"] =
+          context_text(object, call.keyspace, call.key + item.sort_key, call.caller.wall());
       listed.push_back(std::move(content));
       bytes += item.object.size();
     }

@@ -106,7 +106,7 @@ constexpr std::string_view kDocument = R"json({
         "schema": {"type": "number", "minimum": 0.001, "maximum": 25}},
     "ttl": {"schema": "#Ttl"},
     "overwrite": {"description": "Replace whatever a quorum holds.", "schema": {"type": "boolean"}},
-    "if_unchanged": {"description": "Fail if there is a value that the context lacks.",
+    "if_unchanged": {"description": "Fail if the key was written or deleted since.",
       "schema": {"type": "boolean"}},
     "limit": {"schema": {"type": "integer", "minimum": 1, "maximum": 1000, "default": 100}},
     "after": {"description": "Resume after this name. It is not a page's next.",

@@ -58,6 +58,8 @@ struct WriteOperation {
   OperationOptions options;
   /// See WriteRequest::expires_at_ms.
   std::int64_t expires_at_ms = 0;
+  /// Of the explicit context; see WriteRequest::observation.
+  Bytes observation;
 };
 
 /// Asks one member, or any member (nil), for its status, and what it has of a key (empty: of none).

@@ -68,6 +68,8 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
          !traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context);
     const ClockReading node_deadline =
         needs_deadline ? clocks.deadline_at(target, deadline) : ClockReading{};
+    const bool uses_observation = write->precondition == Precondition::if_context ||
+                                  (needs_deadline && write->kind == WriteKind::remove);
     return WriteRequest{request_head_for(*write, view.version(), time_left),
                         write->kind,
                         write->precondition,
@@ -81,7 +83,8 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         needs_deadline,
                         node_deadline,
                         write->expires_at_ms,
-                        needs_deadline && std::ranges::any_of(node_errors, is_node_failure)};
+                        needs_deadline && std::ranges::any_of(node_errors, is_node_failure),
+                        uses_observation ? write->observation : Bytes()};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {
     return ScanRequest{scan->question, time_left};

@@ -71,6 +71,8 @@ namespace dynakv {
   X(forgotten_votes_count,      "DESIGN 5: a wiped member votes as if it remembered its votes")   \
   X(coming_owners_are_skipped,  "DESIGN 5: while slots move, writes miss the coming owners")      \
   X(gained_slot_is_complete,    "DESIGN 5: a new owner counts before it has copied")              \
+  X(owners_never_catch_up,      "I10: a smaller N or a larger W leaves old writes where they are") \
+  X(quorums_lowered_at_once,    "I10: R or W is lowered before the members are ready")            \
   X(moved_copies_are_dropped,   "DESIGN 5: a former owner erases what it has not handed over")    \
   X(amnesic_copy_counts,        "B36: a wiped or rolled back copy counts in R before its repair") \
   X(hints_outlive_clear,        "I29: hints of a cleared bucket are still delivered")             \

@@ -82,7 +82,7 @@ class Identity {
   /// Data that was acknowledged is lost. False when it was lost before an amnesia that began in
   /// this run: nothing new.
   bool become_amnesic();
-  /// Lacks something in some slot.
+  /// Lacks something in some slot, or catches up there.
   bool is_amnesic() const { return !incomplete_.is_empty(); }
   IncompleteSlots& incomplete() { return incomplete_; }
   const IncompleteSlots& incomplete() const { return incomplete_; }
@@ -111,7 +111,7 @@ class Identity {
   const std::optional<Error>& failure() const { return failure_; }
   /// Whether this node's copies of the slot may count in R.
   bool copy_counts(Slot slot) const { return counts(!incomplete_.contains(slot)); }
-  bool all_copies_count() const { return counts(incomplete_.is_empty()); }
+  bool all_copies_count() const { return counts(!incomplete_.lacks_any()); }
 
   /// The step that is under way, which is then counted also without changes.
   Progress promise_step();

@@ -91,6 +91,10 @@ struct LayoutNews {
   /// Both keyspaces of each bucket that was dropped or cleared. Their objects in memory must not be
   /// stored or sent.
   std::set<Bytes, std::less<>> cleared;
+  /// Some bucket may have another N, R or W than before.
+  bool has_new_quorums = false;
+  /// This node must merge the other owners' replicas once more (quorum_changes.h).
+  bool begins_catch_up = false;
 };
 
 class Machine {

@@ -15,6 +15,10 @@ namespace dynakv {
 namespace {
 
 constexpr TimerId kElectionTimer{TimerKind::layout_election, 0};
+constexpr TimerId kDeferredChangeTimer{TimerKind::layout_election, 1};
+constexpr Duration kDeferredChangeInterval = milliseconds(100);
+/// A deferred change is refused this long before its deadline, so that the client learns why.
+constexpr Duration kDeferredChangeMargin = milliseconds(500);
 /// Members beyond these share their turns, and later refusals wait no longer.
 constexpr std::ptrdiff_t kTurnsMax = 16;
 constexpr int kDoublingsMax = 4;
@@ -94,6 +98,7 @@ Status LayoutElection::start(Now now, Outbox& out) {
   renewal_pause_ = options_.renewal_pause;
   agreed_at_ = now.steady;
   agreement_patience_ = options_.agreement_patience;
+  guard_.note_new_quorums(view_.version());
   if (const Status loaded = load(); !loaded) return loaded;
   arm(now, out);
   return {};
@@ -103,7 +108,8 @@ Bytes LayoutElection::agreed_layout() const {
   return encode_layout(decode_next(view_.layout(), said_.layout).value());
 }
 
-void LayoutElection::handle_new_layout(Now now, const LayoutNews&, Outbox& out) {
+void LayoutElection::handle_new_layout(Now now, const LayoutNews& news, Outbox& out) {
+  if (news.has_new_quorums) guard_.note_new_quorums(view_.version());
   heard_ = {};
   if (proposal_) {
     if (proposal_->wish.client) waiting_.push_back(*proposal_->wish.client);
@@ -205,7 +211,24 @@ void LayoutElection::propose_agreed(Now now, Outbox& out) {
   propose(now, {said_.layout, deadline, std::nullopt, std::move(dead)}, out);
 }
 
-void LayoutElection::handle_timer(Now now, TimerId, Outbox& out) {
+bool LayoutElection::defer(Now now, const Origin& from, const LayoutChange& change, Outbox& out) {
+  if (deferred_ || change.time_left <= kDeferredChangeMargin + kDeferredChangeInterval)
+    return false;
+  deferred_ = {from, change.layout, now.steady + change.time_left};
+  out.set_timer(kDeferredChangeTimer, now.steady + kDeferredChangeInterval);
+  return true;
+}
+
+void LayoutElection::resume_deferred(Now now, Outbox& out) {
+  std::optional<Deferred> waiting = std::exchange(deferred_, std::nullopt);
+  // After a pause of this process, the client may have given up.
+  if (!waiting || waiting->deadline <= now.steady) return;
+  const LayoutChange change{std::move(waiting->layout), waiting->deadline - now.steady};
+  handle_message(now, waiting->client, change, out);
+}
+
+void LayoutElection::handle_timer(Now now, TimerId timer, Outbox& out) {
+  if (timer == kDeferredChangeTimer) return resume_deferred(now, out);
   if (!proposal_) {
     if (!view_.has_member(identity_.id())) return;
     if (has_open_agreement() && now.steady >= next_turn()) return propose_agreed(now, out);
@@ -247,6 +270,10 @@ void LayoutElection::handle_message(Now now, const Origin& from, const LayoutCha
   if (next->clears.empty()) next->clears = view_.layout().clears;
   if (const Status valid = check_wish(*next); !valid) {
     return out.answer(from, refused(valid.error()));
+  }
+  if (const Status ready = guard_.check(view_.layout(), *next); !ready) {
+    if (!defer(now, from, change, out)) out.answer(from, refused(ready.error()));
+    return;
   }
   if (proposal_) {
     return refuse(ErrorCode::overloaded,

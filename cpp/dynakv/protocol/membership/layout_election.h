@@ -41,6 +41,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/membership/quorum_guard.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/store.h"
 
@@ -60,7 +61,8 @@ class LayoutElection final : public Machine {
         view_(needs.view),
         membership_(needs.membership),
         store_(needs.store),
-        options_(needs.options) {}
+        options_(needs.options),
+        guard_(needs.membership) {}
 
   /// The layout that was chosen, in its byte form; once.
   std::optional<Bytes> take_chosen() { return std::exchange(chosen_, std::nullopt); }
@@ -127,6 +129,16 @@ class LayoutElection final : public Machine {
     int repeats = 0;
   };
 
+  /// A change that waits for the QuorumGuard.
+  struct Deferred {
+    Origin client;
+    Bytes layout;
+    Instant deadline;
+  };
+
+  /// False if there is no time to wait, or another change is waiting.
+  bool defer(Now now, const Origin& from, const LayoutChange& change, Outbox& out);
+  void resume_deferred(Now now, Outbox& out);
   Status load();
   void save();
   /// Makes sure that a timer is armed while there is something to propose.
@@ -169,6 +181,8 @@ class LayoutElection final : public Machine {
   const Membership& membership_;
   Store& store_;
   const ElectionOptions& options_;
+  QuorumGuard guard_;
+  std::optional<Deferred> deferred_;
   RequestIds ids_{Waiter::layout_election};
   Said said_;
   Hash128 agreed_;

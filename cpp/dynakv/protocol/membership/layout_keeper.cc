@@ -7,6 +7,7 @@
 
 #include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/layout_difference.h"
+#include "dynakv/domain/layout/quorum_changes.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/membership/contacts.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -62,6 +63,11 @@ void LayoutKeeper::keep(Layout layout) {
                                view_.layout().move.stage != MoveStage::settled &&
                                layout.move.stage == MoveStage::settled;
   if (view_.has_layout()) {
+    has_new_quorums_ = has_new_quorums_ || may_have_other_quorums(view_.layout(), layout);
+    if (must_catch_up(view_.layout(), layout) && !canary(Canary::owners_never_catch_up)) {
+      identity_.incomplete().catch_up_all();
+      begins_catch_up_ = true;
+    }
     for (const Bytes& bucket : cleared_after(layout, view_.version())) {
       cleared_.insert({bucket, item_keyspace_of(bucket)});
     }
@@ -69,6 +75,7 @@ void LayoutKeeper::keep(Layout layout) {
       if (layout.find(member.id) == nullptr) left_.push_back(member.id);
     }
   }
+  has_new_quorums_ = has_new_quorums_ || !view_.has_layout();
   const bool is_moved = view_.adopt(std::move(layout), options_.ring_source);
   if (is_moved && to_number(begun_from) != 0) note_gained_slots(before.get(), copies);
   if (cuts_move_short) note_newly_read_slots(*before, view_, identity_);
@@ -97,9 +104,13 @@ void LayoutKeeper::note_gained_slots(const Ring* before, const std::set<Copies>&
 
 std::optional<LayoutNews> LayoutKeeper::take_adopted() {
   if (!std::exchange(is_adopted_, false)) return std::nullopt;
-  return LayoutNews{view_, std::exchange(has_new_places_, false),
-                    std::exchange(has_new_copies_, false), std::exchange(left_, {}),
-                    std::exchange(cleared_, {})};
+  return LayoutNews{view_,
+                    std::exchange(has_new_places_, false),
+                    std::exchange(has_new_copies_, false),
+                    std::exchange(left_, {}),
+                    std::exchange(cleared_, {}),
+                    std::exchange(has_new_quorums_, false),
+                    std::exchange(begins_catch_up_, false)};
 }
 
 Status LayoutKeeper::adopt(const Layout& layout) {

@@ -84,6 +84,8 @@ class LayoutKeeper final : public Machine {
   bool is_adopted_ = false;
   bool has_new_places_ = false;
   bool has_new_copies_ = false;
+  bool has_new_quorums_ = false;
+  bool begins_catch_up_ = false;
   /// Members that the new layout lacks.
   std::vector<NodeId> left_;
   std::set<Bytes, std::less<>> cleared_;

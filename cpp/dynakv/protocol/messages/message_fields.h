@@ -14,6 +14,7 @@
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/messages.h"
 
@@ -149,6 +150,7 @@ void serialize(Archive& ar, WriteRequest& v) {
   if (has_version(ar, 6)) ar(v.expires_at_ms, v.has_deadline);
   if (has_version(ar, 6) && v.has_deadline) ar(v.deadline);
   if (v.has_deadline && has_version(ar, 7)) ar(v.is_failover);
+  if (v.has_deadline && has_version(ar, 8)) ar(bounded(v.observation, kObservationBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, WriteReply& v) {

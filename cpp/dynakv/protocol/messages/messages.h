@@ -231,6 +231,8 @@ struct WriteRequest {
   /// An earlier attempt failed at another node, so any owner may coordinate a write to a `crdt`
   /// bucket. Otherwise it is forwarded to the first reachable one. Sent only with a deadline.
   bool is_failover = false;
+  /// encode_observation() of the read that `context` is from. Sent only with a deadline.
+  Bytes observation;
 };
 
 struct WriteReply {

@@ -56,7 +56,7 @@ void Recovery::begin(Now now, Outbox& out) {
 }
 
 SlotSet Recovery::unreadable_slots() const {
-  const SlotSet& slots = identity_.incomplete().slots();
+  const SlotSet slots = identity_.incomplete().lacking();
   if (!view_.has_layout()) return slots;
   SlotSet unreadable;
   const auto self = view_.ring().index_of(identity_.id());

@@ -85,7 +85,7 @@ class Recovery final : public Machine {
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override {
     // Pages that were requested before a clear may hold objects of that bucket.
-    if (news.has_new_places || !news.cleared.empty()) begin(now, out);
+    if (news.has_new_places || news.begins_catch_up || !news.cleared.empty()) begin(now, out);
   }
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;

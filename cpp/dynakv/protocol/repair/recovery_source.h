@@ -67,7 +67,7 @@ class RecoverySource final : public Machine {
                                  std::size_t bytes_max);
   /// The slots in which this node's replicas do not count towards quorums.
   SlotSet incomplete_here() const {
-    return identity_.is_past_checked() ? identity_.incomplete().slots() : ~SlotSet();
+    return identity_.is_past_checked() ? identity_.incomplete().lacking() : ~SlotSet();
   }
   /// Adds the records that the requester owns. False if it stopped before the last record.
   bool add_records(const PageFilter& filter, ScannedPage&& scanned, RecoveryPage& page,

@@ -5,6 +5,7 @@
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/object/context_token.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/hello_padding.h"
@@ -34,6 +35,9 @@ Status validate_write(const WriteRequest& request, const KeyRef& key,
   if (request.ttl < Duration{}) {
     return fail(ErrorCode::invalid_argument,
                 "ttl is negative; give a positive number of seconds, or none");
+  }
+  if (!request.observation.empty()) {
+    if (const auto seen = decode_observation(request.observation); !seen) return fail(seen.error());
   }
   if (request.context.empty() || canary(Canary::foreign_context_accepted)) return {};
   return check_scope(request.context_scope, context_scope(key));

@@ -293,6 +293,8 @@ ScanReply ScanCoordinator::make_reply(Flight& flight, Bytes end) {
       reply.names.push_back({std::move(key)});
       if (reply.names.size() == question.count_max && keys.size() > question.count_max) end = place;
     }
+    // An owner may have stopped at a key that the client has no right to read.
+    end = place_within(question.bucket, end);
   }
   if (slot_of_place(end) < kSlotCount) reply.next = std::move(end);
   return reply;

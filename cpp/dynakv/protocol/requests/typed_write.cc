@@ -100,7 +100,8 @@ Result<StepResults> apply_typed_write(Now now, const WriteEvent& event, Object& 
   const WriteRequest& request = event.request;
   const bool clears_only_seen =
       request.kind == WriteKind::remove && request.precondition == Precondition::none;
-  const TypedWriter writer{now.wall, event.next_dot, &request.context, clears_only_seen};
+  const Observation observed = decode_observation(request.observation).value();
+  const TypedWriter writer{now.wall, event.next_dot, &request.context, clears_only_seen, &observed};
   return apply_operation(operation_of(request), writer, object);
 }
 

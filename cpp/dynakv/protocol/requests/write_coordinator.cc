@@ -122,7 +122,8 @@ void WriteCoordinator::begin_reading(Now now, Flights::iterator at, QuorumSize r
 
 void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
-  set_bytes(flight, flight.request.value.size() + flight.reading->bytes());
+  set_bytes(flight, flight.request.value.size() + flight.request.observation.size() +
+                        flight.reading->bytes());
   const QuorumState state = flight.reading->state();
   if (state == QuorumState::waiting) return;
   if (state == QuorumState::failed && flight.reads_best_effort) {
@@ -152,7 +153,9 @@ void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& o
     return store(now, at, flight.request.context, out);
   }
   Object found = flight.reading->joined();
-  const auto seen = check_precondition(flight.request, found, now.wall);
+  Context forgotten = fence_.forgotten(flight.key_ref());
+  forgotten.join(flight.reading->forgotten());
+  const auto seen = check_precondition(flight.request, found, now.wall, forgotten);
   sometimes(Sometimes::condition_failed, !seen);
   if (!seen) {
     ErrorReply error = refused(seen.error());
@@ -431,6 +434,7 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
   // From here on the value is in the messages that carry it. A fallback keeps what it wrote.
   set_bytes(flight, flight.local.is_owner() ? 0 : encoded->size());
   release(flight.request.value);
+  release(flight.request.observation);
   send_copies(now, at, std::move(*encoded), out);
 }
 

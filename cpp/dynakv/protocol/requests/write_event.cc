@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/domain/canary.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
@@ -21,6 +23,15 @@ const Sibling* earlier_try(const WriteRequest& request, const Object& object) {
     return sibling.payload.write_id == request.write_id;
   });
   return at == siblings.end() ? nullptr : &*at;
+}
+
+/// False if the replicas behind `found` have not received the value yet.
+bool was_removed(const Dot& dot, const Object& found, WallTime wall, const Context& forgotten) {
+  const auto at = std::ranges::find(found.siblings(), dot, &Sibling::dot);
+  if (at != found.siblings().end()) return !is_visible(*at, wall);
+  // A register's context does not record what its deletion replaced.
+  if (!is_causal(found.kind())) return !found.is_absent();
+  return found.context().covers(dot) || forgotten.covers(dot);
 }
 
 HybridTime stamp_for(Now now, const Object& object) {
@@ -61,8 +72,8 @@ void replace_all(Now now, const WriteRequest& request, const Dot& dot, SimpleObj
                     .value = request.value};
 }
 
-Result<Context> check_precondition(const WriteRequest& request, const Object& found,
-                                   WallTime wall) {
+Result<Context> check_precondition(const WriteRequest& request, const Object& found, WallTime wall,
+                                   const Context& forgotten) {
   const auto& siblings = found.siblings();
   const Sibling* earlier = earlier_try(request, found);
   const bool was_applied = earlier != nullptr && is_visible(*earlier, wall);
@@ -80,6 +91,12 @@ Result<Context> check_precondition(const WriteRequest& request, const Object& fo
       any_visible([&](const Sibling& each) { return !request.context.covers(each.dot); })) {
     return fail(ErrorCode::condition_failed,
                 "the key has a value that the context does not cover; read it and try again");
+  }
+  if (request.precondition == Precondition::if_context && is_asked &&
+      !canary(DomainCanary::condition_misses_delete)) {
+    const Observation observed = decode_observation(request.observation).value();
+    const auto is_gone = [&](const Dot& dot) { return was_removed(dot, found, wall, forgotten); };
+    if (std::ranges::any_of(observed.live, is_gone)) return fail(removed_since_read());
   }
   Context seen = request.context;
   seen.join(found.context());

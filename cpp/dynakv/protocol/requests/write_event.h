@@ -38,8 +38,9 @@ struct AddedEvent {
 
 /// What a write with a precondition has seen, after a quorum read that found `found`. Absent is
 /// what a get calls absent; a condition that held for an earlier try of this write holds still.
-/// Errors: condition_failed.
-Result<Context> check_precondition(const WriteRequest& request, const Object& found, WallTime wall);
+/// `forgotten`: what reaped tombstones of the key had seen. Errors: condition_failed.
+Result<Context> check_precondition(const WriteRequest& request, const Object& found, WallTime wall,
+                                   const Context& forgotten = {});
 
 /// Whether the write is a new put that has seen the object's value, if there is one. Most writes
 /// are: they leave nothing of the object but its context, and cannot be refused.

@@ -60,9 +60,22 @@ Bytes bits_of(const SlotSet& slots) {
 }
 
 Status IncompleteSlots::load() {
-  const auto record = store_.get(Space::node_state, kIncompleteKey);
+  const auto lacking = load_record(kIncompleteKey);
+  if (!lacking) return fail(lacking.error());
+  const auto catching_up = load_record(kCatchingUpKey);
+  if (!catching_up) return fail(catching_up.error());
+  slots_ = *lacking | *catching_up;
+  count_ = slots_.count();
+  catching_up_ = *catching_up & ~*lacking;
+  catching_up_count_ = catching_up_.count();
+  has_catch_up_record_ = catching_up->any();
+  return {};
+}
+
+Result<SlotSet> IncompleteSlots::load_record(BytesView key) const {
+  const auto record = store_.get(Space::node_state, key);
   if (!record) return fail(record.error());
-  if (!record->has_value()) return {};
+  if (!record->has_value()) return SlotSet();
   std::vector<SlotRange> ranges;
   ByteReader in(**record);
   while (in.ok() && !in.at_end()) {
@@ -73,13 +86,21 @@ Status IncompleteSlots::load() {
   if (!in.ok() || !slots) {
     return fail(ErrorCode::corruption, "the record of incomplete slots is malformed");
   }
-  slots_ = *slots;
-  count_ = slots_.count();
-  return {};
+  return slots;
+}
+
+void IncompleteSlots::catch_up_all() {
+  catching_up_ = ~lacking();
+  catching_up_count_ = catching_up_.count();
+  slots_.set();
+  count_ = kSlotCount;
+  is_changed_ = true;
 }
 
 void IncompleteSlots::add_all() {
-  is_changed_ = is_changed_ || count_ != kSlotCount;
+  is_changed_ = is_changed_ || count_ != kSlotCount || catching_up_count_ > 0;
+  catching_up_.reset();
+  catching_up_count_ = 0;
   slots_.set();
   count_ = kSlotCount;
 }
@@ -92,13 +113,23 @@ void IncompleteSlots::lose(Slot slot) {
 
 void IncompleteSlots::add(Slot slot) {
   if (contains(slot)) return;
-  slots_.set(to_number(slot));
-  ++count_;
   is_changed_ = true;
+  if (!catching_up_[to_number(slot)]) {
+    slots_.set(to_number(slot));
+    ++count_;
+    return;
+  }
+  // What the slot has merged while it caught up may be lost too.
+  catching_up_.reset(to_number(slot));
+  --catching_up_count_;
+  lost_.set(to_number(slot));
+  has_lost_ = true;
 }
 
 void IncompleteSlots::remove(Slot slot) {
-  if (!contains(slot)) return;
+  if (!slots_[to_number(slot)]) return;
+  catching_up_count_ -= catching_up_[to_number(slot)] ? 1 : 0;
+  catching_up_.reset(to_number(slot));
   slots_.reset(to_number(slot));
   --count_;
   is_changed_ = true;
@@ -107,14 +138,20 @@ void IncompleteSlots::remove(Slot slot) {
 void IncompleteSlots::save() {
   if (!is_changed_) return;
   is_changed_ = false;
-  if (is_empty()) return store_.erase(Space::node_state, kIncompleteKey);
+  save_record(kIncompleteKey, lacking());
+  const bool had_record = std::exchange(has_catch_up_record_, catching_up_count_ > 0);
+  if (had_record || has_catch_up_record_) save_record(kCatchingUpKey, catching_up_);
+}
+
+void IncompleteSlots::save_record(BytesView key, const SlotSet& slots) {
+  if (slots.none()) return store_.erase(Space::node_state, key);
   Bytes record;
   ByteWriter out(record);
-  for (const auto& [first, end] : ranges_of(slots_)) {
+  for (const auto& [first, end] : ranges_of(slots)) {
     out.fixed(first);
     out.fixed(end);
   }
-  store_.put(Space::node_state, kIncompleteKey, record);
+  store_.put(Space::node_state, key, record);
 }
 
 }  // namespace dynakv

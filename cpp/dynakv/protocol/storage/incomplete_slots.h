@@ -2,6 +2,9 @@
 // wipe or a rollback, some after damage on the disk. What is there is joined by reads and counts
 // for nothing in R, until Recovery has merged enough of the other owners' copies (I15, I20).
 //
+// A slot that only *catches up* (domain/layout/quorum_changes.h) is recovered in the same way, but
+// has lost nothing and keeps counting. Each of the two kinds has a record.
+//
 //   record := (first:u16 end:u16)*                      ranges of slots, in order
 //
 // Invariant: a slot is stored as incomplete before anything depends on it, and as complete together
@@ -46,11 +49,19 @@ class IncompleteSlots {
   void add(Slot slot);
   /// The same, of a slot that may be incomplete already: what was merged there is gone in part.
   void lose(Slot slot);
+  /// Every slot that is complete begins to catch up.
+  void catch_up_all();
   void remove(Slot slot);
 
+  /// The slots that Recovery works on, of both kinds.
   bool is_empty() const { return count_ == 0; }
-  bool contains(Slot slot) const { return slots_[to_number(slot)]; }
   const SlotSet& slots() const { return slots_; }
+  /// The slots that do not count in R.
+  bool lacks_any() const { return count_ > catching_up_count_; }
+  bool contains(Slot slot) const {
+    return slots_[to_number(slot)] && !catching_up_[to_number(slot)];
+  }
+  SlotSet lacking() const { return slots_ & ~catching_up_; }
 
   /// The slots of lose() since this was last asked.
   bool has_lost() const { return has_lost_; }
@@ -68,9 +79,16 @@ class IncompleteSlots {
   void save();
 
  private:
+  Result<SlotSet> load_record(BytesView key) const;
+  void save_record(BytesView key, const SlotSet& slots);
+
   Store& store_;
   SlotSet slots_;
   std::size_t count_ = 0;
+  /// A subset of `slots_`.
+  SlotSet catching_up_;
+  std::size_t catching_up_count_ = 0;
+  bool has_catch_up_record_ = false;
   bool is_changed_ = false;
   SlotSet lost_;
   bool has_lost_ = false;

@@ -103,6 +103,15 @@ Bytes end_of_bucket(BytesView bucket, Slot slot) {
   return end;
 }
 
+Bytes place_within(BytesView bucket, BytesView place) {
+  const std::uint32_t number = slot_of_place(place);
+  if (number >= kSlotCount || place == begin_of_slot(number)) return begin_of_slot(number);
+  const auto slot = static_cast<Slot>(number);
+  const Bytes prefix = prefix_of_bucket(bucket, slot);
+  if (place.starts_with(prefix)) return Bytes(place);
+  return place < prefix ? object_place(bucket, range_of(slot).first()) : begin_of_slot(number + 1);
+}
+
 std::uint32_t slot_of_place(BytesView place) {
   return static_cast<std::uint32_t>(read_big_endian(place.substr(0, sizeof(std::uint16_t))));
 }

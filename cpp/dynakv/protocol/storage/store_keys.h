@@ -12,7 +12,7 @@
 //               | "peer/" id:2*u64
 //               | "member/" id:2*u64
 //               | "reap"
-//               | "incomplete"
+//               | "incomplete" | "catching_up"
 //               | "tombstones/" slot:u32
 //               | "forgotten/" cell:u32
 //               | "clearing/" bucket
@@ -44,6 +44,7 @@ inline constexpr BytesView kPeerPrefix = "peer/";
 inline constexpr BytesView kMemberPrefix = "member/";
 inline constexpr BytesView kReapKey = "reap";
 inline constexpr BytesView kIncompleteKey = "incomplete";
+inline constexpr BytesView kCatchingUpKey = "catching_up";
 inline constexpr BytesView kTombstonePrefix = "tombstones/";
 inline constexpr BytesView kForgottenPrefix = "forgotten/";
 inline constexpr BytesView kClearingPrefix = "clearing/";
@@ -66,6 +67,10 @@ Bytes object_place(BytesView bucket, Token token);
 Bytes prefix_of_bucket(BytesView bucket, Slot slot);
 /// The first key behind all objects of the bucket in this slot.
 Bytes end_of_bucket(BytesView bucket, Slot slot);
+
+/// The first place from this one on that names no other bucket's object, and passes none of this
+/// bucket's.
+Bytes place_within(BytesView bucket, BytesView place);
 
 struct ObjectKeyParts {
   Slot slot{};

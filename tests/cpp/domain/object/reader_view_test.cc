@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "dynakv/domain/object/context_token.h"
+#include "dynakv/domain/object/observation.h"
 
 namespace dynakv {
 namespace {
@@ -105,6 +106,25 @@ TEST(ContextToken, ComesBackFromItsBytesAndNoOthers) {
     damaged[at] = static_cast<char>(damaged[at] ^ 1);
     EXPECT_EQ(decode_token(damaged).error().code, ErrorCode::context_mismatch) << at;
   }
+}
+
+TEST(ContextToken, CarriesWhatWasLiveThroughBytesAndJoins) {
+  Object object;
+  object.put({}, dot_of(1, 1), payload("a"));
+  object.put({}, dot_of(2, 1), payload("b"));
+  const auto token_of = [&] {
+    return ContextToken{object.context(), 42, encode_observation(observe_read(object, kNow))};
+  };
+  const ContextToken first = token_of();
+  EXPECT_EQ(decode_token(encode_token(first)).value(), first);
+  Context removed;
+  removed.advance(dot_of(1, 1));
+  object.put(removed, dot_of(3, 1), payload("c"));
+  for (const auto& both : {join_tokens(first, token_of()), join_tokens(token_of(), first)}) {
+    EXPECT_EQ(decode_observation(both.observation).value().live,
+              (std::vector<Dot>{dot_of(2, 1), dot_of(3, 1)}));
+  }
+  EXPECT_EQ(decode_token(encode_token({{}, 42, "\x05"})).error().code, ErrorCode::context_mismatch);
 }
 
 TEST(ContextToken, IsOfOneKey) {

@@ -68,6 +68,59 @@ class TypedEditorTest : public ::testing::Test {
   TypedReplica b{2};
 };
 
+TEST_F(TypedEditorTest, ADeadlineSparesWhatWasWrittenAfterItPassed) {
+  a.apply(StepKind::add_member, "old");
+  exchange();
+  a.apply(StepKind::expire_in, 10);
+  b.wall = {1009};
+  b.apply(StepKind::add_member, "before");
+  b.wall = {1010};
+  b.apply(StepKind::add_member, "after");
+  exchange();
+  const Texts spared{{"after", ""}};
+  EXPECT_EQ(b.texts(), spared);
+  EXPECT_EQ(a.texts(), spared) << "also by a clock that is behind";
+  EXPECT_EQ(read_typed(b.object, b.wall).expires_at_ms, 0);
+  Object shown = b.object;
+  EXPECT_EQ(shown.expire(b.wall), 3U);
+  EXPECT_EQ(shown.siblings().size(), 1U);
+  // What lapsed does not return when the entry that replaced it goes.
+  EXPECT_EQ(a.apply(StepKind::remove_member, "after"), 1);
+  EXPECT_TRUE(a.object.siblings().empty());
+}
+
+TEST_F(TypedEditorTest, ADeadlineCoversAllThatItHasSeen) {
+  b.wall = {9000};
+  b.apply(StepKind::add_member, "from a clock that is ahead");
+  exchange();
+  a.apply(StepKind::expire_in, 10);
+  exchange();
+  EXPECT_TRUE(b.texts().empty());
+  b.apply(StepKind::add_member, "again");
+  b.apply(StepKind::expire_at, 1);
+  EXPECT_TRUE(b.texts().empty());
+}
+
+TEST_F(TypedEditorTest, ADeleteByContextRemovesTheIncrementsThatWereRead) {
+  a.apply(StepKind::increment_field, 100, "n");
+  a.apply(StepKind::increment_field, 7, "untouched");
+  const Context read = a.object.context();
+  const auto seen = decode_observation(encode_observation(observe_read(a.object, a.wall))).value();
+  a.apply(StepKind::increment_field, 1, "n");
+  exchange();
+  const auto remove = [&](TypedReplica& at, const Observation* observed) {
+    const auto next_dot = [&at] { return Dot{at.actor, ++at.counter}; };
+    return apply_operation({.steps = {{StepKind::clear}}},
+                           {at.wall, next_dot, &read, true, observed}, at.object);
+  };
+  EXPECT_EQ(remove(a, nullptr).error().code, ErrorCode::condition_failed);
+  // At the run's own actor and elsewhere, and more than once.
+  for (TypedReplica* at : {&a, &b, &a}) ASSERT_TRUE(remove(*at, &seen).has_value());
+  a.apply(StepKind::increment_field, 2, "n");
+  exchange();
+  EXPECT_EQ(a.texts(), (Texts{{"n", "3"}}));
+}
+
 TEST_F(TypedEditorTest, ExpectedEntriesDetectARemovalAfterTheRead) {
   a.apply(StepKind::add_member, "kept");
   a.apply(StepKind::add_member, "removed");

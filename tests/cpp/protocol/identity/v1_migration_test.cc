@@ -295,7 +295,7 @@ TEST(V1Context, ATokenOfTheOldReleaseHasTheSameEvents) {
 }
 
 TEST(V1Context, ATokenOfANewerReleaseIsRefusedAsSuch) {
-  const auto token = decode_token(token_of_version(3, v1_context({})));
+  const auto token = decode_token(token_of_version(4, v1_context({})));
   ASSERT_FALSE(token);
   EXPECT_NE(token.error().message.find("newer release"), std::string::npos);
 }

@@ -31,6 +31,10 @@ std::vector<Bytes> scan_all(CoreCluster& cluster, ScanQuestion question) {
     EXPECT_LE(scanned->names.size(), question.bucket.empty() ? 1000 : question.count_max);
     for (Bytes& name : names_of(*scanned)) names.push_back(std::move(name));
     if (scanned->next.empty()) return names;
+    const auto named = parse_object_key(scanned->next);
+    if (named && !question.bucket.empty()) {
+      EXPECT_EQ(named->bucket, question.bucket) << "the cursor reveals another bucket's key";
+    }
     EXPECT_GT(scanned->next, question.from) << "a scan must get on";
     question.from = scanned->next;
   }
@@ -74,6 +78,29 @@ TEST(Scan, ShowsTheKeysOfABucketInOrderAndOnce) {
   }
   EXPECT_EQ(scan_all(cluster, {"\xff\xfe", "", "", 3}), in_order(keys_with("k", 5), "\xff\xfe"));
   EXPECT_TRUE(scan_all(cluster, {"nobody", "", "", 3}).empty());
+}
+
+TEST(Scan, ACursorNamesNoKeyOfAnotherBucket) {
+  const KeyRef own("b", "key");
+  EXPECT_EQ(place_within("b", place_behind(own)), place_behind(own));
+  const std::uint32_t slot = to_number(own.slot());
+  const auto in_slot_of = [&](BytesView bucket) {
+    return prefix_of_bucket(bucket, own.slot()) + "12345678secret";
+  };
+  EXPECT_EQ(place_within("b", in_slot_of("a")), object_place("b", range_of(own.slot()).first()));
+  EXPECT_EQ(place_within("b", in_slot_of("c")), begin_of_slot(slot + 1));
+  EXPECT_EQ(place_within("b", in_slot_of("bb")), begin_of_slot(slot + 1));
+
+  // A large neighbour in the same slot ends the page.
+  int number = 0;
+  while (KeyRef("c", std::to_string(number)).slot() != own.slot()) ++number;
+  CoreCluster cluster(3);
+  put_all(cluster, {"key"}, "b");
+  const Bytes large(600'000, 'v');
+  ASSERT_EQ(CoreCluster::error_of(
+                cluster.write(0, CoreCluster::put_of(std::to_string(number), large, {}, "c"))),
+            std::nullopt);
+  EXPECT_EQ(scan_all(cluster, {"b", "", "", 10}), std::vector<Bytes>{"key"});
 }
 
 TEST(Scan, ShowsNeitherDeletedNorExpiredKeys) {
