@@ -154,9 +154,11 @@ endfunction()
 
 # Tests spend their time in the libraries; their own code is compiled faster than it is optimised.
 set(DYNAKV_TEST_FLAGS -O1 CACHE STRING "compiler flags for the code of the tests")
-# It replaces operator new, which no other file may see defined.
+# The first replaces operator new, which no other file may see defined. The second declares
+# dynakv::testing, which would hide GoogleTest's namespace from its neighbours.
 set_source_files_properties(
   ${PROJECT_SOURCE_DIR}/tests/cpp/adapters/wire/wire_allocation_count.cc
+  ${PROJECT_SOURCE_DIR}/tests/cpp/node/api/batch_test.cc
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # One program per folder rather than one CTest entry per test: thousands of tests start once.

@@ -58,6 +58,9 @@ LIMITS = {
         Limit("Value, by default", size, _OPTIONS, "AdmissionOptions::value_bytes_max",
               "`ValueTooLarge`. Setting: `value_bytes_max`."),
         Limit("Value, with any setting", size, _OPTIONS, "kValueBytesHardMax"),
+        Limit("Counter subtotals in a context", count, "domain/object/observation.h",
+              "kObservedSubtotalsMax",
+              "A delete with that context raises `ConditionFailed` if a counter has changed."),
         Limit("Content type", size, _OPTIONS, "kContentTypeBytesMax"),
         Limit("Members of a set, fields of a map", count, _TYPES, "kTypedCountMax",
               "`ValueTooLarge`. Merging concurrent writes may exceed it."),
@@ -226,7 +229,7 @@ INTERNAL = frozenset(
     kEarlyMessageBytesMax kEarlyMessageCountMax kFetchCountMax kFetchTogetherMax
     kFirstFrameBodyBytesMax kFrameBodyBytesMax kFrameBytesMax kHelloPaddingBytesMax kIncarnationMax
     kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kMultiPutMax
-    kPeerRunCountMax kPlaceBytesMax
+    kObservationBytesMax kObservedDotsMax kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
     kKeyspaceBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     """.split()  # noqa: SIM905

@@ -87,7 +87,8 @@ std::optional<Layout> LayoutChanger::other_quorums(const Layout& present,
   for (int i = 0; i < kTriesMax; ++i) {
     std::array sizes{now.n, now.r.count_of(now.n), now.w.count_of(now.n)};
     auto& [n, r, w] = sizes;
-    sizes.at(random.below(sizes.size())) += random.chance(1, 2) ? 1 : -1;
+    int& chosen = sizes.at(random.below(sizes.size()));
+    chosen += random.chance(1, 2) ? 1 : -1;
     if (std::min({n, r, w}) < 1) continue;
     BucketProperties wanted = now;
     wanted.n = n;

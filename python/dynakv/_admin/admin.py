@@ -109,7 +109,7 @@ class Admin(BackupAdmin, BucketAdmin):
         If reads are guaranteed to see every acknowledged write, the guarantee holds throughout the
         change. A change that could break it is rejected, and the error lists the steps in which to
         make it safely. A change that lowers ``r`` or ``w`` waits, up to `timeout`, until every
-        member uses the present quorums and the owners hold the earlier writes; it then raises
+        member knows the other quorum and the owners hold the earlier writes; it then raises
         `QuorumUnavailable`, which names the member.
 
         When ``n`` increases, the new replicas copy the bucket's keys first and serve reads once all

@@ -185,9 +185,9 @@ class KeyOperations(BucketMany[V]):
         """Delete a key.
 
         The delete removes only the versions that `context` covers or, without a context, those that
-        the current session has read or written. If the session has not accessed the key, it removes
-        all versions that a quorum read finds. Of a counter, it removes the increments that were
-        read together with `context`.
+        the current session has read or written. If the session has not accessed the key, or in a
+        ``crdt`` bucket, it then removes all that a quorum read finds. Of a counter, a delete with
+        `context` removes the increments that were read together with it.
 
         Raises
         ------
@@ -213,7 +213,8 @@ class KeyOperations(BucketMany[V]):
 
         If a concurrent write or delete is detected, the whole cycle is retried, so `fn` may be
         called several times. With a resolver, in a bucket that keeps siblings, the last attempt
-        stores its value beside a concurrent write, so no write is lost.
+        stores its value beside a concurrent write, so no write is lost. It also writes without a
+        condition if too few owners answer to check one.
 
         Parameters
         ----------
@@ -234,8 +235,8 @@ class KeyOperations(BucketMany[V]):
         Raises
         ------
         ConditionFailed
-            If every attempt conflicted, and the last one could not become a sibling or met a
-            delete. Nothing was written.
+            If every attempt conflicted, and the last one could not become a sibling, or found
+            no concurrent value but a delete. Nothing was written.
         SiblingsError
             If the key has siblings and there is no resolver.
 

@@ -54,12 +54,13 @@ def test_a_value_keeps_its_bytes_and_type_and_cannot_run_as_a_page(served, api, 
     )
 
 
-def test_a_delete_by_context_removes_the_increments_that_it_saw(served, api, key):
+@pytest.mark.parametrize("resource", ["keys", "counters"])
+def test_a_delete_by_context_removes_the_increments_that_it_saw(served, api, key, resource):
     path = f"/buckets/typed/keys/{key}"
     with served.client() as kv:
         counter = kv.bucket("typed").counter(key)
         counter.add(100)
-        seen = {CONTEXT: api.get(path).headers[CONTEXT]}
+        seen = {CONTEXT: api.get(f"/buckets/typed/{resource}/{key}").headers[CONTEXT]}
         counter.add(1)
         assert api.delete(path, headers=seen).status_code == 204
         assert counter.get() == 1

@@ -53,6 +53,27 @@ def test_a_delete_by_context_removes_the_increments_that_it_saw(carry):
         assert bob.map("m").get(r="all") == {b"n": 1}
 
 
+def test_the_context_of_a_delete_does_not_cover_what_it_spared():
+    _, ann, bob = two_clients("crdt")
+    bob.set("s").add("seen")
+    seen = ann.get("s").context
+    bob.set("s").add("unseen")
+    after = ann.delete("s", context=seen).context
+    ann.delete("s", context=after)
+    with pytest.raises(dynakv.ConditionFailed):
+        ann.put("s", b"v", context=after, if_context=True)
+    assert bob.set("s").get(r="all") == {b"unseen"}
+
+
+def test_if_context_detects_the_removal_of_one_of_many_members():
+    _, ann, bob = two_clients("crdt")
+    bob.set("s").add(*map(str, range(500)))
+    seen = ann.get("s").context
+    bob.set("s").remove("499")
+    with pytest.raises(dynakv.ConditionFailed, match="has been deleted"):
+        ann.put("s", b"v", context=seen, if_context=True)
+
+
 def test_a_delete_is_refused_if_its_context_does_not_record_the_counter():
     _, ann, bob = two_clients("crdt")
     counter = ann.counter("c")
@@ -64,7 +85,7 @@ def test_a_delete_is_refused_if_its_context_does_not_record_the_counter():
 
 
 @pytest.mark.parametrize("conflict", KINDS)
-@pytest.mark.parametrize("wait_s", [0, 600], ids=["tombstone", "reaped"])
+@pytest.mark.parametrize("wait_s", [0.001, 600], ids=["tombstone", "reaped"])
 def test_update_starts_again_after_a_delete(conflict, wait_s):
     sim, ann, bob = two_clients(conflict)
     ann.put("k", b"old", w="all")
@@ -184,3 +205,21 @@ def test_w_is_lowered_only_when_no_member_reads_with_the_earlier_r():
         admin.set_bucket("b", w=2, timeout=5)
     sim.heal()
     assert admin.set_bucket("b", w=2, timeout=30).properties(b"b")["w"] == "2"
+
+
+def test_w_can_be_lowered_while_an_owner_is_down_if_r_has_not_risen():
+    sim = dynakv.Simulation(3, seed=1, sloppy=False, buckets={"b": {"r": 2, "w": 2}})
+    client = sim.client("admin")
+    sim.run_for(5)
+    sim.crash(2)
+    sim.run_for(10)
+    client.admin.set_bucket("b", w=3, timeout=30)
+    sim.run_for(5)
+    for node in (0, 1):
+        sim.crash(node)
+        sim.restart(node)
+        sim.run_for(15)
+    client.admin.set_bucket("b", w=2, timeout=30)
+    sim.run_for(1)
+    client.bucket("b").put("k", b"v")
+    assert client.bucket("b").get("k").value == b"v"

@@ -27,10 +27,10 @@ bool must_catch_up(const Layout& before, const Layout& after) {
   return std::ranges::any_of(after.buckets, [&](const auto& each) {
     const auto& [name, bucket] = each;
     if (begins_move && after.other_properties_of(name).n < bucket.n) return true;
-    // Otherwise R cannot be lowered, and it already overlaps every earlier write.
-    const bool may_lower_r = read_count(bucket) + write_count(bucket) > bucket.n + 1;
-    return may_lower_r && (skips_layouts(before, after) ||
-                           write_count(bucket) > write_count(before.properties_of(name)));
+    const int overlap = read_count(bucket) + write_count(bucket) - bucket.n;
+    // A missed change matters only if R can be lowered: the present R has passed the QuorumGuard.
+    if (overlap > 1 && skips_layouts(before, after)) return true;
+    return overlap > 0 && write_count(bucket) > write_count(before.properties_of(name));
   });
 }
 
@@ -43,7 +43,7 @@ LoweredQuorums lowered_quorums(const Layout& parent, const Layout& next) {
     if (!overlaps || was.n != bucket.n || was.kind != bucket.kind) continue;
     const int r = read_count(bucket);
     if (r < read_count(was)) lowered.r = std::min(r, lowered.r.value_or(r));
-    lowered.lowers_any = lowered.lowers_any || lowered.r || write_count(bucket) < write_count(was);
+    lowered.lowers_w = lowered.lowers_w || write_count(bucket) < write_count(was);
   }
   return lowered;
 }

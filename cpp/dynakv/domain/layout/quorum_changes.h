@@ -19,7 +19,7 @@ bool must_catch_up(const Layout& before, const Layout& after);
 
 /// The quorums that a change lowers at once, in buckets whose reads overlap their writes.
 struct LoweredQuorums {
-  bool lowers_any = false;
+  bool lowers_w = false;
   /// The smallest R that results from lowering one.
   std::optional<int> r;
 };

@@ -1,7 +1,5 @@
 #include "dynakv/domain/object/observation.h"
 
-#include <algorithm>
-
 #include "dynakv/base/byte_io.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/reader_view.h"
@@ -10,8 +8,6 @@
 namespace dynakv {
 namespace {
 
-/// A delete of the key removes all entries, so a few are enough to detect it.
-constexpr std::size_t kObservedEntriesMax = 8;
 constexpr std::size_t kObservedDotBytesMin = 9;
 
 Observation observe_entries(const Object& object, WallTime wall, std::size_t subtotals_max) {
@@ -22,7 +18,7 @@ Observation observe_entries(const Object& object, WallTime wall, std::size_t sub
   for (const EntryRow& row : table.rows) {
     if (row.entry.kind == EntryKind::subtotal) marks.emplace(row.entry.run, row.reset_mark());
     const bool is_shown = row.is_live() && shown != DataType::none && row.entry.type == shown;
-    if (is_shown && seen.live.size() < kObservedEntriesMax) seen.live.push_back(row.dot);
+    if (is_shown) ++seen.entry_count;
   }
   if (marks.size() > subtotals_max) seen.subtotals.reset();
   return seen;
@@ -49,13 +45,15 @@ Observation observe_write(const Dot& dot) {
 
 Bytes encode_observation(const Observation& observation) {
   Bytes bytes;
-  if (observation.live.empty() && !observation.subtotals) return bytes;
+  if (observation.live.empty() && observation.entry_count == 0 && !observation.subtotals)
+    return bytes;
   ByteWriter out(bytes);
   out.varint(observation.live.size());
   for (const Dot& dot : observation.live) {
     out.fixed(to_number(dot.actor));
     out.varint(dot.counter);
   }
+  out.varint(observation.entry_count);
   out.fixed(static_cast<std::uint8_t>(observation.subtotals ? 1 : 0));
   if (!observation.subtotals) return bytes;
   out.varint(observation.subtotals->size());
@@ -73,6 +71,7 @@ Result<Observation> decode_observation(BytesView bytes) {
     const auto actor = static_cast<ActorId>(in.fixed<std::uint64_t>());
     seen.live.push_back({actor, in.varint()});
   }
+  seen.entry_count = in.varint();
   if (in.fixed<std::uint8_t>() != 0) {
     std::map<Dot, Entry>& marks = seen.subtotals.emplace();
     const std::size_t mark_count = in.count(1);

@@ -4,8 +4,9 @@
 // neither which values were live nor how much of a counter was read. A context token carries both,
 // and a conditional write or a delete passes them to its coordinator.
 //
-//   observation := count:varint dot* has_subtotals:u8 [count:varint mark:string*]     mark: entry.h
+//   observation := count:varint dot* entry_count:varint has_subtotals:u8 subtotals?
 //   dot         := actor:u64 counter:varint
+//   subtotals   := count:varint mark:string*                                     mark: entry.h
 #pragma once
 
 #include <cstddef>
@@ -26,8 +27,10 @@ inline constexpr std::size_t kObservedSubtotalsMax = 30'000;
 inline constexpr std::size_t kObservationBytesMax = std::size_t{2} << 20;
 
 struct Observation {
-  /// The dots of the values that the reader was shown; of a set or map, the first few.
+  /// The dots of the values that the reader was shown, or that a writer stored.
   std::vector<Dot> live;
+  /// Of a `crdt` object, whose dots would be too many: the entries behind what was shown.
+  std::size_t entry_count = 0;
   /// For each run of a `crdt` object, the mark that removes what the reader saw of it. Nothing if
   /// that is unknown, as after a write.
   std::optional<std::map<Dot, Entry>> subtotals;

@@ -147,6 +147,7 @@ class TypedEditor {
 
   bool lacks_observed_entry() const {
     if (writer_.observed == nullptr || canary(DomainCanary::condition_misses_delete)) return false;
+    if (data_count_ < writer_.observed->entry_count) return true;
     const auto stored = std::span(table_.rows).first(stored_count_);
     return std::ranges::any_of(writer_.observed->live, [&](const Dot& dot) {
       const auto at = std::ranges::lower_bound(stored, dot, {}, &EntryRow::dot);

@@ -46,6 +46,7 @@ HttpAnswer problem_answer(const Json& document);
 /// Unpadded URL-safe Base64, for contexts and cursors. The command line prints contexts like this.
 std::string opaque_text(BytesView bytes);
 Bytes from_opaque_text(BytesView text, std::string_view what);
+inline constexpr const char* kContextField = "DynaKV-Context";
 /// The context of a read.
 std::string context_text(const Object& object, BytesView keyspace, BytesView key, WallTime wall);
 /// The context of a write. `value` is the dot of a put, and nil for a delete.

@@ -14,8 +14,6 @@
 namespace dynakv::api {
 namespace {
 
-constexpr const char* kContextField = "DynaKV-Context";
-
 /// Any client may have stored any bytes as the content type.
 Bytes content_type_field(BytesView stored, BytesView value) {
   const bool has_controls = std::ranges::any_of(

@@ -157,7 +157,7 @@ constexpr std::string_view kDocument = R"json({
 constexpr std::string_view kTypedPath = R"json({"parameters": ["@bucket", "@key"],
 "get": {"summary": "Read it. An absent key reads as empty.",
     "parameters": ["@r", "@sloppy", "@timeout"],
-  "responses": {"200": {"description": "Its content.",
+  "responses": {"200": {"description": "Its content.", "context": true,
       "json": {"type": "object", "required": ["value", "ttl"],
     "properties": {"ttl": "#TimeLeft",
       "binary_fields": {"description": "Of a map: [name, value] for names that are not UTF-8.",

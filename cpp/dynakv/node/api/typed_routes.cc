@@ -115,7 +115,9 @@ Task<HttpAnswer> get_typed(RoutedCall& call) {
     throw RequestFailed(not_typed_error(bucket_of_keyspace(call.keyspace), kind));
   }
   const WallTime wall = call.caller.wall();
-  co_return json_answer(typed_content(call.resource, read_typed(object, wall), wall));
+  HttpAnswer answer = json_answer(typed_content(call.resource, read_typed(object, wall), wall));
+  answer.fields.emplace_back(kContextField, context_text(object, call.keyspace, call.key, wall));
+  co_return answer;
 }
 
 Task<HttpAnswer> operate(RoutedCall& call) {

@@ -98,7 +98,9 @@ Status LayoutElection::start(Now now, Outbox& out) {
   renewal_pause_ = options_.renewal_pause;
   agreed_at_ = now.steady;
   agreement_patience_ = options_.agreement_patience;
-  guard_.note_new_quorums(view_.version());
+  if (view_.has_layout()) {
+    if (const Status loaded = guard_.load(view_.layout()); !loaded) return loaded;
+  }
   if (const Status loaded = load(); !loaded) return loaded;
   arm(now, out);
   return {};
@@ -109,7 +111,7 @@ Bytes LayoutElection::agreed_layout() const {
 }
 
 void LayoutElection::handle_new_layout(Now now, const LayoutNews& news, Outbox& out) {
-  if (news.has_new_quorums) guard_.note_new_quorums(view_.version());
+  guard_.follow(view_.layout(), news.has_new_quorums);
   heard_ = {};
   if (proposal_) {
     if (proposal_->wish.client) waiting_.push_back(*proposal_->wish.client);

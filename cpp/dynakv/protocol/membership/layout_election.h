@@ -62,7 +62,7 @@ class LayoutElection final : public Machine {
         membership_(needs.membership),
         store_(needs.store),
         options_(needs.options),
-        guard_(needs.membership) {}
+        guard_(needs.membership, needs.store) {}
 
   /// The layout that was chosen, in its byte form; once.
   std::optional<Bytes> take_chosen() { return std::exchange(chosen_, std::nullopt); }

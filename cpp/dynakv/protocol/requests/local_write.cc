@@ -73,6 +73,8 @@ Status LocalWrite::operate(Now now, const Input& input, const DotSource& next_do
   reply.context = object.context();
   if (object.context().covers(last) && input.request.kind != WriteKind::remove) reply.dot = last;
   outline_ = std::make_unique<ObjectOutline>(object);
+  // The client has not seen what its delete spared.
+  if (input.request.kind == WriteKind::remove && outline_->has_data) reply.context = input.seen;
   return {};
 }
 

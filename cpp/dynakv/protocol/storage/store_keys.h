@@ -12,7 +12,7 @@
 //               | "peer/" id:2*u64
 //               | "member/" id:2*u64
 //               | "reap"
-//               | "incomplete" | "catching_up"
+//               | "incomplete" | "catching_up" | "quorums"
 //               | "tombstones/" slot:u32
 //               | "forgotten/" cell:u32
 //               | "clearing/" bucket
