@@ -3,6 +3,8 @@
 import os
 import resource
 import socket
+import subprocess
+import sys
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -72,3 +74,38 @@ def test_a_merge_beyond_the_limit_is_refused_by_name(kv, key, size):
     (error,) = batch.take_writes()
     assert isinstance(error, dynakv.ValueTooLarge)
     assert "16 MiB" in str(error)
+
+
+SHARDED_NODE = """
+import resource, sys
+from contextlib import ExitStack
+import dynakv
+
+resource.setrlimit(resource.RLIMIT_NOFILE, (int(sys.argv[2]),) * 2)
+config = dynakv.NodeConfig(name="a", data_dir=sys.argv[1], n=1, r=1, w=1, resp="127.0.0.1:0")
+with ExitStack() as stack:
+    nodes = [stack.enter_context(dynakv.Node(each)) for each in config.for_shards(2)]
+    for node in nodes:
+        node.bootstrap([each.member for each in nodes])
+    for node in nodes:
+        node.wait_ready(30, peers=1)
+    print(*(node.resp_address for node in nodes), flush=True)
+    sys.stdin.read()
+"""
+
+
+@pytest.mark.slow
+def test_shards_share_the_descriptors_of_their_process(tmp_path):
+    command = [sys.executable, "-c", SHARDED_NODE, tmp_path, str(LIMIT)]
+    with ExitStack() as stack:
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+        process = stack.enter_context(subprocess.Popen(command, **pipes))
+        addresses = process.stdout.readline().split()
+        first = [stack.enter_context(connect(address)) for address in addresses]
+        assert list(map(ping, first)) == [True, True]
+        served = [ping(stack.enter_context(connect(addresses[i % 2]))) for i in range(LIMIT)]
+        assert not all(served)
+        assert free_descriptors(process.pid) >= LIMIT // 16
+        for connection in first:
+            connection.sendall(b"SET k v\r\n")
+            assert connection.recv(100) == b"+OK\r\n"

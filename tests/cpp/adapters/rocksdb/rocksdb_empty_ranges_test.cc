@@ -24,7 +24,7 @@ std::vector<Bytes> scan_keys(Store& store, BytesView first, BytesView last, std:
   return keys;
 }
 
-TEST(RocksDbEmptyRanges, AQueueCrossesEachDeletionAboutOnce) {
+TEST(RocksDbEmptyRanges, AReadOfAQueueCrossesABoundedNumberOfMarkers) {
   constexpr std::uint64_t kCount = 3000;
   for (const bool is_reversed : {false, true}) {
     const TempDirectory directory;
@@ -45,7 +45,8 @@ TEST(RocksDbEmptyRanges, AQueueCrossesEachDeletionAboutOnce) {
     }
     const auto crossed = rocksdb::get_perf_context()->internal_delete_skipped_count - before;
     EXPECT_GT(crossed, 0U);
-    EXPECT_LT(crossed, 2 * kCount);
+    // A range is recorded at 32 markers. Without ranges, a read crosses 1,500 on average.
+    EXPECT_LT(crossed, 32 * kCount);
   }
 }
 

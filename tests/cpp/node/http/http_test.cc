@@ -160,7 +160,9 @@ TEST(Metrics, EachCounterOfANodeHasANameAndEachNameACounter) {
   ASSERT_NO_FATAL_FAILURE(cluster.start());
   std::set<std::string> counted;
   for (const auto& [name, value] : cluster.nodes[0]->status().counters) counted.insert(name);
-  std::set<std::string> described{"node.http_api_port", "node.resp_port"};  // only for status
+  // These are only for status.
+  std::set<std::string> described{"node.http_api_port", "node.resp_port", "node.value_bytes_max",
+                                  "node.sibling_count_max", "node.object_bytes_max"};
   std::set<std::string> names;
   for (const MetricRow& row : metric_rows()) {
     EXPECT_TRUE(described.insert(row.counter).second) << row.counter;
