@@ -46,20 +46,6 @@ Plan plan_with_quorum_steps(std::uint64_t seed) {
   return plan;
 }
 
-/// The majority raises R and then lowers W, while a node that is cut off still reads alone.
-Plan plan_with_single_reads(std::uint64_t seed) {
-  Plan plan = plan_with_quorum_steps(seed);
-  plan.simulation.defaults.r = QuorumSize::count(1);
-  plan.simulation.defaults.w = QuorumSize::all();
-  // The steps begin in the first split.
-  const auto split = std::ranges::find(plan.faults, FaultKind::split, &PlannedFault::kind);
-  if (split == plan.faults.end()) return plan;
-  plan.faults = {PlannedFault(*split)};
-  plan.faults[0].at = Instant{} + milliseconds(500);
-  plan.faults[0].lasts = plan.length / 2;
-  return plan;
-}
-
 Plan plan_with_conditions(std::uint64_t seed) {
   PlanLimits limits;
   test::ask_plainly(limits);
@@ -93,7 +79,7 @@ TEST(OverlapCanary, OwnersThatNeverCatchUpAreCaught) {
 }
 
 TEST(OverlapCanary, AQuorumThatIsLoweredAtOnceIsCaught) {
-  expect_caught(row_of(Canary::quorums_lowered_at_once), "I10", plan_with_single_reads);
+  expect_caught(row_of(Canary::quorums_lowered_at_once), "I10", plan_with_quorum_steps);
 }
 
 TEST(OverlapCanary, AConditionThatMissesADeleteIsCaught) {
