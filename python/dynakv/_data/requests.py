@@ -421,7 +421,8 @@ class BucketBase(Generic[V]):
         if not isinstance(error, ConditionFailed) or not isinstance(error.result, GetResult):
             return False
         # Without a concurrent value, the conflict was a delete, which a sibling would undo.
-        return any(not found.context.descends(each.context) for each in error.result.siblings)
+        read = {each.dot for each in found.siblings}
+        return any(each.dot not in read for each in error.result.siblings)
 
     def _updated(
         self, found: GetResult[V], value: V, wrote: PutResult, expiry: Expiry | None

@@ -116,8 +116,9 @@ def test_a_backup_that_lost_its_lease_stops(filled, store, client, monkeypatch, 
 
     def take_over(stage, done, _total):
         if stage == "backing up" and done >= 500:
-            monkeypatch.setattr(s3_module, "_RENEWAL_S", 0.0)  # as after a long pause
+            # In this order: without conditional writes, a renewal in progress would win.
             folder.write("lease.json", RIVAL)
+            monkeypatch.setattr(s3_module, "_RENEWAL_S", 0.0)  # as after a long pause
 
     with pytest.raises(dynakv.StorageError, match="another process has taken over"):
         filled.admin.backup_to(store, "b", on_progress=take_over)

@@ -177,13 +177,19 @@ void RespFrontend::flush() {
 
 void RespFrontend::evict_largest() {
   std::vector<std::pair<std::size_t, ConnectionId>> sizes;
+  // A closed client holds its bytes until its last operation ends. No other one must pay for them.
+  std::size_t leaving_bytes = 0;
   for (const auto& [connection, client] : clients_) {
-    if (client.is_gone && client.pipeline.has_ended()) continue;
+    if (client.is_gone && client.pipeline.has_ended()) {
+      leaving_bytes += client.counted_bytes;
+      continue;
+    }
     sizes.emplace_back(client.counted_bytes + transport_.output_bytes(connection), connection);
   }
   std::ranges::sort(sizes, std::greater());
+  const std::size_t target_bytes = frontend_budget(server_.context.options) / 4 * 3;
   for (const auto& [bytes, connection] : sizes) {
-    if (bytes == 0 || held_bytes() <= frontend_budget(server_.context.options) / 4 * 3) return;
+    if (bytes == 0 || held_bytes() - leaving_bytes <= target_bytes) return;
     ++server_.connections_evicted;
     disconnect(connection, clients_.at(connection));
   }

@@ -15,8 +15,14 @@ namespace {
 
 Bytes queue_key(std::uint64_t number) { return "item" + std::to_string(1'000'000 + number); }
 
-std::vector<Bytes> scan_keys(Store& store, BytesView first, BytesView last, std::size_t count,
+struct KeyInterval {
+  BytesView first;
+  BytesView last;
+};
+
+std::vector<Bytes> scan_keys(Store& store, KeyInterval keys_in, std::size_t count,
                              bool is_reversed) {
+  const auto [first, last] = keys_in;
   const auto records = is_reversed ? store.scan_backward(first, last, count)
                                    : store.scan(Space::objects, first, last, count);
   std::vector<Bytes> keys;
@@ -38,7 +44,7 @@ TEST(RocksDbEmptyRanges, AReadOfAQueueCrossesABoundedNumberOfMarkers) {
     for (std::uint64_t i = 1; i < kCount; ++i) {
       store->put(Space::objects, key_at(i), "job");
       ASSERT_TRUE(store->write_step().has_value());
-      ASSERT_EQ(scan_keys(*store, "item", "itemz", 3, is_reversed),
+      ASSERT_EQ(scan_keys(*store, {"item", "itemz"}, 3, is_reversed),
                 (std::vector{key_at(0), key_at(i)}));
       store->erase(Space::objects, key_at(i));
       ASSERT_TRUE(store->write_step().has_value());
@@ -79,7 +85,7 @@ TEST(RocksDbEmptyRanges, ScansAgreeWithAModel) {
     std::vector<Bytes> expected(model.lower_bound(first), model.lower_bound(last));
     if (is_reversed) std::ranges::reverse(expected);
     expected.resize(std::min(count, expected.size()));
-    ASSERT_EQ(scan_keys(*store, first, last, count, is_reversed), expected) << "round " << round;
+    ASSERT_EQ(scan_keys(*store, {first, last}, count, is_reversed), expected) << "round " << round;
   }
 }
 
