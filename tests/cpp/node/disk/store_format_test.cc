@@ -16,7 +16,7 @@
 namespace dynakv {
 namespace {
 
-class StoreFormat : public testing::Test {
+class StoreFormat : public ::testing::Test {
  protected:
   void SetUp() override {
     options_.name = "n1";
