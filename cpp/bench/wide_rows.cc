@@ -4,7 +4,7 @@
 
 #include <cstdio>
 
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
 #include "bench/replicas.h"
 #include "bench/rows.h"
 

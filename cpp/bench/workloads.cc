@@ -5,8 +5,8 @@
 #include <iterator>
 
 #include "dynakv/adapters/wire/wire_codec.h"
-#include "dynakv/sim/run.h"
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
+#include "dynakv/sim/run/run.h"
 #include "bench/core_pump.h"
 #include "bench/measure.h"
 #include "bench/samples.h"

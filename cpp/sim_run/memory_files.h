@@ -26,7 +26,7 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/random.h"
-#include "dynakv/sim/sim_store.h"
+#include "dynakv/sim/cluster/sim_store.h"
 
 namespace dynakv {
 

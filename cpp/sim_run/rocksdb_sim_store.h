@@ -6,7 +6,7 @@
 // decides. Its compactions follow from the flushes.
 #pragma once
 
-#include "dynakv/sim/sim_store.h"
+#include "dynakv/sim/cluster/sim_store.h"
 
 namespace dynakv {
 

@@ -2,7 +2,7 @@
 // and faults; the exit code says what kind of failure came first: 2 usage, 3 safety, 4 liveness,
 // 5 nondeterminism, 6 a rare situation that a long run never met. The last line of a failure is the
 // command that replays it. A tenth of the seeds run the real store under their disks, or all with
-// `--rocksdb`. `--nodes 1000` runs one large cluster instead (sim/many_nodes.h).
+// `--rocksdb`. `--nodes 1000` runs one large cluster instead (sim/run/many_nodes.h).
 #include <chrono>
 #include <condition_variable>
 #include <cstdio>
@@ -14,10 +14,10 @@
 #include <thread>
 #include <vector>
 
-#include "dynakv/sim/many_nodes.h"
-#include "dynakv/sim/report.h"
-#include "dynakv/sim/run.h"
-#include "dynakv/sim/shrink.h"
+#include "dynakv/sim/run/many_nodes.h"
+#include "dynakv/sim/run/report.h"
+#include "dynakv/sim/run/run.h"
+#include "dynakv/sim/run/shrink.h"
 #include "sim_run/rocksdb_sim_store.h"
 
 namespace {

@@ -34,7 +34,7 @@ __all__ = [
     "shrink",
 ]
 
-_OPERATIONS = 1500  # PlanLimits in sim/plan.h
+_OPERATIONS = 1500  # PlanLimits in sim/plan/plan.h
 _LENGTH = 120.0
 
 

@@ -7,9 +7,9 @@
 
 #include "dynakv/bindings/process_life.h"
 #include "dynakv/bindings/sim_history.h"
-#include "dynakv/sim/run.h"
-#include "dynakv/sim/shrink.h"
-#include "dynakv/sim/space_time.h"
+#include "dynakv/sim/run/run.h"
+#include "dynakv/sim/run/shrink.h"
+#include "dynakv/sim/run/space_time.h"
 
 namespace dynakv {
 namespace {

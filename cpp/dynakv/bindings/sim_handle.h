@@ -16,7 +16,7 @@
 
 #include "dynakv/bindings/client_handle.h"
 #include "dynakv/bindings/sim_log.h"
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "dynakv/node/client/client.h"
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {
 

@@ -11,7 +11,7 @@
 
 #include "dynakv/domain/canary.h"
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/sim/run.h"
+#include "dynakv/sim/run/run.h"
 #include "tests/cpp/support/check_guard.h"
 #include "tests/cpp/support/recorded_plans.h"
 

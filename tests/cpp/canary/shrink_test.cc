@@ -1,5 +1,5 @@
 // A failing plan is reduced to something a person can read, and what is left still fails.
-#include "dynakv/sim/shrink.h"
+#include "dynakv/sim/run/shrink.h"
 
 #include <gtest/gtest.h>
 

@@ -7,8 +7,8 @@
 
 #include "dynakv/domain/canary.h"
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/sim/plan_faults.h"
-#include "dynakv/sim/run.h"
+#include "dynakv/sim/plan/plan_faults.h"
+#include "dynakv/sim/run/run.h"
 #include "tests/cpp/support/recorded_plans.h"
 
 namespace dynakv {

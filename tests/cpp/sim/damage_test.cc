@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "dynakv/protocol/storage/store_keys.h"
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {
 namespace {

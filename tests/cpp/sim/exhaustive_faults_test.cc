@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "dynakv/sim/run.h"
+#include "dynakv/sim/run/run.h"
 
 namespace dynakv {
 namespace {

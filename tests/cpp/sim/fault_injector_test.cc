@@ -1,5 +1,5 @@
 // The faults of a plan do what their names say, and end when their time is over.
-#include "dynakv/sim/fault_injector.h"
+#include "dynakv/sim/faults/fault_injector.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/sim/run.h"
+#include "dynakv/sim/run/run.h"
 
 namespace dynakv {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "dynakv/adapters/wire/wire_codec.h"
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {
 namespace {

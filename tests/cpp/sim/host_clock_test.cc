@@ -1,5 +1,5 @@
 // Clocks that run wrong: a timer is never late by rounding, and the steady clock never goes back.
-#include "dynakv/sim/host_clock.h"
+#include "dynakv/sim/cluster/host_clock.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // The hostile client is heard, refused and asked, and the promises to everybody else hold.
 #include <gtest/gtest.h>
 
-#include "dynakv/sim/run.h"
+#include "dynakv/sim/run/run.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {

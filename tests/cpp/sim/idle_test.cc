@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {
 namespace {

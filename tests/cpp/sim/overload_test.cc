@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv::testing {
 namespace {

@@ -1,12 +1,12 @@
 // Perturbed runs are odd, and nothing else: each site changes runs, and breaks no promise.
-#include "dynakv/sim/perturbations.h"
+#include "dynakv/sim/plan/perturbations.h"
 
 #include <gtest/gtest.h>
 
 #include <set>
 #include <string>
 
-#include "dynakv/sim/run.h"
+#include "dynakv/sim/run/run.h"
 
 namespace dynakv {
 namespace {

@@ -1,5 +1,5 @@
 // SimDisk against the list of all steps that it was told to write.
-#include "dynakv/sim/sim_disk.h"
+#include "dynakv/sim/cluster/sim_disk.h"
 
 #include <gtest/gtest.h>
 

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/sim/many_nodes.h"
-#include "dynakv/sim/run.h"
-#include "dynakv/sim/shrink.h"
-#include "dynakv/sim/simulation.h"
+#include "dynakv/sim/cluster/simulation.h"
+#include "dynakv/sim/run/many_nodes.h"
+#include "dynakv/sim/run/run.h"
+#include "dynakv/sim/run/shrink.h"
 #include "tests/cpp/support/recorded_plans.h"
 
 namespace dynakv {

@@ -6,8 +6,8 @@
 #include <set>
 #include <string>
 
-#include "dynakv/sim/report.h"
-#include "dynakv/sim/run.h"
+#include "dynakv/sim/run/report.h"
+#include "dynakv/sim/run/run.h"
 
 namespace dynakv {
 namespace {

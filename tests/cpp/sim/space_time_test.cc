@@ -1,5 +1,5 @@
 // A failing run as people read it.
-#include "dynakv/sim/space_time.h"
+#include "dynakv/sim/run/space_time.h"
 
 #include <gtest/gtest.h>
 

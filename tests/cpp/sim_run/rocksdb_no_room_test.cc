@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "dynakv/sim/sim_disk.h"
+#include "dynakv/sim/cluster/sim_disk.h"
 #include "sim_run/rocksdb_sim_store.h"
 
 namespace dynakv {

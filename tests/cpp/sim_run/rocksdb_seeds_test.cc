@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "dynakv/sim/run.h"
+#include "dynakv/sim/run/run.h"
 #include "sim_run/rocksdb_sim_store.h"
 #include "tests/cpp/support/recorded_plans.h"
 

@@ -1,7 +1,7 @@
 // Limits with which recorded seeds draw the plans that they drew when they failed.
 #pragma once
 
-#include "dynakv/sim/plan.h"
+#include "dynakv/sim/plan/plan.h"
 
 namespace dynakv::test {
 

@@ -1,0 +1,406 @@
+#include "dynakv/sim/run/run.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "dynakv/base/spare_blocks.h"
+#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/sim/faults/fault_injector.h"
+#include "dynakv/sim/faults/hostile_client.h"
+#include "dynakv/sim/faults/kind_changer.h"
+#include "dynakv/sim/faults/layout_changer.h"
+#include "dynakv/sim/plan/perturbations.h"
+#include "dynakv/sim/workloads/bucket_clearer.h"
+#include "dynakv/sim/workloads/range_reader.h"
+#include "dynakv/sim/workloads/scan_checker.h"
+#include "dynakv/sim/workloads/typed_workload.h"
+
+namespace dynakv {
+namespace {
+
+constexpr Duration kDiskCheckInterval = seconds(10);
+/// After the heal: nodes come up, connections are made, deadlines of old requests pass.
+constexpr Duration kHealTime = seconds(40);
+/// Nodes that got no further for so long wait for something that does not come. Longer than
+/// HandoverOptions::retry_pause_max.
+constexpr Duration kMovePauseMax = seconds(40);
+constexpr Duration kMovesMax = seconds(1800);
+/// From here on, every deadline is long enough for a healthy cluster.
+constexpr Duration kFinalReadTimeoutMin = seconds(2);
+/// Of the many keys of some plans, every few are read at the end.
+constexpr int kFinalReadsMax = 24;
+/// No suspicion without a reason lasts longer.
+constexpr Duration kSuspicionMax = seconds(30);
+/// After the last reads: repairs and late hints arrive.
+constexpr Duration kSettleTime = seconds(20);
+/// Tombstones are looked for at least every 30 s, and may be needed once more.
+constexpr Duration kReapTime = seconds(90);
+
+Plan as_perturbed(Plan plan) {
+  perturb(plan.perturbations, plan.simulation);
+  // Else owners elsewhere count as silent before any answer can be there, and no read repairs them.
+  // One that knows more than the others is heard twice: its digest comes first, then its object.
+  Duration& patience = plan.simulation.protocol.coordinators.hint_timeout;
+  const NetworkOptions& network = plan.simulation.network;
+  if (network.distance > Duration{}) {
+    const Duration way = network.distance + network.delay_min;
+    patience = std::max(patience, way * 4 + milliseconds(100));
+  }
+  return plan;
+}
+
+/// The plan lists only the buckets that the Oracle checks.
+SimulationOptions with_typed_bucket(const Plan& plan) {
+  SimulationOptions options = plan.simulation;
+  if (plan.typed_operation_count == 0) return options;
+  BucketProperties& typed = options.buckets[Bytes(kTypedBucket)] = options.defaults;
+  typed.kind = ObjectKind::crdt;
+  return options;
+}
+
+class Run {
+ public:
+  explicit Run(const Plan& plan)
+      : plan_(as_perturbed(plan)),
+        points_before_(point_counts()),
+        simulation_(with_typed_bucket(plan_)),
+        oracle_(simulation_, plan_),
+        faults_(plan_, simulation_, oracle_),
+        hostile_(plan_, simulation_),
+        changer_(plan_, simulation_),
+        kinds_(plan_, simulation_, oracle_),
+        clears_(plan_, simulation_, oracle_),
+        typed_(plan_, simulation_, oracle_),
+        scans_(plan_, simulation_, oracle_),
+        ranges_(plan_, simulation_, oracle_) {
+    for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
+  }
+
+  RunResult run(const std::function<bool()>& goes_on);
+
+ private:
+  void schedule();
+  void perform(const PlannedOperation& operation);
+  WriteOperation write_of(PlannedKind kind, FlowId flow, const SimKey& key) const;
+  void let_moves_end();
+  void let_rounds_end();
+  void let_clients_learn();
+  void final_reads();
+  void read_all_keys();
+  /// No node has a request in flight, or waits for a late owner of one.
+  bool is_idle() const;
+  std::uint64_t repairs_and_hints() const;
+  LayoutVersion newest_layout() const;
+  void check_membership();
+  std::vector<std::string> membership_problems() const;
+
+  const Plan plan_;
+  PointCounts points_before_;
+  Simulation simulation_;
+  Oracle oracle_;
+  FaultInjector faults_;
+  HostileClient hostile_;
+  LayoutChanger changer_;
+  KindChanger kinds_;
+  BucketClearer clears_;
+  TypedWorkload typed_;
+  ScanChecker scans_;
+  RangeReader ranges_;
+  std::vector<SimKey> keys_;
+  std::uint64_t value_count_ = 0;
+  bool is_reading_at_end_ = false;
+  /// Operations that only show a client which layout there is.
+  std::set<OperationId> questions_;
+};
+
+RunResult Run::run(const std::function<bool()>& goes_on) {
+  simulation_.on_reply = [this](int, const Reply& reply) {
+    const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || clears_.take(reply) ||
+                               typed_.take(reply) || scans_.take(reply) || ranges_.take(reply) ||
+                               questions_.erase(reply.operation) != 0;
+    if (!is_of_another) oracle_.reply_came(reply);
+  };
+  simulation_.on_end = [this](int node, ProcessEnd how) { oracle_.process_ended(node, how); };
+  simulation_.on_send = [this](int from, int to, const Message& message) {
+    const BytesView bucket = written_bucket_of(message.body);
+    if (bucket == kClearedBucket) return oracle_.cleared_message_sent(message);
+    const bool is_judged_elsewhere =
+        HostileClient::is_of_own_key(message) || bucket == kRetypedBucket || bucket == kTypedBucket;
+    if (!is_judged_elsewhere) oracle_.message_sent(from, to, message);
+  };
+  simulation_.on_stray = [this](int from, const NodeId& to, const Message& message) {
+    hostile_.heard(from, to, message);
+  };
+  for (int i = 0; i < plan_.client_count; ++i) {
+    simulation_.add_client(plan_.datacenter_count > 0 ? datacenter_name(plan_, i) : "");
+  }
+  schedule();
+  while (simulation_.now() < Instant{} + plan_.length) {
+    if (goes_on && !goes_on()) return {};
+    simulation_.run_for(kDiskCheckInterval);
+    oracle_.check_disks();
+  }
+  faults_.heal();
+  simulation_.run_for(kHealTime);
+  let_moves_end();
+  let_rounds_end();
+  oracle_.check_settled();
+  final_reads();
+  kinds_.check_end();
+  clears_.read_at_end();
+  typed_.check_end();
+  check_membership();
+  simulation_.run_for(kReapTime);
+  oracle_.check_reaped();
+  typed_.check_reaped();
+  oracle_.check_end();
+
+  RunResult result;
+  result.violations = oracle_.violations();
+  if (!result.violations.empty()) {
+    const bool only_liveness =
+        std::all_of(result.violations.begin(), result.violations.end(),
+                    [](const Violation& v) { return v.invariant == "liveness"; });
+    result.kind = only_liveness ? RunKind::liveness : RunKind::safety;
+  }
+  result.trace_hash = simulation_.trace_hash();
+  result.event_count = simulation_.event_count();
+  result.acked_writes = oracle_.acked_writes();
+  result.answered_gets = oracle_.answered_gets();
+  result.failed_operations = oracle_.failed_operations();
+  result.store_calls = faults_.store_call_count();
+  result.messages = simulation_.network().counters().sent;
+  result.virtual_time = simulation_.now() - Instant{};
+  result.trace = simulation_.trace_log();
+  result.points = point_counts();
+  for (std::size_t i = 0; i < kPointCount; ++i) {
+    result.points[i] -= points_before_[i];
+  }
+  return result;
+}
+
+void Run::schedule() {
+  for (const PlannedOperation& operation : plan_.operations) {
+    simulation_.at(operation.at, [this, &operation] { perform(operation); });
+  }
+  faults_.schedule();
+  hostile_.schedule();
+  changer_.schedule();
+  kinds_.schedule();
+  clears_.schedule();
+  typed_.schedule();
+  scans_.schedule();
+  ranges_.schedule();
+}
+
+void Run::perform(const PlannedOperation& planned) {
+  PlannedOperation operation = planned;
+  const SimKey& key = keys_[static_cast<std::size_t>(operation.key)];
+  const Bytes value = "v" + std::to_string(++value_count_);
+  const bool is_blind =
+      operation.kind == PlannedKind::blind_put || operation.kind == PlannedKind::blind_remove;
+  const auto flow = static_cast<FlowId>(is_blind ? 0 : operation.client + 1);
+  // Who names what it has read must have read something.
+  const bool lacks_context =
+      (names_context(operation.kind) && oracle_.flow_read(flow, key) == nullptr) ||
+      (operation.kind == PlannedKind::remove && !oracle_.is_register(key) &&
+       !oracle_.flow_saw(flow, key));
+  if (lacks_context) {
+    operation.kind = PlannedKind::get;
+    operation.quorum = QuorumSize::bucket_default();
+  }
+  OperationOptions options;
+  options.quorum = operation.quorum;
+  options.timeout = operation.timeout;
+  options.flow = flow;
+  if (is_reading_at_end_) options.read_repair = ReadRepair::background;
+  SimOperation what;
+  if (operation.kind == PlannedKind::get) {
+    what = GetOperation{key.bucket, key.name, options};
+  } else {
+    WriteOperation write = write_of(operation.kind, flow, key);
+    write.value = value;
+    write.ttl = operation.ttl;
+    write.options = options;
+    what = std::move(write);
+  }
+  // The operation may end at once, so it is announced before it starts.
+  const OperationId id = simulation_.next_operation();
+  oracle_.operation_started(id, {operation, key, value, flow, {}});
+  simulation_.start(operation.client, std::move(what));
+}
+
+WriteOperation Run::write_of(PlannedKind kind, FlowId flow, const SimKey& key) const {
+  WriteOperation write;
+  write.bucket = key.bucket;
+  write.key = key.name;
+  if (is_remove(kind)) write.kind = WriteKind::remove;
+  if (kind == PlannedKind::overwrite) write.precondition = Precondition::overwrite;
+  if (kind == PlannedKind::if_absent) write.precondition = Precondition::if_absent;
+  if (kind == PlannedKind::if_context) write.precondition = Precondition::if_context;
+  if (!names_context(kind)) return write;
+  const std::vector<Context>& reads = *oracle_.flow_read(flow, key);
+  write.has_context = true;
+  write.context = kind == PlannedKind::if_context ? reads.back() : reads.front();
+  write.context_scope = context_scope(key.bucket, key.name);
+  if (kind == PlannedKind::if_context) write.observation = oracle_.last_observation(flow, key);
+  return write;
+}
+
+void Run::read_all_keys() {
+  PlannedOperation read;
+  read.timeout = std::max(plan_.simulation.client.timeout, kFinalReadTimeoutMin);
+  const int step = 1 + plan_.key_count / kFinalReadsMax;
+  for (int key = 0; key < plan_.key_count; key += step) {
+    read.key = key;
+    read.client = key % plan_.client_count;
+    perform(read);
+    // One after the other: where few reads may wait for late owners, each must have its turn.
+    simulation_.run_until([this] { return oracle_.pending_count() == 0; },
+                          read.timeout + seconds(1));
+    simulation_.run_for(plan_.simulation.protocol.coordinators.hint_timeout);
+    simulation_.run_until([this] { return is_idle(); }, seconds(2));
+  }
+  simulation_.run_for(read.timeout + kSettleTime);
+}
+
+bool Run::is_idle() const {
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    const SimNode& node = simulation_.node(i);
+    if (node.is_running() && node.core().counters().at("in_flight") != 0) return false;
+  }
+  return true;
+}
+
+std::uint64_t Run::repairs_and_hints() const {
+  std::uint64_t sum = 0;
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    if (!simulation_.node(i).is_running()) continue;
+    const auto counters = simulation_.node(i).core().counters();
+    sum += counters.at("read_repairs") + counters.at("hints_made");
+  }
+  return sum;
+}
+
+LayoutVersion Run::newest_layout() const {
+  LayoutVersion newest{};
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    const SimNode& node = simulation_.node(i);
+    if (node.has_layout()) newest = std::max(newest, node.core().layout()->version);
+  }
+  return newest;
+}
+
+// Some plans let nodes copy one object at a time, or make layouts travel for minutes. They get the
+// time that this takes, as long as they get on.
+void Run::let_moves_end() {
+  std::uint64_t done = 0;
+  const Instant begun = simulation_.now();
+  Instant got_on = begun;
+  while (simulation_.now() - got_on < kMovePauseMax && simulation_.now() - begun < kMovesMax) {
+    bool is_moving = false;
+    std::uint64_t done_now = 0;
+    for (int i = 0; i < simulation_.node_count(); ++i) {
+      const SimNode& node = simulation_.node(i);
+      if (!node.is_running() || !node.has_layout()) continue;
+      const Layout& layout = *node.core().layout();
+      const auto counters = node.core().counters();
+      is_moving = is_moving || node.core().is_recovering() || counters.at("leftovers") != 0 ||
+                  layout.move.stage != MoveStage::settled;
+      done_now +=
+          counters.at("recovered_records") + counters.at("handed_over") + to_number(layout.version);
+    }
+    if (!is_moving) return;
+    if (std::exchange(done, done_now) != done_now) got_on = simulation_.now();
+    simulation_.run_for(seconds(1));
+  }
+}
+
+// Where owners are about to forget something together, some do it a moment earlier than others.
+void Run::let_rounds_end() {
+  for (int i = 0; i < 10 && !oracle_.do_all_owners_agree(); ++i) simulation_.run_for(seconds(1));
+}
+
+// A link may carry a layout for longer than a read waits.
+void Run::let_clients_learn() {
+  for (int client = 0; client < plan_.client_count; ++client) {
+    const auto is_behind = [&] {
+      const Layout* known = simulation_.session(client).layout();
+      return known == nullptr || known->version < newest_layout();
+    };
+    if (!is_behind()) continue;
+    questions_.insert(simulation_.next_operation());
+    simulation_.start(client, StatusOperation{});
+    simulation_.run_until([&] { return !is_behind(); }, kMovePauseMax);
+  }
+}
+
+// At the end, clients are shown what the disks together hold. The first reading repairs the copies
+// that still differ, and the second finds nothing left to repair (I7, I19).
+void Run::final_reads() {
+  is_reading_at_end_ = true;
+  let_clients_learn();
+  read_all_keys();
+  let_moves_end();
+  let_rounds_end();
+  oracle_.check_convergence();
+  scans_.check_end();
+  ranges_.check_end();
+  std::uint64_t before = 0;
+  // A layout that was agreed to may be chosen minutes later, and the cluster is not at rest then.
+  for (LayoutVersion known{}; known != newest_layout();) {
+    known = newest_layout();
+    before = repairs_and_hints();
+    read_all_keys();
+    if (known != newest_layout()) let_moves_end();
+  }
+  if (!oracle_.has_lasting_damage() && repairs_and_hints() != before) {
+    oracle_.report("I19", "a healed cluster at rest still repairs");
+  }
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    if (!simulation_.node(i).is_running()) continue;
+    if (simulation_.node(i).core().counters().at("in_flight") != 0) {
+      oracle_.report("I23", "node " + std::to_string(i) + " still has requests in flight");
+    }
+  }
+}
+
+// Long after the healing, each node knows the last life of every other.
+void Run::check_membership() {
+  // On the slowest links, a node may seem silent for a moment.
+  simulation_.run_until([this] { return membership_problems().empty(); }, kSuspicionMax);
+  for (const std::string& problem : membership_problems()) oracle_.report("I16", problem);
+}
+
+std::vector<std::string> Run::membership_problems() const {
+  std::vector<std::string> problems;
+  std::set<LayoutVersion> versions;
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    const SimNode& at = simulation_.node(i);
+    if (at.has_layout()) versions.insert(at.core().layout()->version);
+  }
+  if (versions.size() > 1) problems.emplace_back("nodes have different layouts at the end");
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    for (int j = 0; j < simulation_.node_count(); ++j) {
+      const SimNode& at = simulation_.node(i);
+      const SimNode& other = simulation_.node(j);
+      if (i == j || !at.has_layout() || !other.has_layout()) continue;
+      const MemberState* state = at.core().membership().find(other.id());
+      const bool is_known = state && state->at.incarnation == other.core().incarnation();
+      if (is_known && !at.core().is_suspect(other.id())) continue;
+      problems.push_back(other.name() + " is suspect or in an old life at " + at.name());
+    }
+  }
+  return problems;
+}
+
+}  // namespace
+
+RunResult run_plan(const Plan& plan, const std::function<bool()>& goes_on) {
+  SpareBlocks spare;
+  const SpareBlocks::Use use(spare);
+  return Run(plan).run(goes_on);
+}
+
+}  // namespace dynakv
