@@ -420,6 +420,24 @@ def shrink_seed(
     tuple[_SeedFields, _SeedFields, list[_PlannedOperation], list[_PlannedFault], int, str] | None
 ): ...
 
+# A verdict, and an explanation unless it is "linearizable".
+_Finding = tuple[Literal["linearizable", "undecided", "violated"], str]
+_RegisterCall = (
+    tuple[Literal["read"]]
+    | tuple[Literal["write"], bytes | None]
+    | tuple[Literal["compare_and_set"], bytes | None, bytes | None]  # expected, new
+)
+
+# Rows are (key, client, call, called at, returned at or None if in doubt, result). A counter's
+# call is the amount to add, 0 for a read, and its result is the sum.
+def check_counter_history(
+    history: Iterable[tuple[str, int, int, int, int | None, int | None]], step_count_max: int = ...
+) -> _Finding: ...
+def check_register_history(
+    history: Iterable[tuple[str, int, _RegisterCall, int, int | None, bytes | bool | None]],
+    step_count_max: int = ...,
+) -> _Finding: ...
+
 _HistoryRow = tuple[
     int,
     int,

@@ -221,6 +221,10 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
             worker.check_all(client)
         report.violations += typed.check(client)
         say(typed.summary())
+        verdict, explanation = typed.linearizability()
+        say(f"linearizability of the counters: {verdict} (not required under faults)")
+        if explanation:
+            log(explanation)
         if versions := uneven_layouts(client):
             report.violations.append(f"at the end, nodes have the layouts {versions}")
     say("a backup is restored into another cluster, and compared")
@@ -248,7 +252,9 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10**9))
     parser.add_argument("--seconds", type=float, default=FULL_RUN_S, help="of load, 15 at least")
     parser.add_argument("--durability", choices=("group", "os"), default="group")
-    parser.add_argument("--calm", action="store_true", help="no faults: nobody may be suspected")
+    parser.add_argument(
+        "--calm", action="store_true", help="no faults: no suspicions, and linearizable counters"
+    )
     parser.add_argument("--verbose", action="store_true", help="print each fault")
     arguments = parser.parse_args()
     signal.signal(signal.SIGTERM, end_on_signal)

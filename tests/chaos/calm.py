@@ -1,4 +1,4 @@
-"""A run without faults: under full load nobody may be suspected (I17)."""
+"""A run without faults: no node is suspected under load (I17); counters are linearizable (I35)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from pathlib import Path
 import dynakv
 
 from tests.chaos.report import Report
+from tests.chaos.typed_load import TypedLoad
 from tests.chaos.workload import Worker
+
+TYPED_TIMEOUT_S = 30.0  # a timeout would move a counter to a second owner
 
 
 def busy_and_total() -> tuple[int, int]:
@@ -38,11 +41,16 @@ class Calm:
         The share of all processors that was in use, by whomever.
     suspected : dict[str, int]
         New suspicions, by the node that had them.
+    increments : int
+    linearizability : tuple[str, str]
+        The verdict on the increments, and its explanation.
     """
 
     seconds: float
     busy: float = 0.0
     suspected: dict[str, int] = field(default_factory=dict)
+    increments: int = 0
+    linearizability: tuple[str, str] = ("undecided", "the counters were not checked")
     report: Report = field(default_factory=lambda: Report(0, 0))
 
     def judge(self, nodes: int) -> None:
@@ -53,6 +61,9 @@ class Calm:
         found += [f"{name} suspected {n} times" for name, n in self.suspected.items() if n]
         if not self.report.acknowledged:
             found.append("nothing was acknowledged")
+        verdict, explanation = self.linearizability
+        if verdict != "linearizable":
+            found.append(explanation)
 
     def lines(self) -> Sequence[str]:
         """The table."""
@@ -63,6 +74,7 @@ class Calm:
             f"  {'acknowledged operations':<30} {self.report.acknowledged:,}",
             f"  {'failed operations':<30} {failed:,}",
             f"  {'live nodes suspected':<30} {sum(self.suspected.values())}",
+            f"  {'increments':<30} {self.increments:,}, {self.linearizability[0]}",
             *(f"  VIOLATION {text}" for text in self.report.violations),
             f"{len(self.report.violations)} violations",
         ]
@@ -92,11 +104,15 @@ def run_calm(cluster: dynakv.LocalCluster, seed: int, seconds: float, nodes: int
         before = suspicions(observer)
         busy, total = busy_and_total()
         began = time.monotonic()
+        typed = TypedLoad(clients, seed, timeout=TYPED_TIMEOUT_S)
+        typed.start()
         workers = load(clients, seed, seconds)
+        typed.halt()
         for worker in workers:
             worker.halt()
         for worker in workers:
             worker.join(60)
+        typed.join(60)
         busy_now, total_now = busy_and_total()
         calm = Calm(time.monotonic() - began, (busy_now - busy) / max(1, total_now - total))
         calm.suspected = {
@@ -104,6 +120,8 @@ def run_calm(cluster: dynakv.LocalCluster, seed: int, seconds: float, nodes: int
         }
         for worker in workers:
             worker.check_all(observer)
+        calm.report.violations += typed.check(observer)
+    calm.increments, calm.linearizability = typed.increments(), typed.linearizability()
     calm.report.add(workers)
     calm.judge(nodes)
     return calm

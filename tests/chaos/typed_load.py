@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import random
 import threading
+import time
 from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
 
 import dynakv
+from dynakv import _core
 
 TYPED_BUCKET = "typed"
 COUNTERS = 4
@@ -25,8 +27,10 @@ class _Writer:
         self.present: set[bytes] = set()
         self.absent = {b"%d/%d" % (number, each) for each in range(MEMBERS)}
         self.set_writes = 0
+        self.history: list[tuple[str, int, int, int, int | None, int | None]] = []
         self.failure: BaseException | None = None
         self._members = sorted(self.absent)
+        self._number = number
         self._bucket = bucket
         self._draw = random.Random(seed * 2003 + number)
 
@@ -40,7 +44,14 @@ class _Writer:
             self.failure = error
 
     def _increment(self, number: int) -> None:
-        outcome = _outcome(self._bucket.counter(f"counter/{number}").add)
+        key = f"counter/{number}"
+        sums: list[int] = []
+        called = time.monotonic_ns()
+        outcome = _outcome(lambda: sums.append(self._bucket.counter(key).add()))
+        if outcome == "acknowledged":
+            self.history.append((key, self._number, 1, called, time.monotonic_ns(), sums[0]))
+        elif outcome == "in doubt":
+            self.history.append((key, self._number, 1, called, None, None))
         self.acknowledged[number] += outcome == "acknowledged"
         self.in_doubt[number] += outcome == "in doubt"
 
@@ -94,19 +105,27 @@ class TypedLoad:
         for thread in self._threads:
             thread.join(timeout)
 
+    def increments(self) -> int:
+        """Count the acknowledged ones."""
+        return sum(writer.acknowledged.total() for writer in self._writers)
+
     def summary(self) -> str:
         writers = self._writers
         return (
-            f"data types: {sum(w.acknowledged.total() for w in writers):,} increments, "
+            f"data types: {self.increments():,} increments, "
             f"{sum(w.in_doubt.total() for w in writers):,} in doubt, "
             f"{sum(w.set_writes for w in writers):,} set operations"
         )
+
+    def linearizability(self) -> tuple[str, str]:
+        """Return the verdict on the increments, and its explanation. Times are in nanoseconds."""
+        return _core.check_counter_history(row for each in self._writers for row in each.history)
 
     def check(self, client: dynakv.Client) -> list[str]:
         """Return the violations."""
         bucket = client.bucket(TYPED_BUCKET, sloppy=False, timeout=10.0)
         found = [f"a data type writer failed: {w.failure!r}" for w in self._writers if w.failure]
-        if not any(writer.acknowledged.total() for writer in self._writers):
+        if not self.increments():
             found.append("no increment was acknowledged")
         for number in range(COUNTERS):
             least = sum(writer.acknowledged[number] for writer in self._writers)

@@ -8,6 +8,7 @@
 #include "dynakv/bindings/bind_client.h"
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/bind_layout.h"
+#include "dynakv/bindings/bind_linearizability.h"
 #include "dynakv/bindings/bind_node.h"
 #include "dynakv/bindings/bind_results.h"
 #include "dynakv/bindings/bind_sim.h"
@@ -48,6 +49,7 @@ PYBIND11_MODULE(_core, module) {
   dynakv::bind_node(module);
   dynakv::bind_sim(module);
   dynakv::bind_sim_runs(module);
+  dynakv::bind_linearizability(module);
   dynakv::bind_store(module);
   dynakv::bind_backup(module);
   dynakv::bind_certificates(module);

@@ -239,6 +239,7 @@ def run_chaos(*arguments: str, timeout: float) -> str:
 def test_under_load_nobody_alive_is_suspected() -> None:
     printed = run_chaos("--calm", "--seconds", "15", timeout=200)
     assert "live nodes suspected           0" in printed
+    assert ", linearizable" in printed
 
 
 @pytest.mark.slow

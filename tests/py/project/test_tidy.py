@@ -95,7 +95,7 @@ FEATURES = {
     "dynakv/protocol": "config messages routing machine storage identity membership requests "
     "repair client core",
     "dynakv/adapters": "system memory wire asio openssl beast rocksdb",
-    "dynakv/sim": "cluster plan oracle faults workloads run",
+    "dynakv/sim": "linearizability cluster plan oracle faults workloads run",
     "dynakv/node": "support net disk observe frontend api http resp server client",
 }
 # The same for the private packages of python/dynakv.
