@@ -62,7 +62,7 @@ if(DYNAKV_TESTS)
   set(dynakv_test_uses_protocol base domain protocol adapters)  # for the memory store
   set(dynakv_test_uses_adapters base domain protocol adapters sim)  # store contract suite
   set(dynakv_test_uses_sim base domain protocol adapters sim)
-  set(dynakv_test_uses_sim_run base domain protocol adapters sim sim_store)
+  set(dynakv_test_uses_sim_run base domain protocol adapters sim sim_store sim_frontends)
   set(dynakv_test_uses_node base domain protocol adapters node)
   dynakv_add_tests()
   dynakv_add_canary_tests()

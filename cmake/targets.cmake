@@ -5,6 +5,7 @@
 #                                    the folders beast and openssl
 #   cpp/dynakv/<layer>/<x>_main.cc   program dynakv_<x>_run (layer node)
 #   cpp/sim_run/*.cc                 program dynakv_sim_run, and library dynakv_sim_store for tests
+#   cpp/sim_run/frontends/*.cc       library dynakv_sim_frontends, for that program and for tests
 #   cpp/tools/<x>.cc                 program dynakv_<x>
 #   cpp/bench/*.cc                   program dynakv_bench; needs one *_main.cc
 #   cpp/socket_load/socket_load.cc   program dynakv_socket_load
@@ -114,8 +115,12 @@ function(dynakv_add_sim_run)
   add_library(dynakv_sim_store STATIC ${sources})
   target_include_directories(dynakv_sim_store PUBLIC ${PROJECT_SOURCE_DIR}/cpp)
   target_link_libraries(dynakv_sim_store PUBLIC ${arg_USES} PRIVATE ${arg_THIRD_PARTY})
+  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/sim_run/frontends/*.cc)
+  add_library(dynakv_sim_frontends STATIC ${sources})
+  target_compile_options(dynakv_sim_frontends PRIVATE ${dynakv_unity_flags})
+  target_link_libraries(dynakv_sim_frontends PUBLIC ${arg_USES} dynakv_node)
   add_executable(dynakv_sim_run ${PROJECT_SOURCE_DIR}/cpp/sim_run/sim_main.cc)
-  dynakv_link(dynakv_sim_run sim_store)
+  dynakv_link(dynakv_sim_run sim_store sim_frontends)
 endfunction()
 
 # dynakv_add_tools(USES <layer>...)
@@ -251,7 +256,7 @@ function(dynakv_add_canary_tests)
   set_target_properties(dynakv_canary_tests PROPERTIES UNITY_BUILD_MODE GROUP)
   target_compile_definitions(dynakv_canary_tests PRIVATE DYNAKV_CANARIES)
   target_include_directories(dynakv_canary_tests PRIVATE ${PROJECT_SOURCE_DIR})
-  dynakv_link(dynakv_canary_tests base domain protocol adapters sim)
+  dynakv_link(dynakv_canary_tests ${dynakv_all_layers} sim_frontends)
   target_link_libraries(dynakv_canary_tests PRIVATE GTest::gtest_main)
   add_test(NAME dynakv_canary_tests COMMAND dynakv_canary_tests --gtest_brief=1)
   set_tests_properties(dynakv_canary_tests PROPERTIES TIMEOUT 1800 LABELS extended)

@@ -2,7 +2,9 @@
 // and faults; the exit code says what kind of failure came first: 2 usage, 3 safety, 4 liveness,
 // 5 nondeterminism, 6 a rare situation that a long run never met. The last line of a failure is the
 // command that replays it. A tenth of the seeds run the real store under their disks, or all with
-// `--rocksdb`. `--nodes 1000` runs one large cluster instead (sim/run/many_nodes.h).
+// `--rocksdb`. A sixth have Redis and HTTP clients on the real front ends, or all with
+// `--frontends`.
+// `--nodes 1000` runs one large cluster instead (sim/run/many_nodes.h).
 #include <chrono>
 #include <condition_variable>
 #include <cstdio>
@@ -18,6 +20,7 @@
 #include "dynakv/sim/run/report.h"
 #include "dynakv/sim/run/run.h"
 #include "dynakv/sim/run/shrink.h"
+#include "sim_run/frontends/frontend_clients.h"
 #include "sim_run/rocksdb_sim_store.h"
 
 namespace {
@@ -48,6 +51,8 @@ struct Arguments {
   bool clears = false;
   /// Every plan has collections.
   bool collections = false;
+  /// Every plan has Redis and HTTP clients.
+  bool frontends = false;
 };
 
 bool parse(int argc, char** argv, Arguments& arguments) {
@@ -58,10 +63,11 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       {"--nodes", &arguments.nodes},
       {"--repeat-every", &arguments.repeat_every}};
   const std::map<std::string, bool*> switches = {
-      {"--verbose", &arguments.verbose}, {"--trace", &arguments.trace},
-      {"--shrink", &arguments.shrink},   {"--points", &arguments.points},
-      {"--rocksdb", &arguments.rocksdb}, {"--fixed-members", &arguments.fixed_members},
-      {"--clears", &arguments.clears},   {"--collections", &arguments.collections}};
+      {"--verbose", &arguments.verbose},    {"--trace", &arguments.trace},
+      {"--shrink", &arguments.shrink},      {"--points", &arguments.points},
+      {"--rocksdb", &arguments.rocksdb},    {"--fixed-members", &arguments.fixed_members},
+      {"--clears", &arguments.clears},      {"--collections", &arguments.collections},
+      {"--frontends", &arguments.frontends}};
   bool good = true;
   for (int i = 1; i < argc && good; ++i) {
     if (const auto number = numbers.find(argv[i]); number != numbers.end() && i + 1 < argc) {
@@ -78,7 +84,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
   std::fprintf(stderr,
                "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
                "                      [--points] [--verbose] [--trace] [--shrink] [--rocksdb]\n"
-               "                      [--fixed-members] [--clears] [--collections]\n"
+               "                      [--fixed-members] [--clears] [--collections] [--frontends]\n"
                "       dynakv_sim_run --nodes N [--first S]\n");
   return false;
 }
@@ -100,7 +106,12 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
     limits.collections_percent = 100;
     limits.mixed_releases_percent = 0;
   }
+  if (arguments.frontends) {
+    limits.frontends_percent = 100;
+    limits.mixed_releases_percent = 0;
+  }
   SeedRun run{dynakv::draw_plan(seed, limits), {}};
+  run.plan.frontends = dynakv::new_frontend_workload;
   run.plan.simulation.tracing = arguments.trace;
   if (run.plan.wants_real_store || arguments.rocksdb) {
     run.plan.simulation.store = dynakv::new_rocksdb_sim_store;
@@ -182,9 +193,10 @@ void print_failure(const Plan& plan, const RunResult& result, const Arguments& a
                 violation.detail.c_str());
     if (++shown == 12) break;
   }
-  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s\n",
+  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s\n",
               static_cast<unsigned long long>(plan.seed), arguments.rocksdb ? " --rocksdb" : "",
-              arguments.fixed_members ? " --fixed-members" : "");
+              arguments.fixed_members ? " --fixed-members" : "",
+              arguments.frontends ? " --frontends" : "");
 }
 
 void print_shrunk(const SeedRun& run) {

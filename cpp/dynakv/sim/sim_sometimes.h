@@ -58,6 +58,11 @@ namespace dynakv {
   X(read_after_lifetime,        "a read came after a value's lifetime")                           \
   X(register_kept_older_write,  "a register kept an older write: a clock was ahead")              \
   X(scan_ended,                 "a scan of a bucket reached its end while things went on")        \
+  X(frontend_write_in_doubt,    "a Redis or HTTP client was told that its write is in doubt")     \
+  X(frontend_write_refused,     "a Redis or HTTP client was told that its write was not applied") \
+  X(frontend_output_was_full,   "replies waited until a Redis or HTTP client read on")            \
+  X(frontend_client_evicted,    "a front end closed a connection to stay within its budget")      \
+  X(frontend_counter_linearized, "the counters of a healed cluster were found linearizable")      \
   X(copies_differ_at_end,       "the copies of a key still differed when all had healed")         \
   X(acked_write_lost,           "an acknowledged write was lost beyond the loss budget")
 // clang-format on

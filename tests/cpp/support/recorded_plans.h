@@ -23,6 +23,7 @@ inline void ask_plainly(PlanLimits& limits) {
   limits.clears_percent = 0;
   limits.mixed_releases_percent = 0;
   limits.typed_percent = 0;
+  limits.frontends_percent = 0;
 }
 
 /// Before 2026-11-22: the end of a partition ended all, witnesses were away by chance only, and

@@ -74,8 +74,20 @@ LAYERS = {
     # The simulator as a program: it puts the real store under the simulated disks.
     "sim_run": Layer(
         uses("base", "domain", "protocol", "sim"),
-        headers=uses("dynakv/adapters/rocksdb/rocksdb_store.h"),
+        headers=uses(
+            "dynakv/adapters/rocksdb/rocksdb_store.h", "sim_run/frontends/frontend_clients.h"
+        ),
         third_party=("rocksdb/",),
+    ),
+    # It also puts the real front ends on the simulated nodes, and needs nothing else of the server.
+    "sim_run/frontends": Layer(
+        uses("base", "domain", "protocol", "sim"),
+        headers=uses(
+            "dynakv/adapters/transport.h",
+            "dynakv/node/frontend/data_service.h",
+            "dynakv/node/server/frontends.h",
+        ),
+        third_party=("nlohmann/",),
     ),
     "tools": Layer(uses("base", "domain")),
     # libFuzzer's entry into targets that are tests.
@@ -114,6 +126,7 @@ PYTHON_PACKAGES = [
 # An adapter is one folder. No adapter includes another one's header, except these: header -> why.
 SHARED_ADAPTER_HEADERS: dict[str, str] = {
     "dynakv/adapters/stream_filter.h": "sockets use what the adapter that encrypts offers",
+    "dynakv/adapters/transport.h": "sockets implement the interface that front ends use",
 }
 
 # Words that would let the outside world into deterministic code.

@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "dynakv/adapters/asio/asio_transport.h"
+#include "dynakv/adapters/transport.h"
 #include "dynakv/node/api/problem.h"
 #include "dynakv/node/api/work_share.h"
 #include "dynakv/node/frontend/caller.h"

@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "dynakv/adapters/asio/asio_transport.h"
+#include "dynakv/node/frontend/platform.h"
 #include "dynakv/node/net/connection_problems.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
@@ -41,7 +41,7 @@ struct FrontendContext {
   /// The advertised address of the native port.
   const std::string& node_address;
   FrontendHost& host;
-  AsioReactor& reactor;
+  FrontendPlatform platform;
   ConnectionProblems& problems;
   /// The node's TLS; null if connections are not encrypted.
   StreamFilters* tls = nullptr;
@@ -65,7 +65,7 @@ class Frontend {
  public:
   virtual ~Frontend() = default;
 
-  /// Called once. Returns the bound address. Errors: as for AsioTransport::listen().
+  /// Called once. Returns the bound address. Errors: as for Transport::listen().
   virtual Result<std::string> listen(const std::string& address, bool any_interface) = 0;
   /// Starts the requests that have arrived, and answers those that have ended. The DataService may
   /// be used only here, and by the coroutines that it resumes.

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/system/system_clock.h"
+#include "dynakv/node/canary.h"
 
 namespace dynakv {
 namespace {
@@ -24,19 +24,20 @@ HttpAnswer read_only_refusal() {
           .fields = {{"Allow", "GET, HEAD"}}};
 }
 
-HttpDoor::HttpDoor(AsioReactor& reactor, Pages pages, ConnectionProblems* problems,
+HttpDoor::HttpDoor(const FrontendPlatform& platform, Pages pages, ConnectionProblems* problems,
                    std::optional<HttpApiLimits> api)
-    : pages_(std::move(pages)),
+    : now_(platform.now),
+      pages_(std::move(pages)),
       problems_(problems),
       api_(std::move(api)),
-      transport_(reactor,
-                 {.connection_count_max =
-                      api_ ? kHttpApiConnectionsMax + kHttpRefusedCount : kHttpConnectionsMax},
-                 *this) {}
+      transport_(platform.make_transport(
+          {.connection_count_max =
+               api_ ? kHttpApiConnectionsMax + kHttpRefusedCount : kHttpConnectionsMax},
+          *this)) {}
 
 void HttpDoor::set_filters(StreamFilters& filters) {
   // As short as can be: a stranger gets no more than it has sent.
-  transport_.set_filters(filters, "HTTP/1.0 400 Use https\r\n\r\nUse https\n");
+  transport_->set_filters(filters, "HTTP/1.0 400 Use https\r\n\r\nUse https\n");
 }
 
 void HttpDoor::drive(ConnectionId connection, const Input& input) {
@@ -45,11 +46,11 @@ void HttpDoor::drive(ConnectionId connection, const Input& input) {
   Visitor& visitor = found->second;
   HttpConnection& machine = visitor.machine;
   bool has_thrown = true;
-  transport_.isolate(connection, [&] {
-    if (Bytes* out = transport_.output(connection)) {
-      const Now now = system_now();
+  transport_->isolate(connection, [&] {
+    if (Bytes* out = transport_->output(connection)) {
+      const Now now = now_();
       input(machine, now, *out);
-      machine.advance(now, *out, transport_.output_bytes(connection));
+      machine.advance(now, *out, transport_->output_bytes(connection));
     }
     has_thrown = false;
   });
@@ -59,9 +60,9 @@ void HttpDoor::drive(ConnectionId connection, const Input& input) {
   deadlines_.set(connection, machine.deadline());
   if (machine.is_blocked()) blocked_.insert(connection);
   if (api_ || machine.is_blocked() || !machine.is_ahead()) {
-    return transport_.set_reading_paused(connection, machine.is_ahead());
+    return transport_->set_reading_paused(connection, machine.is_ahead());
   }
-  transport_.close(connection);
+  transport_->close(connection);
   handle_closed(connection, "too much request data while a response was pending");
 }
 
@@ -74,27 +75,27 @@ void HttpDoor::run_timers(Instant now) {
       is_over = machine.expire({now, clock.wall}, out);
     });
     if (!is_over) continue;
-    if (is_served && transport_.output_bytes(*connection) > 0) {
+    if (is_served && transport_->output_bytes(*connection) > 0) {
       // The transport ends it if the other side takes nothing.
       deadlines_.set(*connection, now + kSentCheckInterval);
       continue;
     }
-    transport_.finish(*connection);
+    transport_->finish(*connection);
     handle_closed(*connection, "its time is over");
   }
 }
 
 void HttpDoor::flush() {
-  transport_.flush();
+  transport_->flush();
   if (!blocked_.empty()) {
     for (const ConnectionId connection : std::exchange(blocked_, {})) {
-      if (transport_.output_bytes(connection) <= kHttpUnsentBytesMax) {
+      if (transport_->output_bytes(connection) <= kHttpUnsentBytesMax) {
         drive(connection, [](HttpConnection&, Now, Bytes&) {});
       } else {
         blocked_.insert(connection);
       }
     }
-    transport_.flush();
+    transport_->flush();
   }
   if (api_ && held_bytes() > api_->held_bytes_max) evict_largest();
 }
@@ -103,7 +104,7 @@ void HttpDoor::evict_largest() {
   // The results of writes cannot be asked for again, so they go last.
   std::vector<std::tuple<bool, std::size_t, ConnectionId>> holders;
   for (const auto& [connection, visitor] : visitors_) {
-    const std::size_t output = transport_.output_bytes(connection);
+    const std::size_t output = transport_->output_bytes(connection);
     const bool is_expendable = !visitor.machine.reports_write() || output == 0;
     const std::size_t bytes = visitor.counted_bytes + output;
     if (bytes > 0) holders.emplace_back(is_expendable, bytes, connection);
@@ -113,7 +114,7 @@ void HttpDoor::evict_largest() {
   if (!holders.empty()) holders.pop_back();
   for (const auto& [is_expendable, bytes, connection] : holders) {
     if (held_bytes() <= api_->held_bytes_max / 4 * (is_expendable ? 3 : 4)) return;
-    transport_.close(connection);
+    transport_->close(connection);
     handle_closed(connection, "evicted to free memory");
   }
 }
@@ -122,36 +123,36 @@ HttpConnection::Handlers HttpDoor::handlers_for(ConnectionId connection) {
   HttpConnection::Handlers handlers;
   handlers.serve = [this, connection](HttpRequest request) -> std::optional<HttpAnswer> {
     // Until a response says otherwise; see note_response().
-    transport_.set_authenticated(connection, true);
+    transport_->set_authenticated(connection, true);
     if (!api_ && !request.is_read()) return read_only_refusal();
-    auto answer = pages_({connection, std::move(request), transport_.proven_peer(connection)});
+    auto answer = pages_({connection, std::move(request), transport_->proven_peer(connection)});
     if (answer) note_response(connection, *answer);
     return answer;
   };
   if (!api_) return handlers;
   handlers.refusal = api_->refusal;
   handlers.screen = [this, connection](const HttpRequest& request) {
-    auto refusal = api_->screen({connection, request, transport_.proven_peer(connection)});
-    transport_.set_authenticated(connection, !refusal);
+    auto refusal = api_->screen({connection, request, transport_->proven_peer(connection)});
+    transport_->set_authenticated(connection, !refusal);
     return refusal;
   };
   return handlers;
 }
 
 void HttpDoor::note_response(ConnectionId connection, const HttpAnswer& answer) {
-  if (answer.closes) transport_.set_authenticated(connection, false);
+  if (answer.closes) transport_->set_authenticated(connection, false);
 }
 
 void HttpDoor::note_failed_login(ConnectionId connection) {
-  if (problems_ != nullptr) problems_->handle_login_failed(transport_.remote_address(connection));
+  if (problems_ != nullptr) problems_->handle_login_failed(transport_->remote_address(connection));
 }
 
 void HttpDoor::handle_open(ConnectionId connection, bool) {
-  const Now now = system_now();
-  if (api_ && visitors_.size() >= kHttpApiConnectionsMax && !transport_.evict_unauthenticated()) {
+  const Now now = now_();
+  if (api_ && visitors_.size() >= kHttpApiConnectionsMax && !transport_->evict_unauthenticated()) {
     handle_resource_shortage("cannot accept connections: the limit is reached");
     const Error full{ErrorCode::overloaded, "too many connections"};
-    if (Bytes* out = transport_.output(connection)) {
+    if (Bytes* out = transport_->output(connection)) {
       encode_http({}, api_->refusal(503, full, false), now.wall, *out);
     }
     return deadlines_.set(connection, now.steady + kHttpLinger);
@@ -180,6 +181,7 @@ void HttpDoor::finish(ConnectionId connection, const HttpAnswer& answer) {
 void HttpDoor::handle_closed(ConnectionId connection, const std::string&) {
   deadlines_.cancel(connection);
   blocked_.erase(connection);
+  if (canary(FrontendCanary::closed_connection_stays)) return;
   const auto visitor = visitors_.extract(connection);
   if (visitor) input_bytes_ -= visitor.mapped().counted_bytes;
 }

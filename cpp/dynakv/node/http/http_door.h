@@ -10,14 +10,15 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
-#include "dynakv/adapters/asio/asio_transport.h"
 #include "dynakv/adapters/beast/beast_http.h"
 #include "dynakv/base/timer_queue.h"
+#include "dynakv/node/frontend/platform.h"
 #include "dynakv/node/http/http_connection.h"
 #include "dynakv/node/net/connection_problems.h"
 
@@ -55,14 +56,14 @@ class HttpDoor final : private TransportHandler {
   using Pages = std::function<std::optional<HttpAnswer>(HttpCall call)>;
 
   /// `problems`, if given, is told of failed handshakes and resource shortages, and outlives this.
-  HttpDoor(AsioReactor& reactor, Pages pages, ConnectionProblems* problems = nullptr,
+  HttpDoor(const FrontendPlatform& platform, Pages pages, ConnectionProblems* problems = nullptr,
            std::optional<HttpApiLimits> api = std::nullopt);
 
-  /// Connections are encrypted from now on; see AsioTransport::set_filters().
+  /// Connections are encrypted from now on; see Transport::set_filters().
   void set_filters(StreamFilters& filters);
-  /// See AsioTransport::listen().
+  /// See Transport::listen().
   Result<std::string> listen(const std::string& address, bool any_interface) {
-    return transport_.listen(address, any_interface);
+    return transport_->listen(address, any_interface);
   }
 
   /// Shows the page that a connection waits for, if it still does.
@@ -75,8 +76,8 @@ class HttpDoor final : private TransportHandler {
   void run_timers(Instant now);
   Instant next_timer() const { return deadlines_.next(); }
   void flush();
-  std::size_t held_bytes() const { return input_bytes_ + transport_.output_bytes(); }
-  void close() { transport_.close_all(); }
+  std::size_t held_bytes() const { return input_bytes_ + transport_->output_bytes(); }
+  void close() { transport_->close_all(); }
 
  private:
   void handle_open(ConnectionId connection, bool dialled) override;
@@ -106,6 +107,7 @@ class HttpDoor final : private TransportHandler {
   void note_response(ConnectionId connection, const HttpAnswer& answer);
   void evict_largest();
 
+  const std::function<Now()> now_;
   const Pages pages_;
   ConnectionProblems* const problems_;
   const std::optional<HttpApiLimits> api_;
@@ -115,7 +117,7 @@ class HttpDoor final : private TransportHandler {
   std::size_t input_bytes_ = 0;
   TimerQueue<ConnectionId> deadlines_;
   /// Last: its end may not call into what is gone already.
-  AsioTransport transport_;
+  std::unique_ptr<Transport> transport_;
 };
 
 }  // namespace dynakv

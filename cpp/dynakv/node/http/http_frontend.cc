@@ -4,8 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/system/system_clock.h"
-
 namespace dynakv {
 
 HttpFrontend::HttpFrontend(const FrontendContext& context)
@@ -17,7 +15,7 @@ HttpFrontend::HttpFrontend(const FrontendContext& context)
                .connection_bytes = [this] { return door_.held_bytes(); },
                .note_failed_login = [this](ConnectionId from) { door_.note_failed_login(from); }}),
       door_(
-          context.reactor, [this](HttpCall call) { return router_.route(std::move(call)); },
+          context.platform, [this](HttpCall call) { return router_.route(std::move(call)); },
           &context.problems, api_limits()) {
   if (context.tls != nullptr) door_.set_filters(*context.tls);
 }
@@ -60,7 +58,7 @@ void HttpFrontend::run_timers(Instant now) {
 
 Instant HttpFrontend::next_timer() const {
   const HttpApi* api = router_.api();
-  return api != nullptr && api->has_work() ? system_now().steady : door_.next_timer();
+  return api != nullptr && api->has_work() ? context_.platform.now().steady : door_.next_timer();
 }
 
 std::size_t HttpFrontend::held_bytes() const {

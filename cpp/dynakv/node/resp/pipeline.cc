@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/base/hash.h"
+#include "dynakv/node/canary.h"
 #include "dynakv/node/resp/arguments.h"
 
 namespace dynakv::resp {
@@ -80,6 +81,9 @@ void Pipeline::advance(Bytes& output, std::size_t room) {
 }
 
 void Pipeline::emit_replies(Bytes& output) {
+  if (canary(FrontendCanary::replies_leave_when_done)) {
+    running_.sort([](const Job& a, const Job& b) { return a.is_done && !b.is_done; });
+  }
   for (; !running_.empty() && running_.front().is_done; running_.pop_front()) {
     Job& job = running_.front();
     room_ -= std::min(room_, job.reply.bytes.size());
@@ -167,7 +171,7 @@ bool Pipeline::must_wait(const Job& job) const {
   if (job.keys.empty()) return !running_.empty();
   if (running_key_count_ + job.keys.size() > kPipelineDepth) return true;
   return std::ranges::any_of(running_, [&job](const Job& other) {
-    if (other.is_done) return false;
+    if (other.is_done || canary(FrontendCanary::pipeline_ignores_keys)) return false;
     if (job.command->right == Right::read && other.command->right == Right::read) return false;
     return std::ranges::find_first_of(job.keys, other.keys) != job.keys.end();
   });

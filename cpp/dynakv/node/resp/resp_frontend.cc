@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "dynakv/adapters/system/system_clock.h"
+#include "dynakv/node/canary.h"
 
 namespace dynakv {
 namespace {
@@ -21,40 +21,41 @@ constexpr Duration kOutputCheckInterval = milliseconds(5);
 }  // namespace
 
 RespFrontend::RespFrontend(const FrontendContext& context)
-    : server_{.context = {context.options, context.host, context.problems, *context.service},
-              .started_at = system_now().steady},
+    : now_(context.platform.now),
+      server_{.context = {context.options, context.host, context.problems, *context.service},
+              .started_at = now_().steady},
       is_encrypted_(context.tls != nullptr),
-      transport_(context.reactor,
-                 {.connection_count_max = resp::kConnectionCountMax + kRefusedConnectionCount,
-                  .unread_output_bytes_max = std::numeric_limits<std::size_t>::max(),
-                  .stall_timeout = kReplyStallTimeout,
-                  .allows_late_readers = true,
-                  .full_reply = kTooManyClients},
-                 *this) {
-  if (context.tls != nullptr) transport_.set_filters(*context.tls, "-ERR use TLS\r\n");
+      transport_(context.platform.make_transport(
+          {.connection_count_max = resp::kConnectionCountMax + kRefusedConnectionCount,
+           .unread_output_bytes_max = std::numeric_limits<std::size_t>::max(),
+           .stall_timeout = kReplyStallTimeout,
+           .allows_late_readers = true,
+           .full_reply = kTooManyClients},
+          *this)) {
+  if (context.tls != nullptr) transport_->set_filters(*context.tls, "-ERR use TLS\r\n");
 }
 
 Result<std::string> RespFrontend::listen(const std::string& address, bool any_interface) {
-  auto bound = transport_.listen(address, any_interface);
+  auto bound = transport_->listen(address, any_interface);
   if (bound) server_.port = port_of(*bound);
   return bound;
 }
 
 void RespFrontend::handle_open(ConnectionId connection, bool) {
-  if (transport_.connection_count() > resp::kConnectionCountMax &&
-      !transport_.evict_unauthenticated()) {
+  if (transport_->connection_count() > resp::kConnectionCountMax &&
+      !transport_->evict_unauthenticated()) {
     ++server_.connections_refused;
     handle_resource_shortage("cannot accept connections: the limit is reached");
-    if (Bytes* output = transport_.output(connection)) {
+    if (Bytes* output = transport_->output(connection)) {
       *output += kTooManyClients;
     }
-    return transport_.finish(connection);
+    return transport_->finish(connection);
   }
-  const Instant now = system_now().steady;
+  const Instant now = now_().steady;
   resp::Session session{.server = server_,
                         .caller = Caller(server_.context.service),
                         .id = ++server_.connections_accepted,
-                        .address = transport_.remote_address(connection),
+                        .address = transport_->remote_address(connection),
                         .connected_at = now,
                         .is_encrypted = is_encrypted_};
   if (session.is_encrypted) login_deadlines_.set(connection, now + kLoginTimeout);
@@ -64,7 +65,7 @@ void RespFrontend::handle_open(ConnectionId connection, bool) {
 void RespFrontend::handle_bytes(ConnectionId connection, BytesView bytes) {
   Client& client = clients_.at(connection);
   if (!std::exchange(client.has_sent, true)) {
-    if (auto peer = transport_.proven_peer(connection)) {
+    if (auto peer = transport_->proven_peer(connection)) {
       client.pipeline.session().caller.proof.names = std::move(peer->names);
     }
   }
@@ -74,6 +75,8 @@ void RespFrontend::handle_bytes(ConnectionId connection, BytesView bytes) {
 
 bool RespFrontend::handle_end_of_input(ConnectionId connection) {
   clients_.at(connection).has_ended_input = true;
+  if (canary(FrontendCanary::end_of_input_drops_commands))
+    clients_.at(connection).pipeline.cancel();
   wake(connection);
   return true;
 }
@@ -109,7 +112,7 @@ void RespFrontend::serve() {
     const auto found = clients_.find(connection);
     if (found == clients_.end()) continue;
     bool has_thrown = true;
-    transport_.isolate(connection, [&] {
+    transport_->isolate(connection, [&] {
       advance(connection, found->second);
       has_thrown = false;
     });
@@ -122,48 +125,50 @@ void RespFrontend::follow_login(ConnectionId connection, Client& client) {
   const bool is_established =
       client.pipeline.has_started_any() && client.pipeline.session().is_authenticated();
   if (std::exchange(client.is_established, is_established) == is_established) return;
-  transport_.set_authenticated(connection, is_established);
-  if (!is_established) login_deadlines_.set(connection, system_now().steady + kLoginTimeout);
+  transport_->set_authenticated(connection, is_established);
+  if (!is_established) login_deadlines_.set(connection, now_().steady + kLoginTimeout);
 }
 
 void RespFrontend::advance(ConnectionId connection, Client& client) {
   resp::Pipeline& pipeline = client.pipeline;
   const NodeOptions& options = server_.context.options;
   // With the input and one more reply, this stays within the default budget.
-  const std::size_t output_bytes_max = options.output_bytes_max / 2;
+  const std::size_t output_bytes_max = canary(FrontendCanary::unread_replies_pile_up)
+                                           ? kResponseBytesMax
+                                           : options.output_bytes_max / 2;
   client.is_ready = false;
   const std::size_t room =
-      output_bytes_max - std::min(output_bytes_max, transport_.output_bytes(connection));
+      output_bytes_max - std::min(output_bytes_max, transport_->output_bytes(connection));
   Bytes discarded;
-  Bytes* output = transport_.output(connection);
+  Bytes* output = transport_->output(connection);
   pipeline.advance(output != nullptr ? *output : discarded, room);
   if (discarded.size() >= room && output == nullptr) wake(connection);
   held_bytes_ -= std::exchange(client.counted_bytes, pipeline.held_bytes());
   held_bytes_ += client.counted_bytes;
   follow_login(connection, client);
-  const bool has_room = transport_.output_bytes(connection) < output_bytes_max;
+  const bool has_room = transport_->output_bytes(connection) < output_bytes_max;
   // Client libraries write a whole pipeline before they read its first reply.
   const std::size_t unread_bytes_max =
       has_room ? kUnreadInputBytesMax : frontend_budget(options) / 4;
-  transport_.set_reading_paused(connection, pipeline.unread_bytes() > unread_bytes_max);
+  transport_->set_reading_paused(connection, pipeline.unread_bytes() > unread_bytes_max);
 
   const bool has_run_all = client.has_ended_input && has_room && !client.is_ready;
   const bool is_finished = pipeline.is_idle() && (pipeline.has_ended() || has_run_all);
-  if (is_finished && transport_.output_bytes(connection) == 0) {
-    transport_.finish(connection);
+  if (is_finished && transport_->output_bytes(connection) == 0) {
+    transport_->finish(connection);
     held_bytes_ -= client.counted_bytes;
     login_deadlines_.cancel(connection);
     wake_times_.cancel(connection);
     clients_.erase(connection);
   } else if (is_finished || !has_room) {
-    wake_times_.set(connection, system_now().steady + kOutputCheckInterval);
+    wake_times_.set(connection, now_().steady + kOutputCheckInterval);
   } else if (pipeline.is_delayed()) {
     wake_times_.set(connection, pipeline.session().delayed_until);
   }
 }
 
 void RespFrontend::disconnect(ConnectionId connection, Client& client) {
-  transport_.close(connection);
+  transport_->close(connection);
   client.is_gone = true;
   client.pipeline.cancel();
   held_bytes_ -= std::exchange(client.counted_bytes, 0);
@@ -171,7 +176,7 @@ void RespFrontend::disconnect(ConnectionId connection, Client& client) {
 }
 
 void RespFrontend::flush() {
-  transport_.flush();
+  transport_->flush();
   if (held_bytes() > frontend_budget(server_.context.options)) evict_largest();
 }
 
@@ -184,7 +189,7 @@ void RespFrontend::evict_largest() {
       leaving_bytes += client.counted_bytes;
       continue;
     }
-    sizes.emplace_back(client.counted_bytes + transport_.output_bytes(connection), connection);
+    sizes.emplace_back(client.counted_bytes + transport_->output_bytes(connection), connection);
   }
   std::ranges::sort(sizes, std::greater());
   const std::size_t target_bytes = frontend_budget(server_.context.options) / 4 * 3;
@@ -199,7 +204,7 @@ void RespFrontend::run_timers(Instant now) {
   while (const auto connection = wake_times_.take_due(now)) wake(*connection);
   while (const auto connection = login_deadlines_.take_due(now)) {
     Client& client = clients_.at(*connection);
-    const auto peer = transport_.proven_peer(*connection);
+    const auto peer = transport_->proven_peer(*connection);
     const bool has_certificate = peer && !peer->names.empty();
     if (!has_certificate && !client.pipeline.session().is_authenticated()) {
       disconnect(*connection, client);
@@ -208,7 +213,7 @@ void RespFrontend::run_timers(Instant now) {
 }
 
 Instant RespFrontend::next_timer() const {
-  if (!ready_.empty()) return system_now().steady;
+  if (!ready_.empty()) return now_().steady;
   return std::min(login_deadlines_.next(), wake_times_.next());
 }
 
@@ -218,7 +223,7 @@ void RespFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const 
   counters["node.resp_commands"] = server_.commands;
   counters["node.resp_errors"] = server_.errors;
   counters["node.resp_connections_refused"] =
-      server_.connections_refused + transport_.counters().refused_full;
+      server_.connections_refused + transport_->counters().refused_full;
   counters["node.resp_connections_evicted"] = server_.connections_evicted;
 }
 

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -31,9 +32,9 @@ class RespFrontend final : public Frontend, private TransportHandler {
   void flush() override;
   void run_timers(Instant now) override;
   Instant next_timer() const override;
-  std::size_t held_bytes() const override { return held_bytes_ + transport_.output_bytes(); }
+  std::size_t held_bytes() const override { return held_bytes_ + transport_->output_bytes(); }
   void add_to(std::map<std::string, std::uint64_t>& counters) const override;
-  void close() override { transport_.close_all(); }
+  void close() override { transport_->close_all(); }
 
  private:
   struct Client {
@@ -68,6 +69,7 @@ class RespFrontend final : public Frontend, private TransportHandler {
   void disconnect(ConnectionId connection, Client& client);
   void evict_largest();
 
+  const std::function<Now()> now_;
   resp::Server server_;
   const bool is_encrypted_;
   std::unordered_map<ConnectionId, Client> clients_;
@@ -79,7 +81,7 @@ class RespFrontend final : public Frontend, private TransportHandler {
   TimerQueue<ConnectionId> wake_times_;
   std::size_t held_bytes_ = 0;
   /// Last, so that it calls into nothing that is destroyed.
-  AsioTransport transport_;
+  std::unique_ptr<Transport> transport_;
 };
 
 }  // namespace dynakv

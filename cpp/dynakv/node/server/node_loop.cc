@@ -141,7 +141,7 @@ Status NodeLoop::listen() {
   return frontends_.open({.options = options_,
                           .node_address = address_,
                           .host = *this,
-                          .reactor = reactor_,
+                          .platform = system_platform(reactor_),
                           .problems = monitor_,
                           .tls = access_.tls(),
                           .meter = meter_.get(),

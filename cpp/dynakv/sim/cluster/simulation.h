@@ -64,6 +64,8 @@ class Simulation final : private SimWorld, private SimEndpoints {
 
   // Time.
   Instant now() const { return events_.now(); }
+  Now now_at(int host) override;
+  Instant when(int host, Instant steady) override;
   /// What a host's calendar clock says.
   WallTime wall_of(int host) { return now_at(host).wall; }
   /// Runs one event, if there is one before `until`.
@@ -162,8 +164,6 @@ class Simulation final : private SimWorld, private SimEndpoints {
   };
 
   EventQueue& events() override { return events_; }
-  Now now_at(int host) override;
-  Instant when(int host, Instant steady) override;
   void send(int from, std::span<const NodeId> to, const Message& message) override;
   void host_failed(int host, const std::string& reason) override;
   void identity_changed(int host) override;

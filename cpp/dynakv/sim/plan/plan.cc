@@ -445,6 +445,10 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
       add_repeated_splits(plan, splits);
     }
   }
+  if (plan.simulation.wire_versions.empty() &&
+      random.stream("front ends").chance(limits.frontends_percent, 100)) {
+    plan.frontend_connection_count = limits.operation_count / 30;
+  }
   plan.simulation.clients_are_told =
       !random.stream("told").chance(limits.untold_clients_percent, 100);
   plan.simulation.protocol.anti_entropy.is_on =
@@ -501,6 +505,7 @@ std::string describe_setup(const Plan& plan) {
          (plan.kind_change_at ? " conflict policy changes" : "") +
          (plan.clears.empty() ? "" : " clears=" + std::to_string(plan.clears.size())) +
          (plan.typed_operation_count > 0 ? " data types" : "") +
+         (plan.has_frontends() ? " front ends" : "") +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
          (plan.collection_count == 0 ? "" : " ranges=" + std::to_string(plan.ranges.size())) +
          (plan.exceeds_loss_budget ? " beyond the loss budget" : "") + odd;

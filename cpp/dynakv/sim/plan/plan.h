@@ -7,6 +7,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -137,6 +139,15 @@ inline constexpr BytesView kRetypedBucket = "retyped";
 inline constexpr BytesView kClearedBucket = "cleared";
 /// The `crdt` bucket of sim/workloads/typed_workload.h.
 inline constexpr BytesView kTypedBucket = "typed";
+/// The `crdt` bucket of sim/workloads/frontend_workload.h, which is Redis's first database.
+inline constexpr BytesView kFrontendBucket = "db0";
+
+class FrontendWorkload;
+class Oracle;
+struct Plan;
+/// The arguments outlive the workload.
+using FrontendWorkloadFactory =
+    std::function<std::unique_ptr<FrontendWorkload>(const Plan&, Simulation&, Oracle&)>;
 
 /// One failure at one place, for going through all places: the k-th call of a store, or the k-th
 /// message. 0 = none.
@@ -171,6 +182,9 @@ struct Plan {
   std::vector<Instant> clears;
   /// Operations on counters, sets and maps in kTypedBucket.
   int typed_operation_count = 0;
+  /// Connections of Redis and HTTP clients. They are made only if `frontends` is set.
+  int frontend_connection_count = 0;
+  FrontendWorkloadFactory frontends;
   SingleFault single_fault;
   /// How often a hostile client comes (sim/faults/hostile_client.h).
   int hostile_connection_count = 0;
@@ -189,6 +203,7 @@ struct Plan {
 
   /// Whether some node may lose data that it has acknowledged.
   bool may_lose_data() const;
+  bool has_frontends() const { return frontends && frontend_connection_count > 0; }
   bool has(FaultKind kind) const {
     return std::any_of(faults.begin(), faults.end(),
                        [kind](const PlannedFault& fault) { return fault.kind == kind; });
@@ -260,6 +275,8 @@ struct PlanLimits {
   std::uint32_t clears_percent = 15;
   /// Of all plans without older releases: how many use data types. 0: as recorded seeds.
   std::uint32_t typed_percent = 20;
+  /// Of all plans without older releases: how many have Redis and HTTP clients.
+  std::uint32_t frontends_percent = 20;
   /// Of all plans: how many are perturbed.
   std::uint32_t perturbed_percent = 50;
 };

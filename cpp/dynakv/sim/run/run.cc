@@ -12,6 +12,7 @@
 #include "dynakv/sim/faults/layout_changer.h"
 #include "dynakv/sim/plan/perturbations.h"
 #include "dynakv/sim/workloads/bucket_clearer.h"
+#include "dynakv/sim/workloads/frontend_workload.h"
 #include "dynakv/sim/workloads/range_reader.h"
 #include "dynakv/sim/workloads/scan_checker.h"
 #include "dynakv/sim/workloads/typed_workload.h"
@@ -51,11 +52,12 @@ Plan as_perturbed(Plan plan) {
 }
 
 /// The plan lists only the buckets that the Oracle checks.
-SimulationOptions with_typed_bucket(const Plan& plan) {
+SimulationOptions with_typed_buckets(const Plan& plan) {
   SimulationOptions options = plan.simulation;
-  if (plan.typed_operation_count == 0) return options;
-  BucketProperties& typed = options.buckets[Bytes(kTypedBucket)] = options.defaults;
+  BucketProperties typed = options.defaults;
   typed.kind = ObjectKind::crdt;
+  if (plan.typed_operation_count > 0) options.buckets[Bytes(kTypedBucket)] = typed;
+  if (plan.has_frontends()) options.buckets[Bytes(kFrontendBucket)] = typed;
   return options;
 }
 
@@ -64,7 +66,7 @@ class Run {
   explicit Run(const Plan& plan)
       : plan_(as_perturbed(plan)),
         points_before_(point_counts()),
-        simulation_(with_typed_bucket(plan_)),
+        simulation_(with_typed_buckets(plan_)),
         oracle_(simulation_, plan_),
         faults_(plan_, simulation_, oracle_),
         hostile_(plan_, simulation_),
@@ -75,6 +77,7 @@ class Run {
         scans_(plan_, simulation_, oracle_),
         ranges_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
+    if (plan_.has_frontends()) frontends_ = plan_.frontends(plan_, simulation_, oracle_);
   }
 
   RunResult run(const std::function<bool()>& goes_on);
@@ -107,6 +110,8 @@ class Run {
   TypedWorkload typed_;
   ScanChecker scans_;
   RangeReader ranges_;
+  /// Null in most runs.
+  std::unique_ptr<FrontendWorkload> frontends_;
   std::vector<SimKey> keys_;
   std::uint64_t value_count_ = 0;
   bool is_reading_at_end_ = false;
@@ -121,16 +126,20 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
                                questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
   };
-  simulation_.on_end = [this](int node, ProcessEnd how) { oracle_.process_ended(node, how); };
+  simulation_.on_end = [this](int node, ProcessEnd how) {
+    oracle_.process_ended(node, how);
+    if (frontends_) frontends_->end_process(node);
+  };
   simulation_.on_send = [this](int from, int to, const Message& message) {
     const BytesView bucket = written_bucket_of(message.body);
     if (bucket == kClearedBucket) return oracle_.cleared_message_sent(message);
-    const bool is_judged_elsewhere =
-        HostileClient::is_of_own_key(message) || bucket == kRetypedBucket || bucket == kTypedBucket;
+    const bool is_judged_elsewhere = HostileClient::is_of_own_key(message) ||
+                                     bucket == kRetypedBucket || bucket == kTypedBucket ||
+                                     bucket == kFrontendBucket;
     if (!is_judged_elsewhere) oracle_.message_sent(from, to, message);
   };
   simulation_.on_stray = [this](int from, const NodeId& to, const Message& message) {
-    hostile_.heard(from, to, message);
+    if (!frontends_ || !frontends_->take(from, to, message)) hostile_.heard(from, to, message);
   };
   for (int i = 0; i < plan_.client_count; ++i) {
     simulation_.add_client(plan_.datacenter_count > 0 ? datacenter_name(plan_, i) : "");
@@ -143,6 +152,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   }
   faults_.heal();
   simulation_.run_for(kHealTime);
+  if (frontends_ && frontends_->drain()) simulation_.run_for(kHealTime);
   let_moves_end();
   let_rounds_end();
   oracle_.check_settled();
@@ -151,6 +161,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   clears_.read_at_end();
   typed_.check_end();
   check_membership();
+  if (frontends_) frontends_->check_end();
   simulation_.run_for(kReapTime);
   oracle_.check_reaped();
   typed_.check_reaped();
@@ -192,6 +203,7 @@ void Run::schedule() {
   typed_.schedule();
   scans_.schedule();
   ranges_.schedule();
+  if (frontends_) frontends_->schedule();
 }
 
 void Run::perform(const PlannedOperation& planned) {

@@ -82,10 +82,15 @@ class Shrinker {
     if (plan.kind_change_at > end) plan.kind_change_at.reset();
     std::erase_if(plan.clears, [&](Instant at) { return at > end; });
     try_plan(std::move(plan));
-    // The remaining operations keep their times and contents.
-    while (best_.plan.typed_operation_count > 0) {
+    halve(&Plan::typed_operation_count);
+    if (best_.plan.has_frontends()) halve(&Plan::frontend_connection_count);
+  }
+
+  /// The remaining operations keep their times and contents.
+  void halve(int Plan::*count) {
+    while (best_.plan.*count > 0) {
       Plan fewer = best_.plan;
-      fewer.typed_operation_count /= 2;
+      fewer.*count /= 2;
       if (!try_plan(std::move(fewer))) break;
     }
   }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "dynakv/adapters/asio/asio_reactor.h"
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/node/http/http_door.h"
 #include "dynakv/node/observe/metrics.h"
@@ -66,7 +67,8 @@ class HttpDoorTest : public ::testing::Test, private ReactorHandler {
   }
 
   AsioReactor reactor_{{}, *this};
-  HttpDoor door_{reactor_, [this](const HttpCall& call) -> std::optional<HttpAnswer> {
+  HttpDoor door_{system_platform(reactor_),
+                 [this](const HttpCall& call) -> std::optional<HttpAnswer> {
                    if (call.request.path == "/throw") throw std::length_error("test");
                    if (call.request.path != "/later") return HttpAnswer{200, call.request.path};
                    waiting_ = call.connection;

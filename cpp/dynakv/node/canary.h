@@ -1,0 +1,20 @@
+// Bugs to inject into the front ends (base/canary.h).
+#pragma once
+
+#include "dynakv/base/canary.h"
+
+namespace dynakv {
+
+// clang-format off
+/// X(name, what it breaks)
+#define DYNAKV_FRONTEND_CANARY_TABLE(X)                                                           \
+  X(replies_leave_when_done,    "I34: a pipelined reply overtakes an earlier one")                \
+  X(pipeline_ignores_keys,      "I34: pipelined commands on one key run concurrently")            \
+  X(end_of_input_drops_commands, "I34: a half-closed connection ends before its commands ran")    \
+  X(unread_replies_pile_up,     "I23: commands run although the client reads no replies")         \
+  X(closed_connection_stays,    "I23: the HTTP port keeps the input of a closed connection")
+// clang-format on
+
+DYNAKV_DEFINE_CANARIES(FrontendCanary, kFrontendCanaries, DYNAKV_FRONTEND_CANARY_TABLE)
+
+}  // namespace dynakv

@@ -1,0 +1,27 @@
+// Redis and HTTP clients that use kFrontendBucket through the nodes' real front ends.
+//
+// The front ends are in node/, which the simulator does not include. cpp/sim_run/frontends/
+// implements this interface, and a program that links it sets Plan::frontends.
+#pragma once
+
+#include "dynakv/protocol/messages/messages.h"
+
+namespace dynakv {
+
+class FrontendWorkload {
+ public:
+  virtual ~FrontendWorkload() = default;
+
+  /// Before the first step.
+  virtual void schedule() = 0;
+  /// The node's process is about to end.
+  virtual void end_process(int node) = 0;
+  /// A node sends a message to an ID that no host has. True if that is the node's own service.
+  virtual bool take(int from, const NodeId& to, const Message& message) = 0;
+  /// After the faults have healed: runs until the clients have ended. False if they already had.
+  virtual bool drain() = 0;
+  /// When the cluster has converged.
+  virtual void check_end() = 0;
+};
+
+}  // namespace dynakv

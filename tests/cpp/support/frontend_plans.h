@@ -1,0 +1,27 @@
+// Short plans in which only Redis and HTTP clients are at work.
+#pragma once
+
+#include "sim_run/frontends/frontend_clients.h"
+#include "tests/cpp/support/recorded_plans.h"
+
+namespace dynakv::test {
+
+inline Plan plan_with_only_frontends(std::uint64_t seed) {
+  PlanLimits limits;
+  limits.operation_count = 0;
+  limits.length = seconds(20);
+  limits.fault_count_mean = 5;
+  limits.hostile_client_percent = limits.many_keys_percent = 0;
+  limits.no_anti_entropy_percent = 100;
+  ask_plainly(limits);
+  Plan plan = draw_plan(seed, limits);
+  plan.client_count = plan.key_count = 1;
+  std::erase_if(plan.faults, [&plan](const PlannedFault& fault) {
+    return loses_data(fault.kind) || fault.b > plan.simulation.node_count;
+  });
+  plan.frontend_connection_count = 80;
+  plan.frontends = new_frontend_workload;
+  return plan;
+}
+
+}  // namespace dynakv::test
