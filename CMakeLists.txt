@@ -23,6 +23,7 @@ endif()
 
 include(cmake/flags.cmake)
 include(cmake/dependencies.cmake)
+include(cmake/units.cmake)
 include(cmake/targets.cmake)
 
 # Who may use what. tests/py/project/test_tidy.py holds the same table for includes, because with one

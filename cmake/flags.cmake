@@ -32,13 +32,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
                       -Wno-error=stringop-overflow -Wno-error=stringop-overread)
 endif()
 
-# Files of one target are compiled eight at a time: most of what a small file costs is its headers,
-# and a build from nothing takes half as long (docs/internals/execution.md). So a name in an unnamed
-# namespace is used once in a layer. `./dev clang` compiles each file by itself: there a missing
-# include shows.
+# Several sources are compiled as one: libraries as cmake/units.cmake groups them, programs 16 at a
+# time. So a name in an unnamed namespace is used once in a layer. `./dev clang` compiles each file
+# by itself: there a missing include shows.
 option(DYNAKV_UNITY "compile several files at once" ON)
 set(CMAKE_UNITY_BUILD ${DYNAKV_UNITY})
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 
 if(DYNAKV_ASSERTIONS)
   add_compile_definitions(_GLIBCXX_ASSERTIONS)

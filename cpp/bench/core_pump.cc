@@ -6,6 +6,13 @@
 
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "bench/measure.h"
 
 namespace dynakv::bench {
@@ -25,8 +32,7 @@ Bytes key_of(std::uint64_t number) {
 
 template <typename Request>
 Request& add_request(CoreNode& node, RequestId id) {
-  return std::get<Request>(
-      node.inbox.emplace_back(kClient, id, std::in_place_type<Request>).message.body);
+  return get_as<Request>(node.inbox.emplace_back(kClient, id, Request()).message.body);
 }
 
 }  // namespace
@@ -97,7 +103,7 @@ void CorePump::begin(bool put) {
 
 void CorePump::gather(CoreNode& node, std::uint64_t number) {
   auto* last = node.inbox.empty() ? nullptr : &node.inbox.back().message.body;
-  auto* gets = last == nullptr ? nullptr : std::get_if<MultiGet>(last);
+  auto* gets = last == nullptr ? nullptr : get_if<MultiGet>(last);
   if (gets == nullptr || gets->gets.size() == kMultiGetMax) {
     gets = &add_request<MultiGet>(node, RequestId{});
     describe(number, gets->terms.head);
@@ -144,19 +150,19 @@ void CorePump::check_found(const GetReply& reply) {
 }
 
 void CorePump::handle_reply(Message& message) {
-  if (const auto* many = std::get_if<MultiGetReply>(&message.body)) {
+  if (const auto* many = get_if<MultiGetReply>(&message.body)) {
     for (const SingleGetReply& each : many->replies) check_found(each.reply);
     return;
   }
-  if (const auto* read = std::get_if<GetReply>(&message.body)) return check_found(*read);
+  if (const auto* read = get_if<GetReply>(&message.body)) return check_found(*read);
   ++answered_;
   Context& context = keys_[to_number(message.id) % kCoreKeys].context;
-  if (auto* written = std::get_if<WriteReply>(&message.body)) {
+  if (auto* written = get_if<WriteReply>(&message.body)) {
     records_written_ += nodes_.size();
     context = std::move(written->context);
     return;
   }
-  const auto* error = std::get_if<ErrorReply>(&message.body);
+  const auto* error = get_if<ErrorReply>(&message.body);
   require(false, "an operation failed: " + (error == nullptr ? "" : error->error.message));
 }
 

@@ -95,7 +95,7 @@ void get_all(Client& client, std::vector<Bytes> keys) {
   const auto batch = client.submit(std::move(gets));
   require(batch->wait_for(kPatience), "a get did not end");
   for (const Reply& reply : batch->results()) {
-    const auto* got = std::get_if<GetReply>(&reply.outcome);
+    const auto* got = get_if<GetReply>(&reply.outcome);
     require(got != nullptr && !got->object.empty(), "a get found nothing");
   }
 }

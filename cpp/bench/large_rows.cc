@@ -88,10 +88,10 @@ class LargeLoad {
   }
 
   void check(const Reply& reply) const {
-    if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+    if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
       require(false, "an operation failed: " + error->error.message);
     }
-    const auto* got = std::get_if<GetReply>(&reply.outcome);
+    const auto* got = get_if<GetReply>(&reply.outcome);
     require(got == nullptr || got->object.size() / value_bytes_ == 1, "not exactly one value");
   }
 

@@ -11,6 +11,8 @@
 #include "bench/replicas.h"
 #include "bench/rows.h"
 
+#include "dynakv/protocol/messages/write_reply.h"
+
 namespace dynakv::bench {
 namespace {
 
@@ -35,7 +37,7 @@ void put(Client& client, std::uint64_t first, std::uint64_t last) {
     const auto batch = client.submit(std::move(puts));
     require(batch->wait_for(kPatience), "a put did not end");
     for (const Reply& reply : batch->results()) {
-      require(std::holds_alternative<WriteReply>(reply.outcome), "a put failed");
+      require(holds_alternative<WriteReply>(reply.outcome), "a put failed");
     }
   }
 }

@@ -32,7 +32,7 @@ void begin_join(const Replicas& replicas, const Member& newcomer) {
   const auto batch = client->submit({StatusOperation{.next_layout = encode_layout(next)}});
   require(batch->wait_for(kPatience), "the change did not end");
   const auto replies = batch->results();
-  const auto* error = std::get_if<ErrorReply>(&replies.front().outcome);
+  const auto* error = get_if<ErrorReply>(&replies.front().outcome);
   require(error == nullptr, error == nullptr ? "" : "refused: " + error->error.message);
 }
 

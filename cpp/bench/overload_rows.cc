@@ -14,6 +14,8 @@
 #include "bench/replicas.h"
 #include "bench/rows.h"
 
+#include "dynakv/protocol/messages/write_reply.h"
+
 namespace dynakv::bench {
 namespace {
 
@@ -89,7 +91,7 @@ class Putter {
     if (::poll(&descriptor, 1, waits ? 100 : 0) <= 0) return 0;
     const auto batches = client_->drain();
     for (const auto& batch : batches) {
-      if (std::holds_alternative<WriteReply>(batch->results().front().outcome)) {
+      if (holds_alternative<WriteReply>(batch->results().front().outcome)) {
         const double begun = begun_at_[static_cast<std::size_t>(batch->tag())];
         latencies_ms.push_back(static_cast<float>((wall_seconds_now() - begun) * 1e3));
       }

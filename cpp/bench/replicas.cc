@@ -97,7 +97,7 @@ void Foreground::run(const std::stop_token& stop) {
     const auto batch = client_->submit(std::move(operations));
     require(batch->wait_for(kPatience), "an operation did not end");
     const auto replies = batch->results();
-    const auto* error = std::get_if<ErrorReply>(&replies.front().outcome);
+    const auto* error = get_if<ErrorReply>(&replies.front().outcome);
     require(error == nullptr, error == nullptr ? "" : "failed: " + error->error.message);
     latencies_.push_back(static_cast<float>((wall_seconds_now() - begun) * 1e3));
   }

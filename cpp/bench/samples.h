@@ -6,7 +6,6 @@
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/domain/object/object.h"
-#include "dynakv/protocol/messages/messages.h"
 
 namespace dynakv::bench {
 

@@ -9,6 +9,8 @@
 
 #include "bench/floor_keys.h"
 
+#include "dynakv/protocol/messages/write_reply.h"
+
 namespace dynakv::bench {
 namespace {
 
@@ -45,12 +47,12 @@ class Workload {
   void check(std::span<const Reply> replies, const std::vector<std::uint64_t>& numbers) const {
     require(replies.size() == numbers.size(), "a batch has the wrong number of replies");
     for (const Reply& reply : replies) {
-      if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+      if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
         require(false, "an operation failed: " + text_of(error->error));
       }
       const std::uint64_t number = numbers[static_cast<std::size_t>(to_number(reply.operation))];
       require(is_right(reply, number), "a wrong reply");
-      const auto* got = std::get_if<GetReply>(&reply.outcome);
+      const auto* got = get_if<GetReply>(&reply.outcome);
       require(got == nullptr || got->object.size() < kValuesPerObjectMax * load_.load.value_bytes,
               "siblings pile up: the puts before this row lacked their contexts");
     }
@@ -74,10 +76,10 @@ class Workload {
 
   bool is_right(const Reply& reply, std::uint64_t number) const {
     if (load_.load.kind == FloorKind::kPut) {
-      return std::holds_alternative<WriteReply>(reply.outcome);
+      return holds_alternative<WriteReply>(reply.outcome);
     }
     // An object's byte form ends with the value of its last sibling; all siblings are of this key.
-    const auto* got = std::get_if<GetReply>(&reply.outcome);
+    const auto* got = get_if<GetReply>(&reply.outcome);
     const std::size_t size = load_.load.value_bytes;
     return got != nullptr && got->object.size() > size &&
            is_value_of(number, BytesView(got->object).substr(got->object.size() - size));

@@ -6,6 +6,7 @@
 #include "dynakv/base/random.h"
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "bench/floor_wire.h"
 #include "bench/rows.h"
 #include "bench/samples.h"
@@ -93,7 +94,7 @@ void run_ring_rows(Report& report) {
 
 /// The floor's message of the same key and as many bytes of object.
 FloorFrame floor_frame(const Message& message) {
-  const auto& put = std::get<ReplicaPut>(message.body);
+  const auto& put = get_as<ReplicaPut>(message.body);
   return {.type = FloorType::kStore, .id = 77, .key = put.envelope.key, .body = put.object};
 }
 

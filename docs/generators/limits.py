@@ -211,7 +211,7 @@ LIMITS = {
               "node/resp/resp_frontend.cc", "kReplyStallTimeout", "The connection is closed."),
     ],
     "Files and tools": [
-        Limit("Backup name", size, "protocol/messages/messages.h", "kBackupNameBytesMax",
+        Limit("Backup name", size, "protocol/messages/backup_messages.h", "kBackupNameBytesMax",
               "Letters, digits, `.`, `-` and `_`; no leading dot."),
         Limit("Path of a backup", size, _OPTIONS, "kPathBytesMax"),
         Limit("Configuration file", size, "_server/config_file.py", "_FILE_BYTES_MAX"),

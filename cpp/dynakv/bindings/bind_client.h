@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "dynakv/domain/layout/layout.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/peer_status.h"
 
 namespace dynakv {
 

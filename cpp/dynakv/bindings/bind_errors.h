@@ -14,7 +14,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/bindings/results.h"
 #include "dynakv/domain/layout/layout.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/error_reply.h"
 
 namespace dynakv {
 

@@ -3,12 +3,15 @@
 #include <pybind11/stl.h>
 
 #include <utility>
-#include <variant>
 
 #include "dynakv/bindings/bind_client.h"
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/results.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
 
 namespace dynakv {
 
@@ -167,32 +170,32 @@ py::object to_object(ItemRangeReply& page, const std::shared_ptr<const Layout>& 
 py::object reply_to_python(Reply reply, const char* verb, std::uint64_t scope,
                            const std::shared_ptr<const Layout>& layout,
                            std::optional<WallTime> wall) {
-  if (auto* got = std::get_if<GetReply>(&reply.outcome)) {
+  if (auto* got = get_if<GetReply>(&reply.outcome)) {
     return py::cast(Got(std::move(*got), scope, layout, wall));
   }
-  if (auto* wrote = std::get_if<WriteReply>(&reply.outcome)) {
+  if (auto* wrote = get_if<WriteReply>(&reply.outcome)) {
     return py::cast(Wrote{std::move(*wrote), verb, scope, layout});
   }
-  if (auto* status = std::get_if<StatusReply>(&reply.outcome)) {
+  if (auto* status = get_if<StatusReply>(&reply.outcome)) {
     return to_object(*status, layout.get());
   }
-  if (const auto* range = std::get_if<RangeReply>(&reply.outcome)) return to_object(*range);
-  if (const auto* scanned = std::get_if<ScanReply>(&reply.outcome)) {
+  if (const auto* range = get_if<RangeReply>(&reply.outcome)) return to_object(*range);
+  if (const auto* scanned = get_if<ScanReply>(&reply.outcome)) {
     py::list names;
     for (const auto& [name] : scanned->names) names.append(py::bytes(name));
     return py::make_tuple(names, py::bytes(scanned->next));
   }
-  if (auto* page = std::get_if<ItemRangeReply>(&reply.outcome)) {
+  if (auto* page = get_if<ItemRangeReply>(&reply.outcome)) {
     return to_object(*page, layout, wall);
   }
-  if (const auto* backup = std::get_if<BackupReply>(&reply.outcome)) {
+  if (const auto* backup = get_if<BackupReply>(&reply.outcome)) {
     return py::bytes(backup->directory);
   }
-  if (const auto* chosen = std::get_if<LayoutReply>(&reply.outcome)) {
+  if (const auto* chosen = get_if<LayoutReply>(&reply.outcome)) {
     return py::cast(std::make_shared<LayoutView>(
         std::make_shared<const Layout>(unwrap(decode_layout(chosen->layout)))));
   }
-  if (auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+  if (auto* error = get_if<ErrorReply>(&reply.outcome)) {
     return to_exception(std::move(*error), {verb, scope, layout, wall});
   }
   return to_exception(Error{ErrorCode::protocol, "the node sent an unexpected reply type"});

@@ -16,7 +16,8 @@
 #include "dynakv/domain/object/context_token.h"
 #include "dynakv/domain/object/object.h"
 #include "dynakv/domain/object/reader_view.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/write_reply.h"
 
 namespace dynakv {
 

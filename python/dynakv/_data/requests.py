@@ -41,7 +41,7 @@ E = TypeVar("E", bound=DynakvError)
 # Many keys go out in parts: results of the first are made while the others are on their way.
 PART = 256
 
-PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # Precondition in protocol/messages/messages.h
+PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # see protocol/messages/write_kind.h
 
 _SIBLING_REMEDIES = (
     "a put replaces only what its thread, task or session has read, so use update(), put with the "

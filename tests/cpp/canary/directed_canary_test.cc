@@ -8,6 +8,8 @@
 #include "dynakv/domain/object/object.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/messages/handshake.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/check_guard.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -138,7 +140,7 @@ std::size_t events_of_a_repeated_write() {
   ClientSession& client = cluster.client(0);
   NodeId coordinator;
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (to != client.id() || !std::holds_alternative<WriteReply>(message.body)) return true;
+    if (to != client.id() || !holds_alternative<WriteReply>(message.body)) return true;
     coordinator = from;
     return false;
   };
@@ -147,7 +149,7 @@ std::size_t events_of_a_repeated_write() {
   cluster.filter = nullptr;
   cluster.crash(cluster.index_of(coordinator));
   const Reply reply = cluster.finish(put);
-  EXPECT_TRUE(std::holds_alternative<WriteReply>(reply.outcome));
+  EXPECT_TRUE(holds_alternative<WriteReply>(reply.outcome));
   return CoreCluster::object_of(cluster.get(1, "k")).siblings().size();
 }
 
@@ -165,14 +167,14 @@ bool a_retried_overwrite_destroys_a_value() {
   ClientSession& client = cluster.client(0);
   NodeId coordinator;
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    const auto* write = std::get_if<WriteRequest>(&message.body);
+    const auto* write = get_if<WriteRequest>(&message.body);
     if (write != nullptr && write->value == "mine" && write->precondition == Precondition::none) {
       Message overwrite = message;
-      std::get<WriteRequest>(overwrite.body).precondition = Precondition::overwrite;
+      get_as<WriteRequest>(overwrite.body).precondition = Precondition::overwrite;
       cluster.queue.push_front({from, to, std::move(overwrite)});
       return false;
     }
-    const bool is_reply = to == client.id() && std::holds_alternative<WriteReply>(message.body);
+    const bool is_reply = to == client.id() && holds_alternative<WriteReply>(message.body);
     if (!is_reply || !coordinator.is_nil()) return true;
     coordinator = from;
     return false;
@@ -235,7 +237,7 @@ bool a_forgotten_dot_is_given_out_again() {
   const test::CheckGuard checks_throw;
   try {
     const Reply reply = cluster.write(1, put);
-    return lost.context().covers(std::get<WriteReply>(reply.outcome).dot);
+    return lost.context().covers(get_as<WriteReply>(reply.outcome).dot);
   } catch (const test::CheckFailed&) {
     return true;  // Object::put's own
   }
@@ -264,7 +266,7 @@ bool a_lost_dot_is_given_out_again() {
   cluster.start(0, 2);
   cluster.connect(0);
   const Reply next = cluster.put(2, "k", "3");
-  return std::get<WriteReply>(next.outcome).dot == std::get<WriteReply>(lost.outcome).dot;
+  return get_as<WriteReply>(next.outcome).dot == get_as<WriteReply>(lost.outcome).dot;
 }
 
 TEST_F(DirectedCanary, B7ALossOfPowerRetiresTheActors) {

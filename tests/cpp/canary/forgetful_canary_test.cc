@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "tests/cpp/support/reaping.h"
 
 namespace dynakv {
@@ -86,8 +88,8 @@ bool a_forgetful_copy_hides_a_write() {
   CoreCluster cluster(3, strict, {}, protocol);
   const MemoryStore before = *cluster.node(0).store;
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (std::holds_alternative<RecoveryPage>(message.body)) return from != cluster.id(1);
-    return to != cluster.id(2) || !std::holds_alternative<ReplicaPut>(message.body);
+    if (holds_alternative<RecoveryPage>(message.body)) return from != cluster.id(1);
+    return to != cluster.id(2) || !holds_alternative<ReplicaPut>(message.body);
   };
   Bytes key;
   for (int i = 0; key.empty() || testing::has_record(cluster, 2, key); ++i) {

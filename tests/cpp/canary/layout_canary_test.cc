@@ -6,6 +6,10 @@
 
 #include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/tree_messages.h"
 #include "tests/cpp/support/layout_changes.h"
 
 namespace dynakv {
@@ -59,9 +63,9 @@ TEST_F(LayoutCanary, HalfOfTheMembersAreNoMajority) {
 
 /// Only votes, and what asks for them, get through: nobody is told what was chosen.
 bool is_about_votes(const Message& message) {
-  return std::holds_alternative<LayoutProposal>(message.body) ||
-         std::holds_alternative<LayoutVote>(message.body) ||
-         std::holds_alternative<LayoutChange>(message.body);
+  return holds_alternative<LayoutProposal>(message.body) ||
+         holds_alternative<LayoutVote>(message.body) ||
+         holds_alternative<LayoutChange>(message.body);
 }
 
 /// A proposer's last question comes late, after another one had its layout chosen.
@@ -72,7 +76,7 @@ bool a_late_proposal_is_agreed_to() {
   std::vector<CoreCluster::Envelope> held;
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
     if (!is_about_votes(message) || from == cluster.id(2) || to == cluster.id(2)) return false;
-    const auto* proposal = std::get_if<LayoutProposal>(&message.body);
+    const auto* proposal = get_if<LayoutProposal>(&message.body);
     if (proposal == nullptr || proposal->next.empty()) return true;
     held.push_back({from, to, message});
     return false;
@@ -158,9 +162,9 @@ bool is_write_kept_through_a_move() {
   EXPECT_FALSE(CoreCluster::error_of(cluster.put(0, key, "v")));
   bool is_held = true;
   cluster.filter = [&](const NodeId& from, const NodeId&, const Message& message) {
-    return !is_held || (!std::holds_alternative<ReplicaPut>(message.body) &&
-                        !std::holds_alternative<LeafPage>(message.body) &&
-                        (from != walk[0] || !std::holds_alternative<RecoveryPage>(message.body)));
+    return !is_held || (!holds_alternative<ReplicaPut>(message.body) &&
+                        !holds_alternative<LeafPage>(message.body) &&
+                        (from != walk[0] || !holds_alternative<RecoveryPage>(message.body)));
   };
   for (const int node : away) {
     cluster.start(node);

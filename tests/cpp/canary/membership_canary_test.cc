@@ -7,6 +7,7 @@
 #include "dynakv/domain/canary.h"
 #include "dynakv/domain/membership/membership.h"
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/body.h"
 
 namespace dynakv {
 namespace {

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/reap_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "tests/cpp/support/reaping.h"
 
 namespace dynakv {
@@ -24,7 +26,7 @@ bool a_late_message_brings_a_value_back() {
   CoreCluster cluster(3);
   std::optional<CoreCluster::Envelope> late;
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (!std::holds_alternative<ReplicaPut>(message.body) || late) return true;
+    if (!holds_alternative<ReplicaPut>(message.body) || late) return true;
     late = {from, to, message};
     return true;  // it arrives, and once more later
   };
@@ -65,7 +67,7 @@ bool a_slow_read_brings_a_value_back() {
   cluster.client_options.prefer = "n0";
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
     return from != cluster.id(2) || to != cluster.id(0) ||
-           !std::holds_alternative<ReplicaGetReply>(message.body);
+           !holds_alternative<ReplicaGetReply>(message.body);
   };
   OperationOptions slow;
   slow.timeout = seconds(60);
@@ -93,8 +95,8 @@ bool a_round_goes_on_without_a_member() {
   std::optional<NodeId> agreed;
   bool was_dropped = false;
   cluster.filter = [&](const NodeId& from, const NodeId&, const Message& message) {
-    if (std::holds_alternative<ReapReply>(message.body) && !agreed) agreed = from;
-    const auto* request = std::get_if<ReapRequest>(&message.body);
+    if (holds_alternative<ReapReply>(message.body) && !agreed) agreed = from;
+    const auto* request = get_if<ReapRequest>(&message.body);
     was_dropped = was_dropped || (request != nullptr && request->stage == ReapStage::drop);
     return request == nullptr || request->stage != ReapStage::seal;
   };
@@ -105,7 +107,7 @@ bool a_round_goes_on_without_a_member() {
   cluster.connect(member);
   const std::uint64_t before = cluster.core(member).hello_for({}).reap_epoch;
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    const auto* request = std::get_if<ReapRequest>(&message.body);
+    const auto* request = get_if<ReapRequest>(&message.body);
     const bool is_drop = request != nullptr && request->stage == ReapStage::drop;
     was_dropped = was_dropped || (is_drop && request->round <= before);
     return true;

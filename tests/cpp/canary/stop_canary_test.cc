@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv {
@@ -11,7 +12,7 @@ namespace {
 bool a_stop_leaves_a_hint() {
   testing::CoreCluster cluster(3);
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    const auto* put = std::get_if<ReplicaPut>(&message.body);
+    const auto* put = get_if<ReplicaPut>(&message.body);
     return put == nullptr || put->envelope.key != "k";
   };
   OperationOptions alone;

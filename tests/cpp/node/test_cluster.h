@@ -86,10 +86,10 @@ inline std::vector<Reply> run(Client& client, std::vector<Operation> operations)
 
 /// The values in a get's reply; one text "error: …" for anything else.
 inline std::vector<Bytes> values_of(const Reply& reply) {
-  if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+  if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
     return {"error: " + error->error.message};
   }
-  const auto* got = std::get_if<GetReply>(&reply.outcome);
+  const auto* got = get_if<GetReply>(&reply.outcome);
   if (got == nullptr) return {"error: not a get's reply"};
   std::vector<Bytes> values;
   if (got->object.empty()) return values;
@@ -100,12 +100,12 @@ inline std::vector<Bytes> values_of(const Reply& reply) {
 }
 
 inline ErrorCode code_of(const Reply& reply) {
-  const auto* error = std::get_if<ErrorReply>(&reply.outcome);
+  const auto* error = get_if<ErrorReply>(&reply.outcome);
   return error == nullptr ? ErrorCode{} : error->error.code;
 }
 
 inline std::string text_of(const Reply& reply) {
-  const auto* error = std::get_if<ErrorReply>(&reply.outcome);
+  const auto* error = get_if<ErrorReply>(&reply.outcome);
   return error == nullptr ? "no error" : error->error.message;
 }
 

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "dynakv/adapters/wire/wire_codec.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/tree_messages.h"
 #include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {
@@ -124,7 +126,7 @@ TEST(GossipSim, NobodyAliveIsSuspectedInAnHourUnderLoad) {
   Simulation simulation(nodes_of(5, 7));
   std::uint64_t answered = 0;
   simulation.on_reply = [&](int, const Reply& reply) {
-    answered += std::holds_alternative<ErrorReply>(reply.outcome) ? 0 : 1;
+    answered += holds_alternative<ErrorReply>(reply.outcome) ? 0 : 1;
   };
   for (int i = 0; i < 3; ++i) simulation.add_client();
   for (int i = 0; i < 5; ++i) simulation.set_slowness(i, 100);
@@ -271,10 +273,10 @@ TEST(GossipSim, I19AnIdleClusterSaysLittleAndStoresNothing) {
     std::size_t largest = 0;
     simulation.on_send = [&](int, int, const Message& message) {
       Bytes frame;
-      const bool compares = std::holds_alternative<TreeRequest>(message.body) ||
-                            std::holds_alternative<TreeReply>(message.body);
-      ASSERT_TRUE(compares || std::holds_alternative<GossipDigest>(message.body) ||
-                  std::holds_alternative<GossipDelta>(message.body));
+      const bool compares = holds_alternative<TreeRequest>(message.body) ||
+                            holds_alternative<TreeReply>(message.body);
+      ASSERT_TRUE(compares || holds_alternative<GossipDigest>(message.body) ||
+                  holds_alternative<GossipDelta>(message.body));
       if (compares) return;  // anti_entropy_test.cc has their cost
       ASSERT_TRUE(encode_message(message, frame));
       bytes += frame.size();

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv::testing {
@@ -71,7 +72,7 @@ class Overload : public ::testing::Test {
 
   void take(int client, const Reply& reply) {
     const auto begun = begun_at_.extract(reply.operation);
-    if (std::holds_alternative<WriteReply>(reply.outcome)) {
+    if (holds_alternative<WriteReply>(reply.outcome)) {
       ++done_;
       longest_ = std::max(longest_, simulation_.now() - begun.mapped());
     }

@@ -370,8 +370,8 @@ void expect_promises_kept(bool has_store) {
     JudgedDisk disk(Random(seed), has_store);
     for (int act = 0; act < 60; ++act) {
       disk.act();
-      if (!testing::Test::HasFailure()) disk.check();
-      if (testing::Test::HasFailure()) return;
+      if (!::testing::Test::HasFailure()) disk.check();
+      if (::testing::Test::HasFailure()) return;
     }
   }
 }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
 #include "dynakv/sim/run/many_nodes.h"
 #include "dynakv/sim/run/run.h"
@@ -26,10 +27,10 @@ SimOperation put_of(Bytes key, Bytes value) {
 
 std::set<Bytes> values_of(const Reply& reply) {
   std::set<Bytes> values;
-  if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+  if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
     ADD_FAILURE() << error_name(error->error.code) << ": " << error->error.message;
   }
-  const auto* got = std::get_if<GetReply>(&reply.outcome);
+  const auto* got = get_if<GetReply>(&reply.outcome);
   if (got == nullptr || got->object.empty()) return values;
   const Object object = decode_object(got->object).value();
   for (const Sibling& sibling : object.siblings()) values.insert(sibling.payload.value);
@@ -61,7 +62,7 @@ TEST(Simulation, AClusterFormsServesAndSurvivesACrash) {
   const int client = simulation.add_client();
   ASSERT_TRUE(simulation.run_until([&] { return simulation.all_ready(); }, seconds(5)));
   const Reply put = run_to_reply(simulation, simulation.start(client, put_of("k", "v")));
-  ASSERT_TRUE(std::holds_alternative<WriteReply>(put.outcome));
+  ASSERT_TRUE(holds_alternative<WriteReply>(put.outcome));
   for (int i = 0; i < 3; ++i) {
     simulation.crash(i, i == 1);
     const Reply got =
@@ -81,8 +82,8 @@ TEST(Simulation, BothSidesOfAPartitionKeepTheirPromises) {
   const OperationId cut_off = simulation.start(left, put_of("k", "minority"));
   const OperationId connected = simulation.start(right, put_of("k", "majority"));
   const Reply minority = run_to_reply(simulation, cut_off);
-  EXPECT_TRUE(std::holds_alternative<ErrorReply>(minority.outcome));
-  EXPECT_TRUE(std::holds_alternative<WriteReply>(run_to_reply(simulation, connected).outcome));
+  EXPECT_TRUE(holds_alternative<ErrorReply>(minority.outcome));
+  EXPECT_TRUE(holds_alternative<WriteReply>(run_to_reply(simulation, connected).outcome));
   simulation.heal();
   simulation.run_for(seconds(5));
   const Reply got =
@@ -105,7 +106,7 @@ TEST(Simulation, WhatThreeSidesOfAPartitionWroteIsReadAsOneObject) {
       SimOperation put = put_of("k", value);
       std::get<WriteOperation>(put).options.quorum = QuorumSize::count(1);
       const Reply reply = run_to_reply(simulation, simulation.start(client, std::move(put)));
-      const auto* error = std::get_if<ErrorReply>(&reply.outcome);
+      const auto* error = get_if<ErrorReply>(&reply.outcome);
       ASSERT_EQ(error, nullptr) << error->error.message;
       written.insert(value);
     }
@@ -220,7 +221,7 @@ TEST(Simulation, AnOwnerThatIsSlowerThanTheRetryPauseGetsItsHints) {
   for (int i = 0; i < 50; ++i) {
     const Bytes key = "k" + std::to_string(i);
     const Reply put = run_to_reply(simulation, simulation.start(client, put_of(key, "v")));
-    ASSERT_TRUE(std::holds_alternative<WriteReply>(put.outcome));
+    ASSERT_TRUE(holds_alternative<WriteReply>(put.outcome));
   }
   simulation.run_for(seconds(5));
   ASSERT_TRUE(simulation.restart(2).has_value());
@@ -273,7 +274,7 @@ TEST(Simulation, ManyNodesFormAndServe) {
   for (int i = 0; i < 20; ++i) {
     const Bytes key = "k" + std::to_string(i);
     const Reply put = run_to_reply(simulation, simulation.start(client, put_of(key, key)));
-    EXPECT_TRUE(std::holds_alternative<WriteReply>(put.outcome));
+    EXPECT_TRUE(holds_alternative<WriteReply>(put.outcome));
   }
 }
 

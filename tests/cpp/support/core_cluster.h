@@ -289,12 +289,12 @@ class CoreCluster {
   }
 
   static Object object_of(const Reply& reply) {
-    const auto& got = std::get<GetReply>(reply.outcome);
+    const auto& got = get_as<GetReply>(reply.outcome);
     if (got.object.empty()) return Object{};
     return decode_object(got.object).value();
   }
   static std::multiset<Bytes> values_of(const Reply& reply) {
-    if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+    if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
       ADD_FAILURE() << error->error.message;
       return {};
     }
@@ -306,7 +306,7 @@ class CoreCluster {
     return values;
   }
   static std::optional<ErrorCode> error_of(const Reply& reply) {
-    const auto* error = std::get_if<ErrorReply>(&reply.outcome);
+    const auto* error = get_if<ErrorReply>(&reply.outcome);
     return error != nullptr ? std::optional(error->error.code) : std::nullopt;
   }
 

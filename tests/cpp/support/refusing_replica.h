@@ -5,6 +5,8 @@
 
 #include "tests/cpp/support/core_cluster.h"
 
+#include "dynakv/protocol/messages/replica_messages.h"
+
 namespace dynakv::testing {
 
 /// From now on the node answers each ReplicaPut of these keys with an error. `keys` must outlive
@@ -12,7 +14,7 @@ namespace dynakv::testing {
 inline void refuse_puts(CoreCluster& cluster, int node, const std::set<Bytes>& keys) {
   cluster.filter = [&cluster, node, &keys](const NodeId& from, const NodeId& to,
                                            const Message& message) {
-    const auto* put = std::get_if<ReplicaPut>(&message.body);
+    const auto* put = get_if<ReplicaPut>(&message.body);
     if (put == nullptr || cluster.index_of(to) != node) return true;
     if (!keys.contains(Bytes(put->envelope.key))) return true;
     cluster.queue.push_back({to, from, {message.id, ReplicaError{{ErrorCode::storage, "no"}}}});

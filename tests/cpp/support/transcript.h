@@ -19,6 +19,9 @@
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/core/node_core.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/stand_in.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/requests/read_phase.h"
 #include "dynakv/protocol/routing/route.h"
 

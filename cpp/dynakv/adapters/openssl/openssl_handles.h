@@ -12,6 +12,8 @@
 #include <memory>
 #include <string>
 
+#include "dynakv/domain/object/object.h"
+
 namespace dynakv {
 
 struct OpensslFree {

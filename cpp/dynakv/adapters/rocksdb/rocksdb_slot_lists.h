@@ -29,6 +29,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/types.h"
+#include "dynakv/domain/layout/layout.h"
 
 namespace dynakv {
 

@@ -211,7 +211,7 @@ Status FrameReader::add_part(const Header& header, BytesView body) {
 }
 
 std::uint8_t first_version_of(const Body& body) {
-  return std::visit(
+  return visit_message(
       [](const auto& message) -> std::uint8_t {
         using M = std::decay_t<decltype(message)>;
         if (needs_collections(message)) return kCollectionsSince;
@@ -247,7 +247,7 @@ bool encode_message(const Message& message, Bytes& out, std::size_t bytes_max,
   archive.fixed(std::uint16_t{0});
   archive.fixed(to_number(message.id));
   archive.fixed(std::uint64_t{0});  // length and crc, known at the end
-  std::visit([&](const auto& body) { archive(body); }, message.body);
+  visit_message([&](const auto& body) { archive(body); }, message.body);
   archive.flush();
   const std::size_t length = out.size() - start - kFrameHeaderBytes;
   if (length > bytes_max) {

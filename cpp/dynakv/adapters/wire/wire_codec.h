@@ -33,7 +33,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/config/options.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
 
 namespace dynakv {
 

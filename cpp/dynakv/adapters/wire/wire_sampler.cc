@@ -22,11 +22,6 @@ class FieldFiller {
     (fill(fields), ...);
   }
 
-  template <std::size_t... I>
-  void emplace(Body& made, std::size_t index, std::index_sequence<I...>) {
-    ((index == I ? fill(made.emplace<I>()) : void()), ...);
-  }
-
  private:
   /// A struct: its fields one by one.
   template <typename T>
@@ -98,8 +93,17 @@ class FieldFiller {
 Message MessageSampler::message(std::size_t index) {
   Message made;
   made.id = static_cast<RequestId>(random_.next());
-  FieldFiller(random_).emplace(made.body, index,
-                               std::make_index_sequence<std::variant_size_v<AnyMessage>>{});
+  switch (index) {
+#define DYNAKV_EMPLACE(type, number, who, too_large) \
+  case kKindOf<type>:                                \
+    made.body.emplace<type>();                       \
+    break;
+    DYNAKV_MESSAGES(DYNAKV_EMPLACE)
+#undef DYNAKV_EMPLACE
+    default:
+      break;
+  }
+  visit_message(FieldFiller(random_), made.body);
   return made;
 }
 

@@ -4,10 +4,9 @@
 #pragma once
 
 #include <cstddef>
-#include <variant>
 
 #include "dynakv/base/random.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
 
 namespace dynakv {
 
@@ -20,7 +19,7 @@ class MessageSampler {
 
   /// A message of the type that stands at `index` in Body. It can be encoded, and then decoded.
   Message message(std::size_t index);
-  Message any() { return message(random_.below(std::variant_size_v<AnyMessage>)); }
+  Message any() { return message(random_.below(kMessageRows.size())); }
 
  private:
   Random random_;

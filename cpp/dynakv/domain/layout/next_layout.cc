@@ -8,7 +8,7 @@
 #include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/bucket_copies.h"
 #include "dynakv/domain/layout/datacenters.h"
-#include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/domain/layout/layout_steps.h"
 
 namespace dynakv {
 namespace {

@@ -9,6 +9,7 @@
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/node/api/documents.h"
 #include "dynakv/node/api/routes.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv::api {
@@ -127,7 +128,7 @@ AnyOperation operation_in_batch(const Json& given, const StoredName& name, const
 
 Json outcome_json(Outcome& outcome, const StoredName& name, WallTime wall, bool is_put) {
   try {
-    if (const auto* written = std::get_if<WriteReply>(&outcome)) {
+    if (const auto* written = get_if<WriteReply>(&outcome)) {
       return {{"status", 204},
               {"context", context_text(written->context, name.first, name.second,
                                        is_put ? written->dot : Dot{})}};
@@ -163,7 +164,7 @@ class BatchResults {
   bool is_full() const { return is_full_; }
 
   void add(Outcome& outcome, const StoredName& name, WallTime wall, bool is_put) {
-    const bool is_read = std::holds_alternative<GetReply>(outcome);
+    const bool is_read = holds_alternative<GetReply>(outcome);
     if (is_read && is_full_) return add_skipped();
     const std::string result = text_of(outcome_json(outcome, name, wall, is_put));
     share_.spend(result.size());
@@ -217,7 +218,7 @@ void limit_timeout(AnyOperation& operation, Duration time_left) {
 std::size_t bytes_read(const std::vector<Outcome>& outcomes) {
   std::size_t bytes = 0;
   for (const Outcome& outcome : outcomes) {
-    if (const auto* got = std::get_if<GetReply>(&outcome)) bytes += got->object.size();
+    if (const auto* got = get_if<GetReply>(&outcome)) bytes += got->object.size();
   }
   return bytes;
 }

@@ -8,6 +8,8 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/node/api/documents.h"
 #include "dynakv/node/api/routes.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv::api {

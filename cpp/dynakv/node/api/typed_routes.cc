@@ -5,6 +5,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/node/api/documents.h"
 #include "dynakv/node/api/routes.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/requests/typed_write.h"
 
 namespace dynakv::api {

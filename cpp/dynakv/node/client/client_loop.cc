@@ -8,6 +8,7 @@
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/base/prefetch.h"
 #include "dynakv/protocol/client/gather_gets.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
@@ -32,7 +33,7 @@ ErrorReply ended(const Operation& operation, const std::string& why, bool starte
 
 /// A node would take the request for a malformed one, and close the connection.
 std::optional<UnsentAnswer> answer_to_oversized_value(const Body& body) {
-  const auto* write = std::get_if<WriteRequest>(&body);
+  const auto* write = get_if<WriteRequest>(&body);
   if (write == nullptr || write->value.size() <= kValueBytesHardMax) return std::nullopt;
   const std::string subject = write->kind == WriteKind::merge ? "the object to merge" : "the value";
   return answer_to_unsent(
@@ -345,7 +346,7 @@ void ClientLoop::end_operation(Reply&& reply) {
   if (found == places_.end()) return;
   const Place place = found->second;
   places_.erase(found);
-  auto* failed = std::get_if<ErrorReply>(&reply.outcome);
+  auto* failed = get_if<ErrorReply>(&reply.outcome);
   if (failed != nullptr && failed->error.code == ErrorCode::no_nodes_available &&
       !handshake_failure_.empty()) {
     failed->error.message += "; " + handshake_failure_;

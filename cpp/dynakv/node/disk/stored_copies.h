@@ -14,7 +14,6 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/layout/layout.h"
-#include "dynakv/protocol/messages/repair_messages.h"
 #include "dynakv/protocol/storage/pending_clears.h"
 
 namespace dynakv {

@@ -7,6 +7,7 @@
 #include "dynakv/domain/object/item_key.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/messages/scan_messages.h"
 #include "dynakv/protocol/requests/typed_write.h"
 
 namespace dynakv {
@@ -75,7 +76,7 @@ Task<> Caller::create_typed_bucket(Bytes bucket) const {
     AnyOperation change = StatusOperation{
         .next_layout = encode_layout(value_or_throw(with_bucket(parent, bucket, properties)))};
     std::vector<Outcome> outcomes = co_await service_->run_unchecked({&change, 1});
-    if (auto* failed = std::get_if<ErrorReply>(&outcomes.front())) {
+    if (auto* failed = get_if<ErrorReply>(&outcomes.front())) {
       if (service_->layout()->version != parent.version) continue;
       // Whatever becomes of the layout, the caller's own write was not sent.
       throw RequestFailed(failed->error.code, "cannot create " + title_of_bucket(bucket) + ": " +

@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <exception>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "dynakv/domain/object/object.h"
@@ -48,10 +47,10 @@ T value_or_throw(Result<T> result) {
 /// The expected reply. Throws if the outcome is an error.
 template <typename T>
 T& reply_or_throw(Outcome& outcome) {
-  if (auto* failed = std::get_if<ErrorReply>(&outcome)) {
+  if (auto* failed = get_if<ErrorReply>(&outcome)) {
     throw RequestFailed(std::move(failed->error), failed->in_doubt);
   }
-  return std::get<T>(outcome);
+  return get_as<T>(outcome);
 }
 
 /// The object that a get has found; an absent one if there is none.

@@ -1,5 +1,7 @@
 #include "dynakv/node/http/live_page.h"
 
+#include "dynakv/domain/object/object.h"
+
 namespace dynakv {
 
 // Names come from other nodes and clients: they are only ever set as text.

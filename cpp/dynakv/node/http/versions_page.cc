@@ -8,6 +8,8 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/node/http/http_pages.h"
 #include "dynakv/node/support/json_text.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_reply.h"
 
 namespace dynakv {
 namespace {
@@ -67,12 +69,12 @@ Result<LocalRequest> read_for(const std::string& path) {
 }
 
 HttpAnswer versions_page(const Body& reply, const Layout* layout) {
-  if (const auto* error = std::get_if<ErrorReply>(&reply)) {
+  if (const auto* error = get_if<ErrorReply>(&reply)) {
     const ErrorCode code = error->error.code;
     const bool is_invalid = code == ErrorCode::invalid_argument || code == ErrorCode::key_too_large;
     return {is_invalid ? 400 : 503, error->error.message + "\n"};
   }
-  const auto& got = std::get<GetReply>(reply);
+  const auto& got = get_as<GetReply>(reply);
   Object object;
   if (!got.object.empty()) {
     auto decoded = decode_object(got.object);

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "dynakv/adapters/beast/beast_http.h"
+#include "dynakv/domain/layout/layout.h"
 #include "dynakv/protocol/core/local_requests.h"
 
 namespace dynakv {

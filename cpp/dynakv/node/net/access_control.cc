@@ -5,6 +5,7 @@
 #include "dynakv/adapters/openssl/openssl_tls.h"
 #include "dynakv/node/net/node_certificate.h"
 #include "dynakv/node/net/older_peers.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 
 namespace dynakv {
 namespace {
@@ -47,7 +48,7 @@ void AccessControl::follow_users(const Layout* layout) {
 
 Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, const Body& body,
                                 const Links& links) {
-  if (const auto* change = std::get_if<LayoutChange>(&body)) {
+  if (const auto* change = get_if<LayoutChange>(&body)) {
     // Once the layout has clears, older nodes are refused at the handshake.
     const bool is_first_clear =
         has_clears(change->layout) && layout != nullptr && layout->clears.empty();

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/multi_put_messages.h"
 #include "dynakv/protocol/requests/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -17,8 +20,8 @@ constexpr Duration kFullTimeout = seconds(1);
 
 /// Small messages, mostly replies, may use twice the output limit. So may a batch of small replies.
 bool is_small_message(const Body& body) {
-  return message_bytes(body) <= kSmallMessageBytes || std::holds_alternative<MultiGetReply>(body) ||
-         std::holds_alternative<ReplicaMultiPutReply>(body);
+  return message_bytes(body) <= kSmallMessageBytes || holds_alternative<MultiGetReply>(body) ||
+         holds_alternative<ReplicaMultiPutReply>(body);
 }
 
 }  // namespace

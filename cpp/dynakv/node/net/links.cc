@@ -8,6 +8,9 @@
 #include "dynakv/node/net/node_certificate.h"
 #include "dynakv/node/net/older_peers.h"
 #include "dynakv/protocol/machine/effect_queue.h"
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_request.h"
 
 namespace dynakv {
 
@@ -226,7 +229,7 @@ bool Links::is_allowed(const Link& link, const Message& message) {
                          version_with(link.peer()));
   };
   // The client waits for each get of a batch under that get's own id.
-  if (const auto* batch = std::get_if<MultiGet>(&message.body)) {
+  if (const auto* batch = get_if<MultiGet>(&message.body)) {
     for (const SingleGet& get : batch->gets) deny(get.id);
   } else {
     deny(message.id);
@@ -235,7 +238,7 @@ bool Links::is_allowed(const Link& link, const Message& message) {
 }
 
 bool Links::handle_message(Link& link, Message&& message) {
-  const auto* hello = std::get_if<Hello>(&message.body);
+  const auto* hello = get_if<Hello>(&message.body);
   if (faults_.loses_received(hello != nullptr ? hello->sender : link.peer())) return true;
   if (hello != nullptr) {
     if (const Status proven = check_peer(link, *hello); !proven) {

@@ -1,9 +1,9 @@
 #include "dynakv/node/net/older_peers.h"
 
 #include <algorithm>
-#include <variant>
 
 #include "dynakv/node/net/links.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/rights.h"
 
 namespace dynakv {
@@ -33,7 +33,7 @@ Status check_members_support(const LayoutChange& change, const Layout& present,
 }
 
 Status check_older_client(const Body& request, const Layout& layout) {
-  if (std::holds_alternative<LayoutChange>(request) && has_typed_buckets(layout)) {
+  if (holds_alternative<LayoutChange>(request) && has_typed_buckets(layout)) {
     return fail(ErrorCode::version_mismatch,
                 "the cluster has buckets with conflict='crdt', so a client of an older release "
                 "cannot administer it; upgrade the client");

@@ -9,7 +9,7 @@
 
 #include "dynakv/base/result.h"
 #include "dynakv/domain/layout/layout.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
 
 namespace dynakv {
 

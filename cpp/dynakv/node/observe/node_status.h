@@ -7,7 +7,8 @@
 #include <vector>
 
 #include "dynakv/base/types.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/domain/bucket/bucket_counts.h"
+#include "dynakv/protocol/messages/peer_status.h"
 
 namespace dynakv {
 

@@ -5,7 +5,14 @@
 #include <utility>
 
 #include "dynakv/base/error_code.h"
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/write_batch.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv {
 namespace {
@@ -16,8 +23,8 @@ constexpr std::size_t kUnderWayMax = 1u << 17;
 constexpr Duration kForgetAfter = seconds(120);
 
 const char* verb_of(const Body& body) {
-  const auto* write = std::get_if<WriteRequest>(&body);
-  if (write == nullptr) return std::holds_alternative<ItemRangeRequest>(body) ? "range" : "get";
+  const auto* write = get_if<WriteRequest>(&body);
+  if (write == nullptr) return holds_alternative<ItemRangeRequest>(body) ? "range" : "get";
   if (write->kind == WriteKind::merge) return "merge";
   if (write->kind == WriteKind::operate) return "operate";
   return write->kind == WriteKind::remove ? "delete" : "put";
@@ -25,15 +32,15 @@ const char* verb_of(const Body& body) {
 
 std::string outcome_of(const Body& reply) {
   const Error* error = nullptr;
-  if (const auto* refused = std::get_if<ErrorReply>(&reply)) error = &refused->error;
-  if (const auto* refused = std::get_if<ReplicaError>(&reply)) error = &refused->error;
+  if (const auto* refused = get_if<ErrorReply>(&reply)) error = &refused->error;
+  if (const auto* refused = get_if<ReplicaError>(&reply)) error = &refused->error;
   return std::string(error == nullptr ? "ok" : error_name(error->code));
 }
 
 /// Of a coordinator's question for this node's part; null for other messages.
 const Envelope* part_asked_in(const Body& body) {
-  if (const auto* get = std::get_if<ReplicaGet>(&body)) return &get->envelope;
-  if (const auto* put = std::get_if<ReplicaPut>(&body)) return &put->envelope;
+  if (const auto* get = get_if<ReplicaGet>(&body)) return &get->envelope;
+  if (const auto* put = get_if<ReplicaPut>(&body)) return &put->envelope;
   return nullptr;
 }
 
@@ -42,19 +49,19 @@ const Envelope* part_asked_in(const Body& body) {
 void RequestMeter::note_message(Instant now, const NodeId& from, Message& message) {
   Begun begun{now};
   if (const Envelope* part = keeps_records_ ? part_asked_in(message.body) : nullptr) {
-    begun.verb = std::holds_alternative<ReplicaGet>(message.body) ? "get" : "put";
+    begun.verb = holds_alternative<ReplicaGet>(message.body) ? "get" : "put";
     begun.is_part = true;
     begun.bucket = bucket_of_keyspace(part->bucket);
     begun.slot = hashes_of(part->bucket, part->key).slot();
     return add({from, message.id}, std::move(begun));
   }
-  if (const auto* batch = std::get_if<ReplicaMultiPut>(&message.body)) {
+  if (const auto* batch = get_if<ReplicaMultiPut>(&message.body)) {
     if (!keeps_records_ || batch->puts.empty()) return;
     // Its writes are answered together, so the first stands for all.
     Message first = alone(*batch, batch->puts.front());
     return note_message(now, from, first);
   }
-  if (auto* multi_get = std::get_if<MultiGet>(&message.body)) {
+  if (auto* multi_get = get_if<MultiGet>(&message.body)) {
     // Only gets that are read alone have records.
     if (keeps_records_) multi_get->terms.head.explain = true;
     for (const SingleGet& get : multi_get->gets) {
@@ -65,7 +72,7 @@ void RequestMeter::note_message(Instant now, const NodeId& from, Message& messag
     }
     return;
   }
-  auto* range = std::get_if<ItemRangeRequest>(&message.body);
+  auto* range = get_if<ItemRangeRequest>(&message.body);
   RequestHead* head = range != nullptr ? &range->head : data_head_of(message.body);
   if (head == nullptr || head->forwarded) return;
   begun.verb = verb_of(message.body);
@@ -89,20 +96,14 @@ void RequestMeter::add(const Key& key, Begun&& begun) {
 ExplainRecord RequestMeter::take_record(const NodeId& to, Message& reply) const {
   const auto begun = keeps_records_ ? under_way_.find(Key{to, reply.id}) : under_way_.end();
   if (begun == under_way_.end()) return nullptr;
-  return std::visit(
-      [&](auto& body) -> ExplainRecord {
-        if constexpr (requires { ExplainRecord(body.explain); }) {
-          return begun->second.is_explained ? body.explain : std::exchange(body.explain, nullptr);
-        } else {
-          return nullptr;
-        }
-      },
-      static_cast<AnyMessage&>(reply.body));
+  ExplainRecord* record = explain_record_of(reply.body);
+  if (record == nullptr) return nullptr;
+  return begun->second.is_explained ? *record : std::exchange(*record, nullptr);
 }
 
 std::optional<EndedRequest> RequestMeter::note_reply(Instant now, const NodeId& to,
                                                      const Message& reply) {
-  if (const auto* many = std::get_if<MultiGetReply>(&reply.body)) {
+  if (const auto* many = get_if<MultiGetReply>(&reply.body)) {
     for (const SingleGetReply& each : many->replies) {
       const auto begun = under_way_.find({to, each.id});
       if (begun != under_way_.end()) end(now, begun, "ok");
@@ -112,7 +113,7 @@ std::optional<EndedRequest> RequestMeter::note_reply(Instant now, const NodeId& 
   const auto begun = under_way_.find({to, reply.id});
   if (begun == under_way_.end()) return std::nullopt;
   // Not an outcome: the client sends the write again, or has given up on it.
-  if (std::holds_alternative<ClockReading>(reply.body)) {
+  if (holds_alternative<ClockReading>(reply.body)) {
     under_way_.erase(begun);
     return std::nullopt;
   }

@@ -14,8 +14,10 @@
 #include <unordered_map>
 #include <utility>
 
+#include "dynakv/base/bytes.h"
 #include "dynakv/base/time.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
+#include "dynakv/protocol/messages/explain.h"
 
 namespace dynakv {
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv::resp {
@@ -22,7 +23,7 @@ StepResults results_in(Outcome& outcome) {
 std::size_t object_bytes_in(const std::vector<Outcome>& outcomes) {
   std::size_t bytes = 0;
   for (const Outcome& each : outcomes) {
-    if (const auto* got = std::get_if<GetReply>(&each)) bytes += got->object.size();
+    if (const auto* got = get_if<GetReply>(&each)) bytes += got->object.size();
   }
   return bytes;
 }
@@ -78,7 +79,7 @@ Task<std::optional<StepResults>> Database::send(WriteOperation write) const {
   if (!exists()) co_await caller_->create_typed_bucket(bucket_);
   AnyOperation operation = std::move(write);
   std::vector<Outcome> outcomes = co_await caller_->service().run(caller_->proof, {&operation, 1});
-  const auto* failed = std::get_if<ErrorReply>(&outcomes.front());
+  const auto* failed = get_if<ErrorReply>(&outcomes.front());
   if (failed != nullptr && failed->error.code == ErrorCode::condition_failed) {
     co_return std::nullopt;
   }
@@ -119,7 +120,7 @@ Task<std::int64_t> Database::apply_each(std::span<const KeyWrite> writes) const 
     std::vector<Outcome> outcomes = co_await caller_->service().run(caller_->proof, operations);
     const ErrorReply* failure = nullptr;
     for (Outcome& outcome : outcomes) {
-      const auto* failed = std::get_if<ErrorReply>(&outcome);
+      const auto* failed = get_if<ErrorReply>(&outcome);
       has_changed_any = has_changed_any || failed == nullptr || failed->in_doubt;
       if (failed == nullptr) sum += sum_of(results_in(outcome));
       if (failure == nullptr) failure = failed;

@@ -26,7 +26,6 @@
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/support/node_options.h"
 #include "dynakv/protocol/core/local_requests.h"
-#include "dynakv/protocol/messages/messages.h"
 
 namespace dynakv {
 

@@ -11,6 +11,8 @@
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/observe/slow_requests.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/messages/write_batch.h"
 #include "dynakv/protocol/requests/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
@@ -257,7 +259,7 @@ void NodeLoop::advance_service() {
   while (takes_local_requests() && runner_->step_bytes() <= options_.unsynced_bytes_max) {
     auto request = service_->take_request();
     if (!request) return;
-    const auto* change = std::get_if<LayoutChange>(&request->body);
+    const auto* change = get_if<LayoutChange>(&request->body);
     const Status known = change != nullptr && core().layout() != nullptr
                              ? check_members_support(*change, *core().layout(), links_)
                              : Status();
@@ -332,7 +334,7 @@ void NodeLoop::release() {
 }
 
 void NodeLoop::send(Send& effect) {
-  if (const auto* batch = std::get_if<ReplicaMultiPut>(&effect.message.body)) {
+  if (const auto* batch = get_if<ReplicaMultiPut>(&effect.message.body)) {
     const auto knows = [&](const NodeId& to) { return links_.knows(to, effect.message.body); };
     if (!std::ranges::all_of(effect.to, knows)) {
       for (Message& put : split_batch(*batch)) {
@@ -342,8 +344,8 @@ void NodeLoop::send(Send& effect) {
       return;
     }
   }
-  if (auto* status = std::get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
-  if (auto* reply = std::get_if<LayoutReply>(&effect.message.body)) {
+  if (auto* status = get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
+  if (auto* reply = get_if<LayoutReply>(&effect.message.body)) {
     if (links_.is_older_client(effect.to.front())) disguise_typed_buckets(*reply);
   }
   const ExplainRecord record =
@@ -362,7 +364,7 @@ void NodeLoop::send(Send& effect) {
   effect.to.erase(unsent, effect.to.end());
   if (effect.to.empty()) return;
   // Never for an older node: it would adopt the layout and keep the data of cleared buckets.
-  auto* told = std::get_if<LayoutReply>(&effect.message.body);
+  auto* told = get_if<LayoutReply>(&effect.message.body);
   if (told != nullptr && has_clears(told->layout) &&
       links_.is_client_before(kClearsSince, effect.to.front())) {
     told->layout = without_clears(told->layout);
@@ -466,7 +468,7 @@ void NodeLoop::expect(std::span<const Message> messages) {
 }
 
 void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
-  if (const auto* backup = std::get_if<BackupRequest>(&message.body)) {
+  if (const auto* backup = get_if<BackupRequest>(&message.body)) {
     return backups_.begin({from, message.id}, *backup);
   }
   if (meter_ != nullptr) meter_->note_message(link_now().steady, from, message);

@@ -5,8 +5,14 @@
 #include <optional>
 #include <variant>
 
+#include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/protocol/client/seen_version.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/backup_messages.h"
+#include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/inspection_messages.h"
+#include "dynakv/protocol/messages/item_range.h"
+#include "dynakv/protocol/messages/scan_question.h"
+#include "dynakv/protocol/messages/write_kind.h"
 
 namespace dynakv {
 

@@ -8,6 +8,11 @@
 #include "dynakv/domain/object/merkle_tree.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -171,17 +176,17 @@ void ClientSession::handle_peer_down(Now now, const NodeId& node, Outbox& out) {
 
 void ClientSession::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
   silence_.note_heard(from);
-  if (auto* replies = std::get_if<MultiGetReply>(&message.body)) {
+  if (auto* replies = get_if<MultiGetReply>(&message.body)) {
     expect_answers<SingleGetReply>(replies->replies);
     for (auto& single : replies->replies) handle_single_reply(now, from, std::move(single), out);
     return send_waiting(now, from, out);
   }
-  if (const auto* reply = std::get_if<LayoutReply>(&message.body)) {
+  if (const auto* reply = get_if<LayoutReply>(&message.body)) {
     if (layouts_.handle_reply(now, from, *reply, out)) retry_under_layout(now, out);
     if (message.id == RequestId{}) return;
   }
-  const auto* got = std::get_if<GetReply>(&message.body);
-  const auto* error = std::get_if<ErrorReply>(&message.body);
+  const auto* got = get_if<GetReply>(&message.body);
+  const auto* error = get_if<ErrorReply>(&message.body);
   if (error != nullptr && error->error.code == ErrorCode::overloaded) {
     pacer_.note_refused(now.steady, from, message.id);
   } else if (error != nullptr) {
@@ -387,37 +392,37 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
   PendingOperation* pending = take_asker(now, {from, message.id});
   if (pending == nullptr) return;
   Body& body = message.body;
-  if (auto* got = std::get_if<GetReply>(&body);
+  if (auto* got = get_if<GetReply>(&body);
       got != nullptr && std::holds_alternative<GetOperation>(pending->what)) {
     handle_get_reply(now, *pending, std::move(*got), out);
-  } else if (auto* written = std::get_if<WriteReply>(&body);
+  } else if (auto* written = get_if<WriteReply>(&body);
              written != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
     sessions_.note_write(*pending, *written);
     finish(*pending, std::move(*written), out);
-  } else if (const auto* clock = std::get_if<ClockReading>(&body);
+  } else if (const auto* clock = get_if<ClockReading>(&body);
              clock != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
     handle_expired(now, *pending, *clock, out);
-  } else if (auto* status = std::get_if<StatusReply>(&body);
+  } else if (auto* status = get_if<StatusReply>(&body);
              status != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     if (status->layout > view_.version()) layouts_.request_from(now, from, out);
     finish(*pending, std::move(*status), out);
-  } else if (auto* range = std::get_if<RangeReply>(&body);
+  } else if (auto* range = get_if<RangeReply>(&body);
              range != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     finish(*pending, std::move(*range), out);
-  } else if (auto* backup = std::get_if<BackupReply>(&body);
+  } else if (auto* backup = get_if<BackupReply>(&body);
              backup != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     finish(*pending, std::move(*backup), out);
-  } else if (auto* scanned = std::get_if<ScanReply>(&body);
+  } else if (auto* scanned = get_if<ScanReply>(&body);
              scanned != nullptr && std::holds_alternative<ScanOperation>(pending->what)) {
     finish(*pending, std::move(*scanned), out);
-  } else if (auto* items = std::get_if<ItemRangeReply>(&body);
+  } else if (auto* items = get_if<ItemRangeReply>(&body);
              items != nullptr && std::holds_alternative<RangeOperation>(pending->what)) {
     items->asked_under = pending->layout;
     finish(*pending, std::move(*items), out);
-  } else if (auto* layout = std::get_if<LayoutReply>(&body);
+  } else if (auto* layout = get_if<LayoutReply>(&body);
              layout != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     finish(*pending, std::move(*layout), out);
-  } else if (auto* error = std::get_if<ErrorReply>(&body)) {
+  } else if (auto* error = get_if<ErrorReply>(&body)) {
     handle_failure(now, *pending, std::move(*error), out);
   } else {
     finish(*pending, wrong_kind_of_reply(), out);

@@ -62,7 +62,7 @@ std::optional<DirectReads::Outcome> DirectReads::handle_answer(const NodeId& fro
   const auto at = reads_.find(message.id);
   Read& read = at->second;
   if (std::erase(read.awaited, from) == 0) return std::nullopt;
-  auto* got = std::get_if<GetReply>(&message.body);
+  auto* got = get_if<GetReply>(&message.body);
   // An owner whose own replica does not count answers with other nodes' data.
   const bool counts = got != nullptr && got->is_strict && got->answered == ShortList<NodeId>{from};
   const bool differs = counts && !read.agreed.empty() && got->object != read.reply.object;

@@ -19,6 +19,7 @@
 #include "dynakv/protocol/client/node_silence.h"
 #include "dynakv/protocol/client/pending_operation.h"
 #include "dynakv/protocol/client/replica_selector.h"
+#include "dynakv/protocol/messages/get_reply.h"
 
 namespace dynakv {
 

@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/multi_get_messages.h"
 
 namespace dynakv {
 namespace {
@@ -18,7 +19,7 @@ struct Gathering {
 const GetRequest* get_in(const Effect& effect) {
   const auto* send = std::get_if<Send>(&effect);
   if (send == nullptr || send->to.size() != 1) return nullptr;
-  const auto* get = std::get_if<GetRequest>(&send->message.body);
+  const auto* get = get_if<GetRequest>(&send->message.body);
   return get != nullptr && !get->head.explain ? get : nullptr;
 }
 
@@ -29,7 +30,7 @@ bool has_same_terms(const GetRequest& a, const GetRequest& b) {
 }
 
 SingleGet single_of(const Send& send) {
-  return {send.message.id, std::get<GetRequest>(send.message.body).head.key};
+  return {send.message.id, get_as<GetRequest>(send.message.body).head.key};
 }
 
 /// The first get's effect becomes that of all, and the others become empty.
@@ -38,7 +39,7 @@ void unite(std::vector<Effect>& effects, const Gathering& gathering) {
   MultiGet all;
   all.gets.reserve(1 + gathering.others.size());
   all.gets.push_back(single_of(first));
-  all.terms = std::move(std::get<GetRequest>(first.message.body));
+  all.terms = std::move(get_as<GetRequest>(first.message.body));
   all.terms.head.key.clear();
   for (const std::size_t place : gathering.others) {
     Send& other = std::get<Send>(effects[place]);
@@ -59,7 +60,7 @@ void gather_gets(std::vector<Effect>& effects, const KnowsMultiGet& knows, std::
     const auto fits = [&](const Gathering& each) {
       const Send& first = std::get<Send>(effects[each.first]);
       return first.to.front() == to && each.others.size() + 1 < kMultiGetMax &&
-             has_same_terms(std::get<GetRequest>(first.message.body), *get);
+             has_same_terms(get_as<GetRequest>(first.message.body), *get);
     };
     // The newest first: older ones are full, or on other terms.
     const auto found = std::find_if(gatherings.rbegin(), gatherings.rend(), fits);

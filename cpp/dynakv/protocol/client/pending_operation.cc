@@ -6,6 +6,11 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

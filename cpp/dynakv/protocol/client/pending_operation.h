@@ -12,6 +12,9 @@
 #include "dynakv/domain/object/key_ref.h"
 #include "dynakv/protocol/client/client_operations.h"
 #include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/node_error.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 

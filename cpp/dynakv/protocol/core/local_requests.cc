@@ -18,7 +18,7 @@ ErrorReply ended(bool is_in_doubt) {
 }  // namespace
 
 std::size_t bytes_of(const LocalRequest& request) {
-  if (const auto* write = std::get_if<WriteRequest>(&request)) {
+  if (const auto* write = get_if<WriteRequest>(&request)) {
     return write->head.bucket.size() + write->head.key.size() + write->value.size();
   }
   const RequestHead& head = std::get<GetRequest>(request).head;
@@ -34,7 +34,7 @@ std::optional<Message> LocalRequests::begin_next(LayoutVersion layout) {
   Waiting next = std::move(waiting_.front());
   waiting_.pop_front();
   const auto id = static_cast<RequestId>(++count_);
-  const bool is_write = std::holds_alternative<WriteRequest>(next.request);
+  const bool is_write = holds_alternative<WriteRequest>(next.request);
   pending_[id] = {is_write, std::move(next.done)};
   return std::visit(
       [&](auto& body) {

@@ -16,7 +16,9 @@
 #include <optional>
 #include <variant>
 
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv {
 

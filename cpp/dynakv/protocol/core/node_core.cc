@@ -7,6 +7,7 @@
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/core/node_core_parts.h"
+#include "dynakv/protocol/messages/multi_get_messages.h"
 #include "dynakv/protocol/messages/write_batch.h"
 #include "dynakv/protocol/requests/bucket_statistics.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
@@ -18,11 +19,10 @@ namespace {
 
 /// An owner's part in a client's request. Repair and handover ask in the same way: they count too.
 bool is_part_of_request(const Body& body) {
-  return std::holds_alternative<ReplicaPut>(body) || std::holds_alternative<RelayedPut>(body) ||
-         std::holds_alternative<ReplicaGet>(body) || std::holds_alternative<MultiGet>(body) ||
-         std::holds_alternative<ReplicaMultiGet>(body) ||
-         std::holds_alternative<ReplicaMultiPut>(body) ||
-         std::holds_alternative<ReplicaItemRange>(body);
+  return holds_alternative<ReplicaPut>(body) || holds_alternative<RelayedPut>(body) ||
+         holds_alternative<ReplicaGet>(body) || holds_alternative<MultiGet>(body) ||
+         holds_alternative<ReplicaMultiGet>(body) || holds_alternative<ReplicaMultiPut>(body) ||
+         holds_alternative<ReplicaItemRange>(body);
 }
 
 }  // namespace
@@ -222,14 +222,14 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
   Parts& p = *parts_;
   if (p.identity.failure()) return;
   p.gossip.note_heard(now, from);
-  const bool is_request = std::holds_alternative<GetRequest>(message.body) ||
-                          std::holds_alternative<WriteRequest>(message.body);
+  const bool is_request =
+      holds_alternative<GetRequest>(message.body) || holds_alternative<WriteRequest>(message.body);
   if (is_request || is_part_of_request(message.body)) p.foreground.note_request(now.steady);
-  if (auto* multi_get = std::get_if<MultiGet>(&message.body)) {
+  if (auto* multi_get = get_if<MultiGet>(&message.body)) {
     p.handle_multi_get(now, from, std::move(*multi_get), out);
     return p.follow_request(now, out);
   }
-  if (const auto* request = std::get_if<StatusRequest>(&message.body)) {
+  if (const auto* request = get_if<StatusRequest>(&message.body)) {
     return p.answer_status(now, {from, message.id}, *request, out);
   }
   if (is_request) {
@@ -237,7 +237,7 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
     p.handle_request(now, from, std::move(message), out);
     return p.follow_request(now, out);
   }
-  if (auto* range = std::get_if<ItemRangeRequest>(&message.body)) {
+  if (auto* range = get_if<ItemRangeRequest>(&message.body)) {
     return p.handle_range(now, {from, message.id}, std::move(*range), out);
   }
   p.receive(now, from, std::move(message), out);
@@ -286,7 +286,7 @@ void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, O
     return out.send(from, message.id,
                     ReplicaError{{ErrorCode::auth, "only members may send replica requests"}});
   }
-  if (const auto* batch = std::get_if<ReplicaMultiPut>(&message.body)) {
+  if (const auto* batch = get_if<ReplicaMultiPut>(&message.body)) {
     for (Message& single : split_batch(*batch)) turn_away(now, from, single, out);
     return;
   }
@@ -294,7 +294,7 @@ void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, O
   const bool is_early = view.has_layout() && stamp.version > view.version();
   if (is_early && early.keep(from, message)) return gossip.ask_for_layout(now, from, out);
   // A relay asks for another node, which has given this id out.
-  const auto* relayed = std::get_if<RelayedPut>(&message.body);
+  const auto* relayed = get_if<RelayedPut>(&message.body);
   const NodeId& asker = relayed != nullptr ? relayed->coordinator : from;
   out.send(asker, message.id, ReplicaError{view.check(stamp).error()});
 }
@@ -306,7 +306,7 @@ void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Ou
   }
   Machine* machine = machine_for(message);
   if (machine == nullptr) return;
-  const bool may_tell_of_this_node = std::holds_alternative<GossipDelta>(message.body);
+  const bool may_tell_of_this_node = holds_alternative<GossipDelta>(message.body);
   machine->handle_message(now, from, std::move(message), out);
   if (may_tell_of_this_node) follow_own_state(from);
   const bool serves_requests =
@@ -328,7 +328,7 @@ void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet req
 }
 
 void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& message, Outbox& out) {
-  const auto* write = std::get_if<WriteRequest>(&message.body);
+  const auto* write = get_if<WriteRequest>(&message.body);
   if (write != nullptr && is_expired(*write, now)) {
     return out.answer({from, message.id}, ClockReading::of(now));
   }

@@ -17,6 +17,7 @@
 
 #include "dynakv/base/random.h"
 #include "dynakv/base/result.h"
+#include "dynakv/domain/bucket/bucket_counts.h"
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/domain/membership/membership.h"
 #include "dynakv/domain/object/key_ref.h"
@@ -24,6 +25,11 @@
 #include "dynakv/protocol/core/read_prefetcher.h"
 #include "dynakv/protocol/identity/start_evidence.h"
 #include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/messages/envelope.h"
+#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/messages/peer_status.h"
+#include "dynakv/protocol/messages/progress.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {

@@ -6,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "dynakv/domain/membership/membership.h"
@@ -303,7 +302,7 @@ struct NodeCore::Parts {
   std::vector<const Machine*> with_requests;
   std::map<TimerKind, Machine*> by_timer;
   std::array<Machine*, 256> by_waiter{};
-  std::array<Machine*, std::variant_size_v<AnyMessage>> by_request{};
+  std::array<Machine*, kMessageRows.size()> by_request{};
 };
 
 }  // namespace dynakv

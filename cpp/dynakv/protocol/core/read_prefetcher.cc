@@ -1,10 +1,13 @@
 #include "dynakv/protocol/core/read_prefetcher.h"
 
 #include <optional>
-#include <type_traits>
 #include <vector>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/repair/recovery_source.h"
 #include "dynakv/protocol/requests/range_replica.h"
 #include "dynakv/protocol/requests/scan_replica.h"
@@ -19,30 +22,33 @@ namespace {
 
 /// The key of the object that the message reads or merges into.
 std::optional<KeyRef> object_read_by(const Body& body) {
-  return std::visit(
-      [](const auto& message) -> std::optional<KeyRef> {
-        using M = std::decay_t<decltype(message)>;
-        if constexpr (std::is_same_v<M, GetRequest> || std::is_same_v<M, WriteRequest>) {
-          return KeyRef(message.head.bucket, message.head.key);
-        } else if constexpr (std::is_same_v<M, ReplicaGet> || std::is_base_of_v<ReplicaPut, M>) {
-          return KeyRef(message.envelope.bucket, message.envelope.key);
-        } else {
-          return std::nullopt;
-        }
-      },
-      body);
+  const auto key_in = [](const auto& part) { return KeyRef(part.bucket, part.key); };
+  switch (body.index()) {
+    case kKindOf<GetRequest>:
+      return key_in(get_as<GetRequest>(body).head);
+    case kKindOf<WriteRequest>:
+      return key_in(get_as<WriteRequest>(body).head);
+    case kKindOf<ReplicaGet>:
+      return key_in(get_as<ReplicaGet>(body).envelope);
+    case kKindOf<ReplicaPut>:
+      return key_in(get_as<ReplicaPut>(body).envelope);
+    case kKindOf<RelayedPut>:
+      return key_in(get_as<RelayedPut>(body).envelope);
+    default:
+      return std::nullopt;
+  }
 }
 
 /// Whether this is a put that replaces an object without reading it.
 bool needs_only_version(const Body& body, const KeyRef& key, const ObjectTable& objects) {
   if (!objects.has_version_of(key)) return false;
-  if (const auto* write = std::get_if<WriteRequest>(&body)) {
+  if (const auto* write = get_if<WriteRequest>(&body)) {
     if (write->precondition != Precondition::none) return false;
     const auto version = objects.version_of(key);
     return version && replaces_all(*write, write->context, *version);
   }
-  const ReplicaPut* put = std::get_if<ReplicaPut>(&body);
-  if (put == nullptr) put = std::get_if<RelayedPut>(&body);
+  const ReplicaPut* put = get_if<ReplicaPut>(&body);
+  if (put == nullptr) put = get_if<RelayedPut>(&body);
   if (put == nullptr) return false;
   const auto incoming = decode_outline(put->object);
   return incoming && objects.replaces_version(key, *incoming);
@@ -52,7 +58,7 @@ bool needs_only_version(const Body& body, const KeyRef& key, const ObjectTable& 
 
 void ReadPrefetcher::prefetch_slot(const Body& body, Slot slot) const {
   view_.expect(slot);
-  if (std::holds_alternative<WriteRequest>(body) || std::holds_alternative<ReplicaPut>(body)) {
+  if (holds_alternative<WriteRequest>(body) || holds_alternative<ReplicaPut>(body)) {
     objects_.expect_change(slot);
   }
 }
@@ -98,17 +104,17 @@ Whereabouts ReadPrefetcher::look_for(const KeyRef& key) {
 
 std::optional<ReadAhead> ReadPrefetcher::reads_of(Now now, const NodeId& from,
                                                   const Message& message) const {
-  const auto* request = std::get_if<RecoveryRequest>(&message.body);
+  const auto* request = get_if<RecoveryRequest>(&message.body);
   if (request != nullptr) return recovery_.reads_of(now, from, *request);
-  const auto* status = std::get_if<StatusRequest>(&message.body);
+  const auto* status = get_if<StatusRequest>(&message.body);
   if (status != nullptr && !status->wants_report && status->key.empty() &&
       !status->bucket.empty()) {
     if (objects_.census().has_objects_of(status->bucket).has_value()) return std::nullopt;
     return ReadAhead{
         [bucket = status->bucket](Scanner& store) { (void)has_objects_of(store, bucket); }};
   }
-  if (std::holds_alternative<ItemRangeRequest>(message.body) ||
-      std::holds_alternative<ReplicaItemRange>(message.body)) {
+  if (holds_alternative<ItemRangeRequest>(message.body) ||
+      holds_alternative<ReplicaItemRange>(message.body)) {
     return ranges_.reads_of(now, message);
   }
   return scans_.reads_of(now, message);

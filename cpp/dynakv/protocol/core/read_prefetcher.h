@@ -8,7 +8,7 @@
 #include <span>
 
 #include "dynakv/domain/object/key_ref.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
 #include "dynakv/protocol/storage/recent_objects.h"
 #include "dynakv/protocol/storage/store.h"
 

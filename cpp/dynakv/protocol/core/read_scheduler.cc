@@ -5,6 +5,10 @@
 #include "dynakv/base/check.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/machine/effect_queue.h"
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/multi_put_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -35,7 +39,7 @@ class ObjectSearch {
 
 std::vector<Bytes> ReadScheduler::slow_objects_of(const Message& message) {
   if (!store_.is_on_disk() || fetching_object_count_ >= kFetchCountMax) return {};
-  if (const auto* many = std::get_if<ReplicaMultiGet>(&message.body)) return slow_objects_of(*many);
+  if (const auto* many = get_if<ReplicaMultiGet>(&message.body)) return slow_objects_of(*many);
   if (!prefetcher_.needs_object(message, object_key_) || !store_.is_slow(object_key_)) return {};
   return {object_key_};
 }
@@ -84,7 +88,7 @@ void ReadScheduler::end_fetch(const Step& step, std::uint64_t id) {
   if (ended.empty()) return;
   WaitingMessage& waiting = ended.mapped();
   end_wait(waiting);
-  if (auto* gets = std::get_if<MultiGet>(&waiting.message.body)) {
+  if (auto* gets = get_if<MultiGet>(&waiting.message.body)) {
     // Large objects may have evicted each other from the store's cache.
     return split_gets(step, waiting.from, std::move(*gets), ColdGets::alone);
   }
@@ -122,10 +126,10 @@ void ReadScheduler::split_gets(const Step& step, const NodeId& from, MultiGet&& 
 }
 
 void ReadScheduler::submit(const Step& step, const NodeId& from, Message&& message) {
-  if (auto* gets = std::get_if<MultiGet>(&message.body); gets && store_.is_on_disk()) {
+  if (auto* gets = get_if<MultiGet>(&message.body); gets && store_.is_on_disk()) {
     return split_gets(step, from, std::move(*gets), ColdGets::together);
   }
-  if (std::holds_alternative<ReplicaMultiPut>(message.body)) {
+  if (holds_alternative<ReplicaMultiPut>(message.body)) {
     deliver(step, from, std::move(message));
     for (Message& single : core_.take_deferred()) submit(step, from, std::move(single));
     return;

@@ -5,6 +5,8 @@
 #include "dynakv/base/check.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/write_reply.h"
 
 namespace dynakv {
 
@@ -102,17 +104,17 @@ void StepRunner::release_early(std::vector<Effect>& effects) {
     const auto* send = std::get_if<Send>(&effect);
     if (send == nullptr) return false;
     return send->may_be_early || (canary(Canary::own_copy_counts_unsynced) &&
-                                  std::holds_alternative<WriteReply>(send->message.body));
+                                  holds_alternative<WriteReply>(send->message.body));
   };
   for (Effect& effect : effects) {
     if (!is_early(effect)) continue;
     sometimes(Sometimes::write_was_sent_early);
     Body& body = std::get<Send>(early_.emplace_back(std::move(effect))).message.body;
     // A peer that knew of this step would take its loss in a power failure for a rollback.
-    const auto name_synced_step = [this](auto& message) {
-      if constexpr (requires { message.progress; }) message.progress = durable_progress_;
-    };
-    if (!canary(Canary::early_write_names_its_step)) std::visit(name_synced_step, body);
+    Progress* progress = progress_of(body);
+    if (progress != nullptr && !canary(Canary::early_write_names_its_step)) {
+      *progress = durable_progress_;
+    }
   }
   std::erase_if(effects, is_early);
 }

@@ -31,7 +31,6 @@
 #include "dynakv/protocol/config/node_core_options.h"
 #include "dynakv/protocol/identity/peer_runs.h"
 #include "dynakv/protocol/identity/start_evidence.h"
-#include "dynakv/protocol/messages/messages.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/store.h"
 

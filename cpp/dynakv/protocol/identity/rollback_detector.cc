@@ -2,11 +2,13 @@
 
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 
 namespace dynakv {
 
 void RollbackDetector::handle_message(Now, const NodeId& from, Message&& message, Outbox&) {
-  identity_.peers().note(from, std::get<ProgressNotice>(message.body).progress);
+  identity_.peers().note(from, get_as<ProgressNotice>(message.body).progress);
 }
 
 void RollbackDetector::handle_peer_up(Now, const Hello& hello, Outbox&) {

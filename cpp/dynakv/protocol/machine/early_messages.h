@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "dynakv/protocol/machine/effect_queue.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/any_message.h"
 
 namespace dynakv {
 

@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/base/result.h"
 #include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/messages/envelope.h"
+#include "dynakv/protocol/messages/progress.h"
 
 namespace dynakv {
-
-/// About how many bytes a message keeps in memory besides itself: keys, values, lists.
-std::size_t message_bytes(const Body& body);
 std::size_t effect_bytes(const Effect& effect);
 
 struct WaitingStep {

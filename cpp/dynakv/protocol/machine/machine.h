@@ -17,13 +17,11 @@
 #include <string>
 #include <type_traits>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/machine/outbox.h"
 #include "dynakv/protocol/machine/timer.h"
-#include "dynakv/protocol/messages/messages.h"
 #include "dynakv/protocol/messages/request_id.h"
 #include "dynakv/protocol/routing/route.h"
 
@@ -34,21 +32,6 @@ using Counters = std::map<std::string, std::uint64_t>;
 
 /// Keys by their context_scope().
 using KeySet = std::set<std::uint64_t>;
-
-/// A message type as a number: its place in Body.
-using BodyKind = std::size_t;
-
-namespace detail {
-template <typename T, typename... Ts>
-constexpr BodyKind place_in(std::type_identity<std::variant<Ts...>>) {
-  BodyKind place = 0;
-  (void)((std::is_same_v<T, Ts> ? true : (++place, false)) || ...);
-  return place;
-}
-}  // namespace detail
-
-template <typename T>
-inline constexpr BodyKind kKindOf = detail::place_in<T>(std::type_identity<AnyMessage>{});
 
 /// What comes to one machine and to no other.
 struct MachineInputs {
@@ -144,13 +127,21 @@ struct Incoming {
 template <typename M>
 void dispatch(M& machine, Now now, Incoming incoming, Outbox& out) {
   const Origin from{incoming.from, incoming.message.id};
-  std::visit(
-      [&](auto& body) {
-        if constexpr (requires { machine.handle_message(now, from, std::move(body), out); }) {
-          machine.handle_message(now, from, std::move(body), out);
-        }
-      },
-      incoming.message.body);
+  const auto offer = [&](auto* fields) {
+    if constexpr (requires { machine.handle_message(now, from, std::move(*fields), out); }) {
+      machine.handle_message(now, from, std::move(*fields), out);
+    }
+  };
+  Body& body = incoming.message.body;
+  switch (body.index()) {
+#define DYNAKV_OFFER(type, number, who, too_large) \
+  case kKindOf<type>:                              \
+    return offer(static_cast<type*>(body.data()));
+    DYNAKV_MESSAGES(DYNAKV_OFFER)  // NOLINT(bugprone-macro-parentheses)
+#undef DYNAKV_OFFER
+    default:
+      return;
+  }
 }
 
 }  // namespace dynakv

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/protocol/machine/effect_queue.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/write_batch.h"
 
 namespace dynakv {
@@ -12,14 +13,6 @@ namespace {
 constexpr std::size_t kOpenBatchesMax = 32;
 
 }  // namespace
-
-Reply::Reply() = default;
-Reply::Reply(OperationId of, Outcome&& end) : operation(of), outcome(std::move(end)) {}
-Reply::Reply(const Reply&) = default;
-Reply::Reply(Reply&&) noexcept = default;
-Reply& Reply::operator=(const Reply&) = default;
-Reply& Reply::operator=(Reply&&) noexcept = default;
-Reply::~Reply() = default;
 
 Outbox::Outbox() = default;
 Outbox::Outbox(Outbox&&) noexcept = default;
@@ -51,18 +44,13 @@ void Outbox::send(std::span<const NodeId> to, RequestId id, Body&& body) {
                         std::move(body));
 }
 
-template <MessageType M>
-void Outbox::send(std::span<const NodeId> to, RequestId id, M&& fields) {
+void Outbox::send(std::span<const NodeId> to, RequestId id, MovedMessage fields) {
   if (to.empty()) return;
-  Send& send =
-      std::get<Send>(effects_.emplace_back(std::in_place_type<Send>, id, std::move(fields)));
+  Send& send = std::get<Send>(effects_.emplace_back(std::in_place_type<Send>, id, fields));
   for (const NodeId& node : to) send.to.push_back(node);
 }
 
-#define DYNAKV_SEND(type, number, who, too_large) \
-  template void Outbox::send(std::span<const NodeId>, RequestId, type&&);
-DYNAKV_MESSAGES(DYNAKV_SEND)
-#undef DYNAKV_SEND
+void Outbox::allow_early() { std::get<Send>(effects_.back()).may_be_early = true; }
 
 void Outbox::send_write(std::span<const NodeId> to, RequestId id, ReplicaPut&& put,
                         std::size_t batch_size_max) {

@@ -11,7 +11,7 @@
 #include "dynakv/base/short_list.h"
 #include "dynakv/base/time.h"
 #include "dynakv/protocol/machine/timer.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
 
 namespace dynakv {
 
@@ -19,8 +19,7 @@ namespace dynakv {
 struct Send {
   Send(ShortList<NodeId>&& nodes, RequestId id, Body&& body)
       : to(std::move(nodes)), message{id, std::move(body)} {}
-  template <MessageType M>
-  Send(RequestId id, M&& fields) : message{id, std::move(fields)} {}
+  Send(RequestId id, MovedMessage fields) : message{id, Body(fields)} {}
 
   ShortList<NodeId> to;
   Message message;
@@ -40,19 +39,13 @@ struct CancelTimer {
 /// Names a client's operation between the application and its ClientSession.
 enum class OperationId : std::uint64_t {};
 
-/// The end of an operation that the application started: its reply or its error. As for Body, what
-/// copies, moves and ends it is compiled once.
+/// The end of an operation that the application started: its reply or its error.
 struct Reply {
-  using Outcome = std::variant<GetReply, WriteReply, ErrorReply, StatusReply, RangeReply,
-                               LayoutReply, ScanReply, BackupReply, ItemRangeReply>;
+  /// An ErrorReply, or the reply that belongs to the operation's request.
+  using Outcome = Body;
 
-  Reply();
-  Reply(OperationId of, Outcome&& end);
-  Reply(const Reply&);
-  Reply(Reply&&) noexcept;
-  Reply& operator=(const Reply&);
-  Reply& operator=(Reply&&) noexcept;
-  ~Reply();
+  Reply() = default;
+  Reply(OperationId of, Outcome&& end) : operation(of), outcome(std::move(end)) {}
 
   OperationId operation{};
   Outcome outcome;
@@ -78,14 +71,16 @@ class Outbox {
   void answer(const Origin& origin, Body&& body);
   /// The same for a message of a known type. It goes straight to its place, not by way of a Body.
   template <MessageType M>
-  void send(std::span<const NodeId> to, RequestId id, M&& fields);
+  void send(std::span<const NodeId> to, RequestId id, M&& fields) {
+    send(to, id, MovedMessage(fields));
+  }
   template <MessageType M>
   void answer(const Origin& origin, M&& fields) {
-    send({&origin.node, 1}, origin.request, std::move(fields));
+    send({&origin.node, 1}, origin.request, MovedMessage(fields));
   }
   /// The last effect may leave as soon as the step is written, before it is synced (StepRunner).
   /// REQUIRES: it sends a coordinator's writes.
-  void allow_early() { std::get<Send>(effects_.back()).may_be_early = true; }
+  void allow_early();
   /// Sends a coordinator's write early, in one message with up to `batch_size_max` of this step's
   /// writes to the same nodes (write_batch.h).
   void send_write(std::span<const NodeId> to, RequestId id, ReplicaPut&& put,
@@ -105,6 +100,8 @@ class Outbox {
   std::vector<Effect> take();
 
  private:
+  void send(std::span<const NodeId> to, RequestId id, MovedMessage fields);
+
   std::vector<Effect> effects_;
   /// The places in effects_ of the latest messages that more writes may join.
   std::vector<std::size_t> batches_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/domain/layout/layout_difference.h"
+#include "dynakv/protocol/messages/hello_messages.h"
 
 namespace dynakv {
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {

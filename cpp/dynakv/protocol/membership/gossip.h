@@ -33,6 +33,10 @@
 #include "dynakv/protocol/machine/awaited_answers.h"
 #include "dynakv/protocol/machine/leftovers.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/messages/peer_status.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/store.h"
 

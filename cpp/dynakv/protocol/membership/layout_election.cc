@@ -4,6 +4,7 @@
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/domain/layout/dead_members.h"
+#include "dynakv/domain/layout/layout_steps.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/protocol/config/canary.h"

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 
 namespace dynakv {
 

@@ -14,12 +14,12 @@ Handshake::Outcome refuse(Refusal refusal) {
 }  // namespace
 
 Handshake::Outcome Handshake::handle_message(const Greeter& self, const Body& body) {
-  if (const auto* refusal = std::get_if<Refusal>(&body)) {
+  if (const auto* refusal = get_if<Refusal>(&body)) {
     const bool counts =
         (dialled_ && self.believes(peer())) || canary(Canary::claims_of_anybody_count);
     return {Verdict::refused, {refusal->error, counts ? refusal->claim : IdentityClaim{}}};
   }
-  const auto* hello = std::get_if<Hello>(&body);
+  const auto* hello = get_if<Hello>(&body);
   if (ready_ != (hello == nullptr)) {
     return refuse(
         {{ErrorCode::protocol, "Hello must be the first message, and must be sent only once"}, {}});

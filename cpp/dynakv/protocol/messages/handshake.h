@@ -17,7 +17,8 @@
 #pragma once
 
 #include "dynakv/base/result.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
+#include "dynakv/protocol/messages/hello_messages.h"
 
 namespace dynakv {
 

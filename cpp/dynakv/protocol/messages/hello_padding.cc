@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/base/byte_io.h"
+#include "dynakv/protocol/messages/hello_messages.h"
 
 namespace dynakv {
 

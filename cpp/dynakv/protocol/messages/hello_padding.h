@@ -5,7 +5,7 @@
 // is room for what came later.
 #pragma once
 
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/base/bytes.h"
 
 namespace dynakv {
 

@@ -1,5 +1,4 @@
-// The messages of a range read of a collection (RangeCoordinator). The client's request,
-// ItemRangeRequest, is in messages.h.
+// The messages of a range read of a collection (RangeCoordinator).
 #pragma once
 
 #include <cstddef>
@@ -9,9 +8,12 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/base/short_list.h"
+#include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/object/item_key.h"
 #include "dynakv/protocol/messages/envelope.h"
 #include "dynakv/protocol/messages/explain.h"
+#include "dynakv/protocol/messages/item_range.h"
+#include "dynakv/protocol/messages/request_head.h"
 
 namespace dynakv {
 
@@ -19,22 +21,6 @@ namespace dynakv {
 inline constexpr std::uint8_t kCollectionsSince = 7;
 /// The bound just after a sort key is one byte longer than the key.
 inline constexpr std::size_t kSortKeyBoundBytesMax = kSortKeyBytesMax + 1;
-
-/// The sort keys in [start, stop). An empty `stop` means the end of the collection.
-struct ItemRange {
-  Bytes start;
-  Bytes stop;
-  bool is_reversed = false;
-  /// The maximum number of live items in one page.
-  std::uint32_t count_max = 0;
-
-  /// Whether `one` comes before `other` in the order of the read.
-  bool is_before(BytesView one, BytesView other) const {
-    return is_reversed ? other < one : one < other;
-  }
-  /// Leaves the part of the range that follows a page. REQUIRES: `next` is not empty.
-  void continue_at(BytesView next) { (is_reversed ? stop : start) = next; }
-};
 
 struct EncodedItem {
   Bytes sort_key;
@@ -76,6 +62,15 @@ struct ReplicaItemPage {
   bool is_incomplete = false;
   /// The epoch under which the items were read (ReapFence).
   std::uint64_t reap_epoch = 0;
+};
+
+/// Reads one page of a collection. The head names the item keyspace, and the collection as an
+/// item_key() without a sort key. Only owners count towards R, whatever its mode.
+struct ItemRangeRequest {
+  RequestHead head;
+  ItemRange range;
+  QuorumSize r = QuorumSize::bucket_default();
+  ReadRepair read_repair = ReadRepair::bucket_default;
 };
 
 }  // namespace dynakv

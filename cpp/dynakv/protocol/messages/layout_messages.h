@@ -1,4 +1,5 @@
-// The messages by which a cluster chooses its next layout (LayoutElection).
+// The messages by which a cluster chooses its next layout (LayoutElection), and by which nodes and
+// clients fetch it.
 #pragma once
 
 #include <compare>
@@ -61,6 +62,23 @@ struct LayoutVote {
   bool is_known = false;
   /// The voter's step that holds the vote.
   Progress progress;
+};
+
+struct LayoutRequest {
+  /// What the asker has. The owners of slots, which are most of a layout, come only with a newer
+  /// one.
+  LayoutVersion known{};
+  /// digest_of() the layout that it has agreed to, and would know if that was chosen.
+  Hash128 agreed;
+};
+
+struct LayoutReply {
+  /// encode_layout(); empty while the node has none, or `is_agreed`.
+  Bytes layout;
+  /// The layout is the one that the asker has agreed to.
+  bool is_agreed = false;
+  /// How far tombstones were reaped (ReapFence), for who is about to become a member.
+  std::uint64_t reap_epoch = 0;
 };
 
 }  // namespace dynakv

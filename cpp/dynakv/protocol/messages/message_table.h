@@ -1,9 +1,9 @@
 // The table of messages: all that there is to know of each, but for its fields.
 //
-// Everything that treats messages alike reads it: the variant of all messages, the codec, the check
-// of the sender, the answer to a message that no receiver would take. A new message is a struct
-// in protocol/messages/messages.h, its fields in protocol/messages/message_fields.h, a row here,
-// and the machine that handles it.
+// Everything that treats messages alike reads it: Body, the codec, the check of the sender, the
+// answer to a message that no receiver would take. A new message is a struct in a header that
+// protocol/messages/messages.h includes, its fields in protocol/messages/message_fields.h, a row
+// here, and the machine that handles it.
 //
 // Invariant: a number is never used again for something else.
 #pragma once
@@ -120,7 +120,7 @@ struct MessageRow {
   }
 };
 
-/// In the order of Body's types.
+/// Indexed by Body::index().
 inline constexpr std::array kMessageRows = {
 #define DYNAKV_MESSAGE_ROW(type, number, who, too_large) \
   MessageRow{#type, number, senders::who, TooLarge::too_large},

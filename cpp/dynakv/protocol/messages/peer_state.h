@@ -1,11 +1,20 @@
-// What others call the states of a peer: metrics, traces, and Python.
+// The states of a peer, and their names in metrics, traces and Python.
 #pragma once
 
 #include <array>
-
-#include "dynakv/protocol/messages/messages.h"
+#include <cstdint>
 
 namespace dynakv {
+
+enum class PeerState : std::uint8_t {
+  alive = 0,
+  /// Nothing was heard from it for too long; requests go elsewhere.
+  suspect = 1,
+  /// Suspect for a long time, and not connected.
+  dead = 2,
+  /// Removed from the cluster for ever.
+  left = 3,
+};
 
 inline constexpr std::array kPeerStates = {PeerState::alive, PeerState::suspect, PeerState::dead,
                                            PeerState::left};

@@ -16,7 +16,7 @@
 #include <cstdint>
 
 #include "dynakv/base/types.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/progress.h"
 
 namespace dynakv {
 

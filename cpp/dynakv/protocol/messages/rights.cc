@@ -2,6 +2,15 @@
 
 #include <algorithm>
 
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/inspection_messages.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
+
 namespace dynakv {
 namespace {
 
@@ -70,7 +79,7 @@ Status check_proof(const Layout* layout, const ClientProof& proof) {
               "this cluster requires a user name and password, or a client certificate");
 }
 
-NeededRight right_for(const Body& body) { return std::visit(RightsByMessage{}, body); }
+NeededRight right_for(const Body& body) { return visit_message(RightsByMessage{}, body); }
 
 Status check_right(const Layout* layout, const ClientProof& proof, const NeededRight& needed) {
   if (!proof.user.empty()) {
@@ -97,7 +106,7 @@ Status check_right(const Layout* layout, const ClientProof& proof, const NeededR
 }
 
 Status check_right(const Layout* layout, const ClientProof& proof, const Body& body) {
-  const auto* change = std::get_if<LayoutChange>(&body);
+  const auto* change = get_if<LayoutChange>(&body);
   if (change != nullptr && proof.names.empty() && proof.user.empty() && has_users(change->layout)) {
     return fail(
         ErrorCode::invalid_argument,

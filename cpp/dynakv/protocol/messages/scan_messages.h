@@ -10,25 +10,13 @@
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/envelope.h"
-#include "dynakv/protocol/messages/repair_messages.h"
+#include "dynakv/protocol/messages/repair_parts.h"
+#include "dynakv/protocol/messages/scan_question.h"
 
 namespace dynakv {
 
 /// Of a record's key in the store, or of a place behind one.
 inline constexpr std::size_t kPlaceBytesMax = 2 + 1 + kKeyspaceBytesMax + 8 + kKeyBytesMax + 1;
-
-/// What is to be listed. The order is that of the store's records (protocol/storage/store_keys.h):
-/// keys come by their tokens, and stay where they are when other nodes own them.
-struct ScanQuestion {
-  /// The keyspace to list. Empty: the names of the buckets that have any.
-  Bytes bucket;
-  /// Only names that begin with this.
-  Bytes prefix;
-  /// The place where the page begins; empty: at the first record.
-  Bytes from;
-  /// The most keys that one page may bring.
-  std::uint32_t count_max = 0;
-};
 
 /// A key, or the name of a bucket.
 struct ListedName {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "dynakv/protocol/messages/replica_messages.h"
+
 namespace dynakv {
 namespace {
 
@@ -16,23 +18,23 @@ void append_put(ReplicaMultiPut& batch, RequestId id, ReplicaPut&& put) {
 }  // namespace
 
 bool fits_batch(const Body& batch, const ReplicaPut& put, std::size_t count_max) {
-  if (const auto* many = std::get_if<ReplicaMultiPut>(&batch)) {
+  if (const auto* many = get_if<ReplicaMultiPut>(&batch)) {
     return many->puts.size() < count_max && many->layout == put.envelope.layout &&
            many->progress == put.progress;
   }
-  const auto& first = std::get<ReplicaPut>(batch);
+  const auto& first = get_as<ReplicaPut>(batch);
   return count_max > 1 && first.envelope.layout == put.envelope.layout &&
          first.progress == put.progress;
 }
 
 void add_to_batch(Message& batch, RequestId id, ReplicaPut&& put) {
-  if (auto* first = std::get_if<ReplicaPut>(&batch.body)) {
+  if (auto* first = get_if<ReplicaPut>(&batch.body)) {
     ReplicaMultiPut many{first->envelope.layout, first->progress, {}};
     many.puts.reserve(kBatchCapacity);
     append_put(many, batch.id, std::move(*first));
     batch.body = std::move(many);
   }
-  append_put(std::get<ReplicaMultiPut>(batch.body), id, std::move(put));
+  append_put(get_as<ReplicaMultiPut>(batch.body), id, std::move(put));
 }
 
 Message alone(const ReplicaMultiPut& of, BatchedPut put) {

@@ -7,7 +7,8 @@
 #include <cstddef>
 #include <vector>
 
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
+#include "dynakv/protocol/messages/multi_put_messages.h"
 
 namespace dynakv {
 

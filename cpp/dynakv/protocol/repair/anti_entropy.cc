@@ -4,6 +4,8 @@
 
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 
 namespace dynakv {
 namespace {

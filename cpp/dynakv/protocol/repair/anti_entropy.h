@@ -33,6 +33,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/tree_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/storage/object_table.h"

@@ -8,6 +8,8 @@
 #include "dynakv/domain/object/typed_value.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
 

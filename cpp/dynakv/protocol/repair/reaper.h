@@ -41,6 +41,8 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/leftovers.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/reap_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/object_table.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -26,7 +27,7 @@ std::size_t RecoverySource::page_bytes(Now now) const {
 
 void RecoverySource::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
   const Origin origin{from, message.id};
-  auto page = make_page(from, std::get<RecoveryRequest>(message.body), page_bytes(now));
+  auto page = make_page(from, get_as<RecoveryRequest>(message.body), page_bytes(now));
   if (!page) return out.answer(origin, ReplicaError{page.error()});
   out.answer(origin, std::move(*page));
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/protocol/messages/error_reply.h"
+
 namespace dynakv {
 namespace {
 
@@ -12,7 +14,7 @@ constexpr int kShownBitsMax = 10;
 }  // namespace
 
 void TreeInspector::handle_message(Now, const NodeId& from, Message&& message, Outbox& out) {
-  auto found = look_up(std::get<RangeRequest>(message.body));
+  auto found = look_up(get_as<RangeRequest>(message.body));
   if (!found) return out.send(from, message.id, ErrorReply{.error = found.error()});
   out.send(from, message.id, std::move(*found));
 }

@@ -8,7 +8,11 @@
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
 #include "dynakv/protocol/requests/typed_write.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
@@ -70,7 +74,7 @@ std::optional<Admitted> Admission::admit(const NodeId& from, Message& message,
 
 Status Admission::decide(Message& message, const InFlight& in_flight,
                          std::optional<Admitted>& admitted) {
-  const auto* write = std::get_if<WriteRequest>(&message.body);
+  const auto* write = get_if<WriteRequest>(&message.body);
   RequestHead& head = *data_head_of(message.body);
   if (Status valid = validate_key(head.bucket, head.key); !valid) return valid;
   const KeyRef key(head.bucket, head.key);

@@ -16,6 +16,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/requests/load_limit.h"
 #include "dynakv/protocol/requests/repeat_filter.h"
 #include "dynakv/protocol/routing/cluster_view.h"

@@ -4,6 +4,8 @@
 #include <map>
 #include <utility>
 
+#include "dynakv/protocol/messages/status_messages.h"
+
 namespace dynakv {
 namespace {
 

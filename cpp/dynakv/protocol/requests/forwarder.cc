@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
@@ -38,7 +40,7 @@ void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
   }
   RequestHead& head = *data_head_of(message.body);
   head.forwarded = true;
-  auto* write = std::get_if<WriteRequest>(&message.body);
+  auto* write = get_if<WriteRequest>(&message.body);
   if (write != nullptr && write->has_deadline) {
     write->deadline = clocks_.deadline_at(owner, local_deadline(write->deadline, now));
   }

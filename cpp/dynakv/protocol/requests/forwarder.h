@@ -11,6 +11,9 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/reachability.h"
 

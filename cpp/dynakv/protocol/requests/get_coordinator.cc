@@ -6,6 +6,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
@@ -32,7 +33,7 @@ void GetCoordinator::add_to(Counters& counters) const {
 }
 
 void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out) {
-  auto& request = std::get<GetRequest>(routed.message.body);
+  auto& request = get_as<GetRequest>(routed.message.body);
   RequestHead& head = request.head;
   Route& route = routed.route;
   const NodeId& self = identity_.id();
@@ -77,7 +78,7 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
 }
 
 bool GetCoordinator::answer_alone(const RoutedRequest& routed, Outbox& out) {
-  const auto& request = std::get<GetRequest>(routed.message.body);
+  const auto& request = get_as<GetRequest>(routed.message.body);
   const Route& route = routed.route;
   const ReadRepair repair = repair_of(request, route.bucket);
   const bool is_only_owner = route.owners.size() == 1;
@@ -302,7 +303,7 @@ void GetCoordinator::handle_new_layout(Now now, const LayoutNews& news, Outbox& 
     } else if (!is_over) {
       sometimes(Sometimes::read_began_again);
       Message message{flight.client.request, std::move(flight.request)};
-      RequestHead& head = std::get<GetRequest>(message.body).head;
+      RequestHead& head = get_as<GetRequest>(message.body).head;
       head.time_left = flight.deadline - now.steady;
       Route route = news.view.route_to(flight.route.key_in(head.bucket, head.key), head.mode);
       RoutedRequest again{flight.client.node, message, route};

@@ -23,6 +23,8 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/requests/read_phase.h"
 #include "dynakv/protocol/requests/read_repair.h"
 #include "dynakv/protocol/routing/reachability.h"

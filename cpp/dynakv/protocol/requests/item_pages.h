@@ -12,6 +12,7 @@
 #include "dynakv/base/time.h"
 #include "dynakv/domain/object/object.h"
 #include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/message_table.h"
 
 namespace dynakv {
 

@@ -7,6 +7,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/requests/typed_write.h"
 
 namespace dynakv {

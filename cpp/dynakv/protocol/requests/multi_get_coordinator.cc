@@ -5,6 +5,9 @@
 #include "dynakv/base/prefetch.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv {

@@ -22,6 +22,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"

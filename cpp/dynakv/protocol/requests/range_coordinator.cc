@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/requests/item_pages.h"
 #include "dynakv/protocol/routing/request_error.h"
 

@@ -17,6 +17,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/requests/range_replica.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/object_table.h"

@@ -73,10 +73,10 @@ Result<ReplicaItemPage> RangeReplica::make_page(Now now, const ReplicaItemRange&
 
 std::optional<ReadAhead> RangeReplica::reads_of(Now now, const Message& message) const {
   ReplicaItemRange request;
-  if (const auto* asked = std::get_if<ItemRangeRequest>(&message.body)) {
+  if (const auto* asked = get_if<ItemRangeRequest>(&message.body)) {
     request = {{asked->head.bucket, asked->head.key, {}}, asked->range, {}};
   } else {
-    request = std::get<ReplicaItemRange>(message.body);
+    request = get_as<ReplicaItemRange>(message.body);
   }
   if (!validate_request(request)) return std::nullopt;
   auto read = [request = std::move(request), options = options_, now](Scanner& store) {

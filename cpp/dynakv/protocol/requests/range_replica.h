@@ -9,7 +9,7 @@
 
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store.h"

@@ -7,6 +7,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 
 namespace dynakv {
 

@@ -24,7 +24,9 @@
 #include "dynakv/domain/bucket/quorum.h"
 #include "dynakv/domain/object/encoded_join.h"
 #include "dynakv/domain/object/object.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/explain.h"
+#include "dynakv/protocol/messages/message_table.h"
+#include "dynakv/protocol/messages/node_error.h"
 
 namespace dynakv {
 

@@ -5,6 +5,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/multi_get_messages.h"
 #include "dynakv/protocol/messages/write_batch.h"
 
 namespace dynakv {

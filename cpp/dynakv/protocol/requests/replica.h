@@ -12,6 +12,7 @@
 
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/object_table.h"

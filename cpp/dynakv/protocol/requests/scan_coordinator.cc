@@ -6,6 +6,7 @@
 
 #include "dynakv/domain/object/merkle_tree.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/storage/store_keys.h"
 

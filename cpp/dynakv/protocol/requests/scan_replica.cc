@@ -284,8 +284,8 @@ Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& reque
 }
 
 std::optional<ReadAhead> ScanReplica::reads_of(Now now, const Message& message) const {
-  const auto* asked = std::get_if<ScanRequest>(&message.body);
-  const auto* passed_on = std::get_if<ReplicaScan>(&message.body);
+  const auto* asked = get_if<ScanRequest>(&message.body);
+  const auto* passed_on = get_if<ReplicaScan>(&message.body);
   if (asked == nullptr && passed_on == nullptr) return std::nullopt;
   // The coordinator has not yet chosen the end of its own page.
   ReplicaScan request =

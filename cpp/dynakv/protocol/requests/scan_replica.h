@@ -10,7 +10,7 @@
 
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store.h"
 

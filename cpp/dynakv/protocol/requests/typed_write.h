@@ -6,7 +6,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/protocol/config/options.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/requests/write_event.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 

@@ -7,6 +7,8 @@
 
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/multi_put_messages.h"
 #include "dynakv/protocol/requests/typed_write.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
@@ -33,7 +35,7 @@ void WriteCoordinator::add_keys_in_flight(KeySet& keys) const {
 void WriteCoordinator::add_to(Counters& counters) const { counters["hints_made"] += hinted_count_; }
 
 void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out) {
-  auto& request = std::get<WriteRequest>(routed.message.body);
+  auto& request = get_as<WriteRequest>(routed.message.body);
   Route& route = routed.route;
   const BucketProperties& bucket = route.bucket;
   QuorumSize w = w_of(request, bucket);
@@ -265,7 +267,7 @@ void WriteCoordinator::handle_new_layout(Now now, const LayoutNews& news, Outbox
     if (is_over) continue;
     // Nothing is stored yet.
     Message message{flight.client.request, std::move(flight.request)};
-    RequestHead& head = std::get<WriteRequest>(message.body).head;
+    RequestHead& head = get_as<WriteRequest>(message.body).head;
     head.time_left = flight.deadline - now.steady;
     Route route = news.view.route_to(flight.route.key_in(head.bucket, head.key), head.mode);
     RoutedRequest again{flight.client.node, message, route};

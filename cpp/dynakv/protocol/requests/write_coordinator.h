@@ -27,6 +27,8 @@
 #include "dynakv/protocol/identity/progress_notifier.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/requests/local_write.h"
 #include "dynakv/protocol/requests/read_phase.h"
 #include "dynakv/protocol/requests/write_event.h"

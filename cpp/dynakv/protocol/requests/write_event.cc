@@ -11,6 +11,7 @@
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv {
 namespace {

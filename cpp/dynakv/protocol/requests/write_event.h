@@ -11,7 +11,7 @@
 #include "dynakv/domain/object/object.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/options.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/message_table.h"
 
 namespace dynakv {
 

@@ -13,7 +13,6 @@
 #include "dynakv/base/result.h"
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/domain/layout/ring.h"
-#include "dynakv/protocol/messages/messages.h"
 #include "dynakv/protocol/routing/reachability.h"
 #include "dynakv/protocol/routing/route.h"
 

@@ -3,6 +3,10 @@
 #include <utility>
 
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv {
 
@@ -78,7 +82,7 @@ ErrorReply quorum_not_met(const Replication& copies, bool timed_out,
 
 std::optional<UnsentAnswer> answer_to_unsent(const Body& body, const Error& error) {
   // A reply to a write means that it was applied, whatever becomes of the reply (I13).
-  const bool in_doubt = std::holds_alternative<WriteReply>(body);
+  const bool in_doubt = holds_alternative<WriteReply>(body);
   switch (row_of(body).too_large) {
     case TooLarge::fits:
       return std::nullopt;
@@ -96,7 +100,7 @@ std::optional<UnsentAnswer> answer_to_unsent(const Body& body, const Error& erro
 
 std::optional<UnsentAnswer> answer_to_too_large(const Body& body) {
   const bool is_request =
-      std::holds_alternative<WriteRequest>(body) || std::holds_alternative<GetRequest>(body);
+      holds_alternative<WriteRequest>(body) || holds_alternative<GetRequest>(body);
   return answer_to_unsent(
       body, {ErrorCode::value_too_large,
              is_request ? "the value and its context exceed the maximum message size"

@@ -3,6 +3,11 @@
 #include <algorithm>
 #include <string>
 
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
+
 namespace dynakv {
 
 namespace {
@@ -50,6 +55,19 @@ Status validate_key(BytesView bucket, BytesView key) {
                                               " bytes; a key must have 1 to 4096 bytes");
   }
   return {};
+}
+
+QuorumSize r_of(const GetRequest& request, const BucketProperties& bucket) {
+  return request.r.is_default() ? bucket.r : request.r;
+}
+
+QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket) {
+  return request.w.is_default() ? bucket.w : request.w;
+}
+
+ReadRepair repair_of(const GetRequest& request, const BucketProperties& bucket) {
+  const bool is_default = request.read_repair == ReadRepair::bucket_default;
+  return is_default ? bucket.read_repair : request.read_repair;
 }
 
 }  // namespace dynakv

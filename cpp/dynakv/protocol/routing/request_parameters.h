@@ -4,7 +4,8 @@
 
 #include "dynakv/base/result.h"
 #include "dynakv/domain/bucket/bucket.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/item_range.h"
+#include "dynakv/protocol/messages/message_table.h"
 
 namespace dynakv {
 
@@ -15,17 +16,10 @@ Status validate_item_range(BytesView keyspace, BytesView collection, const ItemR
 
 // Each of these returns the request's own setting, or else the bucket's default.
 
-inline QuorumSize r_of(const GetRequest& request, const BucketProperties& bucket) {
-  return request.r.is_default() ? bucket.r : request.r;
-}
+QuorumSize r_of(const GetRequest& request, const BucketProperties& bucket);
 
-inline QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket) {
-  return request.w.is_default() ? bucket.w : request.w;
-}
+QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket);
 
-inline ReadRepair repair_of(const GetRequest& request, const BucketProperties& bucket) {
-  const bool is_default = request.read_repair == ReadRepair::bucket_default;
-  return is_default ? bucket.read_repair : request.read_repair;
-}
+ReadRepair repair_of(const GetRequest& request, const BucketProperties& bucket);
 
 }  // namespace dynakv

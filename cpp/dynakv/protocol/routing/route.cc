@@ -4,6 +4,8 @@
 #include <map>
 #include <utility>
 
+#include "dynakv/domain/layout/layout.h"
+
 namespace dynakv {
 namespace {
 

@@ -28,6 +28,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/types.h"
 #include "dynakv/domain/object/context.h"
+#include "dynakv/protocol/messages/body.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {

@@ -25,7 +25,6 @@
 #include "dynakv/base/result.h"
 #include "dynakv/domain/object/key_ref.h"
 #include "dynakv/domain/object/merkle_tree.h"
-#include "dynakv/protocol/messages/messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/slot_journal.h"

@@ -7,6 +7,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/bucket/bucket.h"
+#include "dynakv/domain/object/merkle_tree.h"
 #include "dynakv/protocol/config/canary.h"
 
 namespace dynakv {

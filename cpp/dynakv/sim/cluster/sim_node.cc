@@ -161,7 +161,7 @@ void SimNode::handle(Now now, Input& input) {
   if (auto* message = std::get_if<FromPeer>(&input)) {
     if (message->hello && !runner_->may_stay(*message->hello)) return;
     runner_->handle_message(now, message->from, std::move(message->message));
-  } else if (auto* hello = std::get_if<Hello>(&input)) {
+  } else if (auto* hello = get_if<Hello>(&input)) {
     runner_->handle_peer_up(now, *hello);
   } else if (auto* down = std::get_if<PeerDown>(&input)) {
     runner_->handle_peer_down(now, down->peer);
@@ -171,7 +171,7 @@ void SimNode::handle(Now now, Input& input) {
     runner_->end_reads(now);
   } else if (const auto* fetch = std::get_if<FetchEnded>(&input)) {
     runner_->end_fetch(now, fetch->id);
-  } else if (auto* refusal = std::get_if<Refusal>(&input)) {
+  } else if (auto* refusal = get_if<Refusal>(&input)) {
     runner_->handle_refusal(now, *refusal);
   } else if (auto* layout = std::get_if<Layout>(&input)) {
     runner_->adopt_layout(now, *layout, [this](const Status& status) {

@@ -8,7 +8,7 @@
 
 #include "dynakv/base/random.h"
 #include "dynakv/base/time.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
 #include "dynakv/sim/cluster/event_queue.h"
 
 namespace dynakv {

@@ -9,8 +9,10 @@
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/protocol/client/gather_gets.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
 #include "dynakv/protocol/messages/write_batch.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
@@ -192,7 +194,7 @@ Instant Simulation::when(int host, Instant steady) { return clock(host).when(ste
 
 void Simulation::send(int from, std::span<const NodeId> to, const Message& message) {
   // Observers see each write of a batch by itself, and so do older nodes.
-  const auto* batch = std::get_if<ReplicaMultiPut>(&message.body);
+  const auto* batch = get_if<ReplicaMultiPut>(&message.body);
   const std::vector<Message> singles =
       batch != nullptr ? split_batch(*batch) : std::vector<Message>();
   const auto is_older = [&](const NodeId& id) {
@@ -205,9 +207,9 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
   }
   // One for each version that somebody speaks.
   std::array<std::shared_ptr<Bytes>, kWireVersion - kWireVersionOldest + 1> frames;
-  const bool is_request = std::holds_alternative<GetRequest>(message.body) ||
-                          std::holds_alternative<MultiGet>(message.body) ||
-                          std::holds_alternative<WriteRequest>(message.body);
+  const bool is_request = holds_alternative<GetRequest>(message.body) ||
+                          holds_alternative<MultiGet>(message.body) ||
+                          holds_alternative<WriteRequest>(message.body);
   for (const NodeId& id : to) {
     const int host = host_of(id);
     if (host < 0 && on_stray) on_stray(from, id, message);
@@ -254,8 +256,8 @@ void Simulation::answer_unknown(int from, int to, const Message& message) {
 // Only the two messages of a read repair: the record of a request ends with its reply, so the
 // outcome of the repair is seen nowhere else.
 void Simulation::remark_repair(int from, int to, const Message& message) {
-  const bool is_sent = std::holds_alternative<ReplicaPut>(message.body);
-  const bool is_done = std::holds_alternative<ReplicaPutReply>(message.body);
+  const bool is_sent = holds_alternative<ReplicaPut>(message.body);
+  const bool is_done = holds_alternative<ReplicaPutReply>(message.body);
   if (!is_sent && !is_done) return;
   if (RequestIds::waiter_of(message.id) != Waiter::get_coordinator) return;
   remark({now(), is_sent ? "repair sent" : "repaired", from, to,

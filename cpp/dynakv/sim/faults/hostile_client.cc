@@ -5,6 +5,11 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {
@@ -19,9 +24,9 @@ constexpr std::size_t kHugeValueBytes = (1u << 20) + 1;
 
 /// The place in Body of the answer to what a node asks; that of any message when it asks nothing.
 std::size_t answer_to(const Body& question, std::size_t otherwise) {
-  if (std::holds_alternative<LayoutRequest>(question)) return kKindOf<LayoutReply>;
-  if (std::holds_alternative<GossipDigest>(question)) return kKindOf<GossipDelta>;
-  if (std::holds_alternative<GossipDelta>(question)) return kKindOf<GossipDelta>;
+  if (holds_alternative<LayoutRequest>(question)) return kKindOf<LayoutReply>;
+  if (holds_alternative<GossipDigest>(question)) return kKindOf<GossipDelta>;
+  if (holds_alternative<GossipDelta>(question)) return kKindOf<GossipDelta>;
   return otherwise;
 }
 
@@ -75,7 +80,7 @@ NodeId HostileClient::member_id() {
 
 Hello HostileClient::make_hello(int node) {
   Random& random = sampler_.random();
-  Hello hello = std::get<Hello>(sampler_.message(kKindOf<Hello>).body);
+  Hello hello = get_as<Hello>(sampler_.message(kKindOf<Hello>).body);
   hello.role = random.chance(1, 2) ? Role::client : Role::node;
   hello.name = "h" + std::to_string(++name_count_);
   hello.address = hello.name + ":7400";
@@ -100,7 +105,7 @@ void HostileClient::say_something(Link& link) {
   Random& random = sampler_.random();
   if (random.chance(1, 20)) return send(link, random.bytes(1 + random.below(200)));
   Message message = make_message(link);
-  auto* write = std::get_if<WriteRequest>(&message.body);
+  auto* write = get_if<WriteRequest>(&message.body);
   if (write != nullptr && random.chance(1, 20)) write->value = Bytes(kHugeValueBytes, 'h');
   Bytes frame;
   if (!encode_message(message, frame)) return;
@@ -138,26 +143,26 @@ void HostileClient::aggravate(Body& body, const Link& link) {
   const MemberState gone{{.id = member_id(), .incarnation = kLeftIncarnation}};
   if (RequestHead* request = data_head_of(body)) {
     *request = {Bytes(kHostileBucket), own_key_, layout.version, seconds(2)};
-    if (auto* write = std::get_if<WriteRequest>(&body)) {
+    if (auto* write = get_if<WriteRequest>(&body)) {
       write->context_scope = context_scope(request->bucket, request->key);
     }
-  } else if (auto* put = std::get_if<ReplicaPut>(&body)) {
+  } else if (auto* put = get_if<ReplicaPut>(&body)) {
     *put = {envelope, harmful_object(), {}, {}};
-  } else if (auto* relayed = std::get_if<RelayedPut>(&body)) {
+  } else if (auto* relayed = get_if<RelayedPut>(&body)) {
     *relayed = {{envelope, harmful_object(), {}, {}}, member_id(), {member_id()}};
-  } else if (auto* hint = std::get_if<HintPut>(&body)) {
+  } else if (auto* hint = get_if<HintPut>(&body)) {
     *hint = {envelope, member_id(), harmful_object(), {}};
-  } else if (auto* reply = std::get_if<LayoutReply>(&body)) {
+  } else if (auto* reply = get_if<LayoutReply>(&body)) {
     Layout other = layout;
     other.version = static_cast<LayoutVersion>(to_number(layout.version) + 1);
     other.members.resize(1);
     reply->layout = encode_layout(other);
-  } else if (auto* digest = std::get_if<GossipDigest>(&body)) {
+  } else if (auto* digest = get_if<GossipDigest>(&body)) {
     *digest = {head, {gone.at, {.id = link.hello.sender, .incarnation = 2, .version = 1}}};
     if (sampler_.random().chance(1, 2)) digest->head.layout = static_cast<LayoutVersion>(99);
-  } else if (auto* delta = std::get_if<GossipDelta>(&body)) {
+  } else if (auto* delta = get_if<GossipDelta>(&body)) {
     *delta = {head, {{gone}, {}}, {}};
-  } else if (auto* refusal = std::get_if<Refusal>(&body)) {
+  } else if (auto* refusal = get_if<Refusal>(&body)) {
     refusal->claim = {.by = member_id(),
                       .cluster = layout.cluster,
                       .node = simulation_.node(link.node).id(),
@@ -173,7 +178,7 @@ void HostileClient::heard(int from, const NodeId& to, const Message& message) {
     return link->is_open && link->node == from && link->handshake.peer() == to;
   });
   if (at == links_.end()) return;
-  const std::size_t any = sampler_.random().below(std::variant_size_v<AnyMessage>);
+  const std::size_t any = sampler_.random().below(kMessageRows.size());
   const bool fits = sampler_.random().chance(3, 4);
   Message answer = sampler_.message(fits ? answer_to(message.body, any) : any);
   answer.id = message.id;

@@ -6,6 +6,7 @@
 
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {
@@ -65,7 +66,7 @@ void KindChanger::start(int client, SimOperation operation, const Bytes& written
 bool KindChanger::take(const Reply& reply) {
   const auto own = pending_.extract(reply.operation);
   if (!own) return false;
-  if (std::holds_alternative<WriteReply>(reply.outcome)) acknowledged_.insert(own.mapped());
+  if (holds_alternative<WriteReply>(reply.outcome)) acknowledged_.insert(own.mapped());
   last_reply_ = reply;
   return true;
 }
@@ -73,7 +74,7 @@ bool KindChanger::take(const Reply& reply) {
 std::optional<Reply> KindChanger::perform(const Bytes& key, SimOperation operation) {
   start(0, std::move(operation));
   if (!simulation_.run_until([this] { return pending_.empty(); }, kRetypedCheckTime * 2)) return {};
-  const auto* error = std::get_if<ErrorReply>(&last_reply_->outcome);
+  const auto* error = get_if<ErrorReply>(&last_reply_->outcome);
   if (error == nullptr) return last_reply_;
   const bool is_refused =
       is_about_the_object(error->error.code) ||
@@ -92,7 +93,7 @@ std::optional<bool> KindChanger::has_value(const Bytes& key) {
                                   .read_repair = ReadRepair::blocking};
   const auto reply = perform(key, GetOperation{Bytes(kRetypedBucket), key, from_all});
   if (!reply) return {};
-  const Bytes& encoded = std::get<GetReply>(reply->outcome).object;
+  const Bytes& encoded = get_as<GetReply>(reply->outcome).object;
   return !encoded.empty() && decode_object(encoded).value().live_count() > 0;
 }
 

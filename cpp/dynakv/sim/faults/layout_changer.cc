@@ -224,7 +224,7 @@ void LayoutChanger::change(const PlannedChange& planned) {
 bool LayoutChanger::take(const Reply& reply) {
   const auto change = pending_.extract(reply.operation);
   if (!change) return false;
-  const bool has_failed = std::holds_alternative<ErrorReply>(reply.outcome);
+  const bool has_failed = holds_alternative<ErrorReply>(reply.outcome);
   sometimes(SimSometimes::layout_change_failed, has_failed);
   const auto& [planned, is_first_step] = change.mapped();
   sometimes(SimSometimes::member_called_dead, planned.dead >= 0 && !is_first_step && !has_failed);

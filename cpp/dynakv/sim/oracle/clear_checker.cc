@@ -8,6 +8,9 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/pending_clears.h"
 #include "dynakv/sim/oracle/checker.h"
@@ -22,24 +25,24 @@ class ClearChecker final : public Checker {
 
   void on_cleared_message(const Message& message) override {
     note_layouts();
-    if (const auto* write = std::get_if<WriteRequest>(&message.body)) {
+    if (const auto* write = get_if<WriteRequest>(&message.body)) {
       LayoutVersion& last = writes_[write->value].last_layout;
       last = std::max(last, write->head.layout);
-    } else if (const auto* put = std::get_if<ReplicaPut>(&message.body)) {
+    } else if (const auto* put = get_if<ReplicaPut>(&message.body)) {
       check_new(put->object, last_clear(put->envelope.layout.version), "was sent to a replica");
-    } else if (const auto* hint = std::get_if<HintPut>(&message.body)) {
+    } else if (const auto* hint = get_if<HintPut>(&message.body)) {
       check_new(hint->object, last_clear(hint->envelope.layout.version), "was sent as a hint");
     }
   }
 
   void on_cleared_access(const ClearedAccess& access, const Reply& reply) override {
     note_layouts();
-    if (std::holds_alternative<WriteReply>(reply.outcome)) {
+    if (holds_alternative<WriteReply>(reply.outcome)) {
       writes_[access.value].acknowledged = access;
-    } else if (const auto* got = std::get_if<GetReply>(&reply.outcome)) {
+    } else if (const auto* got = get_if<GetReply>(&reply.outcome)) {
       check_new(got->object, access.cleared, "was read");
       if (access.is_final) check_complete(access.key, got->object);
-    } else if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+    } else if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
       if (!access.is_final || error->error.code != ErrorCode::stale || !is_safe()) return;
       report("I29", "a session cannot read " + access.key + " of a cleared bucket");
     }

@@ -2,6 +2,7 @@
 // loss budget, the cluster may forget what a majority chose.
 #include <map>
 
+#include "dynakv/protocol/messages/gossip_messages.h"
 #include "dynakv/sim/oracle/checker.h"
 
 namespace dynakv::checks {
@@ -12,7 +13,7 @@ class LayoutChecker final : public Checker {
   using Checker::Checker;
 
   void on_message(int from, const Message& message) override {
-    const auto* digest = std::get_if<GossipDigest>(&message.body);
+    const auto* digest = get_if<GossipDigest>(&message.body);
     if (digest == nullptr) return;
     const GossipHead& head = digest->head;
     if (from >= simulation().node_count() || head.layout == LayoutVersion{}) return;

@@ -5,6 +5,10 @@
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/reap_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv {
 namespace {
@@ -44,21 +48,21 @@ void Oracle::operation_started(OperationId id, Started operation) {
 }
 
 void Oracle::message_sent(int from, int to, const Message& message) {
-  if (const auto* request = std::get_if<WriteRequest>(&message.body)) {
+  if (const auto* request = get_if<WriteRequest>(&message.body)) {
     // A write that a node forwards was recorded when its client sent it.
     if (from >= cluster_.simulation().node_count()) {
       notify(&Checker::on_write_sent, *request, history_.writes().at(request->value));
       history_.note_try(from, message.id, *request);
     }
-  } else if (std::holds_alternative<ClockReading>(message.body)) {
+  } else if (holds_alternative<ClockReading>(message.body)) {
     history_.note_expired_try(to, message.id);
-  } else if (const auto* put = std::get_if<ReplicaPut>(&message.body)) {
+  } else if (const auto* put = get_if<ReplicaPut>(&message.body)) {
     object_sent(put->envelope, put->object);
-  } else if (const auto* relayed = std::get_if<RelayedPut>(&message.body)) {
+  } else if (const auto* relayed = get_if<RelayedPut>(&message.body)) {
     object_sent(relayed->envelope, relayed->object);
-  } else if (const auto* hint = std::get_if<HintPut>(&message.body)) {
+  } else if (const auto* hint = get_if<HintPut>(&message.body)) {
     object_sent(hint->envelope, hint->object);
-  } else if (const auto* reaping = std::get_if<ReapRequest>(&message.body)) {
+  } else if (const auto* reaping = get_if<ReapRequest>(&message.body)) {
     history_.note_reaped(*reaping);
   }
   notify(&Checker::on_message, from, message);
@@ -69,11 +73,11 @@ void Oracle::reply_came(const Reply& reply) {
   const std::optional<Started> started = history_.note_ended(reply);
   if (!started) return report("I13", "an operation ended twice");
   notify(&Checker::on_ended, *started);
-  if (const auto* got = std::get_if<GetReply>(&reply.outcome)) {
+  if (const auto* got = get_if<GetReply>(&reply.outcome)) {
     read_returned(*started, *got);
-  } else if (const auto* written = std::get_if<WriteReply>(&reply.outcome)) {
+  } else if (const auto* written = get_if<WriteReply>(&reply.outcome)) {
     write_acknowledged(*started, *written);
-  } else if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+  } else if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
     notify(&Checker::on_error, *started, *error);
   }
 }

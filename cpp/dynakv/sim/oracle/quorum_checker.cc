@@ -6,6 +6,8 @@
 #include <set>
 
 #include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/sim/oracle/checker.h"
 
 namespace dynakv::checks {
@@ -145,7 +147,7 @@ class QuorumChecker final : public Checker {
 
   // The simulation records only the layouts that move slots.
   void on_message(int, const Message& message) override {
-    const auto* change = std::get_if<LayoutChange>(&message.body);
+    const auto* change = get_if<LayoutChange>(&message.body);
     if (change == nullptr) return;
     auto next = decode_layout(change->layout);
     if (!next) return;

@@ -4,6 +4,9 @@
 #include <tuple>
 
 #include "dynakv/domain/object/observation.h"
+#include "dynakv/protocol/messages/reap_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv::checks {
 namespace {
@@ -46,12 +49,12 @@ std::optional<Started> RunHistory::note_ended(const Reply& reply) {
   if (entry.empty()) return std::nullopt;
   Started& started = entry.mapped();
   Outcome outcome = Outcome::pending;
-  if (std::holds_alternative<GetReply>(reply.outcome)) {
+  if (holds_alternative<GetReply>(reply.outcome)) {
     ++answered_gets_;
-  } else if (std::holds_alternative<WriteReply>(reply.outcome)) {
+  } else if (holds_alternative<WriteReply>(reply.outcome)) {
     ++acked_writes_;
     outcome = Outcome::acknowledged;
-  } else if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+  } else if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
     ++failed_operations_;
     outcome = error->in_doubt ? Outcome::in_doubt : Outcome::failed;
   }

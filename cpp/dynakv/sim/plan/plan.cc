@@ -6,6 +6,8 @@
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/sim/decimal_text.h"
 #include "dynakv/sim/plan/perturbations.h"
 #include "dynakv/sim/plan/plan_buckets.h"
@@ -370,11 +372,11 @@ const BucketProperties& bucket_of(const Plan& plan, int key) {
 }
 
 BytesView written_bucket_of(const Body& body) {
-  if (const auto* get = std::get_if<GetRequest>(&body)) return get->head.bucket;
-  if (const auto* write = std::get_if<WriteRequest>(&body)) return write->head.bucket;
-  if (const auto* put = std::get_if<ReplicaPut>(&body)) return put->envelope.bucket;
-  if (const auto* put = std::get_if<RelayedPut>(&body)) return put->envelope.bucket;
-  if (const auto* hint = std::get_if<HintPut>(&body)) return hint->envelope.bucket;
+  if (const auto* get = get_if<GetRequest>(&body)) return get->head.bucket;
+  if (const auto* write = get_if<WriteRequest>(&body)) return write->head.bucket;
+  if (const auto* put = get_if<ReplicaPut>(&body)) return put->envelope.bucket;
+  if (const auto* put = get_if<RelayedPut>(&body)) return put->envelope.bucket;
+  if (const auto* hint = get_if<HintPut>(&body)) return hint->envelope.bucket;
   return {};
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {
@@ -96,7 +97,7 @@ class ManyNodes {
 
   void take(const Reply& reply) {
     if (const auto write = written_.find(reply.operation); write != written_.end()) {
-      if (std::holds_alternative<WriteReply>(reply.outcome)) {
+      if (holds_alternative<WriteReply>(reply.outcome)) {
         acked_.push_back(write->second);
         ++result_.acked_writes;
       } else {
@@ -104,7 +105,7 @@ class ManyNodes {
       }
       written_.erase(write);
     } else if (const auto read = wanted_.find(reply.operation); read != wanted_.end()) {
-      const auto* got = std::get_if<GetReply>(&reply.outcome);
+      const auto* got = get_if<GetReply>(&reply.outcome);
       const auto object = got != nullptr ? decode_object(got->object) : Result<Object>(Object{});
       const bool is_found = object && object->live_count() == 1 &&
                             object->siblings().front().payload.value == read->second;

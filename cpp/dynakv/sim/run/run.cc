@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "dynakv/base/spare_blocks.h"
-#include "dynakv/protocol/messages/messages.h"
 #include "dynakv/sim/faults/fault_injector.h"
 #include "dynakv/sim/faults/hostile_client.h"
 #include "dynakv/sim/faults/kind_changer.h"

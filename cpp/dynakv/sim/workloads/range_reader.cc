@@ -3,6 +3,8 @@
 #include <limits>
 #include <utility>
 
+#include "dynakv/protocol/messages/item_range_messages.h"
+
 namespace dynakv {
 namespace {
 
@@ -63,7 +65,7 @@ bool RangeReader::take(const Reply& reply) {
   auto asked = pending_.extract(reply.operation);
   if (asked.empty()) return false;
   Read& read = asked.mapped();
-  if (const auto* page = std::get_if<ItemRangeReply>(&reply.outcome)) {
+  if (const auto* page = get_if<ItemRangeReply>(&reply.outcome)) {
     check_page(read, *page);
     if (page->next.empty() || --read.pages_left == 0) return true;
     read.operation.range.continue_at(page->next);
@@ -73,7 +75,7 @@ bool RangeReader::take(const Reply& reply) {
     --read.attempts_left;
     ask_after(seconds(1), std::move(read));
   } else if (read.attempts_left == 1) {
-    const Error& error = std::get<ErrorReply>(reply.outcome).error;
+    const Error& error = get_as<ErrorReply>(reply.outcome).error;
     // An impatient client's own retries can fill nodes that admit only a few requests. Requests
     // that never end are I23's to report.
     const bool admits_few = std::cmp_less(plan_.simulation.protocol.admission.in_flight_max,

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "dynakv/protocol/messages/scan_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/sim_sometimes.h"
 
@@ -46,9 +47,9 @@ bool ScanChecker::take(const Reply& reply) {
   auto asked = pending_.extract(reply.operation);
   if (asked.empty()) return false;
   Scan& scan = asked.mapped();
-  const auto* page = std::get_if<ScanReply>(&reply.outcome);
+  const auto* page = get_if<ScanReply>(&reply.outcome);
   if (page == nullptr) {
-    take_refusal(std::move(scan), std::get<ErrorReply>(reply.outcome).error);
+    take_refusal(std::move(scan), get_as<ErrorReply>(reply.outcome).error);
     return true;
   }
   for (const auto& [name] : page->names) {

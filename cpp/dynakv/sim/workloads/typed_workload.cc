@@ -8,6 +8,7 @@
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/object/typed_value.h"
+#include "dynakv/protocol/messages/write_reply.h"
 
 namespace dynakv {
 namespace {
@@ -167,7 +168,7 @@ bool TypedWorkload::take(const Reply& reply) {
   if (!own) return false;
   const auto& [key, index] = own.mapped();
   Record& record = histories_.at(key)[index];
-  if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+  if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
     if (!error->in_doubt) record.outcome = TypedOutcome::failed;
     const ErrorCode code = error->error.code;
     if (!error_is_retryable(code)) oracle_.report("I30", key + ": " + error->error.message);
@@ -176,13 +177,13 @@ bool TypedWorkload::take(const Reply& reply) {
   record.outcome = TypedOutcome::acknowledged;
   record.ended = simulation_.now();
   record.reply_count = ++reply_count_;
-  if (const auto* got = std::get_if<GetReply>(&reply.outcome)) {
+  if (const auto* got = get_if<GetReply>(&reply.outcome)) {
     record.is_strict = got->is_strict;
     const Object object = got->object.empty() ? Object() : decode_object(got->object).value();
     record.shown = shown_by_object(key, object);
     if (key.starts_with('c') || key.starts_with('m')) schedule_delete(key, object, *record.shown);
   } else {
-    const auto& written = std::get<WriteReply>(reply.outcome);
+    const auto& written = get_as<WriteReply>(reply.outcome);
     record.is_strict = written.is_strict;
     const bool has_value = record.kind == TypedKind::increment || record.kind == TypedKind::reset;
     if (!is_set_key(key) && has_value) {

@@ -9,13 +9,21 @@
 
 #include "dynakv/adapters/wire/wire_sampler.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/adapters/wire/wire_allocation_count.h"
 #include "tests/cpp/support/hex.h"
 
 namespace dynakv {
 namespace {
 
-constexpr std::size_t kTypeCount = std::variant_size_v<AnyMessage>;
+constexpr std::size_t kTypeCount = kMessageRows.size();
 
 Bytes encoded(const Message& message) {
   Bytes out;
@@ -81,7 +89,7 @@ TEST(WireCodec, FieldsKeepTheirValues) {
                           42};
   auto back = decode(encoded({RequestId{5}, sent}));
   ASSERT_TRUE(back.has_value() && back->has_value());
-  const auto& got = std::get<WriteRequest>((*back)->body);
+  const auto& got = get_as<WriteRequest>((*back)->body);
   EXPECT_EQ(got.head.bucket, "b");
   EXPECT_EQ(got.head.key, Bytes("k\0y", 3));
   EXPECT_EQ(got.head.layout, LayoutVersion{9});
@@ -204,7 +212,7 @@ TEST(WireCodec, TheLastReleaseGetsWhatItKnows) {
   EXPECT_EQ(old.size() + sizeof(std::int64_t), encoded({RequestId{1}, digest}).size());
   const auto read = decode(old);
   ASSERT_TRUE(read.has_value() && read->has_value());
-  const GossipHead& head = std::get<GossipDigest>((*read)->body).head;
+  const GossipHead& head = get_as<GossipDigest>((*read)->body).head;
   EXPECT_EQ(head.layout, LayoutVersion{7});
   EXPECT_EQ(head.wall.milliseconds, 0);
   EXPECT_EQ(first_version_of(digest), kWireVersionOldest);
@@ -310,7 +318,7 @@ TEST(WireCodec, ATooLargeMessageIsNotEncoded) {
   EXPECT_TRUE(encode_message(large, out));
   const auto back = decode(BytesView(out).substr(6));
   ASSERT_TRUE(back.has_value() && back->has_value());
-  EXPECT_EQ(std::get<LayoutReply>((*back)->body).layout.size(), kClientMessageBytesMax);
+  EXPECT_EQ(get_as<LayoutReply>((*back)->body).layout.size(), kClientMessageBytesMax);
 }
 
 TEST(WireCodec, LengthBombsAtEveryPlaceAllocateNothingMuch) {
@@ -382,7 +390,7 @@ TEST(WireCodec, DurationsOutOfRangeAreCutBySendersAndRefusedByReceivers) {
   Bytes frame = encoded({RequestId{1}, request});
   auto back = decode(frame);
   ASSERT_TRUE(back.has_value() && back->has_value());
-  EXPECT_EQ(std::get<GetRequest>((*back)->body).head.time_left, Duration{});
+  EXPECT_EQ(get_as<GetRequest>((*back)->body).head.time_left, Duration{});
   // bucket and key are empty, so the duration stands after two lengths and the layout version.
   overwrite(frame, kFrameHeaderBytes + 2 + 8, ~std::uint64_t{0});
   seal(frame);
@@ -392,7 +400,7 @@ TEST(WireCodec, DurationsOutOfRangeAreCutBySendersAndRefusedByReceivers) {
 TEST(WireCodec, LongErrorTextsAreCut) {
   const auto back = decode(encoded({RequestId{}, Refusal{{ErrorCode::auth, Bytes(5000, 'x')}}}));
   ASSERT_TRUE(back.has_value() && back->has_value());
-  EXPECT_EQ(std::get<Refusal>((*back)->body).error.message.size(), kErrorTextBytesMax);
+  EXPECT_EQ(get_as<Refusal>((*back)->body).error.message.size(), kErrorTextBytesMax);
 }
 
 }  // namespace

@@ -7,6 +7,8 @@
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/heap_in_use.h"
 
 namespace dynakv {
@@ -72,8 +74,8 @@ TEST_F(Parts, OtherMessagesPassBetweenThem) {
   const auto last = read(parts.back() + frames_of(RequestId{8}, 3u << 20));
   ASSERT_EQ(last.size(), 2u);
   EXPECT_EQ(last[0].id, RequestId{7});
-  EXPECT_EQ(std::get<WriteRequest>(last[0].body).value, Bytes(5u << 20, 'x'));
-  EXPECT_EQ(std::get<WriteRequest>(last[1].body).value.size(), 3u << 20);
+  EXPECT_EQ(get_as<WriteRequest>(last[0].body).value, Bytes(5u << 20, 'x'));
+  EXPECT_EQ(get_as<WriteRequest>(last[1].body).value.size(), 3u << 20);
   EXPECT_EQ(reader_.kept_bytes(), 0u);
 }
 

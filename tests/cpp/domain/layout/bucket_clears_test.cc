@@ -4,8 +4,8 @@
 
 #include <string>
 
+#include "dynakv/domain/layout/layout_steps.h"
 #include "dynakv/domain/layout/next_layout.h"
-#include "dynakv/domain/layout/slot_moves.h"
 
 namespace dynakv {
 namespace {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/layout_steps.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/slot_moves.h"
 #include "tests/cpp/support/ring_layouts.h"

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "dynakv/base/random.h"
+#include "dynakv/domain/layout/bucket_copies.h"
 #include "dynakv/domain/layout/placement.h"
 #include "dynakv/domain/layout/plan_report.h"
 #include "dynakv/domain/layout/shares.h"
@@ -76,16 +77,6 @@ std::uint64_t worst_balance(const Assignment& assignment, const std::vector<Plac
     worst = std::max(worst, std::abs(excess));
   }
   return static_cast<std::uint64_t>(worst) * 1000 / kPartsPerSlot;
-}
-
-/// What a bucket with fewer copies sees.
-Assignment first_owners(const Assignment& assignment, std::size_t copies) {
-  Assignment first{assignment.members, copies, {}};
-  for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
-    const auto owners = assignment.owners_of(slot).first(copies);
-    first.owners.insert(first.owners.end(), owners.begin(), owners.end());
-  }
-  return first;
 }
 
 /// A cluster whose layouts follow each other; every step checks all promises but that on moves.

@@ -1,5 +1,6 @@
 // Slots come to other owners in steps, and who may take one depends on what the members know.
 #include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/domain/layout/layout_steps.h"
 
 #include <gtest/gtest.h>
 

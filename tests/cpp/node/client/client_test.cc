@@ -6,6 +6,8 @@
 #include <set>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -120,9 +122,9 @@ TEST(Client, CancelEndsWhatHasNotEnded) {
   batch->cancel();
   ASSERT_TRUE(batch->wait_for(seconds(2)));
   EXPECT_EQ(code_of(batch->results()[0]), ErrorCode::closed);
-  EXPECT_FALSE(std::get<ErrorReply>(batch->results()[0].outcome).in_doubt);
+  EXPECT_FALSE(get_as<ErrorReply>(batch->results()[0].outcome).in_doubt);
   EXPECT_EQ(code_of(batch->results()[1]), ErrorCode::closed);
-  EXPECT_TRUE(std::get<ErrorReply>(batch->results()[1].outcome).in_doubt);
+  EXPECT_TRUE(get_as<ErrorReply>(batch->results()[1].outcome).in_doubt);
   batch->cancel();
   EXPECT_EQ(client->in_flight(), 0u);
 }
@@ -141,12 +143,12 @@ TEST(Client, WhatIsAskedAfterASubmissionDoesNotOvertakeIt) {
   const auto second = client->submit({put}, 1);
   client->forget_flow(kFlow);
   ASSERT_TRUE(second->wait_for(kTestTimeout));
-  EXPECT_FALSE(std::get<WriteReply>(second->results()[0].outcome).has_siblings);
+  EXPECT_FALSE(get_as<WriteReply>(second->results()[0].outcome).has_siblings);
 
   const auto third = client->submit({put}, 2);
   third->cancel();
   ASSERT_TRUE(third->wait_for(kTestTimeout));
-  const auto* error = std::get_if<ErrorReply>(&third->results()[0].outcome);
+  const auto* error = get_if<ErrorReply>(&third->results()[0].outcome);
   EXPECT_TRUE(error == nullptr || error->in_doubt) << "it was sent";
 }
 
@@ -171,7 +173,7 @@ TEST(Client, EachOperationOfALargeBatchHasItsOwnReply) {
   ASSERT_EQ(written.size(), kCount);
   ASSERT_EQ(got.size(), kCount);
   for (std::size_t i = 0; i < kCount; ++i) {
-    const Bytes& object = std::get<GetReply>(got[i].outcome).object;
+    const Bytes& object = get_as<GetReply>(got[i].outcome).object;
     EXPECT_TRUE(object.ends_with(value_of(i))) << i;
     const bool has_flow = i % 3 != 0;
     EXPECT_EQ(decode_object(object).value().siblings().size(), has_flow ? 1u : 2u) << i;
@@ -196,7 +198,7 @@ TEST(Client, CloseEndsEverythingAndLaterBatchesAtOnce) {
   const auto late = client->submit({get_of("k"), put_of("k", "v")});
   ASSERT_TRUE(late->done());
   EXPECT_EQ(code_of(late->results()[1]), ErrorCode::closed);
-  EXPECT_FALSE(std::get<ErrorReply>(late->results()[1].outcome).in_doubt);
+  EXPECT_FALSE(get_as<ErrorReply>(late->results()[1].outcome).in_doubt);
   client.reset();
   late->cancel();  // of a client that is gone
 }
@@ -298,7 +300,7 @@ TEST(Client, StatusOfEachNode) {
   ASSERT_NE(client, nullptr);
   for (const auto& node : cluster.nodes) {
     const Reply reply = run(*client, {StatusOperation{.node = node->id()}}).front();
-    const auto* status = std::get_if<StatusReply>(&reply.outcome);
+    const auto* status = get_if<StatusReply>(&reply.outcome);
     ASSERT_NE(status, nullptr) << text_of(reply);
     EXPECT_EQ(status->node, node->id());
     EXPECT_EQ(status->name, node->name());

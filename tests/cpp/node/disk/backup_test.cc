@@ -4,6 +4,7 @@
 #include <set>
 
 #include "dynakv/adapters/system/system_identity.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -35,7 +36,7 @@ class BackupNodes : public testing::Test {
     std::set<Dot> dots;
     for (const Reply& reply : run(client, std::move(puts))) {
       EXPECT_EQ(text_of(reply), "no error");
-      if (const auto* written = std::get_if<WriteReply>(&reply.outcome)) dots.insert(written->dot);
+      if (const auto* written = get_if<WriteReply>(&reply.outcome)) dots.insert(written->dot);
     }
     return dots;
   }

@@ -5,6 +5,7 @@
 
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/node/server/node_loop.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -114,7 +115,7 @@ TEST_F(NodeWithoutRoom, ALocalReplyWaitsForItsStepToo) {
   *has_room_ = true;
   ASSERT_EQ(reply.wait_for(std::chrono::nanoseconds(kTestTimeout.nanoseconds)),
             std::future_status::ready);
-  EXPECT_TRUE(std::holds_alternative<WriteReply>(reply.get()));
+  EXPECT_TRUE(holds_alternative<WriteReply>(reply.get()));
 }
 
 TEST_F(NodeWithoutRoom, AStopSaysThatTheLastStepFoundNoRoom) {

@@ -4,6 +4,10 @@
 
 #include "dynakv/adapters/wire/wire_sampler.h"
 #include "dynakv/base/random.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
 #include "tests/cpp/node/stranger.h"
 #include "tests/cpp/node/test_cluster.h"
 
@@ -59,8 +63,8 @@ TEST_F(Hostile, AnotherClusterAndAnotherNodesNameAreRefusedWithAReason) {
   Stranger stranger(address());
   stranger.send(Message{RequestId{}, other});
   const auto answer = stranger.receive();
-  ASSERT_TRUE(answer.has_value() && std::holds_alternative<Refusal>(answer->body));
-  EXPECT_EQ(std::get<Refusal>(answer->body).error.code, ErrorCode::auth);
+  ASSERT_TRUE(answer.has_value() && holds_alternative<Refusal>(answer->body));
+  EXPECT_EQ(get_as<Refusal>(answer->body).error.code, ErrorCode::auth);
   EXPECT_TRUE(stranger.is_closed());
 
   Hello double_ganger = hello();
@@ -70,7 +74,7 @@ TEST_F(Hostile, AnotherClusterAndAnotherNodesNameAreRefusedWithAReason) {
   Stranger second(address());
   second.send(Message{RequestId{}, double_ganger});
   const auto refusal = second.receive();
-  ASSERT_TRUE(refusal.has_value() && std::holds_alternative<Refusal>(refusal->body));
+  ASSERT_TRUE(refusal.has_value() && holds_alternative<Refusal>(refusal->body));
   EXPECT_TRUE(second.is_closed());
   EXPECT_TRUE(wait_until([&] { return counter("node.handshakes_refused") == 2; }));
 }
@@ -81,8 +85,8 @@ TEST_F(Hostile, AnotherProtocolVersionIsRefused) {
   Stranger stranger(address());
   stranger.send(frame);
   const auto answer = stranger.receive();
-  ASSERT_TRUE(answer.has_value() && std::holds_alternative<Refusal>(answer->body));
-  EXPECT_EQ(std::get<Refusal>(answer->body).error.code, ErrorCode::version_mismatch);
+  ASSERT_TRUE(answer.has_value() && holds_alternative<Refusal>(answer->body));
+  EXPECT_EQ(get_as<Refusal>(answer->body).error.code, ErrorCode::version_mismatch);
   EXPECT_TRUE(stranger.is_closed());
 }
 
@@ -123,7 +127,7 @@ TEST_F(Hostile, ASecondConnectionUnderOneIdIsAnsweredAndEndsNothing) {
     newer.send(Message{RequestId{5}, StatusRequest{}});
     const auto reply = newer.receive();
     ASSERT_TRUE(reply.has_value());
-    EXPECT_TRUE(std::holds_alternative<StatusReply>(reply->body));
+    EXPECT_TRUE(holds_alternative<StatusReply>(reply->body));
   }
   ASSERT_TRUE(wait_until([&] { return counter("node.connections") == 1; }));
   older.send(Message{RequestId{6}, StatusRequest{}});
@@ -151,8 +155,8 @@ TEST_F(Hostile, EachRoleMaySendWhatTheTableSaysAndNothingElse) {
       // A stranger is told nothing longer than what it sent.
       EXPECT_TRUE(refusal.has_value() || !is_client);
       if (refusal) {
-        ASSERT_TRUE(std::holds_alternative<Refusal>(refusal->body));
-        EXPECT_EQ(std::get<Refusal>(refusal->body).error.code, ErrorCode::protocol);
+        ASSERT_TRUE(holds_alternative<Refusal>(refusal->body));
+        EXPECT_EQ(get_as<Refusal>(refusal->body).error.code, ErrorCode::protocol);
       }
       EXPECT_TRUE(stranger.is_closed());
       EXPECT_EQ(node().encoded_layout(), layout);
@@ -202,7 +206,7 @@ TEST_F(Hostile, AClientThatGossipsIsRefused) {
     stranger.send(Message{RequestId{1}, body});
     const auto reply = stranger.receive();
     ASSERT_TRUE(reply.has_value());
-    EXPECT_TRUE(std::holds_alternative<Refusal>(reply->body));
+    EXPECT_TRUE(holds_alternative<Refusal>(reply->body));
     EXPECT_TRUE(stranger.is_closed());
   }
 }

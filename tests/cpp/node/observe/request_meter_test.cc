@@ -3,6 +3,11 @@
 #include <gtest/gtest.h>
 
 #include "dynakv/node/observe/slow_requests.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv {
 namespace {

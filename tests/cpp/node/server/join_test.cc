@@ -4,6 +4,9 @@
 #include "tests/cpp/node/stranger.h"
 #include "tests/cpp/node/test_cluster.h"
 
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+
 namespace dynakv {
 namespace {
 
@@ -46,14 +49,14 @@ TEST_F(Join, ANodeWithContactPointsServesByForwardingAndOwnsNothing) {
   client.send(Message{RequestId{8}, write});
   auto reply = client.receive();
   ASSERT_TRUE(reply.has_value());
-  ASSERT_TRUE(std::holds_alternative<WriteReply>(reply->body));
+  ASSERT_TRUE(holds_alternative<WriteReply>(reply->body));
   GetRequest get;
   get.head = write.head;
   client.send(Message{RequestId{16}, get});
   reply = client.receive();
   ASSERT_TRUE(reply.has_value());
-  ASSERT_TRUE(std::holds_alternative<GetReply>(reply->body));
-  EXPECT_FALSE(std::get<GetReply>(reply->body).object.empty());
+  ASSERT_TRUE(holds_alternative<GetReply>(reply->body));
+  EXPECT_FALSE(get_as<GetReply>(reply->body).object.empty());
   EXPECT_EQ(node.status().counters.at("forwarded"), 2u);
   EXPECT_EQ(node.status().counters.at("replica_puts"), 0u);
 
@@ -94,7 +97,7 @@ TEST_F(Join, AMemberThatComesBackAtAnotherPortIsFound) {
   client.send(Message{RequestId{8}, LayoutRequest{}});
   const auto reply = client.receive();
   ASSERT_TRUE(reply.has_value());
-  const auto layout = decode_layout(std::get<LayoutReply>(reply->body).layout);
+  const auto layout = decode_layout(get_as<LayoutReply>(reply->body).layout);
   ASSERT_TRUE(layout.has_value());
   EXPECT_EQ(layout->find(moved)->address, cluster_.nodes[1]->address());
 }

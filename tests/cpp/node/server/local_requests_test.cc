@@ -4,6 +4,7 @@
 #include <future>
 
 #include "dynakv/domain/object/reader_view.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -44,7 +45,7 @@ Body wait(std::future<Body> reply) {
 }
 
 ErrorCode code_of(const Body& body) {
-  const auto* error = std::get_if<ErrorReply>(&body);
+  const auto* error = get_if<ErrorReply>(&body);
   return error != nullptr ? error->error.code : ErrorCode{};
 }
 
@@ -54,12 +55,12 @@ TEST(LocalRequests, AnyNodeTakesAnyKeyAndTheReplyIsAClients) {
   for (std::size_t node = 0; node < 4; ++node) {
     const Bytes value = "from " + std::to_string(node);
     const Body put = wait(ask(*cluster.nodes[node], local_put("k" + std::to_string(node), value)));
-    ASSERT_TRUE(std::holds_alternative<WriteReply>(put));
-    EXPECT_GE(std::get<WriteReply>(put).acked.size(), 2u);
+    ASSERT_TRUE(holds_alternative<WriteReply>(put));
+    EXPECT_GE(get_as<WriteReply>(put).acked.size(), 2u);
     // Of another node: what was acknowledged is there.
     const Body got = wait(ask(*cluster.nodes[3 - node], local_get("k" + std::to_string(node))));
-    ASSERT_TRUE(std::holds_alternative<GetReply>(got));
-    const Object object = decode_object(std::get<GetReply>(got).object).value();
+    ASSERT_TRUE(holds_alternative<GetReply>(got));
+    const Object object = decode_object(get_as<GetReply>(got).object).value();
     ASSERT_NE(only_value(object, {}), nullptr);
     EXPECT_EQ(*only_value(object, {}), value);
   }
@@ -104,8 +105,8 @@ TEST(LocalRequests, TheEndOfTheNodeEndsThemAll) {
   const Body read_end = wait(std::move(read));
   EXPECT_EQ(code_of(write_end), ErrorCode::closed);
   EXPECT_EQ(code_of(read_end), ErrorCode::closed);
-  EXPECT_TRUE(std::get<ErrorReply>(write_end).in_doubt);
-  EXPECT_FALSE(std::get<ErrorReply>(read_end).in_doubt);
+  EXPECT_TRUE(get_as<ErrorReply>(write_end).in_doubt);
+  EXPECT_FALSE(get_as<ErrorReply>(read_end).in_doubt);
   EXPECT_EQ(code_of(wait(ask(*cluster.nodes[0], local_get("k")))), ErrorCode::closed);
 }
 
@@ -120,7 +121,7 @@ TEST(LocalRequests, APausedNodeTakesNoneAndItsEndSaysThatNothingWasDone) {
   // Tasks are run in their order: the status comes after the request.
   EXPECT_EQ(writes(), 0u);
   ASSERT_TRUE(node.resume().has_value());
-  EXPECT_TRUE(std::holds_alternative<WriteReply>(wait(std::move(written))));
+  EXPECT_TRUE(holds_alternative<WriteReply>(wait(std::move(written))));
   EXPECT_EQ(writes(), 1u);
 
   ASSERT_TRUE(node.pause().has_value());
@@ -128,7 +129,7 @@ TEST(LocalRequests, APausedNodeTakesNoneAndItsEndSaysThatNothingWasDone) {
   ASSERT_TRUE(node.stop().has_value());
   const Body end = wait(std::move(waiting));
   EXPECT_EQ(code_of(end), ErrorCode::closed);
-  EXPECT_FALSE(std::get<ErrorReply>(end).in_doubt);
+  EXPECT_FALSE(get_as<ErrorReply>(end).in_doubt);
 }
 
 TEST(LocalRequests, TheirBytesAreBounded) {
@@ -142,8 +143,8 @@ TEST(LocalRequests, TheirBytesAreBounded) {
   std::future<Body> large = ask(node, local_put("k", Bytes(2000, 'v')));
   EXPECT_EQ(code_of(wait(ask(node, local_put("k", "v")))), ErrorCode::overloaded);
   ASSERT_TRUE(node.resume().has_value());
-  EXPECT_TRUE(std::holds_alternative<WriteReply>(wait(std::move(large))));
-  EXPECT_TRUE(std::holds_alternative<WriteReply>(wait(ask(node, local_put("k", "v")))));
+  EXPECT_TRUE(holds_alternative<WriteReply>(wait(std::move(large))));
+  EXPECT_TRUE(holds_alternative<WriteReply>(wait(ask(node, local_put("k", "v")))));
 }
 
 TEST(LocalRequests, TheirNumberIsBounded) {
@@ -156,9 +157,9 @@ TEST(LocalRequests, TheirNumberIsBounded) {
   std::future<Body> second = ask(*cluster.nodes[0], local_get("k"));
   EXPECT_EQ(code_of(wait(ask(*cluster.nodes[0], local_get("k")))), ErrorCode::overloaded);
   ASSERT_TRUE(cluster.nodes[0]->resume().has_value());
-  EXPECT_TRUE(std::holds_alternative<GetReply>(wait(std::move(first))));
-  EXPECT_TRUE(std::holds_alternative<GetReply>(wait(std::move(second))));
-  EXPECT_TRUE(std::holds_alternative<GetReply>(wait(ask(*cluster.nodes[0], local_get("k")))));
+  EXPECT_TRUE(holds_alternative<GetReply>(wait(std::move(first))));
+  EXPECT_TRUE(holds_alternative<GetReply>(wait(std::move(second))));
+  EXPECT_TRUE(holds_alternative<GetReply>(wait(ask(*cluster.nodes[0], local_get("k")))));
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "dynakv/adapters/rocksdb/rocksdb_store.h"
 #include "dynakv/adapters/system/system_identity.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "tests/cpp/node/stranger.h"
 #include "tests/cpp/node/test_cluster.h"
@@ -38,7 +39,7 @@ class Memory : public testing::Test {
     hello.address = "127.0.0.1:1";
     stranger->send(Message{RequestId{}, hello});
     const auto answer = stranger->receive();
-    EXPECT_TRUE(answer.has_value() && std::holds_alternative<Hello>(answer->body));
+    EXPECT_TRUE(answer.has_value() && holds_alternative<Hello>(answer->body));
     return stranger;
   }
   void expect_service() {
@@ -98,7 +99,7 @@ TEST_F(Memory, WritersThatNeverEndShareOneBound) {
   // It is told as soon as a part has found no room.
   const auto answer = writers.back()->receive();
   ASSERT_TRUE(answer.has_value());
-  const auto* error = std::get_if<ErrorReply>(&answer->body);
+  const auto* error = get_if<ErrorReply>(&answer->body);
   ASSERT_NE(error, nullptr);
   EXPECT_EQ(error->error.code, ErrorCode::overloaded);
   EXPECT_FALSE(error->in_doubt);

@@ -1,4 +1,5 @@
 #include "dynakv/node/server/node.h"
+#include "dynakv/protocol/messages/write_reply.h"
 
 #include <gtest/gtest.h>
 
@@ -36,8 +37,8 @@ TEST_P(NodeCluster, PutsAndGetsThroughAClient) {
     gets.push_back(get_of("key" + std::to_string(i)));
   }
   for (const Reply& reply : run(*client, puts)) {
-    ASSERT_TRUE(std::holds_alternative<WriteReply>(reply.outcome)) << text_of(reply);
-    EXPECT_GE(std::get<WriteReply>(reply.outcome).acked.size(), 2u);
+    ASSERT_TRUE(holds_alternative<WriteReply>(reply.outcome)) << text_of(reply);
+    EXPECT_GE(get_as<WriteReply>(reply.outcome).acked.size(), 2u);
   }
   const auto got = run(*client, gets);
   ASSERT_EQ(got.size(), 300u);

@@ -3,6 +3,7 @@
 
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -36,7 +37,7 @@ TEST(NodeStop, WhatItCoordinatedReachesEveryOwnerWithoutIt) {
   const std::vector<Bytes> keys = keys_of_first(cluster);
   for (const Bytes& key : keys) {
     const Reply written = run(*writer, {put_of(key, "v")}).front();
-    ASSERT_TRUE(std::holds_alternative<WriteReply>(written.outcome)) << text_of(written);
+    ASSERT_TRUE(holds_alternative<WriteReply>(written.outcome)) << text_of(written);
   }
   ASSERT_TRUE(cluster.nodes[0]->stop().has_value());
 

@@ -6,6 +6,10 @@
 
 #include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -15,7 +19,7 @@ std::string scan(Client& client, std::set<Bytes>& found) {
   Bytes from;
   do {
     const Reply reply = run(client, {ScanOperation{{"default", "", from, 100}, {}}}).front();
-    const auto* page = std::get_if<ScanReply>(&reply.outcome);
+    const auto* page = get_if<ScanReply>(&reply.outcome);
     if (page == nullptr) return text_of(reply);
     for (const auto& [name] : page->names) found.insert(name);
     from = page->next;
@@ -97,7 +101,7 @@ TEST(Upgrade, AnOlderOwnerGetsTheWritesOfABatchOneByOne) {
     std::get<WriteOperation>(puts.back()).options.quorum = QuorumSize::count(3);
   }
   for (const Reply& reply : run(*client, std::move(puts))) {
-    ASSERT_TRUE(std::holds_alternative<WriteReply>(reply.outcome)) << text_of(reply);
+    ASSERT_TRUE(holds_alternative<WriteReply>(reply.outcome)) << text_of(reply);
   }
 }
 
@@ -113,7 +117,7 @@ TEST(Upgrade, ACrdtBucketIsRefusedUntilEveryNodeSupportsIt) {
   EXPECT_NE(text_of(create()).find("older release"), std::string::npos);
   cluster.options[2].wire_version = kWireVersion;
   cluster.restart(2);
-  EXPECT_TRUE(wait_until([&] { return std::holds_alternative<LayoutReply>(create().outcome); }));
+  EXPECT_TRUE(wait_until([&] { return holds_alternative<LayoutReply>(create().outcome); }));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "dynakv/protocol/client/client_session.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv {
@@ -46,7 +47,7 @@ class ClientLayout : public ::testing::Test {
       if (const auto* timer = std::get_if<SetTimer>(&effect)) timers_[timer->timer] = timer->at;
       if (const auto* timer = std::get_if<CancelTimer>(&effect)) timers_.erase(timer->timer);
       const auto* send = std::get_if<Send>(&effect);
-      if (send != nullptr && std::holds_alternative<T>(send->message.body)) {
+      if (send != nullptr && holds_alternative<T>(send->message.body)) {
         ++count;
         last_ = send->message.id;
       }

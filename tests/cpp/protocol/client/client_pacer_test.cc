@@ -6,6 +6,8 @@
 #include <ranges>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -249,7 +251,7 @@ class PacedClient : public ::testing::Test {
  protected:
   PacedClient() {
     cluster_.filter = [this](const NodeId&, const NodeId& to, const Message& message) {
-      if (!std::holds_alternative<WriteRequest>(message.body)) return true;
+      if (!holds_alternative<WriteRequest>(message.body)) return true;
       ++sent_.writes[to];
       ++sent_.total;
       return !holds_back_;
@@ -271,7 +273,7 @@ class PacedClient : public ::testing::Test {
 
 TEST_F(PacedClient, SendsABurstAsTheNodesTakeIt) {
   for (const OperationId operation : begin_writes(100)) {
-    EXPECT_TRUE(std::holds_alternative<WriteReply>(cluster_.finish(operation).outcome));
+    EXPECT_TRUE(holds_alternative<WriteReply>(cluster_.finish(operation).outcome));
   }
   EXPECT_EQ(sent_.total, 100);
 }
@@ -295,7 +297,7 @@ TEST_F(PacedClient, WhatWasNeverSentIsNeverInDoubt) {
   int never_sent = 0;
   for (const OperationId operation : begin_writes(100)) {
     const Reply reply = cluster_.finish(operation);
-    const auto& error = std::get<ErrorReply>(reply.outcome);
+    const auto& error = get_as<ErrorReply>(reply.outcome);
     EXPECT_EQ(error.error.code, ErrorCode::timeout);
     ++(error.in_doubt ? in_doubt : never_sent);
   }
@@ -316,7 +318,7 @@ TEST_F(PacedClient, TheLineOfASilentNodeMovesOn) {
   cluster_.filter = [&](const NodeId&, const NodeId& to, const Message&) { return to != silent; };
   int done = 0;
   for (const OperationId operation : begin_writes(100)) {
-    done += std::holds_alternative<WriteReply>(cluster_.finish(operation).outcome) ? 1 : 0;
+    done += holds_alternative<WriteReply>(cluster_.finish(operation).outcome) ? 1 : 0;
   }
   EXPECT_GE(done, 92);
 }

@@ -5,6 +5,7 @@
 
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/protocol/client/retry_budget.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -55,7 +56,7 @@ TEST(Client, AReadThatIsOutForTooLongIsTriedElsewhereAndLaterOnesGoThereAtOnce) 
   const NodeId silent = ring.preference_list(slot_of(token_of_key("k")), 3).front();
   int asked_silent = 0;
   cluster.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    asked_silent += to == silent && std::holds_alternative<GetRequest>(message.body) ? 1 : 0;
+    asked_silent += to == silent && holds_alternative<GetRequest>(message.body) ? 1 : 0;
     return to != silent;
   };
   const Instant begin = cluster.now.steady;
@@ -68,7 +69,7 @@ TEST(Client, AReadThatIsOutForTooLongIsTriedElsewhereAndLaterOnesGoThereAtOnce) 
   cluster.filter = {};
   for (int i = 0; i < 30; ++i) cluster.get(0, "k"), cluster.advance(milliseconds(100));
   cluster.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    asked_silent += to == silent && std::holds_alternative<GetRequest>(message.body) ? 1 : 0;
+    asked_silent += to == silent && holds_alternative<GetRequest>(message.body) ? 1 : 0;
     return true;
   };
   cluster.get(0, "k");
@@ -79,7 +80,7 @@ TEST(Client, AReadThatIsOutForTooLongIsTriedElsewhereAndLaterOnesGoThereAtOnce) 
 TEST(Client, ARefusalAfterALostTryIsInDoubt) {
   CoreCluster cluster(3);
   cluster.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReplicaPut>(message.body);
+    return !holds_alternative<ReplicaPut>(message.body);
   };
   OperationOptions options;
   options.quorum = QuorumSize::all();
@@ -89,7 +90,7 @@ TEST(Client, ARefusalAfterALostTryIsInDoubt) {
   const NodeId coordinator = ring.preference_list(slot_of(token_of_key("k")), 3).front();
   cluster.crash(cluster.index_of(coordinator));
   const Reply reply = cluster.finish(put);
-  const auto& error = std::get<ErrorReply>(reply.outcome);
+  const auto& error = get_as<ErrorReply>(reply.outcome);
   EXPECT_EQ(error.error.code, ErrorCode::quorum_timeout);
   EXPECT_TRUE(error.in_doubt);
   EXPECT_EQ(error.error.message.find("nothing was applied"), std::string::npos)

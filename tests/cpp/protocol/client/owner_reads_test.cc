@@ -11,6 +11,8 @@
 
 #include "tests/cpp/support/core_cluster.h"
 
+#include "dynakv/protocol/messages/replica_messages.h"
+
 namespace dynakv::testing {
 namespace {
 
@@ -37,7 +39,7 @@ class OwnerReads : public ::testing::Test {
   /// Puts a value that one owner does not get.
   void put_without(int owner, const Bytes& value) {
     drops = [this, owner](const NodeId&, const NodeId& to, const Message& message) {
-      return std::holds_alternative<ReplicaPut>(message.body) && to == cluster().id(owner);
+      return holds_alternative<ReplicaPut>(message.body) && to == cluster().id(owner);
     };
     // Another coordinates, because this one cannot be reached.
     Outbox out;
@@ -68,7 +70,7 @@ TEST_F(OwnerReads, AnswerAfterOneRoundTrip) {
   EXPECT_EQ(CoreCluster::values_of(reply), std::multiset<Bytes>{"old"});
   EXPECT_EQ(sent["GetRequest"], 3);
   EXPECT_EQ(sent["ReplicaGet"], 0) << "nodes ask nobody";
-  const auto& got = std::get<GetReply>(reply.outcome);
+  const auto& got = get_as<GetReply>(reply.outcome);
   EXPECT_EQ(got.answered.size(), 2u);
   EXPECT_TRUE(got.is_strict);
 }
@@ -112,7 +114,7 @@ TEST_F(OwnerReads, SeeWhatWasAcknowledgedAndRepairWhoLacksIt) {
       ASSERT_TRUE(has(behind, "old"));
       std::vector<CoreCluster::Envelope> late;
       drops = [&](const NodeId& from, const NodeId& to, const Message& message) {
-        if (from != cluster().id(last) || !std::holds_alternative<GetReply>(message.body)) {
+        if (from != cluster().id(last) || !holds_alternative<GetReply>(message.body)) {
           return false;
         }
         late.push_back({from, to, message});
@@ -153,7 +155,7 @@ TEST_F(OwnerReads, GoOnElsewhereWhenOwnersAreSilent) {
   start();
   int silent = 2;
   drops = [&](const NodeId&, const NodeId&, const Message& message) {
-    return std::holds_alternative<GetReply>(message.body) && silent-- > 0;
+    return holds_alternative<GetReply>(message.body) && silent-- > 0;
   };
   const OperationId operation = cluster().begin_get(kReader, "k");
   cluster().run();
@@ -171,7 +173,7 @@ TEST_F(OwnerReads, GoOnElsewhereAtOnceWhenTooFewOwnersCount) {
     start();
     std::vector<CoreCluster::Envelope> changed;
     drops = [&](const NodeId& from, const NodeId& to, const Message& message) {
-      const auto* got = std::get_if<GetReply>(&message.body);
+      const auto* got = get_if<GetReply>(&message.body);
       if (got == nullptr || from == cluster().id(2) || changed.size() == 2) return false;
       GetReply elsewhere = *got;
       elsewhere.answered = {cluster().id(2)};
@@ -200,11 +202,11 @@ TEST_F(OwnerReads, GoOnElsewhereAtOnceWhenTooFewOwnersCount) {
 TEST_F(OwnerReads, SayAtTheDeadlineWhoWasAsked) {
   start();
   drops = [](const NodeId&, const NodeId&, const Message& message) {
-    return std::holds_alternative<GetReply>(message.body);
+    return holds_alternative<GetReply>(message.body);
   };
   const Reply reply = cluster().get(kReader, "k", {.timeout = milliseconds(200)});
   ASSERT_EQ(CoreCluster::error_of(reply), ErrorCode::timeout);
-  EXPECT_EQ(std::get<ErrorReply>(reply.outcome).node_errors.size(), 3u);
+  EXPECT_EQ(get_as<ErrorReply>(reply.outcome).node_errors.size(), 3u);
 }
 
 TEST_F(OwnerReads, ThatWereCancelledAreForgotten) {
@@ -225,8 +227,8 @@ TEST_F(OwnerReads, I12NeverGoBackBehindTheirSession) {
   const NodeId writer = cluster().core(0).owners_of({"default", "k"}).front();
   bool is_late = true;
   drops = [&](const NodeId& from, const NodeId&, const Message& message) {
-    const bool is_answer = from == writer && std::holds_alternative<GetReply>(message.body);
-    return std::holds_alternative<ReplicaPut>(message.body) ||
+    const bool is_answer = from == writer && holds_alternative<GetReply>(message.body);
+    return holds_alternative<ReplicaPut>(message.body) ||
            (is_answer && std::exchange(is_late, false));
   };
   cluster().put(kReader, "k", "new", session);

@@ -6,6 +6,9 @@
 
 #include "dynakv/protocol/core/step_runner.h"
 #include "dynakv/protocol/identity/progress_notifier.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/layout_changes.h"
 
@@ -51,7 +54,7 @@ class EarlyWrites : public ::testing::Test {
     while (const auto step = runner->take_released()) {
       for (const Effect& effect : step->effects) {
         const auto* send = std::get_if<Send>(&effect);
-        if (send != nullptr && std::holds_alternative<M>(send->message.body)) {
+        if (send != nullptr && holds_alternative<M>(send->message.body)) {
           found.push_back(send->message);
         }
       }
@@ -60,7 +63,7 @@ class EarlyWrites : public ::testing::Test {
   }
   ReplicaPut early_put() {
     put();
-    return std::get<ReplicaPut>(released<ReplicaPut>().at(0).body);
+    return get_as<ReplicaPut>(released<ReplicaPut>().at(0).body);
   }
   std::uint64_t counter(const std::string& name) { return runner->core().counters().at(name); }
 
@@ -142,8 +145,8 @@ TEST(ProgressNotices, I15ARollbackToJustBeforeTheLastWriteIsDetected) {
   testing::CoreCluster cluster(3);
   int notice_count = 0;
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    notice_count += std::holds_alternative<ProgressNotice>(message.body) ? 1 : 0;
-    return !std::holds_alternative<ReplicaPut>(message.body);
+    notice_count += holds_alternative<ProgressNotice>(message.body) ? 1 : 0;
+    return !holds_alternative<ReplicaPut>(message.body);
   };
   cluster.client_options.prefer = "n0";
   const MemoryStore before = *cluster.node(0).store;

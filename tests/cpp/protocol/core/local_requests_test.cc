@@ -1,5 +1,7 @@
 // Requests of the node's own process, without a node: each gets one reply.
 #include "dynakv/protocol/core/local_requests.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_reply.h"
 
 #include <gtest/gtest.h>
 
@@ -22,7 +24,7 @@ class LocalRequestsTest : public ::testing::Test {
  protected:
   void add(LocalRequest request, const std::string& name) {
     requests_.add(std::move(request), [this, name](const Body& reply) {
-      const auto* error = std::get_if<ErrorReply>(&reply);
+      const auto* error = get_if<ErrorReply>(&reply);
       replies_.push_back(name + (error == nullptr ? "" : error->in_doubt ? ": in doubt" : ": not"));
     });
   }
@@ -42,10 +44,10 @@ TEST_F(LocalRequestsTest, TheyAreTakenInTheirOrderUnderTheCoresLayout) {
   add(put_of("a"), "first");
   add(GetRequest{}, "second");
   const Message first = begun();
-  EXPECT_EQ(std::get<WriteRequest>(first.body).head.key, "a");
-  EXPECT_EQ(std::get<WriteRequest>(first.body).head.layout, kLayout);
+  EXPECT_EQ(get_as<WriteRequest>(first.body).head.key, "a");
+  EXPECT_EQ(get_as<WriteRequest>(first.body).head.layout, kLayout);
   const Message second = begun();
-  EXPECT_EQ(std::get<GetRequest>(second.body).head.layout, kLayout);
+  EXPECT_EQ(get_as<GetRequest>(second.body).head.layout, kLayout);
   EXPECT_NE(first.id, second.id);
   EXPECT_FALSE(requests_.has_waiting());
   EXPECT_FALSE(requests_.begin_next(kLayout).has_value());

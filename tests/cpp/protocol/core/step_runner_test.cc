@@ -8,6 +8,14 @@
 #include <vector>
 
 #include "dynakv/adapters/memory/memory_store.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -106,8 +114,7 @@ class StepRunnerTest : public ::testing::Test {
     while (auto step = runner_->take_released()) {
       for (const Effect& effect : step->effects) {
         const auto* send = std::get_if<Send>(&effect);
-        const bool is_reply =
-            send != nullptr && std::holds_alternative<WriteReply>(send->message.body);
+        const bool is_reply = send != nullptr && holds_alternative<WriteReply>(send->message.body);
         if (is_reply) ids.push_back(to_number(send->message.id));
       }
       step->tell_waiters({});
@@ -128,7 +135,7 @@ class StepRunnerTest : public ::testing::Test {
       for (const Effect& effect : step->effects) {
         const auto* send = std::get_if<Send>(&effect);
         const bool is_answer =
-            send != nullptr && std::holds_alternative<ReplicaError>(send->message.body);
+            send != nullptr && holds_alternative<ReplicaError>(send->message.body);
         if (is_answer) ids.push_back(to_number(send->message.id));
       }
     }
@@ -146,7 +153,7 @@ class StepRunnerTest : public ::testing::Test {
       for (const Effect& effect : step->effects) {
         const auto* send = std::get_if<Send>(&effect);
         if (send == nullptr) continue;
-        const auto* error = std::get_if<ErrorReply>(&send->message.body);
+        const auto* error = get_if<ErrorReply>(&send->message.body);
         if (error != nullptr && error->error.code == ErrorCode::overloaded) ++count;
       }
     }
@@ -426,9 +433,8 @@ class ColdGetsTest : public StepRunnerTest {
         const auto* send = std::get_if<Send>(&effect);
         if (send == nullptr) continue;
         const Body& body = send->message.body;
-        if (const auto* many = std::get_if<MultiGetReply>(&body))
-          sizes.push_back(many->replies.size());
-        if (std::holds_alternative<GetReply>(body)) sizes.push_back(1);
+        if (const auto* many = get_if<MultiGetReply>(&body)) sizes.push_back(many->replies.size());
+        if (holds_alternative<GetReply>(body)) sizes.push_back(1);
       }
     }
     return sizes;

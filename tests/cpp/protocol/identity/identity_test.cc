@@ -2,6 +2,8 @@
 // (DESIGN §4, Identity). Each case is one way in which other stores lost acknowledged writes.
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/protocol/identity/peer_runs.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/storage/actor_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
@@ -23,7 +25,7 @@ int coordinator_of(CoreCluster& cluster, BytesView key) {
   return cluster.index_of(ring.preference_list(slot_of(token_of_key(key)), 1).front());
 }
 
-Dot dot_of(const Reply& reply) { return std::get<WriteReply>(reply.outcome).dot; }
+Dot dot_of(const Reply& reply) { return get_as<WriteReply>(reply.outcome).dot; }
 
 TEST(Identity, I4AKilledNodeMintsNewActorsOnceItHasHeardTheMembers) {
   CoreCluster cluster(3);
@@ -239,7 +241,7 @@ TEST(Identity, B1ADamagedCopyIsAnErrorAndEndsItsActor) {
   cluster.connect(i);
   // The damaged owner neither coordinates nor answers; the two others carry on.
   const Reply put = cluster.put(0, "k", "2");
-  ASSERT_TRUE(std::holds_alternative<WriteReply>(put.outcome));
+  ASSERT_TRUE(holds_alternative<WriteReply>(put.outcome));
   EXPECT_NE(dot_of(put).actor, first.actor);
   EXPECT_EQ(CoreCluster::values_of(cluster.get(1, "k")), (Values{"1", "2"}));
   EXPECT_GT(cluster.counter(i, "actors_retired"), 0u);
@@ -360,7 +362,7 @@ TEST(Identity, ReplicaRequestsFromStrangersAreRefused) {
       cluster.now, stranger,
       Message{RequestId{7}, ReplicaGet{{"default", "k", {cluster.layout.version}}, false}}, out);
   const auto& send = std::get<Send>(out.effects().front());
-  EXPECT_EQ(std::get<ReplicaError>(send.message.body).error.code, ErrorCode::auth);
+  EXPECT_EQ(get_as<ReplicaError>(send.message.body).error.code, ErrorCode::auth);
 }
 
 // A client can say that it has seen anything: contexts are not signed. Whoever may write may also

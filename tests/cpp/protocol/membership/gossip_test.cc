@@ -1,4 +1,6 @@
 // Gossip between NodeCores, step by step: what is learned, stored, suspected, joined and refused.
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -281,7 +283,7 @@ TEST(Gossip, ANewerLayoutOfTheClusterIsFetchedAndStored) {
                                  {RequestId{1}, GossipDigest{head_of(next), {}}}, out);
   ASSERT_EQ(out.effects().size(), 2u);
   const Message asked = std::get<Send>(out.effects().front()).message;
-  ASSERT_TRUE(std::holds_alternative<LayoutRequest>(asked.body));
+  ASSERT_TRUE(holds_alternative<LayoutRequest>(asked.body));
   cluster.core(0).handle_message(cluster.now, cluster.id(1),
                                  {asked.id, LayoutReply{encode_layout(next)}}, out);
   cluster.end_step(0, out);

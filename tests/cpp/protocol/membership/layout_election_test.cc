@@ -1,7 +1,10 @@
 // How the members of a layout choose the next one, and what becomes of requests meanwhile.
 #include "dynakv/protocol/membership/layout_election.h"
 
-#include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/domain/layout/layout_steps.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/layout_changes.h"
 
 namespace dynakv::testing {
@@ -19,9 +22,9 @@ class LayoutElectionTest : public ::testing::Test {
     return layout_in(cluster_.finish(begin_change(cluster_, client, next)));
   }
   static Layout layout_in(const Reply& reply) {
-    const auto* layout = std::get_if<LayoutReply>(&reply.outcome);
+    const auto* layout = get_if<LayoutReply>(&reply.outcome);
     if (layout == nullptr) {
-      ADD_FAILURE() << std::get<ErrorReply>(reply.outcome).error.message;
+      ADD_FAILURE() << get_as<ErrorReply>(reply.outcome).error.message;
       return {};
     }
     return decode_layout(layout->layout).value();
@@ -30,7 +33,7 @@ class LayoutElectionTest : public ::testing::Test {
   /// The proposer never hears that the others agreed.
   void keep_votes_from(const NodeId& proposer) {
     cluster_.filter = [proposer](const NodeId&, const NodeId& to, const Message& message) {
-      const auto* vote = std::get_if<LayoutVote>(&message.body);
+      const auto* vote = get_if<LayoutVote>(&message.body);
       return vote == nullptr || to != proposer || vote->agreed == Ballot{};
     };
   }
@@ -63,7 +66,7 @@ TEST_F(LayoutElectionTest, AMajorityChoosesAndEverybodyHearsOfIt) {
 TEST_F(LayoutElectionTest, I19AtRestNothingIsSentAndNoTimerSet) {
   change(0, wish("orders"));
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    EXPECT_FALSE(std::holds_alternative<LayoutProposal>(message.body));
+    EXPECT_FALSE(holds_alternative<LayoutProposal>(message.body));
     return true;
   };
   for (int i = 0; i < 60; ++i) cluster_.advance(seconds(1));
@@ -86,7 +89,7 @@ TEST_F(LayoutElectionTest, OfTwoWishesOneIsChosenAndTheOtherSideIsToldWhich) {
 TEST_F(LayoutElectionTest, WithoutAMajorityNothingChangesAndTheClientIsTold) {
   for (const int down : {2, 3, 4}) cluster_.crash(down);
   const Reply reply = cluster_.finish(begin_change(cluster_, 0, wish("orders")));
-  const auto& error = std::get<ErrorReply>(reply.outcome);
+  const auto& error = get_as<ErrorReply>(reply.outcome);
   EXPECT_EQ(error.error.code, ErrorCode::quorum_timeout);
   EXPECT_TRUE(error.in_doubt);
   EXPECT_EQ(error.required, 3);
@@ -105,7 +108,7 @@ TEST_F(LayoutElectionTest, VotesDoNotCarryALayoutThatTheProposerHas) {
   int votes = 0;
   std::size_t bytes = 0;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    const auto* vote = std::get_if<LayoutVote>(&message.body);
+    const auto* vote = get_if<LayoutVote>(&message.body);
     votes += vote != nullptr ? 1 : 0;
     bytes += vote != nullptr ? vote->layout.size() : 0;
     return true;
@@ -159,7 +162,7 @@ TEST_F(LayoutElectionTest, ANodeThatIsCutOffAndBehindCostsClientsAlmostNothing) 
   const NodeId cut = cluster_.id(2);
   int asked = 0;
   cluster_.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    asked += to == cut && std::holds_alternative<WriteRequest>(message.body) ? 1 : 0;
+    asked += to == cut && holds_alternative<WriteRequest>(message.body) ? 1 : 0;
     const bool is_between_nodes = cluster_.index_of(from) >= 0 && cluster_.index_of(to) >= 0;
     return !is_between_nodes || (from != cut && to != cut);
   };
@@ -183,8 +186,8 @@ TEST_F(LayoutElectionTest, OpenRequestsBeginAgainUnderTheNewLayout) {
   // No owner answers until the layout changes.
   bool is_held = true;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    return !is_held || (!std::holds_alternative<ReplicaPutReply>(message.body) &&
-                        !std::holds_alternative<ReplicaGetReply>(message.body));
+    return !is_held || (!holds_alternative<ReplicaPutReply>(message.body) &&
+                        !holds_alternative<ReplicaGetReply>(message.body));
   };
   const OperationId put = cluster_.begin_write(1, CoreCluster::put_of("a", "v"));
   WriteOperation conditional = CoreCluster::put_of("b", "v");
@@ -225,7 +228,7 @@ TEST_F(LayoutElectionTest, ANodeTakesNoOtherLayoutForTheOneThatWasChosen) {
     RequestId asked{};
     for (const Effect& effect : out.take()) {
       const auto* send = std::get_if<Send>(&effect);
-      if (send != nullptr && std::holds_alternative<LayoutRequest>(send->message.body)) {
+      if (send != nullptr && holds_alternative<LayoutRequest>(send->message.body)) {
         asked = send->message.id;
       }
     }
@@ -242,7 +245,7 @@ TEST_F(LayoutElectionTest, AProposerThatWentBackToABackupRepeatsNoBallot) {
   std::set<Ballot> ballots;
   const NodeId proposer = cluster_.id(0);
   cluster_.filter = [&](const NodeId& from, const NodeId&, const Message& message) {
-    const auto* proposal = std::get_if<LayoutProposal>(&message.body);
+    const auto* proposal = get_if<LayoutProposal>(&message.body);
     if (proposal != nullptr && from == proposer) ballots.insert(proposal->ballot);
     return proposal == nullptr;
   };
@@ -262,7 +265,7 @@ TEST_F(LayoutElectionTest, AProposerThatWentBackToABackupRepeatsNoBallot) {
 TEST_F(LayoutElectionTest, WhenTooFewAreSureOfTheirVotesAllMembersChoose) {
   // Nothing that a wiped node proposes for itself gets through.
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<LayoutProposal>(message.body);
+    return !holds_alternative<LayoutProposal>(message.body);
   };
   for (const int wiped : {2, 3, 4}) wipe(cluster_, wiped, {0, 1});
   cluster_.filter = nullptr;

@@ -4,6 +4,7 @@
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 #include "tests/cpp/support/machine_state.h"
 
 namespace dynakv::testing {
@@ -108,7 +109,7 @@ TEST_F(LayoutKeeperTest, WhoAsksIsToldWhereTheMembersAreNow) {
                          {static_cast<RequestId>(3), LayoutRequest{}}, out);
   const auto& reply = std::get<Send>(out.effects().at(0)).message;
   EXPECT_EQ(reply.id, static_cast<RequestId>(3));
-  const Layout told = decode_layout(std::get<LayoutReply>(reply.body).layout).value();
+  const Layout told = decode_layout(get_as<LayoutReply>(reply.body).layout).value();
   EXPECT_EQ(told.find_by_name("n0")->address, "n0:1");
   EXPECT_EQ(told.find_by_name("n1")->address, "elsewhere:1");
 }

@@ -1,6 +1,7 @@
 // What every message under one layout says of it, and that it is checked before any machine acts.
 #include <gtest/gtest.h>
 
+#include "dynakv/protocol/messages/messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -18,7 +19,7 @@ std::optional<Error> refusal_of(CoreCluster& cluster, const Body& body) {
   cluster.core(0).handle_message(cluster.now, cluster.id(1), {kRequest, body}, out);
   for (const Effect& effect : out.take()) {
     const auto* send = std::get_if<Send>(&effect);
-    const auto* error = send ? std::get_if<ReplicaError>(&send->message.body) : nullptr;
+    const auto* error = send ? get_if<ReplicaError>(&send->message.body) : nullptr;
     if (error == nullptr) continue;
     EXPECT_EQ(send->message.id, kRequest);
     EXPECT_EQ(send->to, ShortList<NodeId>{cluster.id(1)});
@@ -59,7 +60,7 @@ TEST(EnvelopeTest, AMessageUnderALaterLayoutWaitsUntilTheNodeHasIt) {
   cluster.core(0).handle_message(cluster.now, cluster.id(1), {kRequest, put}, out);
   ASSERT_EQ(out.effects().size(), 1u);
   const auto& asked = std::get<Send>(out.effects().front());
-  EXPECT_TRUE(std::holds_alternative<LayoutRequest>(asked.message.body));
+  EXPECT_TRUE(holds_alternative<LayoutRequest>(asked.message.body));
   EXPECT_EQ(asked.to, ShortList<NodeId>{cluster.id(1)});
   EXPECT_FALSE(cluster.node(0).store->has_pending());
 }
@@ -72,22 +73,20 @@ TEST(EnvelopeTest, TheSameLayoutIsAccepted) {
   EXPECT_EQ(refusal_of(cluster, RecoveryRequest{envelope.layout, {}, {{0, 1}}}), std::nullopt);
 }
 
-template <std::size_t... I>
-std::vector<Body> one_of_each(std::index_sequence<I...>) {
-  std::vector<Body> bodies;
-  (bodies.emplace_back(std::variant_alternative_t<I, AnyMessage>{}), ...);
-  return bodies;
+std::vector<Body> one_of_each() {
+#define DYNAKV_DEFAULT_MESSAGE(type, number, who, too_large) type(),
+  return {DYNAKV_MESSAGES(DYNAKV_DEFAULT_MESSAGE)};
+#undef DYNAKV_DEFAULT_MESSAGE
 }
 
 // What only members may send is about their common layout. A new such message without a stamp would
 // pass unchecked. Requests of clients are checked by Admission, which has more to say about them.
 TEST(EnvelopeTest, WhatOnlyMembersSendCarriesAStamp) {
-  const auto types = std::make_index_sequence<std::variant_size_v<AnyMessage>>{};
-  for (const Body& body : one_of_each(types)) {
+  for (const Body& body : one_of_each()) {
     const MessageRow& row = row_of(body);
     // A node's progress is the same under every layout.
     const bool needs_stamp =
-        row.senders == senders::members && !std::holds_alternative<ProgressNotice>(body);
+        row.senders == senders::members && !holds_alternative<ProgressNotice>(body);
     EXPECT_EQ(stamp_of(body) != nullptr, needs_stamp) << row.name;
   }
 }

@@ -1,30 +1,38 @@
 // The table of messages, as those that read it see it.
 #include "dynakv/protocol/messages/message_table.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
 
 #include <gtest/gtest.h>
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/adapters/wire/wire_sampler.h"
 #include "dynakv/protocol/machine/effect_queue.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
 namespace {
 
 TEST(MessageTable, ARequestThatIsTooLargeFailsAtWhoSentIt) {
-  for (const Body& body : {Body(std::in_place_type<WriteRequest>), Body(GetRequest{})}) {
+  for (const Body& body : {Body(WriteRequest{}), Body(GetRequest{})}) {
     const auto answer = answer_to_too_large(body);
     ASSERT_TRUE(answer.has_value());
     EXPECT_TRUE(answer->is_for_sender);
-    EXPECT_EQ(std::get<ErrorReply>(answer->body).error.code, ErrorCode::value_too_large);
-    EXPECT_FALSE(std::get<ErrorReply>(answer->body).in_doubt);
+    EXPECT_EQ(get_as<ErrorReply>(answer->body).error.code, ErrorCode::value_too_large);
+    EXPECT_FALSE(get_as<ErrorReply>(answer->body).in_doubt);
   }
   // A hint's error went to the fallback, which dropped it, and the coordinator waited.
   for (const Body& body : {Body(ReplicaPut{}), Body(HintPut{})}) {
     const auto answer = answer_to_too_large(body);
     ASSERT_TRUE(answer.has_value());
     EXPECT_TRUE(answer->is_for_sender);
-    EXPECT_TRUE(std::holds_alternative<ReplicaError>(answer->body));
+    EXPECT_TRUE(holds_alternative<ReplicaError>(answer->body));
   }
 }
 
@@ -33,11 +41,11 @@ TEST(MessageTable, AReplyThatIsTooLargeBecomesAnErrorForWhoWaits) {
     const auto answer = answer_to_too_large(body);
     ASSERT_TRUE(answer.has_value());
     EXPECT_FALSE(answer->is_for_sender);
-    EXPECT_TRUE(std::holds_alternative<ReplicaError>(answer->body));
+    EXPECT_TRUE(holds_alternative<ReplicaError>(answer->body));
   }
-  EXPECT_FALSE(std::get<ErrorReply>(answer_to_too_large(GetReply{})->body).in_doubt);
+  EXPECT_FALSE(get_as<ErrorReply>(answer_to_too_large(GetReply{})->body).in_doubt);
   // The write was applied (I13).
-  EXPECT_TRUE(std::get<ErrorReply>(answer_to_too_large(WriteReply{})->body).in_doubt);
+  EXPECT_TRUE(get_as<ErrorReply>(answer_to_too_large(WriteReply{})->body).in_doubt);
 }
 
 TEST(MessageTable, WhatAMessageKeepsIsCountedForEveryMessage) {

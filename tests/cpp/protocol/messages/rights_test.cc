@@ -1,5 +1,7 @@
 // Which right a client needs for each message that it may send: the table of INVARIANTS I26, tried.
 #include "dynakv/protocol/messages/rights.h"
+#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 
 #include <gtest/gtest.h>
 
@@ -7,6 +9,8 @@
 #include <set>
 
 #include "dynakv/adapters/wire/wire_sampler.h"
+#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv {
 namespace {
@@ -34,8 +38,8 @@ TEST(Rights, EachMessageOfAClientNeedsItsOwn) {
     ++count;
     ASSERT_TRUE(kNeeded.contains(row.name)) << row.name << " needs a right, and a line here";
     Message message = sampler.message(type);
-    if (auto* status = std::get_if<StatusRequest>(&message.body)) status->bucket = "b";
-    if (auto* write = std::get_if<WriteRequest>(&message.body)) write->kind = WriteKind::put;
+    if (auto* status = get_if<StatusRequest>(&message.body)) status->bucket = "b";
+    if (auto* write = get_if<WriteRequest>(&message.body)) write->kind = WriteKind::put;
     const auto right = right_for(message.body).right;
     EXPECT_EQ(right ? right_name(*right) : "", kNeeded.at(row.name)) << row.name;
   }

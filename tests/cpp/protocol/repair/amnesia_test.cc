@@ -1,6 +1,8 @@
 // Nodes that forgot what they had acknowledged: recognised, kept out of R, and repaired (I15, B31,
 // B36).
 #include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/damaged_store.h"
@@ -194,7 +196,7 @@ TEST_F(Amnesia, ADirectoryWithALayoutIsToldNothing) {
 
 TEST_F(Amnesia, AnAmnesicCopyIsJoinedAndCountsForNothing) {
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<RecoveryPage>(message.body);
+    return !holds_alternative<RecoveryPage>(message.body);
   };
   rejoin();
   ASSERT_TRUE(cluster_.core(0).is_recovering());
@@ -203,7 +205,7 @@ TEST_F(Amnesia, AnAmnesicCopyIsJoinedAndCountsForNothing) {
   EXPECT_TRUE(CoreCluster::error_of(all).has_value());
   const Reply two = cluster_.get(1, key(3), quorum_of(QuorumSize::count(2)));
   EXPECT_EQ(CoreCluster::values_of(two), Values{"v3"});
-  for (const NodeId& owner : std::get<GetReply>(two.outcome).answered) EXPECT_NE(owner, id_);
+  for (const NodeId& owner : get_as<GetReply>(two.outcome).answered) EXPECT_NE(owner, id_);
   // It counts in W, and what it has is shown.
   const Reply written = cluster_.put(1, "new", "w", quorum_of(QuorumSize::all()));
   EXPECT_FALSE(CoreCluster::error_of(written).has_value());
@@ -244,8 +246,8 @@ TEST_F(Amnesia, APageThatTakesLongIsRarelyAskedForAgain) {
   std::map<NodeId, int> asked;
   bool is_slow = true;
   cluster_.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    if (std::holds_alternative<RecoveryRequest>(message.body)) ++asked[to];
-    return !is_slow || !std::holds_alternative<RecoveryPage>(message.body);
+    if (holds_alternative<RecoveryRequest>(message.body)) ++asked[to];
+    return !is_slow || !holds_alternative<RecoveryPage>(message.body);
   };
   rejoin();
   for (int i = 0; i < 600; ++i) cluster_.advance(milliseconds(100));
@@ -258,7 +260,7 @@ TEST_F(Amnesia, APageThatTakesLongIsRarelyAskedForAgain) {
 
 TEST_F(Amnesia, ARestartDoesNotEndIt) {
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<RecoveryPage>(message.body);
+    return !holds_alternative<RecoveryPage>(message.body);
   };
   rejoin();
   cluster_.crash(0);
@@ -281,7 +283,7 @@ TEST_F(Amnesia, ARestartGoesOnWhereTheRecoveryWas) {
   }
   int pages_left = 0;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<RecoveryPage>(message.body) || pages_left-- > 0;
+    return !holds_alternative<RecoveryPage>(message.body) || pages_left-- > 0;
   };
   rejoin();
   cluster_.advance(milliseconds(10));  // the trees of the empty directory are read
@@ -303,7 +305,7 @@ TEST_F(Amnesia, ARestartGoesOnWhereTheRecoveryWas) {
 TEST_F(Amnesia, I19EachObjectComesOnce) {
   bool is_read = false;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    return is_read || !std::holds_alternative<RecoveryPage>(message.body);
+    return is_read || !holds_alternative<RecoveryPage>(message.body);
   };
   rejoin();
   cluster_.advance(milliseconds(10));  // the trees of the empty directory are read
@@ -317,7 +319,7 @@ TEST_F(Amnesia, I19OnlyWhatWasLostComesBack) {
   const MemoryStore before = *cluster_.node(0).store;
   for (int i = 20; i < 25; ++i) cluster_.put(0, key(i), "v");
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<RecoveryPage>(message.body);
+    return !holds_alternative<RecoveryPage>(message.body);
   };
   come_back(before);
   cluster_.connect(0);
@@ -338,8 +340,8 @@ TEST_F(Amnesia, I20DamageInARecoveryIsFetchedAgain) {
   const NodeId silent = cluster_.id(2);
   bool is_silent = true;
   cluster_.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (from == silent) return !is_silent || !std::holds_alternative<RecoveryPage>(message.body);
-    return to != silent || !std::holds_alternative<ReplicaPut>(message.body);
+    if (from == silent) return !is_silent || !holds_alternative<RecoveryPage>(message.body);
+    return to != silent || !holds_alternative<ReplicaPut>(message.body);
   };
   rejoin();
   cluster_.advance(seconds(3));
@@ -387,10 +389,10 @@ TEST_F(Amnesia, I20WhatIsDamagedWhileItCountsAsKnownIsFetched) {
   bool is_damaged = false;
   std::set<RequestId> asked_as_known;
   cluster_.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    if (const auto* request = std::get_if<RecoveryRequest>(&message.body)) {
+    if (const auto* request = get_if<RecoveryRequest>(&message.body)) {
       if (!request->known.empty()) asked_as_known.insert(message.id);
     }
-    if (to != id_ || !std::holds_alternative<RecoveryPage>(message.body)) return true;
+    if (to != id_ || !holds_alternative<RecoveryPage>(message.body)) return true;
     if (may_pass && asked_as_known.contains(message.id) && !std::exchange(is_damaged, true)) {
       store.erase(Space::objects, place);
       find_damage();
@@ -433,7 +435,7 @@ TEST_F(Amnesia, B6ARollbackOfAcknowledgementsAloneIsRecognised) {
   for (int i = 0; i < 60; ++i) cluster_.put(0, key(i), "later");
   come_back(backup);
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<RecoveryPage>(message.body);
+    return !holds_alternative<RecoveryPage>(message.body);
   };
   cluster_.connect(0);
   cluster_.run();
@@ -474,7 +476,7 @@ TEST_F(Amnesia, ASlowRecoveryFromOneNodeAtATimeComesToAll) {
   // Each page comes only when it is asked for again, and that takes longer than a source rests.
   std::set<RequestId> asked;
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<RecoveryPage>(message.body) || !asked.insert(message.id).second;
+    return !holds_alternative<RecoveryPage>(message.body) || !asked.insert(message.id).second;
   };
   for (int i = 0; i < 5; ++i) cluster.connect(i, false);
   cluster.run();
@@ -494,12 +496,12 @@ TEST_F(Amnesia, ARecoveryKeepsToItsRateWhileClientsUseTheNode) {
     bool may_begin = false;
     std::int64_t bytes = 0;
     cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-      if (const auto* page = std::get_if<RecoveryPage>(&message.body)) {
+      if (const auto* page = get_if<RecoveryPage>(&message.body)) {
         for (const RecoveryRecord& record : page->records) {
           bytes += static_cast<std::int64_t>(record.object.size());
         }
       }
-      return may_begin || !std::holds_alternative<RecoveryRequest>(message.body);
+      return may_begin || !holds_alternative<RecoveryRequest>(message.body);
     };
     rejoin();
     may_begin = true;
@@ -537,11 +539,11 @@ TEST_F(Amnesia, ARecoveryAsksOneNodeAtATimeForSmallPagesWhileClientsUseTheNodes)
     std::size_t records_max = 0;
     int page_count = 0;
     cluster_.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-      if (std::holds_alternative<RecoveryRequest>(message.body)) {
+      if (holds_alternative<RecoveryRequest>(message.body)) {
         if (!may_begin) return false;
         asked.insert(to);
         asked_max = std::max(asked_max, asked.size());
-      } else if (const auto* page = std::get_if<RecoveryPage>(&message.body)) {
+      } else if (const auto* page = get_if<RecoveryPage>(&message.body)) {
         asked.erase(from);
         records_max = std::max(records_max, page->records.size());
         // The first ones were asked for before the node had heard of any client.
@@ -572,14 +574,14 @@ TEST_F(Amnesia, AFreshStartDoesNotCountBeforeItHeardTheOthers) {
       {RequestId{8}, ReplicaGet{{"default", key(1), {cluster_.layout.version}}, false}}, out);
   const std::vector<Effect> effects = out.take();
   ASSERT_EQ(effects.size(), 1u);
-  EXPECT_TRUE(std::get<ReplicaGetReply>(std::get<Send>(effects[0]).message.body).is_incomplete);
+  EXPECT_TRUE(get_as<ReplicaGetReply>(std::get<Send>(effects[0]).message.body).is_incomplete);
   cluster_.connect(0);
   cluster_.core(0).handle_message(
       cluster_.now, cluster_.id(1),
       {RequestId{16}, ReplicaGet{{"default", key(1), {cluster_.layout.version}}, false}}, out);
   const std::vector<Effect> later = out.take();
   ASSERT_EQ(later.size(), 1u);
-  EXPECT_FALSE(std::get<ReplicaGetReply>(std::get<Send>(later[0]).message.body).is_incomplete);
+  EXPECT_FALSE(get_as<ReplicaGetReply>(std::get<Send>(later[0]).message.body).is_incomplete);
 }
 
 TEST_F(Amnesia, RejoinCanBeSwitchedOff) {

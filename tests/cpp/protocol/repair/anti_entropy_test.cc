@@ -4,6 +4,9 @@
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/tree_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -18,7 +21,7 @@ Body shown(CoreCluster& cluster, int node, const RangeRequest& request) {
   return std::get<Send>(out.effects().front()).message.body;
 }
 
-ErrorCode refusal_of(const Body& body) { return std::get<ErrorReply>(body).error.code; }
+ErrorCode refusal_of(const Body& body) { return get_as<ErrorReply>(body).error.code; }
 
 class Comparisons : public ::testing::Test {
  protected:
@@ -36,12 +39,12 @@ class Comparisons : public ::testing::Test {
   CoreCluster& cluster() { return *cluster_; }
 
   bool passes(const Message& message) {
-    if (std::holds_alternative<ReplicaPut>(message.body) && loses_copies_) return false;
-    if (std::holds_alternative<TreeRequest>(message.body) && loses_copies_) return false;
+    if (holds_alternative<ReplicaPut>(message.body) && loses_copies_) return false;
+    if (holds_alternative<TreeRequest>(message.body) && loses_copies_) return false;
     Bytes frame;
     EXPECT_TRUE(encode_message(message, frame));
-    if (!std::holds_alternative<GossipDigest>(message.body) &&
-        !std::holds_alternative<GossipDelta>(message.body)) {
+    if (!holds_alternative<GossipDigest>(message.body) &&
+        !holds_alternative<GossipDelta>(message.body)) {
       bytes_ += frame.size();
     }
     return true;
@@ -121,7 +124,7 @@ TEST_F(Comparisons, I7GoOnWhileTreesGrow) {
     request.other = cluster().id(1);
     request.range = range_of(Slot{7});
     request.bits = 8;
-    return std::get<RangeReply>(shown(cluster(), 0, request)).digests.size();
+    return get_as<RangeReply>(shown(cluster(), 0, request)).digests.size();
   };
   write_at_one("k", "v");
   stop_losing();
@@ -230,7 +233,7 @@ TEST_F(Comparisons, AreOffWhereTheOptionSaysSo) {
 
 /// The range of a tree's parts, 128 at a time, whose digest is not zero.
 std::vector<TokenRange> filled_parts(const Body& body, TokenRange range) {
-  const auto& digests = std::get<RangeReply>(body).digests;
+  const auto& digests = get_as<RangeReply>(body).digests;
   EXPECT_EQ(digests.size(), 128u);
   std::vector<TokenRange> parts;
   for (std::uint32_t i = 0; i < digests.size(); ++i) {
@@ -256,9 +259,9 @@ TEST_F(Comparisons, AreOpenToAnAdminDownToTheObjects) {
     const auto slots = filled_parts(shown(cluster(), i, {groups[0], other, 7}), groups[0]);
     ASSERT_EQ(slots, std::vector{range_of(slot_of(token_of_key("k")))});
     // The slot is one leaf.
-    EXPECT_EQ(std::get<RangeReply>(shown(cluster(), i, {slots[0], other, 7})).digests.size(), 1u);
+    EXPECT_EQ(get_as<RangeReply>(shown(cluster(), i, {slots[0], other, 7})).digests.size(), 1u);
     const Body held = shown(cluster(), i, {slots[0], other, 0, true});
-    const auto& objects = std::get<RangeReply>(held).objects;
+    const auto& objects = get_as<RangeReply>(held).objects;
     ASSERT_EQ(objects.size(), 1u);
     EXPECT_EQ(objects[0].bucket, "default");
     EXPECT_EQ(objects[0].key, "k");
@@ -285,7 +288,7 @@ TEST_F(Comparisons, ShowAnAdminSoMuchAtATime) {
     const TokenRange range = left.back();
     left.pop_back();
     const Body held = shown(cluster, 0, {range, other, 0, true});
-    const auto& reply = std::get<RangeReply>(held);
+    const auto& reply = get_as<RangeReply>(held);
     EXPECT_LE(reply.objects.size(), 1u);
     if (reply.is_cut) {
       left.push_back(range.part(1, 0));
@@ -296,7 +299,7 @@ TEST_F(Comparisons, ShowAnAdminSoMuchAtATime) {
   }
   EXPECT_EQ(found, std::multiset<Bytes>(keys.begin(), keys.end()));
 
-  EXPECT_EQ(std::get<RangeReply>(shown(cluster, 0, {{}, other, 255})).digests.size(), 1024u);
+  EXPECT_EQ(get_as<RangeReply>(shown(cluster, 0, {{}, other, 255})).digests.size(), 1024u);
   EXPECT_EQ(refusal_of(shown(cluster, 0, {{0}, other, 7})), ErrorCode::protocol);
   EXPECT_EQ(refusal_of(shown(cluster, 0, {{}, other, 0, true})), ErrorCode::protocol);
   EXPECT_EQ(refusal_of(shown(cluster, 0, {range_of(slot).part(1, 0), other})), ErrorCode::protocol);
@@ -308,7 +311,7 @@ TEST_F(Comparisons, ShowNothingBeforeTheTreesAreRead) {
   cluster().start(0);
   EXPECT_EQ(refusal_of(shown(cluster(), 0, {{}, cluster().id(1), 7})), ErrorCode::not_ready);
   run_for(seconds(1));
-  EXPECT_TRUE(std::holds_alternative<RangeReply>(shown(cluster(), 0, {{}, cluster().id(1), 7})));
+  EXPECT_TRUE(holds_alternative<RangeReply>(shown(cluster(), 0, {{}, cluster().id(1), 7})));
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // Sloppy quorums and hinted handoff through whole NodeCores (Dynamo §4.6, DESIGN §6 and §7).
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -39,8 +41,8 @@ class Hints : public ::testing::Test {
   }
   WriteReply put(const Bytes& key, const Bytes& value, OperationOptions options = {}) {
     const Reply reply = cluster.put(0, key, value, options);
-    const auto* written = std::get_if<WriteReply>(&reply.outcome);
-    EXPECT_NE(written, nullptr) << std::get<ErrorReply>(reply.outcome).error.message;
+    const auto* written = get_if<WriteReply>(&reply.outcome);
+    EXPECT_NE(written, nullptr) << get_as<ErrorReply>(reply.outcome).error.message;
     return written != nullptr ? *written : WriteReply{};
   }
   /// What a node's own copy of the key says.
@@ -104,7 +106,7 @@ class HintsWithoutMemory : public Hints {
     const std::vector<int> nodes = walk("k");
     const NodeId silent = cluster.id(nodes[2]);
     cluster.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-      return to != silent || !std::holds_alternative<ReplicaPut>(message.body);
+      return to != silent || !holds_alternative<ReplicaPut>(message.body);
     };
     const OperationId open = cluster.begin_write(0, CoreCluster::put_of("k", "first", quorum(3)));
     cluster.run();
@@ -112,8 +114,8 @@ class HintsWithoutMemory : public Hints {
     cluster.node(nodes[0]).store->put(Space::objects, object_key({"default", "k"}),
                                       encode_object(other));
     const Reply reply = cluster.finish(open);
-    ASSERT_TRUE(std::holds_alternative<ErrorReply>(reply.outcome));
-    EXPECT_TRUE(std::get<ErrorReply>(reply.outcome).in_doubt);
+    ASSERT_TRUE(holds_alternative<ErrorReply>(reply.outcome));
+    EXPECT_TRUE(get_as<ErrorReply>(reply.outcome).in_doubt);
   }
 };
 
@@ -133,7 +135,7 @@ TEST_F(HintsWithoutMemory, I9AHintThatLacksAMergedObjectDoesNotCount) {
   Object restored = decode_object(older).value();
   restored.remove(Context(restored.context()));
   cluster.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    return to != cluster.id(nodes[2]) || !std::holds_alternative<ReplicaPut>(message.body);
+    return to != cluster.id(nodes[2]) || !holds_alternative<ReplicaPut>(message.body);
   };
   WriteOperation merge = CoreCluster::put_of("k", encode_object(restored), quorum(3));
   merge.kind = WriteKind::merge;
@@ -142,8 +144,8 @@ TEST_F(HintsWithoutMemory, I9AHintThatLacksAMergedObjectDoesNotCount) {
   ASSERT_EQ(copy_of(nodes[0], "k"), Values{});
   own.put(Space::objects, store_key, older);
   const Reply reply = cluster.finish(open);
-  ASSERT_TRUE(std::holds_alternative<ErrorReply>(reply.outcome));
-  EXPECT_TRUE(std::get<ErrorReply>(reply.outcome).in_doubt);
+  ASSERT_TRUE(holds_alternative<ErrorReply>(reply.outcome));
+  EXPECT_TRUE(get_as<ErrorReply>(reply.outcome).in_doubt);
 }
 
 class LostDelete : public HintsWithoutMemory {
@@ -156,7 +158,7 @@ class LostDelete : public HintsWithoutMemory {
     const Bytes store_key = object_key({"default", "k"});
     const Bytes older = own.get(Space::objects, store_key)->value();
     cluster.filter = [this](const NodeId&, const NodeId& to, const Message& message) {
-      return to != cluster.id(nodes_[2]) || !std::holds_alternative<ReplicaPut>(message.body);
+      return to != cluster.id(nodes_[2]) || !holds_alternative<ReplicaPut>(message.body);
     };
     WriteOperation removal = CoreCluster::put_of("k", "", quorum(w));
     removal.kind = WriteKind::remove;
@@ -172,8 +174,8 @@ class LostDelete : public HintsWithoutMemory {
 
 TEST_F(LostDelete, I9AHintThatLacksItDoesNotCount) {
   const Reply reply = cluster.finish(delete_and_lose(3));
-  ASSERT_TRUE(std::holds_alternative<ErrorReply>(reply.outcome));
-  EXPECT_TRUE(std::get<ErrorReply>(reply.outcome).in_doubt);
+  ASSERT_TRUE(holds_alternative<ErrorReply>(reply.outcome));
+  EXPECT_TRUE(get_as<ErrorReply>(reply.outcome).in_doubt);
 }
 
 TEST_F(LostDelete, AfterTheReplyTheCoordinatorGoesOnOwingIt) {
@@ -199,7 +201,7 @@ TEST_F(Hints, I9StrictModeRefusesInsteadAndNothingIsStored) {
   const std::vector<int> nodes = walk("k");
   cluster.crash(nodes[1]);
   const Reply reply = cluster.put(0, "k", "v", strict(3));
-  const auto& error = std::get<ErrorReply>(reply.outcome);
+  const auto& error = get_as<ErrorReply>(reply.outcome);
   EXPECT_EQ(error.error.code, ErrorCode::quorum_unavailable);
   EXPECT_FALSE(error.in_doubt);
   EXPECT_EQ(error.alive, 2);
@@ -250,7 +252,7 @@ TEST_F(Hints, AFallbackCoordinatesWhereNoOwnerCanBeReached) {
   // A sloppy read finds it there; a strict one refuses.
   const Reply got = cluster.get(1, "k", quorum(2));
   EXPECT_EQ(CoreCluster::values_of(got), Values{"v"});
-  EXPECT_FALSE(std::get<GetReply>(got.outcome).is_strict);
+  EXPECT_FALSE(get_as<GetReply>(got.outcome).is_strict);
   EXPECT_EQ(CoreCluster::error_of(cluster.get(1, "k", strict(2))), ErrorCode::quorum_unavailable);
 
   for (int i = 0; i < 3; ++i) back(nodes[static_cast<std::size_t>(i)]);
@@ -276,8 +278,8 @@ TEST_F(HintsOfSeven, I9WhoStandsInLateIsGivenTheWriteAndNotNothing) {
   EXPECT_EQ(copy_of(nodes[0], "k"), Values{"v"});
   cluster.crash(nodes[4]);
   const Reply reply = cluster.finish(operation);
-  const auto* written = std::get_if<WriteReply>(&reply.outcome);
-  ASSERT_NE(written, nullptr) << std::get<ErrorReply>(reply.outcome).error.message;
+  const auto* written = get_if<WriteReply>(&reply.outcome);
+  ASSERT_NE(written, nullptr) << get_as<ErrorReply>(reply.outcome).error.message;
   for (const StandIn& hint : written->hinted) {
     const int holder = number_of(hint.node);
     if (holder == nodes[3]) continue;
@@ -296,7 +298,7 @@ TEST_F(Hints, I12ASessionIsNotToldNothingWhileItsWriteIsOnItsWayHome) {
   options.flow = static_cast<FlowId>(1);
   put("k", "v", options);
   cluster.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    const auto* put = std::get_if<ReplicaPut>(&message.body);
+    const auto* put = get_if<ReplicaPut>(&message.body);
     return put == nullptr || to_number(put->actor) != 0;  // the hints stay where they are
   };
   for (int i = 0; i < 3; ++i) back(nodes[static_cast<std::size_t>(i)]);
@@ -335,7 +337,7 @@ TEST_F(Hints, B26AHintThatChangedOnItsWayIsNotForgotten) {
   cluster.start(nodes[1], 1);
   const NodeId owner = cluster.id(nodes[1]);
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    const bool is_ack = std::holds_alternative<ReplicaPutReply>(message.body);
+    const bool is_ack = holds_alternative<ReplicaPutReply>(message.body);
     if (from == owner && to == holder && is_ack && !held) {
       held = CoreCluster::Envelope{from, to, message};
       return false;
@@ -401,7 +403,7 @@ class HintsForASlowOwner : public Hints, public ::testing::WithParamInterface<in
   HintsForASlowOwner() : Hints(GetParam()) {
     const NodeId slow = cluster.id(nodes[2]);
     cluster.filter = [this, slow](const NodeId& from, const NodeId& to, const Message& message) {
-      if (passes_ || to != slow || !std::holds_alternative<ReplicaPut>(message.body)) return true;
+      if (passes_ || to != slow || !holds_alternative<ReplicaPut>(message.body)) return true;
       waiting_.push_back({from, to, message});
       return false;
     };
@@ -485,8 +487,8 @@ TEST_F(HintsBounded, B25PastItsBoundsANodeAcceptsNoMoreAndDropsNothing) {
   EXPECT_EQ(counter(nodes[3], "hints_refused"), 1u);
   EXPECT_EQ(counter(nodes[3], "hints_pending"), 1u);
   // The next fallback keeps it: it holds nothing old for this owner.
-  ASSERT_TRUE(std::holds_alternative<WriteReply>(reply.outcome));
-  EXPECT_EQ(number_of(std::get<WriteReply>(reply.outcome).hinted.back().node), nodes[4]);
+  ASSERT_TRUE(holds_alternative<WriteReply>(reply.outcome));
+  EXPECT_EQ(number_of(get_as<WriteReply>(reply.outcome).hinted.back().node), nodes[4]);
 }
 
 TEST_F(Hints, I25NoJumpOfTheCalendarKeepsAWriteFromItsHint) {

@@ -1,4 +1,6 @@
 #include "dynakv/protocol/repair/reaper.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 
 #include <gtest/gtest.h>
 
@@ -53,7 +55,7 @@ TEST_F(ReaperTest, I19WithoutTombstonesNothingIsSentAndNoTimerSet) {
   cluster_.put(0, "k", "v");
   int count = 0;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    count += std::holds_alternative<ReapRequest>(message.body) ? 1 : 0;
+    count += holds_alternative<ReapRequest>(message.body) ? 1 : 0;
     return true;
   };
   for (int i = 0; i < 100; ++i) cluster_.advance(seconds(1));
@@ -71,7 +73,7 @@ TEST_F(ReaperTest, I20ATombstoneThatIsDamagedWhileItIsReapedGoesToo) {
   const int owner = nodes_of("k")[1];
   bool is_damaged = false;
   cluster_.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    const auto* request = std::get_if<ReapRequest>(&message.body);
+    const auto* request = get_if<ReapRequest>(&message.body);
     const bool is_drop = request != nullptr && request->stage == ReapStage::drop;
     if (is_drop && to == cluster_.id(owner) && !std::exchange(is_damaged, true)) {
       cluster_.node(owner).store->put(Space::objects, object_key({"default", "k"}), "damaged");
@@ -100,7 +102,7 @@ TEST_F(ReaperTest, I2AMemberThatHungForAWhileHoldsTheTombstoneNoLonger) {
   cluster_.put(0, "k", "v");
   testing::remove(cluster_, 0, "k");
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReapReply>(message.body);
+    return !holds_alternative<ReapReply>(message.body);
   };
   for (int turn = 0; turn < 70; ++turn) cluster_.advance(milliseconds(100));
   ASSERT_TRUE(testing::has_record(cluster_, nodes_of("k")[0], "k"));
@@ -118,8 +120,8 @@ TEST_F(ReaperTest, I2RoundsThatWaitForSlowMembersDoNotHoldUpTheNextTombstone) {
   }
   bool is_late = false;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    if (std::holds_alternative<ReapReply>(message.body)) is_late = !is_late;
-    return !is_late || !std::holds_alternative<ReapReply>(message.body);
+    if (holds_alternative<ReapReply>(message.body)) is_late = !is_late;
+    return !is_late || !holds_alternative<ReapReply>(message.body);
   };
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(testing::is_reaped(cluster_, "k" + std::to_string(i)));
   cluster_.put(0, "k", "v");
@@ -135,7 +137,7 @@ TEST_F(ReaperTest, B16AFallbackThatHoldsTheOldValueHoldsTheTombstone) {
   const Object old = CoreCluster::object_of(cluster_.get(0, "k"));
   cluster_.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
     return from != cluster_.id(nodes[3]) || to != owner ||
-           !std::holds_alternative<ReplicaPut>(message.body);
+           !holds_alternative<ReplicaPut>(message.body);
   };
   cluster_.queue.push_back(
       {cluster_.id(nodes[0]),
@@ -162,7 +164,7 @@ TEST_F(ReaperTest, B47AHintComesHomeThoughTheRoundsGoOn) {
   cluster_.node(nodes[3]).store->put(Space::objects, object_key({"default", damaged}), "damaged");
   restart_all();
   cluster_.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    return to != holder || !std::holds_alternative<RecoveryPage>(message.body);
+    return to != holder || !holds_alternative<RecoveryPage>(message.body);
   };
   cluster_.put(0, damaged, "v");
   cluster_.put(0, "k", "old");
@@ -197,13 +199,13 @@ TEST_F(ReaperTest, I7AReadRepairsAnOwnerThoughRoundsWentByMeanwhile) {
   bool is_written = false;
   std::optional<CoreCluster::Envelope> answer;
   cluster_.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (from == behind && std::holds_alternative<ReplicaGetReply>(message.body)) {
+    if (from == behind && holds_alternative<ReplicaGetReply>(message.body)) {
       answer = {from, to, message};
       return false;
     }
-    if (std::holds_alternative<ReapRequest>(message.body) && !is_written) return false;
+    if (holds_alternative<ReapRequest>(message.body) && !is_written) return false;
     // Only a read brings it the new value.
-    const bool is_put = std::holds_alternative<ReplicaPut>(message.body);
+    const bool is_put = holds_alternative<ReplicaPut>(message.body);
     const bool is_repair = RequestIds::waiter_of(message.id) == Waiter::get_coordinator;
     return to != behind || !is_put || is_repair;
   };

@@ -8,6 +8,10 @@
 
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/slot_moves.h"
+#include "dynakv/protocol/messages/handover_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/layout_changes.h"
 #include "tests/cpp/support/reaping.h"
@@ -40,8 +44,8 @@ class SlotMovesTest : public ::testing::Test {
     const Layout planned = next_layout(layout(), members).value();
     const Layout next = with_move(layout(), planned).value();
     const Reply reply = cluster_.finish(begin_change(cluster_, 0, next));
-    ASSERT_TRUE(std::holds_alternative<LayoutReply>(reply.outcome))
-        << std::get<ErrorReply>(reply.outcome).error.message;
+    ASSERT_TRUE(holds_alternative<LayoutReply>(reply.outcome))
+        << get_as<ErrorReply>(reply.outcome).error.message;
   }
   /// It gives away all that it owns, and is removed then.
   void begin_to_leave(const Bytes& name = "n2") {
@@ -106,12 +110,12 @@ class SlotMovesTest : public ::testing::Test {
     const NodeId first = cluster_.id(0);
     bool may_switch = false;
     cluster_.filter = [&, first](const NodeId& from, const NodeId& to, const Message& message) {
-      const auto* error = std::get_if<ErrorReply>(&message.body);
+      const auto* error = get_if<ErrorReply>(&message.body);
       if (from == first && error != nullptr) refusals_.push_back(error->error.code);
-      if (std::holds_alternative<RecoveryPage>(message.body)) return may_switch;
+      if (holds_alternative<RecoveryPage>(message.body)) return may_switch;
       // Its hints stay where they are.
-      if (from == first && std::holds_alternative<ReplicaPut>(message.body)) return false;
-      return to != first || !std::holds_alternative<ReplicaGetReply>(message.body) ||
+      if (from == first && holds_alternative<ReplicaPut>(message.body)) return false;
+      return to != first || !holds_alternative<ReplicaGetReply>(message.body) ||
              layout().move.stage == MoveStage::switched;
     };
     begin_move();
@@ -138,7 +142,7 @@ class SlotMovesTest : public ::testing::Test {
   /// Members say which layout they would agree to, and agree to none.
   void keep_agreements_away() {
     cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-      const auto* proposal = std::get_if<LayoutProposal>(&message.body);
+      const auto* proposal = get_if<LayoutProposal>(&message.body);
       return proposal == nullptr || proposal->next.empty();
     };
   }
@@ -208,7 +212,7 @@ TEST_F(SlotMovesTest, EmptySlotsNeedNoPagesOfTheirOwn) {
   }
   int pages = 0;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    pages += std::holds_alternative<RecoveryPage>(message.body) ? 1 : 0;
+    pages += holds_alternative<RecoveryPage>(message.body) ? 1 : 0;
     return true;
   };
   begin_move();
@@ -235,8 +239,8 @@ TEST_F(SlotMovesTest, SlotsThatTheirOwnersHoldAreLetGoWhole) {
   int questions = 0;
   int copies_asked = 0;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    questions += std::holds_alternative<HandoverRequest>(message.body) ? 1 : 0;
-    copies_asked += std::holds_alternative<ReplicaGet>(message.body) ? 1 : 0;
+    questions += holds_alternative<HandoverRequest>(message.body) ? 1 : 0;
+    copies_asked += holds_alternative<ReplicaGet>(message.body) ? 1 : 0;
     return true;
   };
   begin_move();
@@ -250,9 +254,9 @@ TEST_F(SlotMovesTest, SlotsThatTheirOwnersHoldAreLetGoWhole) {
 TEST_F(SlotMovesTest, ALateAnswerBeginsNothing) {
   std::optional<CoreCluster::Envelope> first;
   cluster_.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    const bool asks = std::holds_alternative<HandoverRequest>(message.body);
+    const bool asks = holds_alternative<HandoverRequest>(message.body);
     if (asks && !first) first = {from, to, message};
-    return !asks && !std::holds_alternative<ReplicaGet>(message.body);
+    return !asks && !holds_alternative<ReplicaGet>(message.body);
   };
   begin_move();
   for (int i = 0; i < 40; ++i) cluster_.advance(milliseconds(500));
@@ -283,8 +287,8 @@ TEST_F(SlotMovesTest, I10AWriteDuringAMoveIsReadAfterIt) {
 TEST_F(SlotMovesTest, I11ABlockingReadWaitsForTheOwnersThatAreNotReadYet) {
   bool may_repair = false;
   cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    if (std::holds_alternative<ReplicaPut>(message.body)) return may_repair;
-    return !std::holds_alternative<RecoveryPage>(message.body);
+    if (holds_alternative<ReplicaPut>(message.body)) return may_repair;
+    return !holds_alternative<RecoveryPage>(message.body);
   };
   begin_move();
   const Ring ring = Ring::build(layout());
@@ -304,7 +308,7 @@ TEST_F(SlotMovesTest, I9AStrictReadLeavesACoordinatorThatOwnsTheKeyNoMore) {
   const Reply reply = finish_after_switch([&](int client, const Bytes& name) {
     const Ring ring = Ring::build(layout());
     const NodeId owner = ring.node(ring.others(slot_of(token_of_key(name)), 3).front());
-    const Bytes object = std::get<GetReply>(cluster_.get(1, name).outcome).object;
+    const Bytes object = get_as<GetReply>(cluster_.get(1, name).outcome).object;
     cluster_.queue.push_back(
         {cluster_.id(1),
          cluster_.id(0),
@@ -312,7 +316,7 @@ TEST_F(SlotMovesTest, I9AStrictReadLeavesACoordinatorThatOwnsTheKeyNoMore) {
     cluster_.run();
     return cluster_.begin_get(client, name, {.mode = QuorumMode::strict});
   });
-  const auto& read = std::get<GetReply>(reply.outcome);
+  const auto& read = get_as<GetReply>(reply.outcome);
   EXPECT_GE(read.answered.size(), 2U);
   EXPECT_TRUE(read.fallbacks.empty());
 }
@@ -339,7 +343,7 @@ TEST_F(SlotMovesTest, AConditionalWriteLeavesACoordinatorThatOwnsTheKeyNoMore) {
 
 TEST_F(SlotMovesTest, I15WhoStillCopiesIsNotRead) {
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<RecoveryPage>(message.body);
+    return !holds_alternative<RecoveryPage>(message.body);
   };
   begin_move();
   for (int i = 0; i < 20; ++i) cluster_.advance(seconds(1));
@@ -352,7 +356,7 @@ TEST_F(SlotMovesTest, I15WhoStillCopiesIsNotRead) {
 
 TEST_F(SlotMovesTest, AMoveCanBeGivenUp) {
   cluster_.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<RecoveryPage>(message.body);
+    return !holds_alternative<RecoveryPage>(message.body);
   };
   const Layout before = layout();
   begin_move();
@@ -436,7 +440,7 @@ TEST_F(SlotMovesTest, AMemberThatWasCalledDeadTellsTheOthersBeforeItGoes) {
   const NodeId dead = lose_member();
   // The others agree to the layout, and do not hear of each other that they did.
   cluster_.filter = [dead](const NodeId&, const NodeId& to, const Message& message) {
-    const auto* vote = std::get_if<LayoutVote>(&message.body);
+    const auto* vote = get_if<LayoutVote>(&message.body);
     return to == dead || vote == nullptr || vote->agreed == Ballot{};
   };
   EXPECT_EQ(CoreCluster::error_of(call_dead({dead})), ErrorCode::quorum_timeout);
@@ -463,8 +467,8 @@ TEST_F(SlotMovesTest, I1AMemberOnItsWayOutKeepsNoWriteForOthers) {
 TEST_F(SlotMovesTest, I14AMemberStaysUntilItHasGivenEverythingAway) {
   const NodeId leaving = cluster_.id(2);
   cluster_.filter = [&](const NodeId& from, const NodeId&, const Message& message) {
-    return from != leaving || !(std::holds_alternative<HandoverRequest>(message.body) ||
-                                std::holds_alternative<ReplicaGet>(message.body));
+    return from != leaving || !(holds_alternative<HandoverRequest>(message.body) ||
+                                holds_alternative<ReplicaGet>(message.body));
   };
   begin_to_leave();
   for (int i = 0; i < 40; ++i) cluster_.advance(milliseconds(500));
@@ -566,7 +570,7 @@ TEST_F(SlotMovesTest, ANewcomerThatIsGoneAfterItWasChosenKeepsNoPlacesOfTheDead)
   const NodeId dead = lose_member();
   const NodeId behind = cluster_.id(4);
   cluster_.filter = [behind](const NodeId&, const NodeId& to, const Message& message) {
-    return to != behind || !std::holds_alternative<LayoutReply>(message.body);
+    return to != behind || !holds_alternative<LayoutReply>(message.body);
   };
   call_dead({dead}, {newcomer()});
   ASSERT_NE(layout().find(chosen), nullptr);
@@ -581,8 +585,8 @@ TEST_F(SlotMovesTest, ThePlacesOfADeadMemberAreFilledFromTheOthers) {
   for (int i = 0; i < 10; ++i) cluster_.advance(seconds(1));
   put("late", "hinted");
   const Reply reply = call_dead({dead});
-  ASSERT_TRUE(std::holds_alternative<LayoutReply>(reply.outcome))
-      << std::get<ErrorReply>(reply.outcome).error.message;
+  ASSERT_TRUE(holds_alternative<LayoutReply>(reply.outcome))
+      << get_as<ErrorReply>(reply.outcome).error.message;
   EXPECT_EQ(layout().find(dead), nullptr);
   expect_readable();
   let_recoveries_end();
@@ -601,7 +605,7 @@ TEST_F(SlotMovesTest, ThePlacesOfADeadMemberAreFilledFromTheOthers) {
 
 TEST_F(SlotMovesTest, WhoAnswersIsNotDead) {
   const Reply reply = call_dead({cluster_.id(2)});
-  const auto& error = std::get<ErrorReply>(reply.outcome).error;
+  const auto& error = get_as<ErrorReply>(reply.outcome).error;
   EXPECT_EQ(error.code, ErrorCode::invalid_argument);
   EXPECT_NE(error.message.find("'n2' is not dead"), std::string::npos) << error.message;
 }
@@ -614,8 +618,8 @@ TEST_F(SlotMovesTest, WhenAMajorityIsDeadTheOthersGoOnWithANewNode) {
   for (const int node : {2, 3, 4}) cluster_.crash(node);
   cluster_.advance(seconds(1));
   const Reply reply = call_dead(dead, {newcomer()});
-  ASSERT_TRUE(std::holds_alternative<LayoutReply>(reply.outcome))
-      << std::get<ErrorReply>(reply.outcome).error.message;
+  ASSERT_TRUE(holds_alternative<LayoutReply>(reply.outcome))
+      << get_as<ErrorReply>(reply.outcome).error.message;
   EXPECT_EQ(layout().members.size(), 3U);
   EXPECT_EQ(digest_of(layout(1)), digest_of(layout()));
   let_recoveries_end();

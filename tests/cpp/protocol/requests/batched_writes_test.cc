@@ -4,7 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/write_batch.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv {
@@ -16,7 +19,7 @@ template <typename M>
 std::vector<M> queued(const testing::CoreCluster& cluster) {
   std::vector<M> found;
   for (const auto& envelope : cluster.queue) {
-    if (const auto* body = std::get_if<M>(&envelope.message.body)) found.push_back(*body);
+    if (const auto* body = get_if<M>(&envelope.message.body)) found.push_back(*body);
   }
   return found;
 }
@@ -26,7 +29,7 @@ class BatchedWrites : public ::testing::Test {
   /// Node 0 coordinates puts of these values, to all three owners, in one step.
   void put_together(const std::vector<Bytes>& values) {
     cluster.filter = [this](const NodeId&, const NodeId& to, const Message& message) {
-      if (to == kBatchClient && std::holds_alternative<WriteReply>(message.body)) ++acknowledged;
+      if (to == kBatchClient && holds_alternative<WriteReply>(message.body)) ++acknowledged;
       return true;
     };
     Outbox out;
@@ -76,7 +79,7 @@ TEST_F(BatchedWrites, HaveABoundedSizeAndLeaveOutLargeObjects) {
 
 TEST_F(BatchedWrites, I9AWriteThatFailsIsNotAcknowledgedWithTheOthers) {
   put_together({"a", "b", "c"});
-  std::get<ReplicaMultiPut>(cluster.queue.front().message.body).puts[1].object = "malformed";
+  get_as<ReplicaMultiPut>(cluster.queue.front().message.body).puts[1].object = "malformed";
   cluster.deliver_next();
   EXPECT_EQ(queued<ReplicaError>(cluster).size(), 1u);
   EXPECT_EQ(queued<ReplicaMultiPutReply>(cluster).at(0).acks.size(), 2u);
@@ -86,7 +89,7 @@ TEST_F(BatchedWrites, I9AWriteThatFailsIsNotAcknowledgedWithTheOthers) {
 
 TEST_F(BatchedWrites, AreRefusedOneByOneUnderAnotherLayout) {
   put_together({"a", "b", "c"});
-  std::get<ReplicaMultiPut>(cluster.queue.front().message.body).layout.version = LayoutVersion{};
+  get_as<ReplicaMultiPut>(cluster.queue.front().message.body).layout.version = LayoutVersion{};
   const int owner = cluster.index_of(cluster.queue.front().to);
   cluster.deliver_next();
   EXPECT_EQ(queued<ReplicaError>(cluster).size(), 3u);

@@ -6,8 +6,14 @@
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/reap_messages.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
 #include "dynakv/protocol/messages/rights.h"
+#include "dynakv/protocol/messages/tree_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -62,7 +68,7 @@ class Collections : public ::testing::Test {
   Names read_all(ItemRange range, const OperationOptions& options) {
     Names names;
     for (;;) {
-      const auto reply = std::get<ItemRangeReply>(page(range, options).outcome);
+      const auto reply = get_as<ItemRangeReply>(page(range, options).outcome);
       ++page_count_;
       for (const EncodedItem& item : reply.items) names.push_back(item.sort_key);
       if (reply.next.empty()) return names;
@@ -133,9 +139,9 @@ TEST_F(Collections, ARangeRepairsWhatItReadsAndEqualOwnersSendNoValues) {
   EXPECT_TRUE(all_equal());
   int confirmations = 0;
   cluster().filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    const auto* answer = std::get_if<ReplicaItemPage>(&message.body);
+    const auto* answer = get_if<ReplicaItemPage>(&message.body);
     confirmations += answer != nullptr && answer->items.empty() ? 1 : 0;
-    EXPECT_FALSE(std::holds_alternative<ReplicaPut>(message.body));
+    EXPECT_FALSE(holds_alternative<ReplicaPut>(message.body));
     return true;
   };
   EXPECT_EQ(read_all({.count_max = 10}, all), expected);

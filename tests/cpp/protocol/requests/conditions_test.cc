@@ -1,6 +1,8 @@
 // Writes with a precondition, and writes that come a second time: what they find, what they do, and
 // what they say that they did (DESIGN §4, §10).
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -57,7 +59,7 @@ class Conditions : public ::testing::Test {
     return CoreCluster::values_of(cluster.get(0, "k", all, bucket));
   }
   static bool is_refused(const Body& body) {
-    const auto* error = std::get_if<ErrorReply>(&body);
+    const auto* error = get_if<ErrorReply>(&body);
     return error != nullptr && error->error.code == ErrorCode::condition_failed;
   }
 
@@ -78,7 +80,7 @@ TEST_P(RetriedConditions, B50AWriterKeepsWhatItsRetriedOverwriteFoundAndLeft) {
   const Body again = attempt(GetParam(), put("new", Precondition::overwrite));
   EXPECT_EQ(values(), (Values{"new", "unread"}));
 
-  const auto& reply = std::get<WriteReply>(again);
+  const auto& reply = get_as<WriteReply>(again);
   WriteRequest next = put("next", Precondition::none, reply.context);
   next.write_id = kWriteId + 2;
   attempt(0, next);
@@ -86,13 +88,13 @@ TEST_P(RetriedConditions, B50AWriterKeepsWhatItsRetriedOverwriteFoundAndLeft) {
 }
 
 TEST_P(RetriedConditions, AConditionThatHeldForTheFirstTryHoldsForTheSecond) {
-  const auto first = std::get<WriteReply>(attempt(0, put("new", Precondition::if_absent)));
+  const auto first = get_as<WriteReply>(attempt(0, put("new", Precondition::if_absent)));
   attempt(0, by_another(put("unread", Precondition::none)));
   for (const Precondition condition : {Precondition::if_absent, Precondition::if_context}) {
     const Body again = attempt(GetParam(), put("new", condition));
     ASSERT_FALSE(is_refused(again));
-    EXPECT_EQ(std::get<WriteReply>(again).dot, first.dot) << "one write is one event";
-    EXPECT_EQ(std::get<WriteReply>(again).context, first.context);
+    EXPECT_EQ(get_as<WriteReply>(again).dot, first.dot) << "one write is one event";
+    EXPECT_EQ(get_as<WriteReply>(again).context, first.context);
   }
   EXPECT_EQ(values(), (Values{"new", "unread"}));
   WriteRequest other = put("other", Precondition::if_absent);
@@ -102,13 +104,13 @@ TEST_P(RetriedConditions, AConditionThatHeldForTheFirstTryHoldsForTheSecond) {
 
 TEST_P(RetriedConditions, ARetryWhoseFirstTryOnlyTheOthersKnowIsNoOtherEvent) {
   cluster.crash(0);
-  const auto first = std::get<WriteReply>(attempt(1, put("new", Precondition::overwrite)));
+  const auto first = get_as<WriteReply>(attempt(1, put("new", Precondition::overwrite)));
   cluster.start(0, 1);
   cluster.connect(0);
   cluster.filter = nullptr;
   cluster.queue.clear();  // the hint is still on its way
   const Body again = attempt(0, put("new", Precondition::overwrite));
-  EXPECT_EQ(std::get<WriteReply>(again).dot, first.dot);
+  EXPECT_EQ(get_as<WriteReply>(again).dot, first.dot);
 }
 
 // Whatever a get calls absent is absent for conditions, in buckets of either kind.
@@ -172,7 +174,7 @@ TEST_F(Conditions, B51NoClockMakesARegisterUnwritable) {
   std::uint64_t id = kWriteId;
   const auto write = [&](int node, WriteRequest request) {
     request.write_id = ++id;
-    return std::holds_alternative<WriteReply>(attempt(node, std::move(request)));
+    return holds_alternative<WriteReply>(attempt(node, std::move(request)));
   };
   WriteRequest remove = put("", Precondition::none);
   remove.kind = WriteKind::remove;

@@ -1,6 +1,8 @@
 // Requests that count owners by datacenters: near ones answer alone, and all get the write at last.
 #include <algorithm>
 
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -60,7 +62,7 @@ TEST_F(Datacenters, ALocalQuorumWaitsForNobodyElsewhere) {
   const Instant begun = cluster_.now.steady;
   const Reply written = cluster_.put(0, "k", "v", kLocal);
   ASSERT_FALSE(CoreCluster::error_of(written));
-  EXPECT_TRUE(std::get<WriteReply>(written.outcome).is_strict);
+  EXPECT_TRUE(get_as<WriteReply>(written.outcome).is_strict);
   EXPECT_EQ(CoreCluster::values_of(cluster_.get(1, "k", kLocal)), Values{"v"});
   EXPECT_EQ(cluster_.now.steady, begun) << "no time has passed";
   EXPECT_TRUE(CoreCluster::error_of(cluster_.put(0, "k", "w", waits_for(QuorumSize::majority()))));
@@ -85,13 +87,13 @@ TEST_F(Datacenters, AllOwnersGetWhatOneDatacenterAcknowledged) {
 TEST_F(Datacenters, AWriteGoesToTheOtherOneOnce) {
   int sent_far = 0;
   cluster_.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    const bool is_copy = std::holds_alternative<ReplicaPut>(message.body) ||
-                         std::holds_alternative<RelayedPut>(message.body);
+    const bool is_copy =
+        holds_alternative<ReplicaPut>(message.body) || holds_alternative<RelayedPut>(message.body);
     sent_far += is_copy && is_near(from) != is_near(to);
     return true;
   };
   const Reply written = cluster_.put(0, "k", "v", waits_for(QuorumSize::all()));
-  EXPECT_EQ(std::get<WriteReply>(written.outcome).acked.size(), 6U);
+  EXPECT_EQ(get_as<WriteReply>(written.outcome).acked.size(), 6U);
   EXPECT_EQ(sent_far, 1);
 }
 
@@ -99,7 +101,7 @@ TEST_F(Datacenters, AWriteGoesToTheOtherOneOnce) {
 TEST_F(Datacenters, AWriteComesPastARelayThatKeepsItToItself) {
   for (const bool is_lost : {false, true}) {
     cluster_.filter = [&](const NodeId& from, const NodeId&, const Message& message) {
-      const bool is_relayed = std::holds_alternative<RelayedPut>(message.body);
+      const bool is_relayed = holds_alternative<RelayedPut>(message.body);
       return !is_relayed || (!is_lost && is_near(from));
     };
     const Reply written =
@@ -117,7 +119,7 @@ TEST_F(Datacenters, AQuorumInEachNeedsEach) {
   // Four of six are left, but only one in dc2.
   const Reply refused = cluster_.put(0, "k", "x", kEach);
   ASSERT_EQ(CoreCluster::error_of(refused), ErrorCode::quorum_unavailable);
-  const auto& error = std::get<ErrorReply>(refused.outcome);
+  const auto& error = get_as<ErrorReply>(refused.outcome);
   EXPECT_EQ(error.required, 2);
   EXPECT_EQ(error.alive, 1);
   EXPECT_NE(error.error.message.find("in one of the datacenters"), Bytes::npos);
@@ -211,7 +213,7 @@ class SloppyDatacenters : public Datacenters {
 TEST_F(SloppyDatacenters, AClientElsewhereIsServedByItsOwnNodes) {
   cluster_.client_options.prefer = "dc2";
   const Reply written = cluster_.put(0, "k", "v", kLocal);
-  const auto& reply = std::get<WriteReply>(written.outcome);
+  const auto& reply = get_as<WriteReply>(written.outcome);
   EXPECT_TRUE(std::none_of(reply.acked.begin(), reply.acked.end(),
                            [this](const NodeId& node) { return is_near(node); }));
 }

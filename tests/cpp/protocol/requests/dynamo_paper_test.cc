@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -115,7 +116,7 @@ TEST_F(DynamoPaper, APutReturnsBeforeAllReplicasHaveIt) {
     return to != cluster.id(last);
   };
   const Reply reply = cluster.put(0, "k", "v");
-  EXPECT_TRUE(std::holds_alternative<WriteReply>(reply.outcome));
+  EXPECT_TRUE(holds_alternative<WriteReply>(reply.outcome));
   EXPECT_EQ(copy_of(last, "k"), Values{});
 }
 
@@ -149,7 +150,7 @@ TEST_F(DynamoPaper, AnyNodeTakesRequestsForAnyKey) {
   for (int node = 0; node < 5; ++node) {
     cluster.client_options.prefer = "n" + std::to_string(node);
     const Bytes value = "from " + std::to_string(node);
-    EXPECT_TRUE(std::holds_alternative<WriteReply>(cluster.put(10 + node, "k", value).outcome));
+    EXPECT_TRUE(holds_alternative<WriteReply>(cluster.put(10 + node, "k", value).outcome));
     EXPECT_TRUE(CoreCluster::values_of(cluster.get(10 + node, "k")).contains(value));
   }
 }
@@ -164,16 +165,16 @@ TEST_F(DynamoPaper, ANodeOutsideTheTopNForwardsToTheFirstOfThem) {
   EXPECT_EQ(counter(nodes[4], "forwarded"), 1u);
   EXPECT_EQ(counter(nodes[4], "writes"), 0u);
   EXPECT_EQ(counter(nodes[0], "writes"), 1u);
-  EXPECT_EQ(std::get<WriteReply>(reply.outcome).acked.front(), cluster.id(nodes[0]));
+  EXPECT_EQ(get_as<WriteReply>(reply.outcome).acked.front(), cluster.id(nodes[0]));
 }
 
 // §4.5 "R is the minimum number of nodes that must participate in a successful read operation. W is
 // the minimum number of nodes that must participate in a successful write operation."
 TEST_F(DynamoPaper, AtLeastRAndWNodesParticipate) {
   const Reply put = cluster.put(0, "k", "v", with_quorum(3));
-  EXPECT_EQ(std::get<WriteReply>(put.outcome).acked.size(), 3u);
+  EXPECT_EQ(get_as<WriteReply>(put.outcome).acked.size(), 3u);
   const Reply get = cluster.get(0, "k", with_quorum(3));
-  EXPECT_EQ(std::get<GetReply>(get.outcome).answered.size(), 3u);
+  EXPECT_EQ(get_as<GetReply>(get.outcome).answered.size(), 3u);
   const std::vector<int> nodes = walk("k");
   cluster.crash(nodes[1]);
   cluster.crash(nodes[2]);
@@ -197,7 +198,7 @@ TEST_F(DynamoPaper, ASloppyQuorumTakesTheFirstHealthyNodes) {
   const std::vector<int> nodes = walk("k");
   cluster.crash(nodes[1]);
   const Reply reply = cluster.put(0, "k", "v", with_quorum(3));
-  const auto& written = std::get<WriteReply>(reply.outcome);
+  const auto& written = get_as<WriteReply>(reply.outcome);
   EXPECT_EQ(written.acked, (ShortList<NodeId>{cluster.id(nodes[0]), cluster.id(nodes[2])}));
   ASSERT_EQ(written.hinted.size(), 1u);
   EXPECT_EQ(written.hinted[0].node, cluster.id(nodes[3]));
@@ -230,7 +231,7 @@ TEST_F(DynamoPaper, WithWOneASingleNodeAcceptsAWrite) {
   const std::vector<int> nodes = walk("k");
   for (int i = 0; i < 4; ++i) cluster.crash(nodes[static_cast<std::size_t>(i)]);
   const Reply reply = cluster.put(0, "k", "v", with_quorum(1));
-  const auto& written = std::get<WriteReply>(reply.outcome);
+  const auto& written = get_as<WriteReply>(reply.outcome);
   ASSERT_EQ(written.hinted.size(), 1u);
   EXPECT_EQ(written.hinted[0].node, cluster.id(nodes[4]));
   cluster.crash(nodes[4]);

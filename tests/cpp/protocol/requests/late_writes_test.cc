@@ -2,6 +2,8 @@
 #include <optional>
 #include <utility>
 
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -49,11 +51,11 @@ class LateWrites : public ::testing::TestWithParam<const char*> {
 };
 
 bool is_client_write(const Message& message) {
-  return std::holds_alternative<WriteRequest>(message.body);
+  return holds_alternative<WriteRequest>(message.body);
 }
 
 bool is_forwarded_write(const Message& message) {
-  const auto* write = std::get_if<WriteRequest>(&message.body);
+  const auto* write = get_if<WriteRequest>(&message.body);
   return write != nullptr && write->head.forwarded;
 }
 
@@ -94,7 +96,7 @@ TEST_P(PausedCoordinator, DoesNotWriteAfterAReadThatEndedPastTheDeadline) {
   ASSERT_FALSE(CoreCluster::error_of(cluster.write(0, write_of("old"))));
   std::vector<CoreCluster::Envelope> answers;
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (!std::holds_alternative<ReplicaGetReply>(message.body)) return true;
+    if (!holds_alternative<ReplicaGetReply>(message.body)) return true;
     answers.push_back({from, to, message});
     return false;
   };
@@ -114,8 +116,8 @@ TEST_P(PausedCoordinator, DoesNotWriteAfterAReadThatEndedPastTheDeadline) {
   for (const Effect& effect : out.take()) {
     const auto* send = std::get_if<Send>(&effect);
     if (send == nullptr) continue;
-    EXPECT_FALSE(std::holds_alternative<ReplicaPut>(send->message.body));
-    readings += std::holds_alternative<ClockReading>(send->message.body) ? 1 : 0;
+    EXPECT_FALSE(holds_alternative<ReplicaPut>(send->message.body));
+    readings += holds_alternative<ClockReading>(send->message.body) ? 1 : 0;
   }
   EXPECT_EQ(readings, 1);
 }

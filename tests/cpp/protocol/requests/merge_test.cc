@@ -5,6 +5,9 @@
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/heap_in_use.h"
 
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
+
 namespace dynakv::testing {
 namespace {
 
@@ -12,7 +15,7 @@ using Values = std::multiset<Bytes>;
 
 /// The object that a get shows, as it would be in a backup.
 Bytes saved(CoreCluster& cluster, const Bytes& key) {
-  return std::get<GetReply>(cluster.get(0, key).outcome).object;
+  return get_as<GetReply>(cluster.get(0, key).outcome).object;
 }
 
 std::optional<ErrorCode> merge(CoreCluster& cluster, const Bytes& key, Bytes object) {
@@ -31,7 +34,7 @@ TEST(Merge, DoesNotKeepItsObjectWhileItWaitsForTheLastOwnerI23) {
   const Bytes object = saved(cluster, "k");
   int acknowledgements = 0;
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReplicaPutReply>(message.body) || ++acknowledgements % 2 == 1;
+    return !holds_alternative<ReplicaPutReply>(message.body) || ++acknowledgements % 2 == 1;
   };
   const std::size_t before = heap_in_use();
   for (int i = 0; i < 10; ++i) ASSERT_EQ(merge(cluster, "k", object), std::nullopt);
@@ -86,7 +89,7 @@ TEST(Merge, B3TakesANewActorWhereTheBackupKnowsMoreOfTheNode) {
   EXPECT_EQ(merge(cluster, "k", encode_object(later)), std::nullopt);
   EXPECT_EQ(CoreCluster::error_of(cluster.put(0, "other", "b")), std::nullopt);
   const Reply wrote = cluster.put(0, "k", "c");
-  EXPECT_NE(std::get<WriteReply>(wrote.outcome).dot.actor, ahead.actor);
+  EXPECT_NE(get_as<WriteReply>(wrote.outcome).dot.actor, ahead.actor);
 }
 
 TEST(Merge, RefusesWhatIsNoObjectOfTheBucket) {

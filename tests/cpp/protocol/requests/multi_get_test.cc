@@ -10,6 +10,9 @@
 
 #include "tests/cpp/support/core_cluster.h"
 
+#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+
 namespace dynakv::testing {
 namespace {
 
@@ -79,7 +82,7 @@ TEST_F(ManyGets, WhoIsBehindIsRepairedAndTheReadSeesTheNewestValue) {
   start({.w = QuorumSize::count(1)});
   const int behind = first_owner_of("k7");
   drops = [&](const NodeId&, const NodeId& to, const Message& message) {
-    return std::holds_alternative<ReplicaPut>(message.body) && to == cluster().id(behind);
+    return holds_alternative<ReplicaPut>(message.body) && to == cluster().id(behind);
   };
   // Another owner coordinates the write, because this one cannot be reached.
   WriteOperation write = CoreCluster::put_of("k7", "v7");
@@ -106,7 +109,7 @@ TEST_F(ManyGets, AnOwnerThatIsDownLeavesEachGetToItsOwnQuorum) {
 TEST_F(ManyGets, AnOwnerThatIsSilentHoldsUpNobodyWhoseQuorumIsThere) {
   start();
   drops = [&](const NodeId& from, const NodeId&, const Message& message) {
-    return std::holds_alternative<ReplicaMultiGetReply>(message.body) && from == cluster().id(2);
+    return holds_alternative<ReplicaMultiGetReply>(message.body) && from == cluster().id(2);
   };
   const Instant begun = cluster().now.steady;
   const auto operations = cluster().begin_gets(1, keys);
@@ -133,7 +136,7 @@ TEST_F(ManyGets, NoneWaitsForTheQuorumOfAnother) {
 TEST_F(ManyGets, WithoutRepairOtherOwnersAreAskedAsSoonAsForOneGet) {
   start();
   drops = [&](const NodeId& from, const NodeId&, const Message& message) {
-    return std::holds_alternative<ReplicaMultiGetReply>(message.body) && from == cluster().id(2);
+    return holds_alternative<ReplicaMultiGetReply>(message.body) && from == cluster().id(2);
   };
   const auto operations = cluster().begin_gets(1, keys, {.read_repair = ReadRepair::off});
   cluster().run();
@@ -146,7 +149,7 @@ TEST_F(ManyGets, WithoutRepairOtherOwnersAreAskedAsSoonAsForOneGet) {
 TEST_F(ManyGets, WithoutAQuorumTheyAreReadAloneAfterTheHintTimeout) {
   start();
   drops = [&](const NodeId&, const NodeId&, const Message& message) {
-    return std::holds_alternative<ReplicaMultiGetReply>(message.body);
+    return holds_alternative<ReplicaMultiGetReply>(message.body);
   };
   read_all();
   EXPECT_GT(sent["ReplicaGet"], 0);
@@ -179,7 +182,7 @@ TEST_F(ManyGets, AWriteInBetweenIsNotAnsweredWithAnOldQuorum) {
   start();
   std::vector<CoreCluster::Envelope> held;
   drops = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (!std::holds_alternative<ReplicaMultiGetReply>(message.body)) return false;
+    if (!holds_alternative<ReplicaMultiGetReply>(message.body)) return false;
     held.push_back({from, to, message});
     return true;
   };
@@ -200,7 +203,7 @@ TEST_F(ManyGets, AMessageThatComesTwiceIsAnsweredOnce) {
   start();
   std::optional<CoreCluster::Envelope> copy;
   drops = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (std::holds_alternative<MultiGet>(message.body)) copy = {from, to, message};
+    if (holds_alternative<MultiGet>(message.body)) copy = {from, to, message};
     return false;
   };
   read_all();
@@ -241,7 +244,7 @@ TEST(GatherGets, OnlyThoseOnTheSameTermsAndToOneNodeTravelTogether) {
   std::map<std::size_t, int> sizes;
   for (const Effect& effect : effects) {
     const Body& body = std::get<Send>(effect).message.body;
-    const auto* many = std::get_if<MultiGet>(&body);
+    const auto* many = get_if<MultiGet>(&body);
     ++sizes[many != nullptr ? many->gets.size() : 1];
     if (many == nullptr) continue;
     EXPECT_TRUE(many->terms.head.key.empty());

@@ -4,7 +4,12 @@
 #include <gtest/gtest.h>
 
 #include "dynakv/adapters/wire/wire_sampler.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -70,16 +75,16 @@ class NotTaken : public ::testing::Test {
 
   /// Fields that would do harm, if they were believed.
   void aggravate(Body& body) {
-    if (auto* layout = std::get_if<LayoutReply>(&body)) layout->layout = encode_layout(next_);
-    if (auto* put = std::get_if<ReplicaPutReply>(&body)) {
+    if (auto* layout = get_if<LayoutReply>(&body)) layout->layout = encode_layout(next_);
+    if (auto* put = get_if<ReplicaPutReply>(&body)) {
       put->highest_counter = 1'000'000;
       put->progress = {1, 1, 1'000'000};
     }
-    if (auto* gossip = std::get_if<GossipDelta>(&body)) {
+    if (auto* gossip = get_if<GossipDelta>(&body)) {
       gossip->head = {next_.cluster, next_.version, digest_of(next_)};
       gossip->delta.states = {{{.id = cluster_.id(3), .incarnation = kLeftIncarnation}}};
     }
-    if (auto* page = std::get_if<RecoveryPage>(&body)) {
+    if (auto* page = get_if<RecoveryPage>(&body)) {
       page->next.slot = kSlotCount;
     }
   }
@@ -118,8 +123,8 @@ TEST_F(NotTaken, WhatOnlyMembersMaySendIsRefusedOfOtherNodes) {
                                     out);
     ASSERT_EQ(out.effects().size(), 1u);
     const auto& answer = std::get<Send>(out.effects().front());
-    ASSERT_TRUE(std::holds_alternative<ReplicaError>(answer.message.body));
-    EXPECT_EQ(std::get<ReplicaError>(answer.message.body).error.code, ErrorCode::auth);
+    ASSERT_TRUE(holds_alternative<ReplicaError>(answer.message.body));
+    EXPECT_EQ(get_as<ReplicaError>(answer.message.body).error.code, ErrorCode::auth);
     cluster_.end_step(0, out);
     EXPECT_TRUE(before == Knowledge(cluster_, 0));
     ++refused;
@@ -155,8 +160,7 @@ TEST_F(NotTaken, AnAnswerOfAnotherNodeThanTheOneThatWasAskedChangesNothing) {
         request.body = GetRequest{.head = head};
       } else {
         request.body = WriteRequest{.head = head, .value = "v"};
-        if (key % 2 == 0)
-          std::get<WriteRequest>(request.body).precondition = Precondition::overwrite;
+        if (key % 2 == 0) get_as<WriteRequest>(request.body).precondition = Precondition::overwrite;
       }
       Outbox out;
       cluster_.core(0).handle_message(cluster_.now, {5, 5}, std::move(request), out);

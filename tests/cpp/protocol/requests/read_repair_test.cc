@@ -5,6 +5,7 @@
 
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -31,7 +32,7 @@ class Repairs : public ::testing::Test {
   /// Puts a value that only the coordinator gets.
   void put_at_one(const Bytes& value) {
     cluster().filter = [](const NodeId&, const NodeId&, const Message& message) {
-      return !std::holds_alternative<ReplicaPut>(message.body);
+      return !holds_alternative<ReplicaPut>(message.body);
     };
     cluster().put(0, "k", value);
     for (int i = 0; i < 60; ++i) cluster().advance(milliseconds(100));
@@ -77,7 +78,7 @@ TEST_F(Repairs, AnOwnerThatIsSlowToSayWhatItHasIsRepairedAllTheSame) {
   put_at_one("2");
   ASSERT_EQ(holders_of("2"), 1);
   cluster().filter = [](const NodeId&, const NodeId&, const Message& message) {
-    const auto* reply = std::get_if<ReplicaGetReply>(&message.body);
+    const auto* reply = get_if<ReplicaGetReply>(&message.body);
     return reply == nullptr || reply->object.empty();
   };
   OperationOptions options;
@@ -95,7 +96,7 @@ TEST_F(Repairs, AHurriedReadRepairsOwnersThatAnswerWithinTheHintTimeout) {
   put_at_one("v");
   std::optional<CoreCluster::Envelope> held;
   cluster().filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (from != owners[2] || !std::holds_alternative<ReplicaGetReply>(message.body)) return true;
+    if (from != owners[2] || !holds_alternative<ReplicaGetReply>(message.body)) return true;
     held = CoreCluster::Envelope{from, to, message};
     return false;
   };
@@ -133,7 +134,7 @@ TEST_F(Repairs, SwitchedOffAReadAsksOnlyAsManyOwnersAsItNeeds) {
   std::set<NodeId> asked;
   std::optional<NodeId> silent;
   cluster().filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    if (!std::holds_alternative<ReplicaGet>(message.body)) return true;
+    if (!holds_alternative<ReplicaGet>(message.body)) return true;
     asked.insert(to);
     return to != silent;
   };
@@ -165,8 +166,8 @@ TEST(ReadsOfOneCopy, AreAnsweredAsInTheGeneralWay) {
       cluster.write(0, brief);
       cluster.advance(milliseconds(10));
       for (const char* key : {"lasting", "expired", "absent"}) {
-        const auto quick = std::get<GetReply>(cluster.get(1, key).outcome);
-        const auto general = std::get<GetReply>(cluster.get(1, key, {.explain = true}).outcome);
+        const auto quick = get_as<GetReply>(cluster.get(1, key).outcome);
+        const auto general = get_as<GetReply>(cluster.get(1, key, {.explain = true}).outcome);
         EXPECT_EQ(quick.object, general.object) << n << key;
         if (n > 1 && mode != ReadRepair::off) continue;  // whoever is first has answered
         EXPECT_EQ(quick.answered, general.answered) << n << key;
@@ -202,8 +203,8 @@ TEST_F(Repairs, I11ABlockingReadRepliesOnlyWhenLaterReadsMustSeeIt) {
   int acks = 0;
   bool replied_too_early = false;
   cluster().filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    acks += std::holds_alternative<ReplicaPutReply>(message.body) ? 1 : 0;
-    if (std::holds_alternative<GetReply>(message.body)) {
+    acks += holds_alternative<ReplicaPutReply>(message.body) ? 1 : 0;
+    if (holds_alternative<GetReply>(message.body)) {
       replied_too_early = holders_of("v") < 2;
     }
     return true;
@@ -219,7 +220,7 @@ TEST_F(Repairs, I11ABlockingReadThatCannotRepairFailsInsteadOfGoingBackLater) {
   cluster().client_options.attempts_max = 1;
   put_at_one("v");
   cluster().filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReplicaPut>(message.body);
+    return !holds_alternative<ReplicaPut>(message.body);
   };
   const auto error = CoreCluster::error_of(cluster().get(1, "k"));
   EXPECT_TRUE(error == ErrorCode::quorum_timeout || error == ErrorCode::timeout);
@@ -248,7 +249,7 @@ TEST_F(Repairs, ADecisionRecordTellsWhoAnsweredAndWhoWasRepaired) {
   OperationOptions options;
   options.explain = true;
   const Reply reply = cluster().get(1, "k", options);
-  const ExplainRecord record = std::get<GetReply>(reply.outcome).explain;
+  const ExplainRecord record = get_as<GetReply>(reply.outcome).explain;
   ASSERT_NE(record, nullptr);
   EXPECT_EQ(record->owners, owners);
   EXPECT_EQ(record->required, 2);
@@ -266,7 +267,7 @@ TEST_F(Repairs, ADecisionRecordTellsWhoAnsweredAndWhoWasRepaired) {
 /// What is noted of each node, in order.
 std::vector<std::tuple<ExplainKind, NodeId, CopyKind>> noted(const Reply& reply) {
   std::vector<std::tuple<ExplainKind, NodeId, CopyKind>> noted;
-  for (const ExplainEvent& event : std::get<GetReply>(reply.outcome).explain->events) {
+  for (const ExplainEvent& event : get_as<GetReply>(reply.outcome).explain->events) {
     noted.emplace_back(event.kind, event.node, event.copy);
   }
   return noted;

@@ -1,5 +1,7 @@
 // Puts, gets and deletes through whole NodeCores: what a client is promised (DESIGN §6, §10).
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -16,8 +18,8 @@ using Values = std::multiset<Bytes>;
 TEST(Requests, PutThenGetReturnsTheValueFromEveryClient) {
   CoreCluster cluster(3);
   const Reply put = cluster.put(0, "k", "v");
-  ASSERT_TRUE(std::holds_alternative<WriteReply>(put.outcome));
-  EXPECT_EQ(std::get<WriteReply>(put.outcome).acked.size(), 2u);
+  ASSERT_TRUE(holds_alternative<WriteReply>(put.outcome));
+  EXPECT_EQ(get_as<WriteReply>(put.outcome).acked.size(), 2u);
   EXPECT_EQ(CoreCluster::values_of(cluster.get(1, "k")), Values{"v"});
 }
 
@@ -87,8 +89,8 @@ TEST(Requests, ConditionsAreCheckedOnAQuorumRead) {
   EXPECT_FALSE(CoreCluster::error_of(cluster.write(0, create)));
   const Reply second = cluster.write(1, create);
   EXPECT_EQ(CoreCluster::error_of(second), ErrorCode::condition_failed);
-  EXPECT_FALSE(std::get<ErrorReply>(second.outcome).in_doubt);
-  EXPECT_FALSE(std::get<ErrorReply>(second.outcome).object.empty());
+  EXPECT_FALSE(get_as<ErrorReply>(second.outcome).in_doubt);
+  EXPECT_FALSE(get_as<ErrorReply>(second.outcome).object.empty());
   WriteOperation overwrite = CoreCluster::put_of("k", "2");
   overwrite.precondition = Precondition::overwrite;
   cluster.write(2, overwrite);
@@ -128,7 +130,7 @@ TEST(Requests, I9AQuorumThatCannotBeReachedIsRefusedBeforeAnythingIsStored) {
   cluster.client_options.attempts_max = 1;
   const Reply reply = cluster.put(0, "k", "v");
   EXPECT_EQ(CoreCluster::error_of(reply), ErrorCode::quorum_unavailable);
-  EXPECT_FALSE(std::get<ErrorReply>(reply.outcome).in_doubt);
+  EXPECT_FALSE(get_as<ErrorReply>(reply.outcome).in_doubt);
   OperationOptions one;
   one.quorum = QuorumSize::count(1);
   EXPECT_TRUE(CoreCluster::object_of(cluster.get(0, "k", one)).is_absent());
@@ -137,10 +139,10 @@ TEST(Requests, I9AQuorumThatCannotBeReachedIsRefusedBeforeAnythingIsStored) {
 TEST(Requests, I13AWriteWhoseReplicasFallSilentIsInDoubt) {
   CoreCluster cluster(3);
   cluster.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReplicaPut>(message.body);
+    return !holds_alternative<ReplicaPut>(message.body);
   };
   const Reply reply = cluster.put(0, "k", "v");
-  const auto& error = std::get<ErrorReply>(reply.outcome);
+  const auto& error = get_as<ErrorReply>(reply.outcome);
   EXPECT_TRUE(error.in_doubt);
   cluster.filter = nullptr;
   OperationOptions all;
@@ -169,7 +171,7 @@ TEST(Requests, AnyNodeTakesAnyRequestAndForwardsItOnce) {
   for (int i = 1; i < 5; ++i) session.handle_peer_down(cluster.now, cluster.id(i), out);
   int forwarded = 0;
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    if (const auto* get = std::get_if<GetRequest>(&message.body)) forwarded += get->head.forwarded;
+    if (const auto* get = get_if<GetRequest>(&message.body)) forwarded += get->head.forwarded;
     return true;
   };
   for (int i = 0; i < 40; ++i) {
@@ -187,10 +189,10 @@ TEST(Requests, I12AReadInAFlowNeverGoesBack) {
   one.quorum = QuorumSize::count(1);
   // The write reaches its coordinator only; then that node goes away.
   cluster.filter = [](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReplicaPut>(message.body);
+    return !holds_alternative<ReplicaPut>(message.body);
   };
   const Reply put = cluster.put(0, "k", "v", one);
-  const NodeId holder = std::get<WriteReply>(put.outcome).acked.front();
+  const NodeId holder = get_as<WriteReply>(put.outcome).acked.front();
   cluster.crash(cluster.index_of(holder));
   const Reply got = cluster.get(0, "k", one);
   EXPECT_EQ(CoreCluster::error_of(got), ErrorCode::stale);
@@ -280,7 +282,7 @@ TEST(Requests, I12AReadThatWritesOfItsFlowOvertakeIsAskedAgain) {
   cluster.crash(2);
   std::vector<CoreCluster::Envelope> late;
   cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (!std::holds_alternative<GetReply>(message.body)) return true;
+    if (!holds_alternative<GetReply>(message.body)) return true;
     late.push_back({from, to, message});
     return false;
   };

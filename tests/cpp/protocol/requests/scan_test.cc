@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/damaged_store.h"
@@ -23,9 +26,9 @@ std::vector<Bytes> scan_all(CoreCluster& cluster, ScanQuestion question) {
   std::vector<Bytes> names;
   for (int page = 0; page < 100'000; ++page) {
     const Reply reply = cluster.scan(0, question);
-    const auto* scanned = std::get_if<ScanReply>(&reply.outcome);
+    const auto* scanned = get_if<ScanReply>(&reply.outcome);
     if (scanned == nullptr) {
-      ADD_FAILURE() << std::get<ErrorReply>(reply.outcome).error.message;
+      ADD_FAILURE() << get_as<ErrorReply>(reply.outcome).error.message;
       return names;
     }
     EXPECT_LE(scanned->names.size(), question.bucket.empty() ? 1000 : question.count_max);
@@ -122,7 +125,7 @@ TEST(Scan, FindsWhatAnyReadQuorumWouldFind) {
   const std::vector<Bytes> keys = keys_with("k", 40);
   // Each key is on two of the three owners.
   cluster.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
-    return !std::holds_alternative<ReplicaPut>(message.body) || to != cluster.id(2);
+    return !holds_alternative<ReplicaPut>(message.body) || to != cluster.id(2);
   };
   put_all(cluster, keys, "b");
   cluster.filter = {};
@@ -147,7 +150,7 @@ TEST(Scan, WaitsForNobodyWhenOthersAreEnough) {
   const std::vector<Bytes> keys = keys_with("k", 40);
   put_all(cluster, keys, "b");
   cluster.filter = [&](const NodeId& from, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReplicaScanPage>(message.body) || from != cluster.id(4);
+    return !holds_alternative<ReplicaScanPage>(message.body) || from != cluster.id(4);
   };
   EXPECT_EQ(scan_all(cluster, {"b", "", "", 9}), in_order(keys, "b"));
 }
@@ -155,7 +158,7 @@ TEST(Scan, WaitsForNobodyWhenOthersAreEnough) {
 TEST(Scan, TellsInTimeThatNobodyAnswers) {
   CoreCluster cluster(3);
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReplicaScanPage>(message.body);
+    return !holds_alternative<ReplicaScanPage>(message.body);
   };
   EXPECT_EQ(error_of_scan(cluster), ErrorCode::timeout);
 }
@@ -259,7 +262,7 @@ class ScanOfOneOwner : public ::testing::Test {
     Outbox out;
     cluster_.core(0).handle_message(cluster_.now, cluster_.id(1), std::move(message), out);
     EXPECT_TRUE(store_->ranges == rehearsed) << "the node's loop would wait for the disk";
-    return std::get<Answer>(std::get<Send>(out.take().at(0)).message.body);
+    return get_as<Answer>(std::get<Send>(out.take().at(0)).message.body);
   }
   ReplicaScanPage page_of(const Bytes& bucket, const Bytes& from = begin_of_slot(0)) {
     return ask<ReplicaScanPage>(
@@ -314,7 +317,7 @@ TEST(Scan, BeginsItsPageAgainUnderANewLayout) {
   put_all(cluster, keys, "b");
   int lost = 0;
   cluster.filter = [&](const NodeId&, const NodeId&, const Message& message) {
-    return !std::holds_alternative<ReplicaScanPage>(message.body) || ++lost > 2;
+    return !holds_alternative<ReplicaScanPage>(message.body) || ++lost > 2;
   };
   const OperationId scan = cluster.begin_scan(0, {"b", "", "", 100});
   cluster.run();
@@ -322,7 +325,7 @@ TEST(Scan, BeginsItsPageAgainUnderANewLayout) {
   begin_change(cluster, 0, with_own_properties(cluster.layout, "other"));
   cluster.run();
   const Reply reply = cluster.finish(scan);
-  EXPECT_EQ(names_of(std::get<ScanReply>(reply.outcome)), in_order(keys, "b"));
+  EXPECT_EQ(names_of(get_as<ScanReply>(reply.outcome)), in_order(keys, "b"));
   EXPECT_LT(cluster.now.steady, Instant{} + seconds(2)) << "it waited for a timeout";
 }
 

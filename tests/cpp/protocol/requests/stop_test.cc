@@ -1,5 +1,6 @@
 // A node that is stopped settles what it coordinated: each owner has it, or a hint is kept (B45).
 #include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -37,7 +38,7 @@ class Stop : public ::testing::Test {
 
 TEST_F(Stop, LeavesAHintForAnOwnerThatDidNotAnswer) {
   const Reply written = cluster.put(0, "k", "v");
-  ASSERT_TRUE(std::holds_alternative<WriteReply>(written.outcome));
+  ASSERT_TRUE(holds_alternative<WriteReply>(written.outcome));
   EXPECT_FALSE(cluster.core(owners[0]).is_settled());
   stop(owners[0]);
   owner_is_back = true;
@@ -50,7 +51,7 @@ TEST_F(Stop, LeavesAHintForAnOwnerThatDidNotAnswer) {
 }
 
 TEST_F(Stop, WaitsForAnotherNodeToKeepTheHint) {
-  ASSERT_TRUE(std::holds_alternative<WriteReply>(cluster.put(0, "k", "v").outcome));
+  ASSERT_TRUE(holds_alternative<WriteReply>(cluster.put(0, "k", "v").outcome));
   cluster.core(owners[0]).begin_stop();
   cluster.advance(cluster.protocol.coordinators.hint_timeout);
   EXPECT_TRUE(cluster.core(owners[0]).is_settled());
@@ -67,12 +68,12 @@ TEST_F(Stop, EndsOpenWritesInDoubtAndTakesNoNewOnes) {
   cluster.run();
   cluster.core(owners[0]).begin_stop();
   // Another owner takes it.
-  EXPECT_TRUE(std::holds_alternative<WriteReply>(cluster.put(1, "k", "w").outcome));
+  EXPECT_TRUE(holds_alternative<WriteReply>(cluster.put(1, "k", "w").outcome));
   EXPECT_FALSE(cluster.replies.contains(open));
   stop(owners[0]);
   const Reply ended = cluster.finish(open);
-  ASSERT_TRUE(std::holds_alternative<ErrorReply>(ended.outcome));
-  EXPECT_TRUE(std::get<ErrorReply>(ended.outcome).in_doubt);
+  ASSERT_TRUE(holds_alternative<ErrorReply>(ended.outcome));
+  EXPECT_TRUE(get_as<ErrorReply>(ended.outcome).in_doubt);
 }
 
 }  // namespace

@@ -7,6 +7,11 @@
 #include <sstream>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 
 namespace dynakv::testing {
@@ -198,7 +203,7 @@ void Transcript::step(Outbox& out) {
   }
   for (const Effect& effect : out.take()) {
     if (const auto* send = std::get_if<Send>(&effect)) {
-      if (std::holds_alternative<GossipDigest>(send->message.body)) continue;
+      if (holds_alternative<GossipDigest>(send->message.body)) continue;
       for (const NodeId& to : send->to) asked_[to] = send->message.id;
       line("< ", names_of(send->to), text_of(send->message.body));
     } else if (const auto* set = std::get_if<SetTimer>(&effect)) {
@@ -276,50 +281,50 @@ std::string Transcript::text_of(const std::vector<StandIn>& hints) {
 
 std::string Transcript::text_of(const Body& body) {
   const std::string type(row_of(body).name);
-  if (const auto* get = std::get_if<GetRequest>(&body)) {
+  if (const auto* get = get_if<GetRequest>(&body)) {
     return type + testing::text_of(get->r, "r") +
            (get->read_repair == ReadRepair::blocking ? " repair first" : "") +
            (get->head.forwarded ? " forwarded" : "");
   }
-  if (const auto* write = std::get_if<WriteRequest>(&body)) {
+  if (const auto* write = get_if<WriteRequest>(&body)) {
     return type + (write->kind == WriteKind::put ? " put " + in_quotes(write->value) : " delete") +
            testing::text_of(write->w, "w") + testing::text_of(write->precondition) +
            (write->context.empty() ? "" : " seen " + text_of(write->context)) +
            (write->head.forwarded ? " forwarded" : "");
   }
-  if (const auto* reply = std::get_if<GetReply>(&body)) {
+  if (const auto* reply = get_if<GetReply>(&body)) {
     return type + " " + text_of_encoded(reply->object) + " from " + names_of(reply->answered) +
            (reply->fallbacks.empty() ? "" : ", hints of " + names_of(reply->fallbacks)) +
            (reply->is_strict ? "" : ", sloppy");
   }
-  if (const auto* reply = std::get_if<WriteReply>(&body)) {
+  if (const auto* reply = get_if<WriteReply>(&body)) {
     return type + " context " + text_of(reply->context) + " held by " + names_of(reply->acked) +
            text_of(reply->hinted) + (reply->is_strict ? "" : ", sloppy");
   }
-  if (const auto* error = std::get_if<ErrorReply>(&body)) {
+  if (const auto* error = get_if<ErrorReply>(&body)) {
     return type + " " + std::string(error_name(error->error.code)) + " " +
            std::to_string(error->received) + " of " + std::to_string(error->required) +
            (error->in_doubt ? ", in doubt" : ", not applied") +
            (error->object.empty() ? "" : ", found " + text_of_encoded(error->object));
   }
-  if (const auto* get = std::get_if<ReplicaGet>(&body)) {
+  if (const auto* get = get_if<ReplicaGet>(&body)) {
     return type + (get->digest_only ? " digest only" : " object");
   }
-  if (const auto* reply = std::get_if<ReplicaGetReply>(&body)) {
+  if (const auto* reply = get_if<ReplicaGetReply>(&body)) {
     const std::string what =
         reply->object.empty() ? text_of(reply->digest) : text_of_encoded(reply->object);
     return type + " " + what + (reply->is_incomplete ? ", incomplete" : "");
   }
-  if (const auto* put = std::get_if<ReplicaPut>(&body)) {
+  if (const auto* put = get_if<ReplicaPut>(&body)) {
     return type + " " + text_of_encoded(put->object);
   }
-  if (const auto* put = std::get_if<HintPut>(&body)) {
+  if (const auto* put = get_if<HintPut>(&body)) {
     return type + " for " + name_of(put->owner) + " " + text_of_encoded(put->object);
   }
-  if (const auto* get = std::get_if<HintGet>(&body)) {
+  if (const auto* get = get_if<HintGet>(&body)) {
     return type + " for " + names_of(get->owners);
   }
-  if (const auto* error = std::get_if<ReplicaError>(&body)) {
+  if (const auto* error = get_if<ReplicaError>(&body)) {
     return type + " " + std::string(error_name(error->error.code));
   }
   return type;

@@ -5,6 +5,8 @@
 #include <set>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "tests/cpp/support/transcript.h"
 
 namespace dynakv::testing {

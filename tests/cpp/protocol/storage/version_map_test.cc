@@ -1,5 +1,7 @@
 // A put that replaces a large value does not read it; all other writes do.
 #include "dynakv/protocol/storage/version_map.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/requests/read_phase.h"

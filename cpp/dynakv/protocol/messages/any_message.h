@@ -1,0 +1,31 @@
+// Properties that messages of several types have, for code that does not know the type.
+#pragma once
+
+#include <cstddef>
+
+#include "dynakv/protocol/messages/body.h"
+#include "dynakv/protocol/messages/envelope.h"
+#include "dynakv/protocol/messages/explain.h"
+#include "dynakv/protocol/messages/progress.h"
+#include "dynakv/protocol/messages/request_head.h"
+
+namespace dynakv {
+
+struct RequestHead;
+
+/// Null when the message means the same under every layout.
+const LayoutStamp* stamp_of(const Body& body);
+
+/// The head of a GetRequest or WriteRequest; null for other messages.
+RequestHead* data_head_of(Body& body);
+
+/// The sender's progress; null if the message does not carry it.
+Progress* progress_of(Body& body);
+
+/// The decision record of a reply; null if the message has no such field.
+ExplainRecord* explain_record_of(Body& body);
+
+/// Approximately, the memory that the message owns outside of the Body.
+std::size_t message_bytes(const Body& body);
+
+}  // namespace dynakv

@@ -1,0 +1,42 @@
+// A client's gets, single and batched.
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "dynakv/base/short_bytes.h"
+#include "dynakv/domain/bucket/bucket.h"
+#include "dynakv/protocol/messages/body.h"
+#include "dynakv/protocol/messages/request_head.h"
+
+namespace dynakv {
+
+struct GetRequest {
+  RequestHead head;
+  QuorumSize r = QuorumSize::bucket_default();
+  ReadRepair read_repair = ReadRepair::bucket_default;
+  /// The reply's object may omit its values. Older nodes send them.
+  bool context_only = false;
+};
+
+/// One of many gets. Its id is the one that it would have alone, and it may be answered alone.
+struct SingleGet {
+  RequestId id{};
+  ShortBytes key;
+};
+
+/// Gets of a client that differ only in their keys.
+struct MultiGet {
+  /// What it says of a key is true of each in `gets`; its own is empty.
+  GetRequest terms;
+  std::vector<SingleGet> gets;
+};
+
+/// One of the gets as the request that it would be alone.
+inline Message alone(const MultiGet& of, SingleGet get) {
+  GetRequest request = of.terms;
+  request.head.key = std::move(get.key);
+  return {get.id, std::move(request)};
+}
+
+}  // namespace dynakv

@@ -1,0 +1,33 @@
+// The part of a status that describes one peer.
+#pragma once
+
+#include <cstdint>
+
+#include "dynakv/base/bytes.h"
+#include "dynakv/base/time.h"
+#include "dynakv/base/types.h"
+#include "dynakv/protocol/messages/peer_state.h"
+
+namespace dynakv {
+
+/// What a node knows of another.
+struct PeerStatus {
+  NodeId node;
+  bool connected = false;
+  Bytes name;
+  Bytes address;
+  PeerState state = PeerState::alive;
+  std::uint64_t incarnation = 0;
+  bool in_layout = false;
+  Bytes zone;
+  std::uint32_t capacity_percent = 100;
+  /// Its copies do not count in R until it has recovered what it lost.
+  bool recovering = false;
+  /// Anti-entropy found that the two nodes hold the same of what both own, so long ago.
+  bool was_equal = false;
+  Duration equal_ago;
+  /// Of a suspect: since anything was heard of it. Zero: it is none, or nothing ever was.
+  Duration silent_for;
+};
+
+}  // namespace dynakv

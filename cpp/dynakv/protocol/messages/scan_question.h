@@ -1,0 +1,23 @@
+// What a scan asks for.
+#pragma once
+
+#include <cstdint>
+
+#include "dynakv/base/bytes.h"
+
+namespace dynakv {
+
+/// What is to be listed. The order is that of the store's records (protocol/storage/store_keys.h):
+/// keys come by their tokens, and stay where they are when other nodes own them.
+struct ScanQuestion {
+  /// The keyspace to list. Empty: the names of the buckets that have any.
+  Bytes bucket;
+  /// Only names that begin with this.
+  Bytes prefix;
+  /// The place where the page begins; empty: at the first record.
+  Bytes from;
+  /// The most keys that one page may bring.
+  std::uint32_t count_max = 0;
+};
+
+}  // namespace dynakv

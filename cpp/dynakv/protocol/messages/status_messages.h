@@ -1,0 +1,62 @@
+// The messages by which a client asks for a node's status.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "dynakv/base/types.h"
+#include "dynakv/protocol/messages/bucket_report.h"
+#include "dynakv/protocol/messages/peer_status.h"
+
+namespace dynakv {
+
+struct StatusRequest {
+  /// Asks also what the node has of this key; without a key, whether it has any of the bucket.
+  Bytes bucket;
+  Bytes key;
+  /// Asks for a BucketReport instead: of that bucket, or of all if it is empty.
+  bool wants_report = false;
+  /// Owners that count no slot in the report.
+  std::vector<NodeId> skipped;
+};
+
+enum class CopyState : std::uint8_t {
+  none = 0,
+  /// Shows nothing, and keeps older values away.
+  tombstone = 1,
+  value = 2,
+  /// It answers with an error.
+  damaged = 3,
+};
+
+/// What a node has of a key: all that could bring a deleted value back (Reaper).
+struct KeyHolding {
+  CopyState copy = CopyState::none;
+  /// Of the copy: the low half of digest_of_object().
+  std::uint64_t digest = 0;
+  /// Owners for which it keeps a hint.
+  std::vector<NodeId> hinted;
+  bool is_in_flight = false;
+};
+
+struct StatusReply {
+  NodeId node;
+  Bytes name;
+  LayoutVersion layout{};
+  std::uint64_t incarnation = 0;
+  bool ready = false;
+  std::vector<PeerStatus> peers;
+  /// Names and values of the node's counters, in the order of their names.
+  std::vector<std::pair<Bytes, std::uint64_t>> counters;
+  /// Slots that it is read for, where its copies do not count in R until it has recovered what it
+  /// lacks: bits_of(). Empty: none.
+  Bytes incomplete_slots;
+  /// Of the key that was asked for. Of a bucket: a value, or none.
+  KeyHolding holding;
+  /// False if none was requested, and from older nodes.
+  bool has_report = false;
+  BucketReport report;
+};
+
+}  // namespace dynakv

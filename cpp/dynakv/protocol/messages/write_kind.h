@@ -1,0 +1,30 @@
+// The kinds of writes and their conditions.
+#pragma once
+
+#include <cstdint>
+
+namespace dynakv {
+
+enum class WriteKind : std::uint8_t {
+  put = 0,
+  remove = 1,
+  /// Joins an object as it was stored elsewhere: no event, and the same again changes nothing.
+  merge = 2,
+  /// Applies a TypedOperation to a key of a `crdt` bucket.
+  operate = 3,
+};
+
+/// A condition that a quorum read must meet before the write. Not a compare-and-set: two writers
+/// can both pass (DESIGN §1); the loser's value stays as a sibling.
+enum class Precondition : std::uint8_t {
+  none = 0,
+  /// No condition: the write supersedes whatever a quorum read sees. For siblings, ClientSession
+  /// makes that read itself and sends its context instead.
+  overwrite = 1,
+  /// A quorum read sees no value.
+  if_absent = 2,
+  /// A quorum read sees nothing that `context` does not cover.
+  if_context = 3,
+};
+
+}  // namespace dynakv

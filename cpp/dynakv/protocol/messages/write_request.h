@@ -1,0 +1,42 @@
+// A client's write.
+#pragma once
+
+#include <cstdint>
+
+#include "dynakv/base/bytes.h"
+#include "dynakv/domain/bucket/quorum.h"
+#include "dynakv/domain/object/context.h"
+#include "dynakv/protocol/messages/clock_reading.h"
+#include "dynakv/protocol/messages/request_head.h"
+#include "dynakv/protocol/messages/write_kind.h"
+
+namespace dynakv {
+
+struct WriteRequest {
+  RequestHead head;
+  WriteKind kind = WriteKind::put;
+  Precondition precondition = Precondition::none;
+  QuorumSize w = QuorumSize::bucket_default();
+  /// What the writer has seen, and the (bucket, key) for which it has seen it (context_scope()).
+  Context context;
+  std::uint64_t context_scope = 0;
+  /// To merge: encode_object(). To operate: encode_operation().
+  Bytes value;
+  Bytes content_type;
+  /// Lifetime of the value; zero = for ever.
+  Duration ttl;
+  /// See Payload::write_id.
+  std::uint64_t write_id = 0;
+  /// By the receiver's clocks (PeerClocks). Set where the effect depends on when the write runs.
+  bool has_deadline = false;
+  ClockReading deadline;
+  /// Wall-clock time at which the value expires; unless zero, it replaces `ttl` on newer nodes.
+  std::int64_t expires_at_ms = 0;
+  /// An earlier attempt failed at another node, so any owner may coordinate a write to a `crdt`
+  /// bucket. Otherwise it is forwarded to the first reachable one. Sent only with a deadline.
+  bool is_failover = false;
+  /// encode_observation() of the read that `context` is from. Sent only with a deadline.
+  Bytes observation;
+};
+
+}  // namespace dynakv
