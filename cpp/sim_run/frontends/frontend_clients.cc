@@ -137,7 +137,7 @@ FrontendProcess* FrontendClients::process_of(int node) {
 bool FrontendClients::take(int from, const NodeId& to, const Message& message) {
   const auto process = processes_.find(from);
   if (process == processes_.end() || process->second->service_id() != to) return false;
-  if (std::holds_alternative<ErrorReply>(message.body)) ++refusal_count_;
+  if (holds_alternative<ErrorReply>(message.body)) ++refusal_count_;
   process->second->receive(message);
   return true;
 }

@@ -7,6 +7,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/object/typed_value.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
 #include "dynakv/sim/linearizability/linearizability.h"
 #include "dynakv/sim/linearizability/models.h"
@@ -69,15 +70,15 @@ class CounterClients {
   }
 
   void take(const Reply& reply) {
-    if (const auto* error = std::get_if<ErrorReply>(&reply.outcome)) {
+    if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
       if (!error->in_doubt) operations_.erase(reply.operation);
       return;
     }
     auto& operation = operations_.at(reply.operation);
     operation.returned = simulation.now().nanoseconds;
-    if (const auto* written = std::get_if<WriteReply>(&reply.outcome)) {
+    if (const auto* written = get_if<WriteReply>(&reply.outcome)) {
       operation.output = static_cast<std::int64_t>(written->results.at(0));
-    } else if (const Bytes& stored = std::get<GetReply>(reply.outcome).object; !stored.empty()) {
+    } else if (const Bytes& stored = get_as<GetReply>(reply.outcome).object; !stored.empty()) {
       const Object object = decode_object(stored).value();
       operation.output = saturated(read_typed(object, {}).cells.at("").number().value());
     }

@@ -4,7 +4,7 @@
 // implements this interface, and a program that links it sets Plan::frontends.
 #pragma once
 
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/body.h"
 
 namespace dynakv {
 
