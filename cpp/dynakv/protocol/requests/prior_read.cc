@@ -1,0 +1,61 @@
+#include "dynakv/protocol/requests/prior_read.h"
+
+#include <utility>
+
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+
+PriorRead::PriorRead(Now now, const Needs& needs, const WritePlan& plan, PendingWrite& write,
+                     Outbox& out)
+    : phase_(write.kind(), plan.r.count_of(write.route.bucket.n), write.route.owners),
+      is_best_effort_(plan.reads_best_effort) {
+  const NodeId& self = needs.identity.id();
+  const Route& route = write.route;
+  if (plan.r.is_by_datacenter()) phase_.set_groups(route.read_groups(plan.r, self));
+  auto local = needs.objects.load_encoded(write.key());
+  if (!needs.identity.copy_counts(route.slot())) phase_.set_incomplete(self);
+  const bool local_ok = phase_.add_local(now, self, std::move(local), write.explain);
+  ShortList<NodeId> asked;
+  for (const NodeId& owner : route.owners) {
+    if (owner == self) continue;
+    if (needs.peers.is_usable(owner)) {
+      asked.push_back(owner);
+      write.explain.note(now.steady, ExplainKind::sent, owner);
+    } else {
+      phase_.add_failure(owner, ErrorCode::no_nodes_available);
+      write.explain.note(now.steady, ExplainKind::skipped, owner);
+    }
+  }
+  out.send(asked, write.id, ReplicaGet{write.envelope(), local_ok});
+}
+
+bool PriorRead::add_reply(Now now, PendingWrite& write, const NodeId& from, ReplicaGetReply&& reply,
+                          Outbox& out) {
+  if (!phase_.is_asked(from)) return false;
+  if (phase_.add_reply(now, from, std::move(reply), write.explain)) {
+    sometimes(Sometimes::conditional_digest_differed);
+    out.answer({from, write.id}, ReplicaGet{write.envelope(), false});
+  }
+  return true;
+}
+
+bool PriorRead::add_error(Now now, PendingWrite& write, const NodeId& from, ErrorCode code) {
+  if (!phase_.is_asked(from)) return false;
+  phase_.add_failure(from, code);
+  write.explain.note(now.steady, ExplainKind::failed, from);
+  return true;
+}
+
+QuorumState PriorRead::state() const {
+  const QuorumState state = phase_.state();
+  if (state != QuorumState::failed || !is_best_effort_) return state;
+  return phase_.has_owners_pending() ? QuorumState::waiting : QuorumState::met;
+}
+
+ErrorReply PriorRead::failure(bool timed_out) const {
+  return quorum_not_met(phase_.tally(), timed_out, phase_.errors());
+}
+
+}  // namespace dynakv

@@ -1,0 +1,201 @@
+#include "dynakv/protocol/requests/write_copies.h"
+
+#include <map>
+#include <utility>
+
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+
+void WriteCopies::send(Now now, PendingWrite& write, QuorumSize w, Bytes&& object, Outbox& out) {
+  const LocalWrite& local = write.local;
+  const QuorumGroups groups = write.route.write_groups(w, self());
+  copies_.begin(write.route.is_sloppy, groups);
+  fallbacks_used_ = 0;
+  node_errors_.clear();
+  if (!local.is_owner() && copies_.is_asked(local.hinted_for())) {
+    // The owner's place: the hint that this node has written.
+    copies_.add_failed(local.hinted_for());
+    copies_.add_stand_in(self(), local.hinted_for());
+    ++shared_->hinted_count;
+  }
+  // Counts for nothing when the slot has moved away from here.
+  if (copies_.add_held(self())) {
+    write.explain.note(now.steady, local.is_owner() ? ExplainKind::acked : ExplainKind::hint_stored,
+                       self(), local.hinted_for());
+  }
+  ShortList<NodeId> others;
+  for (const auto& [owner, in] : groups.members()) {
+    if (owner == self()) continue;
+    if (shared_->peers.is_usable(owner)) {
+      others.push_back(owner);
+      write.explain.note(now.steady, ExplainKind::sent, owner);
+    } else if (copies_.add_failed(owner)) {
+      node_errors_.push_back({owner, ErrorCode::no_nodes_available});
+      write.explain.note(now.steady, ExplainKind::skipped, owner);
+    }
+  }
+  if (!others.empty()) {
+    send_to(others, write, std::move(object), out);
+    if (shared_->options.overlaps_syncs) shared_->notifier.note_write(now, others, out);
+  }
+  if (!node_errors_.empty()) stand_in(now, write, out);
+}
+
+bool WriteCopies::add_acknowledgement(Now now, PendingWrite& write, const NodeId& from,
+                                      const ReplicaPutReply& reply) {
+  if (!copies_.is_asked(from)) return false;
+  shared_->identity.peers().hear(from, reply.progress);
+  if (write.local.is_owner()) {
+    shared_->actors.check_against(write.route.slot(),
+                                  Dot{write.local.actor(), reply.highest_counter});
+  }
+  const std::size_t hints_before = copies_.hinted().size();
+  if (!copies_.add_held(from)) return false;
+  const auto& hinted = copies_.hinted();
+  const bool is_hint = hinted.size() > hints_before;
+  write.explain.note(now.steady, is_hint ? ExplainKind::hint_stored : ExplainKind::acked, from,
+                     is_hint ? hinted.back().owner : NodeId{});
+  return true;
+}
+
+bool WriteCopies::add_error(Now now, PendingWrite& write, const NodeId& from,
+                            const ReplicaError& error, Outbox& out) {
+  if (error.reap_epoch != 0 && send_again(write, from, error.reap_epoch, out)) return false;
+  if (!copies_.add_failed(from)) return false;
+  node_errors_.push_back({from, error.error.code});
+  write.explain.note(now.steady, ExplainKind::failed, from);
+  send_past_relays(write, out);
+  stand_in(now, write, out);
+  return true;
+}
+
+void WriteCopies::add_silent(Now now, PendingWrite& write, std::span<const NodeId> owners,
+                             Outbox& out) {
+  send_past_relays(write, out);
+  for (const NodeId& owner : owners) {
+    copies_.add_silent(owner);
+    write.explain.note(now.steady, ExplainKind::silent, owner);
+  }
+  stand_in(now, write, out);
+}
+
+void WriteCopies::settle_here(Now now, PendingWrite& write) {
+  for (const NodeId& owner : copies_.unsettled_owners()) keep_hint(now, write, owner);
+}
+
+void WriteCopies::describe(WriteReply& reply) const {
+  for (const NodeId& owner : copies_.acked()) reply.acked.push_back(owner);
+  if (!copies_.hinted().empty()) reply.hinted = copies_.hinted();
+  reply.is_strict = copies_.is_strict();
+  sometimes(Sometimes::write_met_despite_failures, !node_errors_.empty());
+}
+
+ErrorReply WriteCopies::failure(const Route& route, bool timed_out) const {
+  ErrorReply error = quorum_not_met(copies_, timed_out, node_errors_);
+  error.alive = static_cast<std::uint16_t>(shared_->peers.usable_count(route.owners, self()));
+  return error;
+}
+
+ReplicaPut WriteCopies::put_of(const PendingWrite& write, Bytes&& object) const {
+  return {write.envelope(), std::move(object), write.local.actor(),
+          shared_->identity.promise_step()};
+}
+
+void WriteCopies::send_to(std::span<const NodeId> owners, const PendingWrite& write, Bytes&& object,
+                          Outbox& out) {
+  const std::size_t batch_size_max = shared_->options.batch_size_max;
+  ReplicaPut put = put_of(write, std::move(object));
+  const auto here = write.route.datacenter_of(self());
+  if (!here) return out.send_write(owners, write.id, std::move(put), batch_size_max);
+  relayed_.clear();
+  std::vector<NodeId> near;
+  std::map<std::uint16_t, std::vector<NodeId>> distant;
+  for (const NodeId& owner : owners) {
+    const auto there = write.route.datacenter_of(owner);
+    (there == here ? near : distant[there.value()]).push_back(owner);
+  }
+  out.send_write(near, write.id, ReplicaPut(put), batch_size_max);
+  for (auto& [datacenter, others] : distant) {
+    const NodeId relay = others.front();
+    others.erase(others.begin());
+    sometimes(Sometimes::write_was_relayed, !others.empty());
+    relayed_.insert(relayed_.end(), others.begin(), others.end());
+    if (others.empty()) {
+      out.send(relay, write.id, ReplicaPut(put));
+    } else {
+      out.send(relay, write.id, RelayedPut{put, self(), std::move(others)});
+    }
+    out.allow_early();
+  }
+}
+
+void WriteCopies::send_past_relays(const PendingWrite& write, Outbox& out) {
+  std::vector<NodeId> left = std::exchange(relayed_, {});
+  std::erase_if(left,
+                [&](const NodeId& owner) { return copies_.owner_awaited_at(owner) != owner; });
+  if (left.empty()) return;
+  auto object = write.current_object();
+  if (!object) return;
+  sometimes(Sometimes::relay_was_passed_by);
+  out.send(left, write.id, put_of(write, std::move(*object)));
+}
+
+bool WriteCopies::send_again(PendingWrite& write, const NodeId& to, std::uint64_t reap_epoch,
+                             Outbox& out) {
+  const NodeId owner = copies_.owner_awaited_at(to);
+  auto object = write.current_object();
+  if (owner.is_nil() || !object) return false;
+  sometimes(Sometimes::write_passed_fence_again);
+  // This node holds the write, so its key cannot be reaped under an epoch that it goes to now.
+  shared_->fence.follow(reap_epoch);
+  write.route.layout.reap_epoch = reap_epoch;
+  if (owner == to) {
+    out.send(to, write.id, put_of(write, std::move(*object)));
+  } else {
+    out.send(
+        to, write.id,
+        HintPut{write.envelope(), owner, std::move(*object), shared_->identity.promise_step()});
+  }
+  return true;
+}
+
+void WriteCopies::stand_in(Now now, PendingWrite& write, Outbox& out) {
+  for (const NodeId& owner : copies_.uncovered_owners()) {
+    if (send_hint(now, write, owner, out)) continue;
+    copies_.set_exhausted();
+    keep_hint(now, write, owner);
+  }
+}
+
+bool WriteCopies::send_hint(Now now, PendingWrite& write, const NodeId& owner, Outbox& out) {
+  const NodeId fallback = next_fallback(write.route);
+  if (fallback.is_nil()) return false;
+  auto object = write.current_object();
+  if (!object) return false;
+  copies_.add_stand_in(fallback, owner);
+  ++shared_->hinted_count;
+  write.explain.note(now.steady, ExplainKind::hint_sent, fallback, owner);
+  out.send(fallback, write.id,
+           HintPut{write.envelope(), owner, std::move(*object), shared_->identity.promise_step()});
+  return true;
+}
+
+NodeId WriteCopies::next_fallback(const Route& route) {
+  while (has_fallbacks_left(route)) {
+    const NodeId& node = route.fallbacks[fallbacks_used_++];
+    if (shared_->peers.is_usable(node) && !copies_.is_asked(node)) return node;
+  }
+  return {};
+}
+
+void WriteCopies::keep_hint(Now now, const PendingWrite& write, const NodeId& owner) {
+  const bool is_kept = write.local.keep_hint(now, owner, write.key(), write.route);
+  // A hint that is refused leaves the owner to read repair and anti-entropy.
+  sometimes(Sometimes::coordinator_kept_hint, is_kept);
+  if (is_kept) ++shared_->hinted_count;
+  copies_.cover(owner);
+}
+
+}  // namespace dynakv

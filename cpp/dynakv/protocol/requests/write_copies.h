@@ -1,0 +1,90 @@
+// Brings one stored write to the other owners of its key (Dynamo §4.6).
+//
+// It sends the finished object, never "please coordinate" (B10). For an owner that is down or
+// silent, the next fallback keeps a hint; when there is none left, the coordinator does.
+//
+// Every method REQUIRES that the write is in this node's replica, or in its hint.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/identity/progress_notifier.h"
+#include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/requests/pending_write.h"
+#include "dynakv/protocol/routing/reachability.h"
+#include "dynakv/protocol/routing/replication.h"
+#include "dynakv/protocol/storage/actor_table.h"
+#include "dynakv/protocol/storage/reap_fence.h"
+
+namespace dynakv {
+
+class WriteCopies {
+ public:
+  /// By all writes of one coordinator.
+  struct Shared {
+    Identity& identity;
+    const Reachability& peers;
+    ActorTable& actors;
+    ReapFence& fence;
+    const CoordinatorOptions& options;
+    ProgressNotifier notifier;
+    /// Owners for which a write was left to a hint.
+    std::uint64_t hinted_count = 0;
+  };
+
+  /// REQUIRES: `shared` outlives this object.
+  explicit WriteCopies(Shared& shared) : shared_(&shared) {}
+
+  /// Sends the object to the owners of the write's route. Earlier answers no longer count.
+  void send(Now now, PendingWrite& write, QuorumSize w, Bytes&& object, Outbox& out);
+  /// Each returns false if the answer changes nothing.
+  bool add_acknowledgement(Now now, PendingWrite& write, const NodeId& from,
+                           const ReplicaPutReply& reply);
+  bool add_error(Now now, PendingWrite& write, const NodeId& from, const ReplicaError& error,
+                 Outbox& out);
+  /// Finds stand-ins for these owners. Their late answers still count.
+  void add_silent(Now now, PendingWrite& write, std::span<const NodeId> owners, Outbox& out);
+  /// Keeps hints on this node for all owners that do not have the write yet.
+  void settle_here(Now now, PendingWrite& write);
+
+  const Replication& progress() const { return copies_; }
+  bool has_fallbacks_left(const Route& route) const {
+    return fallbacks_used_ < route.fallbacks.size();
+  }
+  /// Fills in who holds the write. REQUIRES: the quorum is met.
+  void describe(WriteReply& reply) const;
+  ErrorReply failure(const Route& route, bool timed_out) const;
+
+ private:
+  const NodeId& self() const { return shared_->identity.id(); }
+  ReplicaPut put_of(const PendingWrite& write, Bytes&& object) const;
+  /// To those in another datacenter by way of one of them.
+  void send_to(std::span<const NodeId> owners, const PendingWrite& write, Bytes&& object,
+               Outbox& out);
+  /// A relay may have kept the write to itself: who waits for it behind one gets it from here.
+  void send_past_relays(const PendingWrite& write, Outbox& out);
+  /// Sends the write once more to a node that took it for older than the key's reaped tombstone.
+  /// False when that node is not waited for.
+  bool send_again(PendingWrite& write, const NodeId& to, std::uint64_t reap_epoch, Outbox& out);
+  /// Finds a node to keep a hint for each owner that failed or is silent.
+  void stand_in(Now now, PendingWrite& write, Outbox& out);
+  bool send_hint(Now now, PendingWrite& write, const NodeId& owner, Outbox& out);
+  NodeId next_fallback(const Route& route);
+  /// This node keeps the hint itself.
+  void keep_hint(Now now, const PendingWrite& write, const NodeId& owner);
+
+  Shared* shared_;
+  Replication copies_;
+  /// How many of the route's fallbacks have been tried.
+  std::size_t fallbacks_used_ = 0;
+  std::vector<NodeError> node_errors_;
+  /// Owners that were sent the write by way of another one.
+  std::vector<NodeId> relayed_;
+};
+
+}  // namespace dynakv
