@@ -50,9 +50,6 @@ class NodeFrontends final : public FrontendProcess,
   NodeStatus status() const override {
     return {.id = core().id(), .slots = core().slots_owned(), .counters = core().counters()};
   }
-  // Only pages use these two, and simulated clients ask for none.
-  void submit(LocalRequest, LocalDone) override { DYNAKV_CHECK(false); }
-  void post(Mailbox::Task) override { DYNAKV_CHECK(false); }
   void handle_connection_exception(const std::string&, const std::string& what) override {
     report("I34", "threw an exception: " + what);
   }

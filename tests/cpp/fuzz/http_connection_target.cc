@@ -35,8 +35,7 @@ class HttpNode final : FrontendHost {
     if (!habits.has_certificate) router_.restrict_hosts({"127.0.0.1:1", {}});
     cluster_.filter = [this](const NodeId&, const NodeId& to, const Message& message) {
       if (to == service_.id()) service_.receive(Message(message));
-      if (to == local_.id()) local_.deliver(Message(message));
-      return to != service_.id() && to != local_.id();
+      return to != service_.id();
     };
   }
 
@@ -67,7 +66,6 @@ class HttpNode final : FrontendHost {
     const std::size_t unsent = is_behind ? 2 * kHttpUnsentBytesMax : 0;
     service_.begin_turn(cluster_.now, cluster_.core(0));
     router_.api()->begin_turn();
-    posted_.run_all();
     service_.advance();
     connection_.advance(cluster_.now, output_, unsent);
     while (const auto response = router_.next_response()) {
@@ -77,9 +75,6 @@ class HttpNode final : FrontendHost {
     service_.advance();
     while (auto request = service_.take_request()) {
       cluster_.queue.push_back({service_.id(), cluster_.id(0), std::move(*request)});
-    }
-    while (auto request = local_.begin_next(cluster_.layout.version)) {
-      cluster_.queue.push_back({local_.id(), cluster_.id(0), std::move(*request)});
     }
     const bool has_requests = !cluster_.queue.empty();
     cluster_.run();
@@ -99,10 +94,6 @@ class HttpNode final : FrontendHost {
 
   const NodeCore& core() const override { return *cluster_.nodes.front()->core; }
   NodeStatus status() const override { return {.id = core().id(), .counters = core().counters()}; }
-  void submit(LocalRequest request, LocalDone done) override {
-    local_.add(std::move(request), std::move(done));
-  }
-  void post(Mailbox::Task task) override { posted_.post(std::move(task)); }
 
   const HttpHabits habits_;
   testing::CoreCluster cluster_{
@@ -110,8 +101,6 @@ class HttpNode final : FrontendHost {
   const NodeOptions options_{.name = "n0", .http_api = true};
   DataService service_{options_, Random(1)};
   RequestMeter meter_{false};
-  LocalRequests local_{{6, 6}};
-  Mailbox posted_;
   HttpRouter router_{{.options = options_,
                       .host = *this,
                       .meter = meter_,

@@ -87,8 +87,6 @@ class RespNode final : FrontendHost, ConnectionProblems {
   NodeStatus status() const override {
     return {.id = core().id(), .slots = core().slots_owned(), .counters = core().counters()};
   }
-  void submit(LocalRequest, LocalDone) override { DYNAKV_CHECK(false); }
-  void post(Mailbox::Task) override { DYNAKV_CHECK(false); }
   void handle_connection_exception(const std::string&, const std::string& what) override {
     check_failed(__FILE_NAME__, __LINE__, what.c_str());
   }

@@ -9,12 +9,15 @@
 namespace dynakv {
 namespace {
 
+/// Beyond so many operations in flight, further ones are `overloaded`.
+constexpr std::size_t kServiceOperationCountMax = 65'536;
+
 ClientOptions service_client_options(const NodeOptions& options) {
   ClientOptions client;
   client.timeout = kServiceTimeout;
   // Every attempt goes to the same node, so the pauses must outlast an owner's restart.
   client.attempts_max = 6;
-  client.in_flight_max = 4 * options.local_request_count_max;
+  client.in_flight_max = kServiceOperationCountMax;
   client.session_context_count_max = 1;  // its operations belong to no flow
   client.prefer = options.name;
   return client;

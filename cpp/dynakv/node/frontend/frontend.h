@@ -13,9 +13,7 @@
 #include "dynakv/node/net/connection_problems.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
-#include "dynakv/node/support/mailbox.h"
 #include "dynakv/node/support/node_options.h"
-#include "dynakv/protocol/core/local_requests.h"
 
 namespace dynakv {
 
@@ -29,10 +27,6 @@ class FrontendHost {
 
   virtual const NodeCore& core() const = 0;
   virtual NodeStatus status() const = 0;
-  /// See Node::submit(). It checks no rights; requests of users go through the DataService.
-  virtual void submit(LocalRequest request, LocalDone done) = 0;
-  /// Runs the task in a later turn, or with `running` false if the node ends first.
-  virtual void post(Mailbox::Task task) = 0;
 };
 
 /// What a front end is built from. The referents outlive it.
@@ -47,7 +41,6 @@ struct FrontendContext {
   StreamFilters* tls = nullptr;
   /// Null unless the node has an HTTP port or logs slow requests.
   const RequestMeter* meter = nullptr;
-  /// Null unless a front end serves data.
   DataService* service = nullptr;
 };
 
@@ -80,8 +73,7 @@ class Frontend {
   virtual std::size_t held_bytes() const = 0;
   /// Adds its counters and gauges; their names begin with "node.".
   virtual void add_to(std::map<std::string, std::uint64_t>& counters) const = 0;
-  /// Closes the port and its connections. Pending submit() callbacks and posted tasks may still
-  /// be called afterwards.
+  /// Closes the port and its connections.
   virtual void close() = 0;
 };
 

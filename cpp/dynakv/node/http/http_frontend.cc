@@ -49,16 +49,11 @@ void HttpFrontend::serve() {
 
 void HttpFrontend::run_timers(Instant now) {
   door_.run_timers(now);
-  if (HttpApi* api = router_.api()) {
-    api->begin_turn();
-  } else {
-    serve();  // the node calls it only if it has a DataService
-  }
+  if (HttpApi* api = router_.api()) api->begin_turn();
 }
 
 Instant HttpFrontend::next_timer() const {
-  const HttpApi* api = router_.api();
-  return api != nullptr && api->has_work() ? context_.platform.now().steady : door_.next_timer();
+  return router_.has_work() ? context_.platform.now().steady : door_.next_timer();
 }
 
 std::size_t HttpFrontend::held_bytes() const {

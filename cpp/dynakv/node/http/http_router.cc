@@ -106,22 +106,26 @@ std::optional<HttpAnswer> HttpRouter::page(const HttpCall& call) {
   if (!path.starts_with(kVersionsPath)) {
     return conditional_page(request, http_page(path, host.status(), with_.meter));
   }
-  auto read = read_for(path);
-  if (!read) return HttpAnswer{400, read.error().message + "\n"};
-  host.submit(std::move(*read), [this, &host, call](const Body& reply) {
-    HttpAnswer answer = conditional_page(call.request, versions_page(reply, host.core().layout()));
-    // Posted, so that the node's loop takes another turn.
-    host.post([this, connection = call.connection, answer = std::move(answer)](bool running) {
-      if (running) pages_.push_back({connection, answer});
-    });
-  });
+  queued_reads_.push_back({call.request, {call.connection, {}}, {}});
   return std::nullopt;
 }
 
+Task<> HttpRouter::read_page(PageReads::iterator read) {
+  HttpAnswer answer = co_await versions_page(*with_.service, read->request.path);
+  read->response.answer = conditional_page(read->request, std::move(answer));
+  finished_reads_.splice(finished_reads_.end(), running_reads_, read);
+}
+
 std::optional<HttpApi::Response> HttpRouter::next_response() {
-  if (pages_.empty()) return api_ ? api_->next_response() : std::nullopt;
-  std::optional<HttpApi::Response> response(std::move(pages_.front()));
-  pages_.pop_front();
+  while (!queued_reads_.empty()) {
+    const auto read = queued_reads_.begin();
+    running_reads_.splice(running_reads_.end(), queued_reads_, read);
+    read->task = read_page(read);
+    read->task.start();
+  }
+  if (finished_reads_.empty()) return api_ ? api_->next_response() : std::nullopt;
+  std::optional<HttpApi::Response> response(std::move(finished_reads_.front().response));
+  finished_reads_.pop_front();
   return response;
 }
 

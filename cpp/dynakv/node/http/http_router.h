@@ -4,8 +4,8 @@
 // Threads: the node's.
 #pragma once
 
-#include <deque>
 #include <functional>
+#include <list>
 #include <optional>
 #include <string>
 
@@ -26,7 +26,6 @@ class HttpRouter {
     const NodeOptions& options;
     FrontendHost& host;
     const RequestMeter& meter;
-    /// Needed only with `http_api`.
     DataService* service = nullptr;
     /// The bytes that the port's connections hold.
     std::function<std::size_t()> connection_bytes;
@@ -46,11 +45,23 @@ class HttpRouter {
   /// See HttpApi::next_response().
   std::optional<HttpApi::Response> next_response();
 
+  /// next_response() has something to do without further input.
+  bool has_work() const { return !queued_reads_.empty() || (api_ && api_->has_work()); }
+
   /// Null without `http_api`.
   HttpApi* api() { return api_ ? &*api_ : nullptr; }
   const HttpApi* api() const { return api_ ? &*api_ : nullptr; }
 
  private:
+  /// A page that needs a quorum read. A connection has at most one.
+  struct PageRead {
+    HttpRequest request;
+    HttpApi::Response response;
+    Task<> task;
+  };
+  using PageReads = std::list<PageRead>;
+
+  Task<> read_page(PageReads::iterator read);
   /// Why a request to the data API is not served; nothing if it is.
   std::optional<HttpAnswer> api_refusal(const HttpCall& call) const;
   std::optional<HttpAnswer> page(const HttpCall& call);
@@ -59,8 +70,9 @@ class HttpRouter {
   const Dependencies with_;
   std::optional<HttpHosts> hosts_;
   std::optional<HttpApi> api_;
-  /// Pages that needed a quorum read.
-  std::deque<HttpApi::Response> pages_;
+  PageReads queued_reads_;
+  PageReads running_reads_;
+  PageReads finished_reads_;
 };
 
 }  // namespace dynakv

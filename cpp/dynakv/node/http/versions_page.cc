@@ -14,7 +14,6 @@
 namespace dynakv {
 namespace {
 
-constexpr Duration kReadTimeout = seconds(5);
 /// Of a value; what is longer is cut.
 constexpr std::size_t kTextBytesMax = 40;
 
@@ -55,21 +54,8 @@ std::string as_json(const Explain& record, const Layout* layout) {
   return json + "]}";
 }
 
-}  // namespace
-
-Result<LocalRequest> read_for(const std::string& path) {
-  auto place = place_in(path);
-  if (!place) return fail(place.error());
-  GetRequest get;
-  get.head.bucket = std::move(place->bucket);
-  get.head.key = std::move(place->key);
-  get.head.time_left = kReadTimeout;
-  get.head.explain = true;
-  return LocalRequest(std::move(get));
-}
-
-HttpAnswer versions_page(const Body& reply, const Layout* layout) {
-  if (const auto* error = get_if<ErrorReply>(&reply)) {
+HttpAnswer page_of(const Outcome& reply, const Layout* layout) {
+  if (const auto* error = std::get_if<ErrorReply>(&reply)) {
     const ErrorCode code = error->error.code;
     const bool is_invalid = code == ErrorCode::invalid_argument || code == ErrorCode::key_too_large;
     return {is_invalid ? 400 : 503, error->error.message + "\n"};
@@ -88,6 +74,20 @@ HttpAnswer versions_page(const Body& reply, const Layout* layout) {
   }
   json += "],\n\"request\": " + (got.explain ? as_json(*got.explain, layout) : "null") + "}\n";
   return {200, std::move(json), "application/json"};
+}
+
+}  // namespace
+
+Task<HttpAnswer> versions_page(DataService& service, std::string path) {
+  auto place = place_in(path);
+  if (!place) co_return HttpAnswer{400, place.error().message + "\n"};
+  if (service.layout() == nullptr) {
+    co_return HttpAnswer{503, "this node has no layout yet; try another node\n"};
+  }
+  AnyOperation get =
+      GetOperation{std::move(place->bucket), std::move(place->key), {.explain = true}};
+  const std::vector<Outcome> outcomes = co_await service.run_unchecked({&get, 1});
+  co_return page_of(outcomes.front(), service.layout());
 }
 
 }  // namespace dynakv

@@ -9,15 +9,12 @@
 #include <string>
 
 #include "dynakv/adapters/beast/beast_http.h"
-#include "dynakv/domain/layout/layout.h"
-#include "dynakv/protocol/core/local_requests.h"
+#include "dynakv/node/frontend/data_service.h"
+#include "dynakv/node/frontend/task.h"
 
 namespace dynakv {
 
-/// The read that a path below kVersionsPath asks for. Errors: invalid_argument.
-Result<LocalRequest> read_for(const std::string& path);
-
-/// `layout` may be null.
-HttpAnswer versions_page(const Body& reply, const Layout* layout);
+/// Reads the key that a path below kVersionsPath names, with the node's own authority.
+Task<HttpAnswer> versions_page(DataService& service, std::string path);
 
 }  // namespace dynakv

@@ -53,7 +53,7 @@ void Backpressure::limit_input(const StepRunner& runner) {
 }
 
 bool Backpressure::has_capacity(StepRunner& runner) {
-  runner.note_driver_bytes(links_.held_bytes() + local_bytes_.load() + frontend_bytes_);
+  runner.note_driver_bytes(links_.held_bytes() + frontend_bytes_);
   return runner.in_flight_bytes() < options_.protocol.admission.in_flight_bytes_max;
 }
 
@@ -64,23 +64,6 @@ void Backpressure::reclaim_memory(StepRunner& runner, Instant now) {
       links_.hang_up_largest_clients(options_.protocol.admission.in_flight_bytes_max / 2,
                                      "evicted to free memory for other requests");
   full_since_ = Instant::far_future();
-}
-
-bool Backpressure::admit_local(std::size_t bytes) {
-  // Add first and compare afterwards, or two threads could pass the limit together.
-  const std::size_t others = local_count_.fetch_add(1);
-  const std::size_t bytes_of_others = local_bytes_.fetch_add(bytes);
-  if (others >= options_.local_request_count_max ||
-      (others > 0 && bytes_of_others + bytes > options_.local_request_bytes_max)) {
-    release_local(bytes);
-    return false;
-  }
-  return true;
-}
-
-void Backpressure::release_local(std::size_t bytes) {
-  --local_count_;
-  local_bytes_ -= bytes;
 }
 
 }  // namespace dynakv

@@ -1,11 +1,10 @@
 // Bounds the memory that a node holds for others (I23). It drops output to slow readers, stops
-// reading while too much waits for a sync, limits Node::submit(), and disconnects the largest
+// reading while too much waits for a sync, and disconnects the largest
 // clients when the node stays at `in_flight_bytes_max`.
 //
-// Threads: the node's, except where noted.
+// Threads: the node's.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -43,11 +42,6 @@ class Backpressure {
   /// Call at the end of each turn. Disconnects clients if there has been no capacity for a while.
   void reclaim_memory(StepRunner& runner, Instant now);
 
-  /// Reserves capacity for a request of Node::submit(); false if there is none. Any thread.
-  bool admit_local(std::size_t bytes);
-  /// Returns the reservation of a request that has ended. Any thread.
-  void release_local(std::size_t bytes);
-
   const BackpressureCounters& counters() const { return counters_; }
 
  private:
@@ -57,8 +51,6 @@ class Backpressure {
   std::size_t frontend_bytes_ = 0;
   /// Since when every turn has ended without capacity.
   Instant full_since_ = Instant::far_future();
-  std::atomic<std::size_t> local_count_ = 0;
-  std::atomic<std::size_t> local_bytes_ = 0;
   BackpressureCounters counters_;
 };
 

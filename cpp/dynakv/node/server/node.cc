@@ -124,7 +124,7 @@ Node::Node(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 
 Node::~Node() { parts_->end(NodeLoop::End::graceful); }
 
-NodeId Node::id() const { return parts_->loop.board().id; }
+NodeId Node::id() const { return parts_->loop.board().read().id; }
 const std::string& Node::name() const { return parts_->options.name; }
 const std::string& Node::address() const { return parts_->loop.address(); }
 const std::string& Node::resp_address() const {
@@ -165,10 +165,10 @@ Status Node::bootstrap(std::vector<Member> members, BucketProperties defaults, B
 }
 
 Status Node::wait_ready(Duration timeout, std::size_t connected_peer_count) {
-  const bool in_time = parts_->loop.wait_for_board(timeout, [&](const NodeBoard& board) {
+  const bool in_time = parts_->loop.board().wait(timeout, [&](const NodeBoard& board) {
     return board.ended || (board.ready && board.connected_peer_count >= connected_peer_count);
   });
-  const NodeBoard board = parts_->loop.board();
+  const NodeBoard board = parts_->loop.board().read();
   if (board.failure) return fail(*board.failure);
   if (board.ended) return fail(ErrorCode::closed, "the node was stopped");
   if (in_time) return {};
@@ -184,21 +184,17 @@ Status Node::wait_ready(Duration timeout, std::size_t connected_peer_count) {
 
 Status Node::stop() {
   parts_->end(NodeLoop::End::graceful);
-  return parts_->loop.board().end_status;
+  return parts_->loop.board().read().end_status;
 }
 
 Status Node::stop(Duration timeout) {
   parts_->loop.request_end(NodeLoop::End::graceful);
   const auto has_ended = [](const NodeBoard& board) { return board.ended; };
-  if (parts_->loop.wait_for_board(timeout, has_ended)) return stop();
+  if (parts_->loop.board().wait(timeout, has_ended)) return stop();
   return fail(ErrorCode::timeout, "the node is still stopping; it is waiting for disk I/O");
 }
 
 void Node::kill() { parts_->end(NodeLoop::End::kill); }
-
-void Node::submit(LocalRequest request, LocalDone done) {
-  parts_->loop.submit(std::move(request), std::move(done));
-}
 
 Status Node::set_link_faults(std::vector<LinkFault> faults) {
   const Status set = parts_->change(
@@ -214,9 +210,9 @@ Status Node::resume() {
   return parts_->change([](NodeLoop& loop) { loop.set_paused(false); });
 }
 
-bool Node::has_ended() const { return parts_->loop.board().ended; }
+bool Node::has_ended() const { return parts_->loop.board().read().ended; }
 
-std::optional<Error> Node::failure() const { return parts_->loop.board().failure; }
+std::optional<Error> Node::failure() const { return parts_->loop.board().read().failure; }
 
 NodeStatus Node::status() const {
   const auto result = std::make_shared<std::promise<std::optional<NodeStatus>>>();
@@ -226,7 +222,7 @@ NodeStatus Node::status() const {
     result->set_value(running ? std::optional(loop.status()) : std::nullopt);
   });
   if (auto status = done.get()) return std::move(*status);
-  return loop.board().last_status;
+  return loop.board().read().last_status;
 }
 
 Bytes Node::encoded_layout() const {
@@ -237,7 +233,7 @@ Bytes Node::encoded_layout() const {
     result->set_value(running ? std::optional(loop.encoded_layout()) : std::nullopt);
   });
   if (auto layout = done.get()) return std::move(*layout);
-  return loop.board().last_layout;
+  return loop.board().read().last_layout;
 }
 
 }  // namespace dynakv

@@ -11,9 +11,6 @@
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/observe/slow_requests.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/status_messages.h"
-#include "dynakv/protocol/messages/write_batch.h"
 #include "dynakv/protocol/requests/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -22,8 +19,6 @@ namespace {
 
 /// Between two looks for tasks of a paused node.
 constexpr std::chrono::milliseconds kPausedLook{2};
-
-NodeId local_id(Random random) { return {random.next(), random.next()}; }
 
 /// Carries what ends the run up to run(), through Asio's frames, which let exceptions pass.
 struct StoppedForGood {
@@ -51,7 +46,6 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
     : options_(options),
       log_(options.log_level, options.log_format, options.name),
       store_(std::move(store)),
-      local_(local_id(random.stream("local requests"))),
       links_(reactor_,
              {.transport = {.connection_count_max = options.connection_count_max,
                             .stall_timeout = options.output_stall_timeout,
@@ -60,7 +54,7 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
               .wire_version = options.wire_version},
              *this, random.stream("links")),
       backups_(*store_, options_, [this] { reactor_.wake(); }) {
-  if (options_.http_api || !options_.resp.empty()) {
+  if (serves_data_ || !options_.http.empty()) {
     service_ = std::make_unique<DataService>(options_, random.stream("data service"));
     service_->set_slice([this] { return is_slice_over(); });
   }
@@ -90,24 +84,8 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   if (runner_->begin_sync()) {
     if (Status synced = runner_->end_sync(link_now(), store_->sync()); !synced) return synced;
   }
-  // Memory has nothing to sync, and nothing to read.
-  const auto wake = [this] { reactor_.wake(); };
-  const bool is_on_disk = options_.storage == StorageKind::rocksdb;
-  if (is_on_disk && options_.durability == Durability::group) {
-    syncer_ = std::make_unique<Syncer>([this] { return store_->sync(); },
-                                       [] { return system_now().steady; }, wake);
-  }
-  if (is_on_disk) {
-    reader_ = std::make_unique<Helper>(
-        "dynakv read",
-        [this] {
-          store_->finish_reads();
-          return Status();
-        },
-        wake);
-    fetchers_ = std::make_unique<Fetchers>(
-        kFetcherCount, [this](std::span<const Bytes> keys) { return store_->fetch(keys); }, wake);
-  }
+  disk_ = std::make_unique<DiskDriver>(options_, *store_, *runner_, clock_,
+                                       [this] { reactor_.wake(); });
   links_.set_faults(options_.link_faults);
   follow_peers();
   access_.follow_users(core().layout());
@@ -130,10 +108,7 @@ void NodeLoop::protect_data() {
 Status NodeLoop::listen() {
   if (Status loaded = access_.load_certificates(); !loaded) return loaded;
   if (access_.tls() != nullptr) links_.set_filters(*access_.tls());
-  {
-    const std::lock_guard lock(board_mutex_);
-    board_.certificate_problem = access_.certificate_problem();
-  }
+  board_.edit([&](NodeBoard& board) { board.certificate_problem = access_.certificate_problem(); });
   const bool any_interface = access_.allows_any_interface();
   const auto listening = links_.transport().listen(options_.listen, any_interface);
   if (!listening) return fail(listening.error());
@@ -171,7 +146,7 @@ void NodeLoop::run() {
 }
 
 void NodeLoop::drain() {
-  now_.reset();
+  clock_.expire();
   runner_->begin_stop();
   drained_by_ = system_now().steady + options_.drain_timeout;
   end_turn();
@@ -181,10 +156,8 @@ void NodeLoop::drain() {
 Status NodeLoop::end_gracefully() {
   log_.write(LogLevel::info, "stopping");
   drain();
-  now_.reset();
-  if (syncer_ != nullptr && syncer_->is_busy()) {
-    if (Status synced = syncer_->wait(); !synced) return synced;
-  }
+  clock_.expire();
+  if (Status synced = disk_->finish_sync(); !synced) return synced;
   if (Status stopped = runner_->stop(link_now()); !stopped) return stopped;
   release();
   links_.transport().flush();
@@ -199,7 +172,7 @@ void NodeLoop::wait_while_paused() {
 }
 
 void NodeLoop::turn() {
-  now_.reset();
+  clock_.expire();
   reactor_.run_turn();
   end_turn();
 }
@@ -213,8 +186,7 @@ void NodeLoop::end_turn() {
       release();
       links_.transport().flush();
     }
-    advance_reads();
-    advance_durability();
+    if (const Status good = disk_->advance(); !good) stop_for_good(good.error());
     release();
     backpressure_.limit_input(*runner_);
     // A connection that fails here is news for the core: another step.
@@ -224,16 +196,10 @@ void NodeLoop::end_turn() {
       backpressure_.note_frontend_bytes(frontends_.held_bytes() + service_->held_bytes());
     }
     backpressure_.reclaim_memory(*runner_, link_now().steady);
-  } while (runner_->has_open_step() || !own_answers_.empty() ||
-           (local_.has_waiting() && takes_local_requests()) ||
+  } while (runner_->has_open_step() || sender_.has_own_answers() ||
            (has_service_work() && !is_slice_over()));
-  publish();
+  board_.publish(core().id(), core().is_ready(), links_.up_count());
   arm_alarm();
-}
-
-Now NodeLoop::link_now() {
-  if (!now_) now_ = system_now();
-  return *now_;
 }
 
 void NodeLoop::run_timers() {
@@ -242,10 +208,9 @@ void NodeLoop::run_timers() {
   links_.run_timers(now.steady);
   frontends_.run_timers(now.steady);
   for (Send& answer : backups_.take_answers()) send(answer);
-  for (auto& [from, message] : std::exchange(own_answers_, {})) {
+  for (auto& [from, message] : sender_.take_own_answers()) {
     handle_peer_message(from, std::move(message));
   }
-  take_local_requests();
   if (service_ != nullptr) advance_service();
 }
 
@@ -287,43 +252,6 @@ void NodeLoop::finish_step() {
   monitor_.follow_disk(*store_, *runner_);
 }
 
-void NodeLoop::advance_reads() {
-  if (reader_ == nullptr) return;
-  if (const auto result = reader_->take_result()) {
-    if (!*result) stop_for_good(result->error());
-    runner_->end_reads(link_now());
-  }
-  if (!reader_->is_busy() && runner_->begin_reads()) reader_->request();
-  advance_fetches();
-}
-
-void NodeLoop::advance_fetches() {
-  for (const std::uint64_t id : fetchers_->take_ended()) runner_->end_fetch(link_now(), id);
-  while (auto wish = runner_->take_fetch()) fetchers_->add(std::move(*wish));
-  if (const Status good = fetchers_->advance(); !good) stop_for_good(good.error());
-}
-
-void NodeLoop::advance_durability() {
-  if (syncer_ == nullptr) {
-    // There is nothing to sync, or nothing waits for it.
-    if (runner_->begin_sync()) (void)runner_->end_sync(link_now(), {});
-    return;
-  }
-  if (const auto result = syncer_->take_result()) end_sync(*result);
-  if (syncer_->is_busy() || !runner_->begin_sync()) return;
-  ++counters_.syncs;
-  const auto result = syncer_->begin();
-  if (!result) return;
-  now_.reset();  // it took its time
-  end_sync(*result);
-}
-
-void NodeLoop::end_sync(const Status& result) {
-  if (const Status ended = runner_->end_sync(link_now(), result); !ended) {
-    stop_for_good(ended.error());
-  }
-}
-
 void NodeLoop::release() {
   while (auto step = runner_->take_released()) {
     for (Effect& effect : step->effects) {
@@ -334,43 +262,14 @@ void NodeLoop::release() {
 }
 
 void NodeLoop::send(Send& effect) {
-  if (const auto* batch = get_if<ReplicaMultiPut>(&effect.message.body)) {
-    const auto knows = [&](const NodeId& to) { return links_.knows(to, effect.message.body); };
-    if (!std::ranges::all_of(effect.to, knows)) {
-      for (Message& put : split_batch(*batch)) {
-        Send single(ShortList<NodeId>(effect.to), put.id, std::move(put.body));
-        send(single);
-      }
-      return;
-    }
-  }
-  if (auto* status = get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
-  if (auto* reply = get_if<LayoutReply>(&effect.message.body)) {
-    if (links_.is_older_client(effect.to.front())) disguise_typed_buckets(*reply);
-  }
+  if (auto* status = std::get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
   const ExplainRecord record =
       meter_ == nullptr ? nullptr : meter_->take_record(effect.to.front(), effect.message);
-  if (effect.to.size() == 1 && effect.to.front() == local_.id()) {
-    note_reply(effect, record);
-    return local_.deliver(std::move(effect.message));
-  }
   if (service_ != nullptr && effect.to.size() == 1 && effect.to.front() == service_->id()) {
     note_reply(effect, record);
     return service_->receive(std::move(effect.message));
   }
-  const auto unsent = std::remove_if(effect.to.begin(), effect.to.end(), [&](const NodeId& to) {
-    return is_unknown_to(to, effect.message) || finds_no_room(to, effect.message);
-  });
-  effect.to.erase(unsent, effect.to.end());
-  if (effect.to.empty()) return;
-  // Never for an older node: it would adopt the layout and keep the data of cleared buckets.
-  auto* told = get_if<LayoutReply>(&effect.message.body);
-  if (told != nullptr && has_clears(told->layout) &&
-      links_.is_client_before(kClearsSince, effect.to.front())) {
-    told->layout = without_clears(told->layout);
-  }
-  if (!links_.send(effect.to, effect.message)) return answer_too_large(effect);
-  note_reply(effect, record);
+  if (sender_.send(effect)) note_reply(effect, record);
 }
 
 void NodeLoop::note_reply(const Send& effect, const ExplainRecord& record) {
@@ -379,36 +278,6 @@ void NodeLoop::note_reply(const Send& effect, const ExplainRecord& record) {
   const bool is_slow = ended && options_.slow_request > Duration{} &&
                        ended->took >= options_.slow_request && log_.is_on(LogLevel::warning);
   if (is_slow) log_.write(LogLevel::warning, describe_slow(*ended, record, core().layout()));
-}
-
-bool NodeLoop::is_unknown_to(const NodeId& to, const Message& message) {
-  if (links_.knows(to, message.body)) return false;
-  auto answer = answer_to_unsent(message.body, too_old_error());
-  if (answer) own_answers_.push_back({to, {message.id, std::move(answer->body)}});
-  return true;
-}
-
-bool NodeLoop::finds_no_room(const NodeId& to, const Message& message) {
-  if (!backpressure_.drops(to, message.body)) return false;
-  if (auto error = Backpressure::substitute_for(message.body)) {
-    Send instead({to}, message.id, std::move(*error));
-    send(instead);
-  }
-  return true;
-}
-
-void NodeLoop::answer_too_large(Send& effect) {
-  ++counters_.frames_too_large;
-  auto answer = answer_to_too_large(effect.message.body);
-  if (!answer) return;
-  if (answer->is_for_sender) {
-    for (const NodeId& to : effect.to) {
-      own_answers_.push_back({to, {effect.message.id, answer->body}});
-    }
-    return;
-  }
-  effect.message.body = std::move(answer->body);
-  send(effect);
 }
 
 void NodeLoop::arm_alarm() {
@@ -476,17 +345,14 @@ void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
 }
 
 void NodeLoop::handle_message_skipped(const NodeId& from, RequestId id) {
-  ++counters_.requests_skipped;
+  ++requests_skipped_;
   Send answer({from}, id, refused(no_room_error()));
   send(answer);
 }
 
 void NodeLoop::handle_refusal(const Refusal& refusal) {
   peers_changed_ = true;
-  {
-    const std::lock_guard lock(board_mutex_);
-    board_.refusal = refusal.error.message;
-  }
+  board_.edit([&](NodeBoard& board) { board.refusal = refusal.error.message; });
   const NodeId before = core().id();
   enter_core([&] { runner_->handle_refusal(link_now(), refusal); });
   if (core().id() == before) return;
@@ -502,45 +368,13 @@ void NodeLoop::handle_dial_failed(const std::string& address, const std::string&
 void NodeLoop::handle_handshake_failed(const HandshakeFailure& failure) {
   monitor_.handle_handshake_failed(failure);
   if (!failure.dialled || access_.tls() == nullptr) return;
-  const std::lock_guard lock(board_mutex_);
-  board_.handshake_failure = NodeMonitor::describe(failure);
+  board_.edit([&](NodeBoard& board) { board.handshake_failure = NodeMonitor::describe(failure); });
 }
 
 void NodeLoop::handle_wake() { mailbox_.run_all(); }
 
 void NodeLoop::post(Mailbox::Task task) {
   if (mailbox_.post(std::move(task)) == 1) reactor_.wake();
-}
-
-void NodeLoop::submit(LocalRequest request, LocalDone done) {
-  const std::size_t bytes = bytes_of(request);
-  if (!backpressure_.admit_local(bytes)) {
-    return done(
-        refused(ErrorCode::overloaded,
-                "this node has too many local requests in flight; reduce the request rate"));
-  }
-  // A std::function is copied where it goes, and a request may be large.
-  auto shared = std::make_shared<LocalRequest>(std::move(request));
-  auto settled = [this, bytes, done = std::move(done)](Body reply) {
-    backpressure_.release_local(bytes);
-    done(std::move(reply));
-  };
-  post([this, shared, settled](bool running) {
-    if (running) return local_.add(std::move(*shared), settled);
-    settled(refused(ErrorCode::closed, "the node has stopped; nothing was changed"));
-  });
-}
-
-void NodeLoop::take_local_requests() {
-  if (!takes_local_requests()) return;
-  const Layout* layout = core().layout();
-  const LayoutVersion version = layout == nullptr ? LayoutVersion{} : layout->version;
-  // The others wait for the next step: answers are kept until theirs ends.
-  while (runner_->step_bytes() <= options_.unsynced_bytes_max) {
-    auto message = local_.begin_next(version);
-    if (!message) return;
-    handle_peer_message(local_.id(), std::move(*message));
-  }
 }
 
 void NodeLoop::request_end(End end) {
@@ -567,8 +401,10 @@ NodeStatus NodeLoop::status() const {
 }
 
 std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
+  const LoopCounters counted{disk_ != nullptr ? disk_->sync_count() : 0, sender_.too_large_count(),
+                             requests_skipped_};
   auto values =
-      monitor_.counters({counters_, reactor_, links_, access_, backpressure_, *runner_, *store_});
+      monitor_.counters({counted, reactor_, links_, access_, backpressure_, *runner_, *store_});
   values["node.last_backup_time"] = backups_.last_backup().started_at();
   values["node.value_bytes_max"] = options_.protocol.admission.value_bytes_max;
   values["node.sibling_count_max"] = options_.protocol.coordinators.sibling_count_max;
@@ -594,25 +430,6 @@ Bytes NodeLoop::encoded_layout() const {
   return layout == nullptr ? Bytes() : encode_layout(*layout);
 }
 
-void NodeLoop::publish() {
-  const bool ready = core().is_ready();
-  const std::size_t connected = links_.up_count();
-  const std::lock_guard lock(board_mutex_);
-  if (board_.ready == ready && board_.connected_peer_count == connected &&
-      board_.id == core().id()) {
-    return;
-  }
-  board_.id = core().id();
-  board_.ready = ready;
-  board_.connected_peer_count = connected;
-  board_changed_.notify_all();
-}
-
-NodeBoard NodeLoop::board() const {
-  const std::lock_guard lock(board_mutex_);
-  return board_;
-}
-
 void NodeLoop::close(const Status& end_status) {
   NodeStatus last = status();
   last.running = false;
@@ -624,26 +441,23 @@ void NodeLoop::close(const Status& end_status) {
   const Status closed = failed ? end_status : fail(ErrorCode::closed, "the node was stopped");
   links_.transport().close_all();
   frontends_.close();
-  {
-    const std::lock_guard lock(board_mutex_);
-    board_.ready = false;
-    board_.ended = true;
-    board_.connected_peer_count = 0;
+  board_.edit([&](NodeBoard& board) {
+    board.ready = false;
+    board.ended = true;
+    board.connected_peer_count = 0;
     // A node that has left the cluster has done what it was asked for.
     const bool has_left = failed && end_status.error().code == ErrorCode::closed;
-    board_.end_status = has_left ? Status{} : end_status;
-    if (failed) board_.failure = end_status.error();
-    board_.last_status = std::move(last);
-    board_.last_layout = std::move(layout);
-  }
+    board.end_status = has_left ? Status{} : end_status;
+    if (failed) board.failure = end_status.error();
+    board.last_status = std::move(last);
+    board.last_layout = std::move(layout);
+  });
   runner_->abandon(closed);
-  local_.close();
   mailbox_.close();
-  syncer_.reset();
-  reader_.reset();
+  disk_.reset();
   runner_.reset();
   store_.reset();
-  board_changed_.notify_all();
+  board_.announce();
 }
 
 void NodeLoop::stop_for_good(const Error& error) { throw StoppedForGood{error}; }

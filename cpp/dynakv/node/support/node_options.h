@@ -102,12 +102,6 @@ struct NodeOptions {
   /// The same, in bytes of keys and values.
   std::size_t unsynced_bytes_max = 64u << 20;
 
-  /// Requests of the node's own process (Node::submit) that wait for their reply; beyond it,
-  /// `overloaded`.
-  std::size_t local_request_count_max = 16384;
-  /// The same, in bytes of their buckets, keys and values; one larger request passes alone (I23).
-  std::size_t local_request_bytes_max = 64u << 20;
-
   /// How long a node that is stopped lets its requests go on; what is not done then is left to
   /// hints. Longer than the hint timeout, so that others can keep them.
   Duration drain_timeout = seconds(1);

@@ -53,7 +53,8 @@ class NodeWithoutRoom : public testing::Test {
     one_copy.n = 1;
     one_copy.r = one_copy.w = QuorumSize::count(1);
     const Layout layout =
-        first_layout({{loop_.board().id, "n0", loop_.address(), {}, 100}}, one_copy, {}).value();
+        first_layout({{loop_.board().read().id, "n0", loop_.address(), {}, 100}}, one_copy, {})
+            .value();
     std::promise<Status> adopted;
     loop_.post([&](bool) {
       loop_.adopt_layout(layout, [&](const Status& status) { adopted.set_value(status); });
@@ -100,30 +101,12 @@ TEST_F(NodeWithoutRoom, AStepWaitsForRoomAndNothingIsSaidOfItBefore) {
   EXPECT_EQ(values_of(run(*client_, {get_of("k")}).front()), std::vector<Bytes>{"v"});
 }
 
-// What leaves by the local entry waits for its step like everything else.
-TEST_F(NodeWithoutRoom, ALocalReplyWaitsForItsStepToo) {
-  *has_room_ = false;
-  WriteRequest put;
-  put.head = {.bucket = Bytes(kDefaultBucket), .key = "k", .time_left = seconds(60)};
-  put.value = "v";
-  std::promise<Body> promise;
-  std::future<Body> reply = promise.get_future();
-  loop_.submit(put, [&](Body body) { promise.set_value(std::move(body)); });
-  ASSERT_TRUE(wait_until([&] { return retries() >= 2; }));
-  EXPECT_EQ(reply.wait_for(std::chrono::seconds(0)), std::future_status::timeout)
-      << "acknowledged, and stored nowhere";
-  *has_room_ = true;
-  ASSERT_EQ(reply.wait_for(std::chrono::nanoseconds(kTestTimeout.nanoseconds)),
-            std::future_status::ready);
-  EXPECT_TRUE(holds_alternative<WriteReply>(reply.get()));
-}
-
 TEST_F(NodeWithoutRoom, AStopSaysThatTheLastStepFoundNoRoom) {
   *has_room_ = false;
   const auto put = client_->submit({put_of("k", "v")});
   ASSERT_TRUE(wait_until([&] { return retries() >= 1; }));
   end();
-  const Status ended = loop_.board().end_status;
+  const Status ended = loop_.board().read().end_status;
   ASSERT_FALSE(ended);
   EXPECT_EQ(ended.error().code, ErrorCode::disk_full);
 }

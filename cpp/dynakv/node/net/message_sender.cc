@@ -1,0 +1,75 @@
+#include "dynakv/node/net/message_sender.h"
+
+#include <algorithm>
+
+#include "dynakv/node/net/older_peers.h"
+#include "dynakv/protocol/messages/write_batch.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+
+bool MessageSender::send(Send& effect) {
+  if (send_singly(effect)) return false;
+  const auto unsent = std::remove_if(effect.to.begin(), effect.to.end(), [&](const NodeId& to) {
+    return is_unknown_to(to, effect.message) || finds_no_room(to, effect.message);
+  });
+  effect.to.erase(unsent, effect.to.end());
+  if (effect.to.empty()) return false;
+  if (auto* reply = std::get_if<LayoutReply>(&effect.message.body)) {
+    adapt_layout(*reply, effect.to.front());
+  }
+  if (links_.send(effect.to, effect.message)) return true;
+  answer_too_large(effect);
+  return false;
+}
+
+bool MessageSender::send_singly(const Send& effect) {
+  const auto* batch = std::get_if<ReplicaMultiPut>(&effect.message.body);
+  const auto knows = [&](const NodeId& to) { return links_.knows(to, effect.message.body); };
+  if (batch == nullptr || std::ranges::all_of(effect.to, knows)) return false;
+  for (Message& put : split_batch(*batch)) {
+    Send single(ShortList<NodeId>(effect.to), put.id, std::move(put.body));
+    resend_(single);
+  }
+  return true;
+}
+
+bool MessageSender::is_unknown_to(const NodeId& to, const Message& message) {
+  if (links_.knows(to, message.body)) return false;
+  auto answer = answer_to_unsent(message.body, too_old_error());
+  if (answer) own_answers_.push_back({to, {message.id, std::move(answer->body)}});
+  return true;
+}
+
+bool MessageSender::finds_no_room(const NodeId& to, const Message& message) {
+  if (!backpressure_.drops(to, message.body)) return false;
+  if (auto error = Backpressure::substitute_for(message.body)) {
+    Send instead({to}, message.id, std::move(*error));
+    resend_(instead);
+  }
+  return true;
+}
+
+void MessageSender::adapt_layout(LayoutReply& reply, const NodeId& to) const {
+  if (links_.is_older_client(to)) disguise_typed_buckets(reply);
+  // Never for an older node: it would adopt the layout and keep the data of cleared buckets.
+  if (has_clears(reply.layout) && links_.is_client_before(kClearsSince, to)) {
+    reply.layout = without_clears(reply.layout);
+  }
+}
+
+void MessageSender::answer_too_large(Send& effect) {
+  ++too_large_count_;
+  auto answer = answer_to_too_large(effect.message.body);
+  if (!answer) return;
+  if (answer->is_for_sender) {
+    for (const NodeId& to : effect.to) {
+      own_answers_.push_back({to, {effect.message.id, answer->body}});
+    }
+    return;
+  }
+  effect.message.body = std::move(answer->body);
+  resend_(effect);
+}
+
+}  // namespace dynakv
