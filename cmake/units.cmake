@@ -9,7 +9,7 @@ set(dynakv_units
     "/protocol/(config|messages)/"
     "/protocol/(machine|routing|storage)/"
     "/protocol/(identity|membership)/"
-    "/protocol/requests/"
+    "/protocol/(operations|requests)/"
     "/protocol/repair/"
     "/protocol/client/"
     "/adapters/wire/"

@@ -111,7 +111,7 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
     limits.mixed_releases_percent = 0;
   }
   SeedRun run{dynakv::draw_plan(seed, limits), {}};
-  run.plan.frontends = dynakv::new_frontend_workload;
+  dynakv::add_frontends(run.plan);
   run.plan.simulation.tracing = arguments.trace;
   if (run.plan.wants_real_store || arguments.rocksdb) {
     run.plan.simulation.store = dynakv::new_rocksdb_sim_store;

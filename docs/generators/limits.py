@@ -67,7 +67,7 @@ LIMITS = {
         Limit("Combined size of a set's members, or a map's fields and values", size, _TYPES,
               "kTypedBytesMax", "`ValueTooLarge`."),
         Limit("One operation on a data type", size, _TYPES, "kOperationBytesMax",
-              "`ValueTooLarge`. It also bounds a string of the Redis protocol."),
+              "`ValueTooLarge`. It also bounds a write of the Redis protocol."),
         Limit("Siblings of a key after a put", count, _OPTIONS,
               "CoordinatorOptions::sibling_count_max",
               "`TooManySiblings`; a warning from a quarter of it. Setting: `sibling_count_max`."),
@@ -231,7 +231,7 @@ INTERNAL = frozenset(
     kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kMultiPutMax
     kObservationBytesMax kObservedDotsMax kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
-    kKeyspaceBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
+    kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     """.split()  # noqa: SIM905
 )
 

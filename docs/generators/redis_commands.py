@@ -8,9 +8,14 @@ from itertools import groupby
 from generators.markdown import table
 from generators.sources import source
 
-_COMMAND = re.compile(
-    r'\{"(\w+)", "(\w+)", -?\d+, k\w+, (?:kAnyone|Right::(\w+)), \w+(?:,\s+"(.*)")?\},'
-)
+_COMMAND = re.compile(r'\{"(\w+)", "(\w+)", -?\d+, k\w+, ([\w |]+), \w+(?:,\s+"(.*)")?\},')
+_FLAGS = {
+    "kRead": "read",
+    "kWrite": "write",
+    "kBlocking": "blocking",
+    "kNoScript": "noscript",
+    "kNoAuth": "no_auth",
+}
 _REFUSED = re.compile(r'\{((?:\s*"[^"]*")+),\s+"([^"]*)"\},')
 
 
@@ -18,24 +23,31 @@ def _names(names: list[str]) -> str:
     return ", ".join(f"`{name.upper()}`" for name in names)
 
 
+def _in_words(flags: str) -> str:
+    return ", ".join(word for flag, word in _FLAGS.items() if flag in flags.split(" | "))
+
+
 def commands() -> list[tuple[str, str, str, str]]:
-    """Return the name, group, right and note of each command."""
-    return _COMMAND.findall(source("node/resp/command_table.cc"))
+    """Return the name, group, flags and note of each command."""
+    rows = _COMMAND.findall(source("node/resp/command_table.cc"))
+    return [(name, group, _in_words(flags), note) for name, group, flags, note in rows]
 
 
 def render() -> str:
     rows = []
     for group, members in groupby(commands(), key=lambda row: row[1]):
         alike: dict[tuple[str, str], list[str]] = {}
-        for name, _, right, note in members:
-            alike.setdefault((right, note), []).append(name)
+        for name, _, flags, note in members:
+            alike.setdefault((flags, note), []).append(name)
         ordered = sorted(alike.items(), key=lambda row: bool(row[0][1]))
         rows += [(group.title(), _names(names), *details) for details, names in ordered]
     refusals = _REFUSED.findall(source("node/resp/command_table.cc").partition("kRefused[]")[2])
     refused = [(_names(re.findall(r"\w+", names)), reason) for names, reason in refusals]
     return (
         f"## Supported ({len(commands())})\n\n"
-        + table(("Group", "Commands", "Right", "Note"), rows)
+        "The flags `read` and `write` name the right that a command needs to its database. "
+        "`COMMAND` reports all flags.\n\n"
+        + table(("Group", "Commands", "Flags", "Note"), rows)
         + "\n## Refused\n\n"
         + table(("Commands", "Reason in the error"), refused)
     )

@@ -7,9 +7,11 @@
 #include <utility>
 
 #include "dynakv/domain/object/typed_value.h"
+#include "dynakv/node/resp/interpreter.h"
 #include "dynakv/sim/linearizability/linearizability.h"
 #include "dynakv/sim/linearizability/models.h"
 #include "dynakv/sim/sim_sometimes.h"
+#include "dynakv/sim/workloads/frontend_workload.h"
 #include "sim_run/frontends/sim_client.h"
 
 namespace dynakv::frontend_sim {
@@ -267,9 +269,17 @@ void FrontendClients::check_healthy_counters() {
 
 namespace dynakv {
 
-std::unique_ptr<FrontendWorkload> new_frontend_workload(const Plan& plan, Simulation& simulation,
-                                                        Oracle& oracle) {
-  return std::make_unique<frontend_sim::FrontendClients>(plan, simulation, oracle);
+void add_frontends(Plan& plan) {
+  if (plan.frontend_connection_count == 0) return;
+  plan.frontends = [](const Plan& drawn, Simulation& simulation, Oracle& oracle) {
+    return std::make_unique<frontend_sim::FrontendClients>(drawn, simulation, oracle);
+  };
+  Random random = Random(plan.seed).stream("interpreters");
+  const bool is_mixed = random.chance(1, 4);
+  for (int i = 0; i < plan.simulation.node_count; ++i) {
+    const bool is_older = is_mixed && random.chance(1, 2);
+    plan.simulation.interpreters.push_back(is_older ? nullptr : &resp::command_interpreter());
+  }
 }
 
 }  // namespace dynakv

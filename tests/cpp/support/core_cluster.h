@@ -47,8 +47,9 @@ struct NodeZones {
 class CoreCluster {
  public:
   explicit CoreCluster(const NodeZones& zones, BucketProperties defaults = {},
-                       BucketMap buckets = {}, ProtocolOptions protocol_options = {})
-      : protocol(protocol_options) {
+                       BucketMap buckets = {}, ProtocolOptions protocol_options = {},
+                       const Interpreter* of_operations = nullptr)
+      : protocol(protocol_options), interpreter(of_operations) {
     const int node_count = static_cast<int>(zones.names.size());
     std::vector<Member> members;
     for (int i = 0; i < node_count; ++i) {
@@ -92,6 +93,7 @@ class CoreCluster {
     options.zone = n.zone;
     options.contact_points = n.contact_points;
     options.protocol = protocol;
+    options.interpreter = interpreter;
     options.effects_wait_for_sync = effects_wait_for_sync;
     n.core = std::make_unique<NodeCore>(options, *n.store,
                                         Random(1000 + seed * 100 + static_cast<unsigned>(i)));
@@ -363,6 +365,7 @@ class CoreCluster {
   Status start_status;
   /// Of nodes that are started from now on.
   bool effects_wait_for_sync = true;
+  const Interpreter* interpreter = nullptr;
 
  private:
   template <typename Fire>

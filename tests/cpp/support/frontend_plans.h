@@ -20,7 +20,7 @@ inline Plan plan_with_only_frontends(std::uint64_t seed) {
     return loses_data(fault.kind) || fault.b > plan.simulation.node_count;
   });
   plan.frontend_connection_count = 80;
-  plan.frontends = new_frontend_workload;
+  add_frontends(plan);
   return plan;
 }
 

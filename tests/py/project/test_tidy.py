@@ -104,8 +104,8 @@ LAYERS = {
 # it, and the files at the top of the layer.
 FEATURES = {
     "dynakv/domain": "object bucket layout membership",
-    "dynakv/protocol": "config messages routing machine storage identity membership requests "
-    "repair client core",
+    "dynakv/protocol": "config messages operations routing machine storage identity membership "
+    "requests repair client core",
     "dynakv/adapters": "system memory wire asio openssl beast rocksdb",
     "dynakv/sim": "linearizability cluster plan oracle faults workloads run",
     "dynakv/node": "support net disk observe frontend api http resp server client",

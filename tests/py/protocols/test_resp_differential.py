@@ -104,3 +104,22 @@ def test_replies_equal_those_of_redis(served, resp, program, tmp_path, protocol)
             if got != expected:
                 differences.append((command, expected, got))
     assert differences[:5] == []
+
+
+def test_flags_and_key_positions_equal_those_of_redis(resp, program, tmp_path):
+    program("redis-server")
+    reported = {b"write", b"readonly", b"noscript", b"no_auth", b"movablekeys"}
+
+    def described(client, name):
+        fields = client("COMMAND", "INFO", name)[1][0][1]
+        _, arity, (_, flags), *keys, _, _, _, (_, subcommands) = fields
+        return arity, {flag for _, flag in flags} & reported, keys, bool(subcommands)
+
+    with redis_server(tmp_path) as address, RespClient(address) as redis:
+        for _, name in resp("COMMAND", "LIST")[1]:
+            *expected, has_subcommands = described(redis, name)
+            # Redis flags each subcommand instead.
+            assert has_subcommands or list(described(resp, name)[:3]) == expected, name
+        for count in (1, 2):
+            asked = ("COMMAND", "GETKEYS", "SINTERCARD", count, "a", "b")
+            assert resp(*asked) == redis(*asked)

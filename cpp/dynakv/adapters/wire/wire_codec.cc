@@ -216,6 +216,7 @@ std::uint8_t first_version_of(const Body& body) {
         using M = std::decay_t<decltype(message)>;
         if (needs_collections(message)) return kCollectionsSince;
         if constexpr (std::is_same_v<M, WriteRequest>) {
+          if (message.kind == WriteKind::execute) return 9;
           if (message.kind == WriteKind::operate) return 7;
           return message.kind == WriteKind::merge ? 3 : kWireVersionOldest;
         }

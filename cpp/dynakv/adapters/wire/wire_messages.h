@@ -24,7 +24,11 @@ struct WireEnum<Role> {
 };
 template <>
 struct WireEnum<WriteKind> {
-  static bool is_known(WriteKind v) { return v <= WriteKind::operate; }
+  static bool is_known(WriteKind v) { return v <= WriteKind::execute; }
+};
+template <>
+struct WireEnum<Dependence> {
+  static bool is_known(Dependence v) { return v <= Dependence::majority; }
 };
 template <>
 struct WireEnum<Precondition> {

@@ -1,7 +1,6 @@
 #include "dynakv/domain/object/typed_editor.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <span>
 #include <string>
@@ -10,369 +9,370 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/canary.h"
-#include "dynakv/domain/object/typed_value.h"
 
 namespace dynakv {
 namespace {
 
 /// What a counter in a map counts towards the map's size.
 constexpr std::size_t kCounterBytes = 8;
+/// So many names are searched for one by one; an index of all names pays only beyond that.
+constexpr std::size_t kSearchCountMax = 32;
 
 const char* article_and_name(DataType type) {
   if (type == DataType::scalar) return "a counter or plain value";
   return type == DataType::set ? "a set" : "a map";
 }
 
-/// Records the changes of one operation beside the object, so that a failed step changes nothing.
-class TypedEditor {
- public:
-  TypedEditor(const TypedOperation& operation, const TypedWriter& writer, const Object& object)
-      : writer_(writer),
-        table_(object),
-        stored_count_(table_.rows.size()),
-        unused_dot_(writer.next_dot()),
-        actor_(unused_dot_.actor) {
-    for (const TypedStep& step : operation.steps) {
-      if (traits_of(step.kind).type != DataType::none) named_[name_of(step)];
-    }
-    if (!table_.is_expired(writer.wall)) type_ = table_.type();
-    for (std::size_t i = 0; i < stored_count_; ++i) index_row(i);
-    // An expired key, a hidden type or a leftover deadline must not reappear later.
-    const DataType shown = type_;
-    erase_data([shown](const EntryRow& row) { return row.entry.type != shown || row.is_lapsed; });
-    if (shown == DataType::none || (!deadlines_.empty() && table_.rows[deadlines_[0]].is_lapsed)) {
-      erase_deadlines();
-    }
-  }
+BytesView name_of(const TypedStep& step) {
+  return traits_of(step.kind).type == DataType::scalar ? BytesView() : step.name;
+}
 
-  Status check(TypedCondition condition) const {
-    const auto failed = [](const char* why) { return fail(ErrorCode::condition_failed, why); };
-    const auto is_unseen = [this](const EntryRow& row) {
-      return !row.is_erased && row.entry.kind != EntryKind::mark && !is_seen(row);
-    };
-    if (condition == TypedCondition::if_absent && exists()) {
-      return failed("the key already has a value, and if_absent was set");
-    }
-    if (condition == TypedCondition::if_present && !exists()) return failed("the key has no value");
-    if (condition == TypedCondition::if_unchanged && std::ranges::any_of(table_.rows, is_unseen)) {
-      return failed("the key has a value that the context does not cover; read it and try again");
-    }
-    if (condition == TypedCondition::if_unchanged && lacks_observed_entry()) {
-      return fail(removed_since_read());
-    }
-    return {};
-  }
+std::size_t size_of(const Cell& cell) {
+  if (cell.value) return cell.value->size();
+  return cell.increments ? kCounterBytes : 0;
+}
 
-  Result<std::int64_t> apply(const TypedStep& step) {
-    const DataType type = traits_of(step.kind).type;
-    if (type != DataType::none && exists() && type != type_) {
-      return fail(ErrorCode::wrong_type, std::string("the key holds ") + article_and_name(type_) +
-                                             ", not " + article_and_name(type) +
-                                             "; delete it first, or use another key");
-    }
-    switch (step.kind) {
-      case StepKind::clear:
-        if (!writer_.clears_only_seen) return clear(false);
-        if (const Status marked = mark_observed_subtotals(); !marked) return fail(marked.error());
-        return clear(true);
-      case StepKind::put:
-        return put(step);
-      case StepKind::increment:
-      case StepKind::increment_field:
-        return increment(type, step);
-      case StepKind::add_member:
-        return add_member(step.name);
-      case StepKind::put_field:
-        return put_field(step);
-      case StepKind::remove_member:
-      case StepKind::remove_field:
-        return remove(step.name);
-      case StepKind::expire_in:
-        return set_deadline(std::max<std::int64_t>(writer_.wall.milliseconds + step.number, 1));
-      case StepKind::expect_entries:
-        if (std::cmp_equal(data_count_, step.number)) return 0;
-        return fail(ErrorCode::condition_failed, "the key has changed since it was read");
-      case StepKind::expire_at:
-        break;
-    }
-    return set_deadline(step.number);
-  }
-
-  Status check_size() const {
-    if (!has_grown_ || type_ == DataType::scalar) return {};
-    // Concurrent entries for one name count once, but most objects are far below the limits.
-    std::size_t bytes = 0;
-    for (const EntryRow& row : table_.rows) {
-      if (!row.is_erased) bytes += row.entry.name.size() + row.entry.value.size() + kCounterBytes;
-    }
-    if (data_count_ <= kTypedCountMax && bytes <= kTypedBytesMax) return {};
-    const std::map<BytesView, Cell> cells = table_.cells(type_);
-    bytes = 0;
-    for (const auto& [name, cell] : cells) bytes += name.size() + size_of(cell);
-    if (cells.size() <= kTypedCountMax && bytes <= kTypedBytesMax) return {};
-    return fail(typed_limit_error());
-  }
-
-  /// Invalidates this editor, whose rows refer to the object.
-  void commit(Object& object) {
-    drop_finished_marks();
-    std::vector<bool> erased(stored_count_);
-    std::vector<Sibling> added;
-    for (std::size_t i = 0; i < table_.rows.size(); ++i) {
-      const EntryRow& row = table_.rows[i];
-      if (i < stored_count_) {
-        erased[i] = row.is_erased;
-      } else if (!row.is_erased) {
-        added.push_back(
-            {row.dot, {encode_entry(row.entry), Bytes(row.content_type), row.written_at}});
-      }
-    }
-    object.edit(erased, std::move(added));
-  }
-
- private:
-  static BytesView name_of(const TypedStep& step) {
-    return traits_of(step.kind).type == DataType::scalar ? BytesView() : step.name;
-  }
-  static std::size_t size_of(const Cell& cell) {
-    if (cell.value) return cell.value->size();
-    return cell.increments ? kCounterBytes : 0;
-  }
-  static bool is_present(const Cell& cell) { return cell.row != SIZE_MAX; }
-
-  bool exists() const { return data_count_ > 0; }
-  bool is_seen(const EntryRow& row) const {
-    return writer_.seen != nullptr && writer_.seen->covers(row.dot);
-  }
-
-  bool lacks_observed_entry() const {
-    if (writer_.observed == nullptr || canary(DomainCanary::condition_misses_delete)) return false;
-    if (data_count_ < writer_.observed->entry_count) return true;
-    const auto stored = std::span(table_.rows).first(stored_count_);
-    return std::ranges::any_of(writer_.observed->live, [&](const Dot& dot) {
-      const auto at = std::ranges::lower_bound(stored, dot, {}, &EntryRow::dot);
-      return at == stored.end() || at->dot != dot || at->is_erased;
-    });
-  }
-
-  /// A delete by context must remove the part that it saw of each run that has continued since.
-  Status mark_observed_subtotals() {
-    if (canary(DomainCanary::delete_spares_continued_run)) return {};
-    const Observation* observed = writer_.observed;
-    for (std::size_t i = 0; i < stored_count_; ++i) {
-      const EntryRow& row = table_.rows[i];
-      if (row.is_erased || row.entry.kind != EntryKind::subtotal || is_seen(row)) continue;
-      if (writer_.seen == nullptr || !writer_.seen->covers(row.entry.run)) continue;
-      if (observed == nullptr || !observed->subtotals) {
-        return fail(ErrorCode::condition_failed,
-                    "a counter has changed since this context was made, and the context does not "
-                    "record its value; nothing was deleted; use the context of a new read, or "
-                    "delete without a context");
-      }
-      const auto seen = observed->subtotals->find(row.entry.run);
-      if (seen == observed->subtotals->end()) continue;
-      const EntryRow* newest = table_.newest_mark(row.entry.run);
-      if (newest != nullptr && newest->entry.seen >= seen->second.seen) continue;
-      erase_marks_of(row.entry.run);
-      add(seen->second);
-    }
-    return {};
-  }
-
-  void erase_marks_of(const Dot& run) {
-    for (auto [at, end] = table_.marks.equal_range(run); at != end; ++at) {
-      table_.rows[at->second].is_erased = true;
-    }
-  }
-
-  void index_row(std::size_t index) {
-    const Entry& entry = table_.rows[index].entry;
-    if (entry.kind == EntryKind::deadline) deadlines_.push_back(index);
-    if (entry.type == DataType::none) return;
-    newest_stamp_ = std::max(newest_stamp_, table_.rows[index].written_at);
-    ++data_count_;
-    if (const auto at = named_.find(entry.name); at != named_.end()) at->second.push_back(index);
-  }
-
-  Cell cell_of(BytesView name) {
-    ShortList<std::size_t>& indices = named_.at(name);
-    const auto is_erased = [this](std::size_t index) { return table_.rows[index].is_erased; };
-    indices.erase(std::remove_if(indices.begin(), indices.end(), is_erased), indices.end());
-    Cell cell;
-    for (const std::size_t index : indices) table_.add_to(cell, index);
-    return cell;
-  }
-
-  /// A subtotal without a run starts one.
-  void add(Entry entry, BytesView content_type = {}) {
-    const Dot dot = unused_dot_.counter != 0 ? std::exchange(unused_dot_, {}) : writer_.next_dot();
-    DYNAKV_CHECK(dot.actor == actor_);
-    if (entry.kind == EntryKind::subtotal && entry.run.counter == 0) entry.run = dot;
-    const std::size_t index = table_.rows.size();
-    table_.rows.push_back({entry, dot, HybridTime::from_wall(writer_.wall), content_type});
-    if (entry.kind == EntryKind::mark) table_.marks.emplace(entry.run, index);
-    if (entry.type != DataType::none) type_ = entry.type;
-    index_row(index);
-  }
-
-  /// Erases a value, member or subtotal. Another actor may be continuing its run concurrently, so
-  /// its subtotal leaves a mark.
-  void erase(std::size_t index) {
-    EntryRow& row = table_.rows[index];
-    if (std::exchange(row.is_erased, true)) return;
-    --data_count_;
-    if (row.entry.kind != EntryKind::subtotal) return;
-    const Entry mark = row.reset_mark();
-    erase_marks_of(mark.run);
-    if (mark.run.actor != actor_ && !canary(DomainCanary::reset_leaves_no_marks)) add(mark);
-  }
-
-  template <typename Predicate>
-  void erase_data(Predicate is_chosen) {
-    if (!exists()) return;
-    // erase() appends marks, which invalidates iterators.
-    const std::size_t count = table_.rows.size();
-    for (std::size_t i = 0; i < count; ++i) {
-      if (table_.rows[i].entry.type != DataType::none && is_chosen(table_.rows[i])) erase(i);
-    }
-  }
-
-  /// Returns whether the name was present.
-  bool erase_named(BytesView name) {
-    const bool was_present = is_present(cell_of(name));
-    for (const std::size_t index : named_.at(name)) erase(index);
-    return was_present;
-  }
-
-  void erase_deadlines() {
-    for (const std::size_t index : deadlines_) table_.rows[index].is_erased = true;
-    deadlines_.clear();
-  }
-
-  std::int64_t clear(bool only_seen) {
-    const bool existed = exists();
-    if (canary(DomainCanary::reset_erases_older_marks)) {
-      for (const auto& [run, index] : table_.marks) table_.rows[index].is_erased = true;
-    }
-    erase_data([&](const EntryRow& row) { return !only_seen || is_seen(row); });
-    if (!exists()) erase_deadlines();
-    return existed ? 1 : 0;
-  }
-
-  std::int64_t put(const TypedStep& step) {
-    const std::int64_t existed = clear(false);
-    add({.kind = EntryKind::value, .type = DataType::scalar, .value = step.value}, step.name);
-    // Without an entry, a concurrent deadline for the replaced value would apply to this one.
-    set_deadline(0);
-    return existed;
-  }
-
-  Result<std::int64_t> increment(DataType type, const TypedStep& step) {
-    const BytesView name = name_of(step);
-    const Cell cell = cell_of(name);
-    const std::optional<Total> before = cell.number();
-    if (!before) {
-      return fail(ErrorCode::not_an_integer,
-                  std::string(type == DataType::map ? "the field" : "the key") +
-                      " holds a value that is not a 64-bit decimal integer; replace or delete it");
-    }
-    const Total after = *before + step.number;
-    if (after != saturated(after)) {
-      return fail(ErrorCode::overflow,
-                  "the result would not fit a signed 64-bit integer; nothing was changed");
-    }
-    Entry subtotal{.kind = EntryKind::subtotal, .type = type, .name = name, .total = step.number};
-    for (const std::size_t index : named_.at(name)) {
-      EntryRow& row = table_.rows[index];
-      if (row.entry.kind != EntryKind::subtotal || row.dot.actor != actor_) continue;
-      subtotal.run = row.entry.run;
-      subtotal.total += row.entry.total;
-      row.is_erased = true;
-      --data_count_;
-      break;
-    }
-    if (canary(DomainCanary::increment_folds_mark)) {
-      if (const EntryRow* mark = table_.newest_mark(subtotal.run)) {
-        subtotal.total -= mark->entry.total;
-        subtotal.run = {};
-      }
-    }
-    has_grown_ = has_grown_ || !is_present(cell);
-    add(subtotal);
-    return saturated(after);
-  }
-
-  // The new dot makes the add survive a concurrent removal of the old one.
-  std::int64_t add_member(BytesView member) {
-    if (canary(DomainCanary::present_member_gets_no_dot) && is_present(cell_of(member))) return 0;
-    const bool is_new = !erase_named(member);
-    has_grown_ = has_grown_ || is_new;
-    add({.kind = EntryKind::member, .type = DataType::set, .name = member});
-    return is_new ? 1 : 0;
-  }
-
-  std::int64_t put_field(const TypedStep& step) {
-    const std::size_t size_before = size_of(cell_of(step.name));
-    const bool is_new = !erase_named(step.name);
-    has_grown_ = has_grown_ || is_new || step.value.size() > size_before;
-    add({.kind = EntryKind::value, .type = DataType::map, .name = step.name, .value = step.value});
-    return is_new ? 1 : 0;
-  }
-
-  std::int64_t remove(BytesView name) {
-    const bool was_present = erase_named(name);
-    if (!exists()) erase_deadlines();
-    return was_present ? 1 : 0;
-  }
-
-  std::int64_t set_deadline(std::int64_t deadline_ms) {
-    if (!exists()) return 0;
-    erase_deadlines();
-    add({.kind = EntryKind::deadline, .deadline_ms = deadline_ms});
-    // It applies to every entry that it has seen, also to one from a clock that is ahead.
-    if (deadline_ms != 0) table_.rows.back().written_at = newest_stamp_;
-    return 1;
-  }
-
-  /// Only a run's own actor knows that a run without a subtotal will not continue.
-  void drop_finished_marks() {
-    if (table_.marks.empty()) return;
-    std::set<Dot> live_runs;
-    for (const EntryRow& row : table_.rows) {
-      if (!row.is_erased && row.entry.kind == EntryKind::subtotal) live_runs.insert(row.entry.run);
-    }
-    for (const auto& [run, index] : table_.marks) {
-      const bool may_drop = run.actor == actor_ ||
-                            (canary(DomainCanary::any_node_drops_marks) && index < stored_count_);
-      if (may_drop && !live_runs.contains(run)) table_.rows[index].is_erased = true;
-    }
-  }
-
-  const TypedWriter& writer_;
-  EntryTable table_;
-  /// The rows beyond these are new.
-  const std::size_t stored_count_;
-  /// Drawn first to learn the actor; zero once it is used.
-  Dot unused_dot_;
-  const ActorId actor_;
-  /// Meaningful while exists().
-  DataType type_ = DataType::none;
-  /// Values, members and subtotals that are not erased.
-  std::size_t data_count_ = 0;
-  /// The rows of the names that the operation mentions.
-  std::map<BytesView, ShortList<std::size_t>> named_;
-  ShortList<std::size_t> deadlines_;
-  /// The latest of this writer's clock and of all data.
-  HybridTime newest_stamp_ = HybridTime::from_wall(writer_.wall);
-  bool has_grown_ = false;
-};
+bool is_present(const Cell& cell) { return cell.row != SIZE_MAX; }
 
 }  // namespace
+
+TypedEditor::TypedEditor(const TypedWriter& writer, const Object& object)
+    : writer_(writer),
+      table_(object),
+      stored_count_(table_.rows.size()),
+      unused_dot_(writer.next_dot()),
+      actor_(unused_dot_.actor) {
+  if (!table_.is_expired(writer.wall)) type_ = table_.type();
+  for (std::size_t i = 0; i < stored_count_; ++i) index_row(i);
+  // An expired key, a hidden type or a leftover deadline must not reappear later.
+  const DataType shown = type_;
+  erase_data([shown](const EntryRow& row) { return row.entry.type != shown || row.is_lapsed; });
+  if (shown == DataType::none || (!deadlines_.empty() && table_.rows[deadlines_[0]].is_lapsed)) {
+    erase_deadlines();
+  }
+}
+
+std::optional<Cell> TypedEditor::find(BytesView name) {
+  const Cell cell = cell_of(name);
+  return is_present(cell) ? std::optional(cell) : std::nullopt;
+}
+
+std::map<BytesView, Cell> TypedEditor::cells() const {
+  return exists() ? table_.cells(type_) : std::map<BytesView, Cell>();
+}
+
+std::size_t TypedEditor::size() const {
+  std::vector<BytesView> names;
+  names.reserve(data_count_);
+  for (const EntryRow& row : table_.rows) {
+    if (!row.is_erased && row.entry.type != DataType::none) names.push_back(row.entry.name);
+  }
+  std::ranges::sort(names);
+  return static_cast<std::size_t>(std::unique(names.begin(), names.end()) - names.begin());
+}
+
+ShortList<std::size_t>& TypedEditor::rows_of(BytesView name) {
+  if (const auto at = named_.find(name); at != named_.end()) return at->second;
+  if (has_all_names_) return named_[Bytes(name)];
+  has_all_names_ = named_.size() >= kSearchCountMax;
+  if (has_all_names_) named_.clear();
+  for (std::size_t i = 0; i < table_.rows.size(); ++i) {
+    const EntryRow& row = table_.rows[i];
+    if (row.is_erased || row.entry.type == DataType::none) continue;
+    if (has_all_names_ || row.entry.name == name) named_[Bytes(row.entry.name)].push_back(i);
+  }
+  return named_[Bytes(name)];
+}
+
+Status TypedEditor::check(TypedCondition condition) const {
+  const auto failed = [](const char* why) { return fail(ErrorCode::condition_failed, why); };
+  const auto is_unseen = [this](const EntryRow& row) {
+    return !row.is_erased && row.entry.kind != EntryKind::mark && !is_seen(row);
+  };
+  if (condition == TypedCondition::if_absent && exists()) {
+    return failed("the key already has a value, and if_absent was set");
+  }
+  if (condition == TypedCondition::if_present && !exists()) return failed("the key has no value");
+  if (condition == TypedCondition::if_unchanged && std::ranges::any_of(table_.rows, is_unseen)) {
+    return failed("the key has a value that the context does not cover; read it and try again");
+  }
+  if (condition == TypedCondition::if_unchanged && lacks_observed_entry()) {
+    return fail(removed_since_read());
+  }
+  return {};
+}
+
+Result<std::int64_t> TypedEditor::apply(const TypedStep& step) {
+  const DataType type = traits_of(step.kind).type;
+  if (type != DataType::none && exists() && type != type_) {
+    return fail(ErrorCode::wrong_type, std::string("the key holds ") + article_and_name(type_) +
+                                           ", not " + article_and_name(type) +
+                                           "; delete it first, or use another key");
+  }
+  switch (step.kind) {
+    case StepKind::clear:
+      if (!writer_.clears_only_seen) return clear(false);
+      if (const Status marked = mark_observed_subtotals(); !marked) return fail(marked.error());
+      return clear(true);
+    case StepKind::put:
+      return put(step);
+    case StepKind::increment:
+    case StepKind::increment_field:
+      return increment(type, step);
+    case StepKind::add_member:
+      return add_member(step.name);
+    case StepKind::put_field:
+      return put_field(step);
+    case StepKind::remove_member:
+    case StepKind::remove_field:
+      return remove(step.name);
+    case StepKind::expire_in:
+      return set_deadline(std::max<std::int64_t>(writer_.wall.milliseconds + step.number, 1));
+    case StepKind::expect_entries:
+      if (std::cmp_equal(data_count_, step.number)) return 0;
+      return fail(ErrorCode::condition_failed, "the key has changed since it was read");
+    case StepKind::expire_at:
+      break;
+  }
+  return set_deadline(step.number);
+}
+
+Status TypedEditor::check_size() const {
+  if (!has_grown_ || type_ == DataType::scalar) return {};
+  // Concurrent entries for one name count once, but most objects are far below the limits.
+  std::size_t bytes = 0;
+  for (const EntryRow& row : table_.rows) {
+    if (!row.is_erased) bytes += row.entry.name.size() + row.entry.value.size() + kCounterBytes;
+  }
+  if (data_count_ <= kTypedCountMax && bytes <= kTypedBytesMax) return {};
+  const std::map<BytesView, Cell> cells = table_.cells(type_);
+  bytes = 0;
+  for (const auto& [name, cell] : cells) bytes += name.size() + size_of(cell);
+  if (cells.size() <= kTypedCountMax && bytes <= kTypedBytesMax) return {};
+  return fail(typed_limit_error());
+}
+
+void TypedEditor::commit(Object& object) {
+  drop_finished_marks();
+  std::vector<bool> erased(stored_count_);
+  std::vector<Sibling> added;
+  for (std::size_t i = 0; i < table_.rows.size(); ++i) {
+    const EntryRow& row = table_.rows[i];
+    if (i < stored_count_) {
+      erased[i] = row.is_erased;
+    } else if (!row.is_erased) {
+      added.push_back(
+          {row.dot, {encode_entry(row.entry), Bytes(row.content_type), row.written_at}});
+    }
+  }
+  object.edit(erased, std::move(added));
+}
+
+bool TypedEditor::is_seen(const EntryRow& row) const {
+  return writer_.seen != nullptr && writer_.seen->covers(row.dot);
+}
+
+bool TypedEditor::lacks_observed_entry() const {
+  if (writer_.observed == nullptr || canary(DomainCanary::condition_misses_delete)) return false;
+  if (data_count_ < writer_.observed->entry_count) return true;
+  const auto stored = std::span(table_.rows).first(stored_count_);
+  return std::ranges::any_of(writer_.observed->live, [&](const Dot& dot) {
+    const auto at = std::ranges::lower_bound(stored, dot, {}, &EntryRow::dot);
+    return at == stored.end() || at->dot != dot || at->is_erased;
+  });
+}
+
+Status TypedEditor::mark_observed_subtotals() {
+  if (canary(DomainCanary::delete_spares_continued_run)) return {};
+  const Observation* observed = writer_.observed;
+  for (std::size_t i = 0; i < stored_count_; ++i) {
+    const EntryRow& row = table_.rows[i];
+    if (row.is_erased || row.entry.kind != EntryKind::subtotal || is_seen(row)) continue;
+    if (writer_.seen == nullptr || !writer_.seen->covers(row.entry.run)) continue;
+    if (observed == nullptr || !observed->subtotals) {
+      return fail(ErrorCode::condition_failed,
+                  "a counter has changed since this context was made, and the context does not "
+                  "record its value; nothing was deleted; use the context of a new read, or "
+                  "delete without a context");
+    }
+    const auto seen = observed->subtotals->find(row.entry.run);
+    if (seen == observed->subtotals->end()) continue;
+    const EntryRow* newest = table_.newest_mark(row.entry.run);
+    if (newest != nullptr && newest->entry.seen >= seen->second.seen) continue;
+    erase_marks_of(row.entry.run);
+    add(seen->second);
+  }
+  return {};
+}
+
+void TypedEditor::erase_marks_of(const Dot& run) {
+  for (auto [at, end] = table_.marks.equal_range(run); at != end; ++at) {
+    table_.rows[at->second].is_erased = true;
+  }
+}
+
+void TypedEditor::index_row(std::size_t index) {
+  const Entry& entry = table_.rows[index].entry;
+  if (entry.kind == EntryKind::deadline) deadlines_.push_back(index);
+  if (entry.type == DataType::none) return;
+  newest_stamp_ = std::max(newest_stamp_, table_.rows[index].written_at);
+  ++data_count_;
+  if (has_all_names_ || named_.contains(entry.name)) rows_of(entry.name).push_back(index);
+}
+
+Cell TypedEditor::cell_of(BytesView name) {
+  ShortList<std::size_t>& indices = rows_of(name);
+  const auto is_erased = [this](std::size_t index) { return table_.rows[index].is_erased; };
+  indices.erase(std::remove_if(indices.begin(), indices.end(), is_erased), indices.end());
+  Cell cell;
+  for (const std::size_t index : indices) table_.add_to(cell, index);
+  return cell;
+}
+
+void TypedEditor::add(Entry entry, BytesView content_type) {
+  const Dot dot = unused_dot_.counter != 0 ? std::exchange(unused_dot_, {}) : writer_.next_dot();
+  DYNAKV_CHECK(dot.actor == actor_);
+  if (entry.kind == EntryKind::subtotal && entry.run.counter == 0) entry.run = dot;
+  const std::size_t index = table_.rows.size();
+  table_.rows.push_back({entry, dot, HybridTime::from_wall(writer_.wall), content_type});
+  if (entry.kind == EntryKind::mark) table_.marks.emplace(entry.run, index);
+  if (entry.type != DataType::none) type_ = entry.type;
+  index_row(index);
+}
+
+void TypedEditor::erase(std::size_t index) {
+  EntryRow& row = table_.rows[index];
+  if (std::exchange(row.is_erased, true)) return;
+  --data_count_;
+  if (row.entry.kind != EntryKind::subtotal) return;
+  const Entry mark = row.reset_mark();
+  erase_marks_of(mark.run);
+  if (mark.run.actor != actor_ && !canary(DomainCanary::reset_leaves_no_marks)) add(mark);
+}
+
+template <typename Predicate>
+void TypedEditor::erase_data(Predicate is_chosen) {
+  if (!exists()) return;
+  // erase() appends marks, which invalidates iterators.
+  const std::size_t count = table_.rows.size();
+  for (std::size_t i = 0; i < count; ++i) {
+    if (table_.rows[i].entry.type != DataType::none && is_chosen(table_.rows[i])) erase(i);
+  }
+}
+
+bool TypedEditor::erase_named(BytesView name) {
+  const bool was_present = is_present(cell_of(name));
+  for (const std::size_t index : rows_of(name)) erase(index);
+  return was_present;
+}
+
+void TypedEditor::erase_deadlines() {
+  for (const std::size_t index : deadlines_) table_.rows[index].is_erased = true;
+  deadlines_.clear();
+}
+
+std::int64_t TypedEditor::clear(bool only_seen) {
+  const bool existed = exists();
+  if (canary(DomainCanary::reset_erases_older_marks)) {
+    for (const auto& [run, index] : table_.marks) table_.rows[index].is_erased = true;
+  }
+  erase_data([&](const EntryRow& row) { return !only_seen || is_seen(row); });
+  if (!exists()) erase_deadlines();
+  return existed ? 1 : 0;
+}
+
+std::int64_t TypedEditor::put(const TypedStep& step) {
+  const std::int64_t existed = clear(false);
+  add({.kind = EntryKind::value, .type = DataType::scalar, .value = step.value}, step.name);
+  // Without an entry, a concurrent deadline for the replaced value would apply to this one.
+  set_deadline(0);
+  return existed;
+}
+
+Result<std::int64_t> TypedEditor::increment(DataType type, const TypedStep& step) {
+  const BytesView name = name_of(step);
+  const Cell cell = cell_of(name);
+  const std::optional<Total> before = cell.number();
+  if (!before) {
+    return fail(ErrorCode::not_an_integer,
+                std::string(type == DataType::map ? "the field" : "the key") +
+                    " holds a value that is not a 64-bit decimal integer; replace or delete it");
+  }
+  const Total after = *before + step.number;
+  if (after != saturated(after)) {
+    return fail(ErrorCode::overflow,
+                "the result would not fit a signed 64-bit integer; nothing was changed");
+  }
+  Entry subtotal{.kind = EntryKind::subtotal, .type = type, .name = name, .total = step.number};
+  for (const std::size_t index : rows_of(name)) {
+    EntryRow& row = table_.rows[index];
+    if (row.entry.kind != EntryKind::subtotal || row.dot.actor != actor_) continue;
+    subtotal.run = row.entry.run;
+    subtotal.total += row.entry.total;
+    row.is_erased = true;
+    --data_count_;
+    break;
+  }
+  if (canary(DomainCanary::increment_folds_mark)) {
+    if (const EntryRow* mark = table_.newest_mark(subtotal.run)) {
+      subtotal.total -= mark->entry.total;
+      subtotal.run = {};
+    }
+  }
+  has_grown_ = has_grown_ || !is_present(cell);
+  add(subtotal);
+  return saturated(after);
+}
+
+// The new dot makes the add survive a concurrent removal of the old one.
+std::int64_t TypedEditor::add_member(BytesView member) {
+  if (canary(DomainCanary::present_member_gets_no_dot) && is_present(cell_of(member))) return 0;
+  const bool is_new = !erase_named(member);
+  has_grown_ = has_grown_ || is_new;
+  add({.kind = EntryKind::member, .type = DataType::set, .name = member});
+  return is_new ? 1 : 0;
+}
+
+std::int64_t TypedEditor::put_field(const TypedStep& step) {
+  const std::size_t size_before = size_of(cell_of(step.name));
+  const bool is_new = !erase_named(step.name);
+  has_grown_ = has_grown_ || is_new || step.value.size() > size_before;
+  add({.kind = EntryKind::value, .type = DataType::map, .name = step.name, .value = step.value});
+  return is_new ? 1 : 0;
+}
+
+std::int64_t TypedEditor::remove(BytesView name) {
+  const bool was_present = erase_named(name);
+  if (!exists()) erase_deadlines();
+  return was_present ? 1 : 0;
+}
+
+std::int64_t TypedEditor::set_deadline(std::int64_t deadline_ms) {
+  if (!exists()) return 0;
+  erase_deadlines();
+  add({.kind = EntryKind::deadline, .deadline_ms = deadline_ms});
+  // It applies to every entry that it has seen, also to one from a clock that is ahead.
+  if (deadline_ms != 0) table_.rows.back().written_at = newest_stamp_;
+  return 1;
+}
+
+void TypedEditor::drop_finished_marks() {
+  if (table_.marks.empty()) return;
+  std::set<Dot> live_runs;
+  for (const EntryRow& row : table_.rows) {
+    if (!row.is_erased && row.entry.kind == EntryKind::subtotal) live_runs.insert(row.entry.run);
+  }
+  for (const auto& [run, index] : table_.marks) {
+    const bool may_drop = run.actor == actor_ ||
+                          (canary(DomainCanary::any_node_drops_marks) && index < stored_count_);
+    if (may_drop && !live_runs.contains(run)) table_.rows[index].is_erased = true;
+  }
+}
 
 Result<StepResults> apply_operation(const TypedOperation& operation, const TypedWriter& writer,
                                     Object& object) {
   DYNAKV_CHECK(object.kind() == ObjectKind::crdt);
-  TypedEditor editor(operation, writer, object);
+  TypedEditor editor(writer, object);
   if (const Status met = editor.check(operation.condition); !met) return fail(met.error());
   StepResults results;
   results.reserve(operation.steps.size());

@@ -1,13 +1,18 @@
-// Applies a TypedOperation to an object (docs/internals/data-types.md).
+// Reads and changes an object of a `crdt` bucket (docs/internals/data-types.md).
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
+#include <map>
+#include <optional>
 
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/object/object.h"
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/domain/object/typed_value.h"
 
 namespace dynakv {
 
@@ -23,6 +28,84 @@ struct TypedWriter {
   bool clears_only_seen = false;
   /// What the client saw together with `seen`.
   const Observation* observed = nullptr;
+};
+
+/// Records the changes of one operation beside the object, so that a failed step changes nothing.
+/// Its reads see the steps so far.
+class TypedEditor {
+ public:
+  /// REQUIRES: the object is of the kind crdt; both arguments outlive the editor.
+  TypedEditor(const TypedWriter& writer, const Object& object);
+
+  /// None if the key is absent, deleted or expired.
+  DataType type() const { return exists() ? type_ : DataType::none; }
+  /// 0 = never.
+  std::int64_t expires_at_ms() const { return exists() ? table_.deadline_ms() : 0; }
+  /// A scalar's cell has the empty name.
+  std::optional<Cell> find(BytesView name);
+  std::map<BytesView, Cell> cells() const;
+  /// The number of cells.
+  std::size_t size() const;
+  BytesView content_type_of(const Cell& cell) const { return table_.rows[cell.row].content_type; }
+  /// The values, members and subtotals behind the cells.
+  std::size_t entry_count() const { return data_count_; }
+
+  Status check(TypedCondition condition) const;
+  /// REQUIRES: the step's bytes outlive the editor.
+  Result<std::int64_t> apply(const TypedStep& step);
+  Status check_size() const;
+  /// Invalidates this editor, whose rows refer to the object.
+  void commit(Object& object);
+
+ private:
+  bool exists() const { return data_count_ > 0; }
+  /// The rows of one member or field; some may have been erased since.
+  ShortList<std::size_t>& rows_of(BytesView name);
+  bool is_seen(const EntryRow& row) const;
+  bool lacks_observed_entry() const;
+  /// A delete by context must remove the part that it saw of each run that has continued since.
+  Status mark_observed_subtotals();
+  void erase_marks_of(const Dot& run);
+  void index_row(std::size_t index);
+  Cell cell_of(BytesView name);
+  /// A subtotal without a run starts one.
+  void add(Entry entry, BytesView content_type = {});
+  /// Erases a value, member or subtotal. Another actor may be continuing its run concurrently, so
+  /// its subtotal leaves a mark.
+  void erase(std::size_t index);
+  template <typename Predicate>
+  void erase_data(Predicate is_chosen);
+  /// Returns whether the name was present.
+  bool erase_named(BytesView name);
+  void erase_deadlines();
+  std::int64_t clear(bool only_seen);
+  std::int64_t put(const TypedStep& step);
+  Result<std::int64_t> increment(DataType type, const TypedStep& step);
+  std::int64_t add_member(BytesView member);
+  std::int64_t put_field(const TypedStep& step);
+  std::int64_t remove(BytesView name);
+  std::int64_t set_deadline(std::int64_t deadline_ms);
+  /// Only a run's own actor knows that a run without a subtotal will not continue.
+  void drop_finished_marks();
+
+  const TypedWriter& writer_;
+  EntryTable table_;
+  /// The rows beyond these are new.
+  const std::size_t stored_count_;
+  /// Drawn first to learn the actor; zero once it is used.
+  Dot unused_dot_;
+  const ActorId actor_;
+  /// Meaningful while exists().
+  DataType type_ = DataType::none;
+  /// Values, members and subtotals that are not erased.
+  std::size_t data_count_ = 0;
+  /// The rows of the names that were asked for, or of all.
+  std::map<Bytes, ShortList<std::size_t>, std::less<>> named_;
+  bool has_all_names_ = false;
+  ShortList<std::size_t> deadlines_;
+  /// The latest of this writer's clock and of all data.
+  HybridTime newest_stamp_ = HybridTime::from_wall(writer_.wall);
+  bool has_grown_ = false;
 };
 
 /// REQUIRES: the object is of the kind crdt.

@@ -21,17 +21,26 @@ Status validate_steps(const TypedOperation& operation) {
     return fail(ErrorCode::invalid_argument, "the operation has no steps, or an unknown condition");
   }
   for (const TypedStep& step : operation.steps) {
-    if (!traits_of(step.kind).is_known) {
-      return fail(ErrorCode::invalid_argument, "the operation has an unknown step");
-    }
-    if (sets_expiry(step) && (step.number < 0 || step.number > kExpiryMsMax)) {
-      return fail(ErrorCode::invalid_argument, "the expiry time is out of range");
-    }
+    if (Status valid = validate_step(step); !valid) return valid;
   }
   return {};
 }
 
 }  // namespace
+
+Status validate_step(const TypedStep& step) {
+  if (!traits_of(step.kind).is_known) {
+    return fail(ErrorCode::invalid_argument, "the operation has an unknown step");
+  }
+  if (sets_expiry(step) && (step.number < 0 || step.number > kExpiryMsMax)) {
+    return fail(ErrorCode::invalid_argument, "the expiry time is out of range");
+  }
+  return {};
+}
+
+bool is_blind_step(const TypedStep& step, std::size_t index) {
+  return traits_of(step.kind).adds || (index > 0 && sets_expiry(step));
+}
 
 bool TypedOperation::adds_data() const {
   return std::ranges::any_of(steps,
@@ -39,11 +48,10 @@ bool TypedOperation::adds_data() const {
 }
 
 bool TypedOperation::is_blind() const {
-  if (condition != TypedCondition::none || steps.empty() || sets_expiry(steps.front())) {
-    return false;
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    if (!is_blind_step(steps[i], i)) return false;
   }
-  return std::ranges::all_of(
-      steps, [](const TypedStep& step) { return traits_of(step.kind).adds || sets_expiry(step); });
+  return condition == TypedCondition::none && !steps.empty();
 }
 
 Result<Bytes> encode_operation(const TypedOperation& operation) {

@@ -1,10 +1,10 @@
 // An operation on a key of a `crdt` bucket: a condition, and steps that a coordinator applies in
 // order, all or none. Each step yields one integer.
 //
-// A front end composes its commands from these. SET NX EX is {if_absent; put, expire_in}, and HSET
-// of several fields is one put_field each. Any other read-modify-write, such as APPEND or GETSET,
-// is a get followed by an if_unchanged operation. A new step needs a StepKind, a row in
-// traits_of(), and a case in typed_editor.cc; the encoding is the same for all:
+// Clients compose their writes from these; an operation that must read what it changes is run by
+// an Interpreter instead (protocol/operations/partition.h), and makes the same steps. A new step
+// needs a StepKind, a row in traits_of(), and a case in typed_editor.cc; the encoding is the same
+// for all:
 //
 //   operation := condition:u8 count:varint step*
 //   step      := kind:u8 name:string value:string number:u64
@@ -95,6 +95,11 @@ struct TypedStep {
   BytesView value;
   std::int64_t number = 0;
 };
+
+/// Errors: invalid_argument.
+Status validate_step(const TypedStep& step);
+/// Whether a blind operation may have this step at this index; see TypedOperation::is_blind().
+bool is_blind_step(const TypedStep& step, std::size_t index);
 
 /// The values are on the wire.
 enum class TypedCondition : std::uint8_t {

@@ -7,13 +7,13 @@
 #pragma once
 
 #include <cstddef>
-#include <exception>
 #include <utility>
 #include <vector>
 
 #include "dynakv/domain/object/object.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/node/frontend/data_service.h"
+#include "dynakv/node/frontend/request_failed.h"
 #include "dynakv/node/frontend/task.h"
 
 namespace dynakv {
@@ -22,27 +22,6 @@ namespace dynakv {
 inline constexpr std::size_t kOperationWindow = 32;
 /// Of the response to one request.
 inline constexpr std::size_t kResponseBytesMax = std::size_t{64} << 20;
-
-class RequestFailed : public std::exception {
- public:
-  explicit RequestFailed(Error cause, bool is_in_doubt = false)
-      : error(std::move(cause)), in_doubt(is_in_doubt) {}
-  RequestFailed(ErrorCode code, std::string message)
-      : RequestFailed(Error{code, std::move(message)}) {}
-
-  const char* what() const noexcept override { return error.message.c_str(); }
-
-  Error error;
-  /// A write may have been applied.
-  bool in_doubt;
-};
-
-/// Throws if the result is an error.
-template <typename T>
-T value_or_throw(Result<T> result) {
-  if (!result) throw RequestFailed(std::move(result.error()));
-  if constexpr (!std::is_void_v<T>) return std::move(*result);
-}
 
 /// The expected reply. Throws if the outcome is an error.
 template <typename T>

@@ -51,7 +51,9 @@ bool DataService::Operations::await_suspend(std::coroutine_handle<> caller) {
 }
 
 DataService::DataService(const NodeOptions& options, Random random)
-    : random_(random), session_(service_client_options(options), random.stream("session")) {}
+    : value_bytes_max_(options.protocol.admission.value_bytes_max),
+      random_(random),
+      session_(service_client_options(options), random.stream("session")) {}
 
 Status DataService::check_right(const ClientProof& proof, const NeededRight& needed) {
   // Without a layout the users are unknown, and the operation could outlast that state.

@@ -77,6 +77,7 @@ class DataService {
   /// The time of the node's current turn.
   Now now() const { return now_; }
   Random& random() { return random_; }
+  std::size_t value_bytes_max() const { return value_bytes_max_; }
   /// Whether the front ends have used their share of this turn. Long work must then suspend, and
   /// continue in a later one.
   bool is_slice_over() const { return is_slice_over_ && is_slice_over_(); }
@@ -114,6 +115,7 @@ class DataService {
   void perform(Effect& effect);
   void finish(Reply&& reply);
 
+  const std::size_t value_bytes_max_;
   const NodeCore* core_ = nullptr;
   /// The ID under which the session knows the node; a takeover changes it.
   NodeId node_;

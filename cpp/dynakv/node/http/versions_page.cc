@@ -55,7 +55,7 @@ std::string as_json(const Explain& record, const Layout* layout) {
 }
 
 HttpAnswer page_of(const Outcome& reply, const Layout* layout) {
-  if (const auto* error = std::get_if<ErrorReply>(&reply)) {
+  if (const auto* error = get_if<ErrorReply>(&reply)) {
     const ErrorCode code = error->error.code;
     const bool is_invalid = code == ErrorCode::invalid_argument || code == ErrorCode::key_too_large;
     return {is_invalid ? 400 : 503, error->error.message + "\n"};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/node/net/older_peers.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/write_batch.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -15,7 +16,7 @@ bool MessageSender::send(Send& effect) {
   });
   effect.to.erase(unsent, effect.to.end());
   if (effect.to.empty()) return false;
-  if (auto* reply = std::get_if<LayoutReply>(&effect.message.body)) {
+  if (auto* reply = get_if<LayoutReply>(&effect.message.body)) {
     adapt_layout(*reply, effect.to.front());
   }
   if (links_.send(effect.to, effect.message)) return true;
@@ -24,7 +25,7 @@ bool MessageSender::send(Send& effect) {
 }
 
 bool MessageSender::send_singly(const Send& effect) {
-  const auto* batch = std::get_if<ReplicaMultiPut>(&effect.message.body);
+  const auto* batch = get_if<ReplicaMultiPut>(&effect.message.body);
   const auto knows = [&](const NodeId& to) { return links_.knows(to, effect.message.body); };
   if (batch == nullptr || std::ranges::all_of(effect.to, knows)) return false;
   for (Message& put : split_batch(*batch)) {

@@ -26,7 +26,7 @@ const char* verb_of(const Body& body) {
   const auto* write = get_if<WriteRequest>(&body);
   if (write == nullptr) return holds_alternative<ItemRangeRequest>(body) ? "range" : "get";
   if (write->kind == WriteKind::merge) return "merge";
-  if (write->kind == WriteKind::operate) return "operate";
+  if (is_operation(write->kind)) return "operate";
   return write->kind == WriteKind::remove ? "delete" : "put";
 }
 

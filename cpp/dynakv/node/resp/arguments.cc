@@ -66,6 +66,31 @@ BytesView pattern_argument(BytesView argument) {
   return argument;
 }
 
+std::uint64_t cursor_argument(BytesView argument) {
+  std::uint64_t cursor = 0;
+  const char* const end = argument.data() + argument.size();
+  const auto parsed = std::from_chars(argument.data(), end, cursor);
+  if (parsed.ec != std::errc() || parsed.ptr != end) throw CommandError("ERR invalid cursor");
+  return cursor;
+}
+
+ScanFilter filter_argument(std::span<const BytesView> options, bool allows_type) {
+  ScanFilter filter;
+  for (; !options.empty(); options = options.subspan(2)) {
+    if (options.size() < 2) throw CommandError(kSyntaxError);
+    if (is_keyword(options[0], "match")) {
+      filter.pattern = pattern_argument(options[1]);
+    } else if (is_keyword(options[0], "type") && allows_type) {
+      filter.type = options[1];
+    } else if (is_keyword(options[0], "count") && integer_argument(options[1]) > 0) {
+      filter.count = static_cast<std::size_t>(integer_argument(options[1]));
+    } else {
+      throw CommandError(kSyntaxError);
+    }
+  }
+  return filter;
+}
+
 std::optional<long double> parse_float(BytesView text) {
   if (text.empty() || text.size() >= kFloatTextBytesMax || text.front() <= ' ') return std::nullopt;
   // The host program may have set a locale with a decimal comma.

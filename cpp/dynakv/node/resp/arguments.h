@@ -1,12 +1,15 @@
 // Interprets the arguments of commands, with Redis's error texts, which clients match on.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 
 #include "dynakv/base/bytes.h"
+#include "dynakv/base/short_list.h"
 #include "dynakv/base/time.h"
 
 namespace dynakv::resp {
@@ -23,6 +26,11 @@ inline constexpr const char* kNotAFloat = "ERR value is not a valid float";
 inline constexpr const char* kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 
+using ArgumentViews = ShortList<BytesView>;
+inline ArgumentViews views_of(std::span<const Bytes> arguments) {
+  return {arguments.begin(), arguments.end()};
+}
+
 CommandError arity_error(BytesView command);
 
 std::string lower_case(BytesView text);
@@ -34,6 +42,17 @@ std::int64_t integer_argument(BytesView argument, const char* error = kNotAnInte
 std::int64_t sample_count_argument(BytesView argument);
 /// Throws if the pattern is so long that matching it could stall the node.
 BytesView pattern_argument(BytesView argument);
+
+struct ScanFilter {
+  BytesView pattern = "*";
+  /// As TYPE replies; empty for all.
+  BytesView type;
+  std::size_t count = 10;
+};
+
+/// The options of SCAN and its relatives. The result refers to them.
+ScanFilter filter_argument(std::span<const BytesView> options, bool allows_type);
+std::uint64_t cursor_argument(BytesView argument);
 
 std::optional<long double> parse_float(BytesView text);
 /// The sum as Redis stores it. Throws if it is not finite.

@@ -26,9 +26,8 @@ class BatchRunner {
     co_await execute(execution_, command, std::move(arguments));
     const BytesView result = BytesView(reply.bytes).substr(start);
     if (!result.starts_with(kTryAgain)) {
-      const bool writes = command->right == Right::write || command->handler == flush;
       const bool is_refused = result.starts_with('-') && !result.starts_with("-INDOUBT");
-      has_written_ = has_written_ || (writes && !is_refused);
+      has_written_ = has_written_ || (command->has(kWrite) && !is_refused);
     } else if (has_written_) {
       reply.bytes.replace(start, kTryAgain.size(),
                           "-INDOUBT earlier writes after MULTI have run, but not this command: ");

@@ -3,7 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "dynakv/node/resp/handlers.h"
+#include "dynakv/node/resp/arguments.h"
+#include "dynakv/node/resp/data_executor.h"
 #include "dynakv/node/resp/resp_parser.h"
 
 namespace dynakv::resp {
@@ -47,19 +48,10 @@ std::string error_text(const RequestFailed& failed, const Command* command) {
   }
 }
 
-bool works_unauthenticated(const Command& command) {
-  return command.handler == auth || command.handler == hello || command.handler == quit ||
-         command.handler == reset;
-}
-
-bool is_queued_in_batch(const Command& command) {
-  return command.group != "batch" && command.handler != quit && command.handler != reset;
-}
-
 void admit(const Session& session, const Command* command, const Arguments& arguments) {
   if (command == nullptr) throw unknown_command(arguments);
   if (!command->accepts(arguments.size())) throw arity_error(command->name);
-  if (works_unauthenticated(*command)) return;
+  if (command->has(kNoAuth)) return;
   if (!session.is_authenticated()) throw CommandError("NOAUTH Authentication required.");
   // The password may have been changed, or the user removed.
   if (!session.caller.proof.user.empty()) {
@@ -97,23 +89,27 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
   reply.is_resp3 = session.is_resp3;
   try {
     admit(session, command, arguments);
-    if (session.batch && is_queued_in_batch(*command)) {
+    if (session.batch && !command->has(kNoQueue)) {
       queue(*session.batch, std::move(arguments));
       reply.status("QUEUED");
       co_return;
     }
     has_run = true;
     ++session.server.commands;
-    reply.is_limited = command->right != Right::write;
-    const bool is_lookup = command->right == Right::read && command->keys.step != 0;
-    LookupCounts* lookups = is_lookup ? &session.server.lookups : nullptr;
-    Call call{session,
-              command->name,
-              arguments,
-              {session.caller, session.database, execution.pacer, lookups},
-              reply};
-    if (command->right) session.caller.require(*command->right, call.database.bucket());
-    co_await command->handler(call);
+    // The reply to a write must not fail once the write is applied.
+    reply.bytes_max = command->has(kWrite) ? SIZE_MAX : kResponseBytesMax;
+    const bool is_lookup = command->has(kRead) && command->has_keys();
+    const Database database(session.caller, session.database, execution.pacer,
+                            is_lookup ? &session.server.lookups : nullptr);
+    if (const auto right = command->right()) session.caller.require(*right, database.bucket());
+    if (command->code.on_partition != nullptr) {
+      const ArgumentViews views = views_of(arguments);
+      DataExecutor executor(database, *command, views, reply);
+      co_await executor.run();
+    } else {
+      Call call{session, command->name, arguments, database, reply};
+      co_await command->code.at_front_end(call);
+    }
   } catch (const CommandError& failed) {
     error = failed.what();
   } catch (const RequestFailed& failed) {

@@ -7,22 +7,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <optional>
+#include <memory>
 #include <span>
 #include <vector>
 
 #include "dynakv/node/frontend/caller.h"
+#include "dynakv/node/resp/key.h"
 #include "dynakv/node/resp/pacer.h"
-#include "dynakv/node/resp/stored_key.h"
+#include "dynakv/protocol/operations/object_partition.h"
 
 namespace dynakv::resp {
 
 inline constexpr int kDatabaseCount = 16;
-
-struct KeyWrite {
-  BytesView key;
-  TypedOperation operation;
-};
 
 /// Reads of keys that have found a value, and those that have not.
 struct LookupCounts {
@@ -31,6 +27,8 @@ struct LookupCounts {
 };
 
 Bytes bucket_of_database(int index);
+/// Of the objects and results in the replies to gets.
+std::size_t read_bytes_in(std::span<const Outcome> outcomes);
 
 class Database {
  public:
@@ -38,35 +36,28 @@ class Database {
   /// are counted in `lookups`, unless it is null.
   Database(const Caller& caller, int index, Pacer& pacer, LookupCounts* lookups = nullptr);
 
+  Database other(int index) const { return {*caller_, index, *pacer_}; }
   int index() const { return index_; }
   const Bytes& bucket() const { return bucket_; }
   const Caller& caller() const { return *caller_; }
   Pacer& pacer() const { return *pacer_; }
+  std::size_t value_bytes_max() const { return caller_->service().value_bytes_max(); }
   /// False until the first write.
   bool exists() const;
+  void count_lookup(bool is_found) const;
 
-  Task<StoredKey> read(BytesView key) const;
+  /// Reads a whole key.
+  Task<Object> fetch(BytesView key) const;
+  std::unique_ptr<ObjectSnapshot> snapshot(BytesView key, Object object) const;
   /// Passes each key's content to `take`, in order. Only a few are in memory at a time.
-  using TakeKey = std::function<void(BytesView key, StoredKey& stored)>;
+  using TakeKey = std::function<void(BytesView name, const Key& stored)>;
   Task<> read_each(std::span<const Bytes> keys, const TakeKey& take) const;
 
-  /// The results of the steps; nothing if the operation's condition was not met.
-  Task<std::optional<StepResults>> write(BytesView key, const TypedOperation& operation) const;
-  /// The sum of the results of unconditional steps.
-  Task<std::int64_t> apply(BytesView key, const TypedOperation& operation) const;
-  Task<std::int64_t> apply(BytesView key, TypedStep step) const;
-  /// The same for several keys, concurrently. An error is in doubt if any write may be applied.
-  Task<std::int64_t> apply_each(std::span<const KeyWrite> writes) const;
-
-  /// Read-modify-write. `decide` adds the steps for what it is shown, or none, and is called again
-  /// if the key has changed meanwhile. Returns what it was shown last.
-  using Decide = std::function<void(const StoredKey& stored, TypedOperation& operation)>;
-  Task<StoredKey> update(BytesView key, const Decide& decide) const;
+  /// False if the operation's condition was not met. `seen` is the context of if_unchanged.
+  Task<bool> write(BytesView key, const TypedOperation& operation,
+                   const Context* seen = nullptr) const;
 
  private:
-  StoredKey stored_in(Outcome& outcome) const;
-  Task<std::optional<StepResults>> send(WriteOperation write) const;
-
   const Caller* caller_;
   Pacer* pacer_;
   LookupCounts* lookups_;

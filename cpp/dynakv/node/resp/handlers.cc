@@ -1,8 +1,5 @@
 #include "dynakv/node/resp/handlers.h"
 
-#include <algorithm>
-#include <utility>
-
 namespace dynakv::resp {
 
 void Call::limit_arguments(std::size_t count) const {
@@ -24,21 +21,6 @@ bool is_subcommand(const Call& call, BytesView name, std::size_t count_min, std:
   if (!is_keyword(call.arguments[1], name)) return false;
   if (call.arguments.size() >= count_min && call.arguments.size() <= count_max) return true;
   throw arity_error(std::string(call.name) + "|" + std::string(name));
-}
-
-std::vector<const StoredKey::Cells::value_type*> sample(const StoredKey::Cells& cells,
-                                                        std::int64_t count, Random& random) {
-  std::vector<const StoredKey::Cells::value_type*> all;
-  all.reserve(cells.size());
-  for (const auto& cell : cells) all.push_back(&cell);
-  if (count >= 0 || all.empty()) {
-    random.shuffle(all);
-    all.resize(std::min(all.size(), static_cast<std::size_t>(std::max<std::int64_t>(count, 0))));
-    return all;
-  }
-  decltype(all) repeated(static_cast<std::size_t>(-count));
-  for (auto& each : repeated) each = all[random.below(all.size())];
-  return repeated;
 }
 
 }  // namespace dynakv::resp

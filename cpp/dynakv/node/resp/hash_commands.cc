@@ -2,95 +2,75 @@
 #include <cmath>
 #include <limits>
 
-#include "dynakv/node/resp/handlers.h"
+#include "dynakv/node/resp/data_commands.h"
+#include "dynakv/node/resp/sample.h"
 
 namespace dynakv::resp {
 
-Task<> hset(Call& call) {
+void hset(DataCall& call) {
   if (call.arguments.size() % 2 != 0) throw arity_error(call.name);
-  TypedOperation operation;
+  std::int64_t added = 0;
   for (std::size_t i = 2; i < call.arguments.size(); i += 2) {
-    operation.steps.push_back({StepKind::put_field, call.arguments[i], call.arguments[i + 1]});
+    added += call.key().apply({StepKind::put_field, call.arguments[i], call.arguments[i + 1]});
   }
-  const std::int64_t added = co_await call.database.apply(call.key(), operation);
   call.name == "hset" ? call.reply.integer(added) : call.reply.ok();
 }
 
-Task<> hsetnx(Call& call) {
-  const Bytes& field = call.arguments[2];
-  const Database::Decide decide = [&](const StoredKey& stored, TypedOperation& operation) {
-    if (stored.fields().contains(field)) return;
-    operation.steps.push_back({StepKind::put_field, field, call.arguments[3]});
-  };
-  const StoredKey before = co_await call.database.update(call.key(), decide);
-  call.reply.integer(before.fields().contains(field) ? 0 : 1);
+void hsetnx(DataCall& call) {
+  const bool is_new = !call.key().field(call.arguments[2]);
+  if (is_new) call.key().apply({StepKind::put_field, call.arguments[2], call.arguments[3]});
+  call.reply.integer(is_new ? 1 : 0);
 }
 
-Task<> hget(Call& call) {
-  const StoredKey stored = co_await call.database.read(call.key());
-  if (call.name == "hmget") call.reply.array(call.from(2).size());
-  for (const Bytes& field : call.from(2)) {
-    call.reply.bulk_or_null(stored.field(field));
-    if (call.reply.is_pause_due()) co_await call.pacer().pace();
-  }
+void hget(DataCall& call) { call.reply.bulk_or_null(call.key().field(call.arguments[2])); }
+
+void hmget(DataCall& call) {
+  call.reply.array(call.from(2).size());
+  for (const BytesView field : call.from(2)) call.reply.bulk_or_null(call.key().field(field));
 }
 
-Task<> hgetall(Call& call) {
-  const StoredKey stored = co_await call.database.read(call.key());
-  const StoredKey::Cells& fields = stored.fields();
+void hgetall(DataCall& call) {
+  const Key::Elements fields = call.key().elements(DataType::map);
   call.name == "hgetall" ? call.reply.map(fields.size()) : call.reply.array(fields.size());
-  for (const auto& [field, cell] : fields) {
+  for (const auto& [field, value] : fields) {
     if (call.name != "hvals") call.reply.bulk(field);
-    if (call.name != "hkeys") call.reply.bulk(cell.text());
+    if (call.name != "hkeys") call.reply.bulk(value);
   }
 }
 
-Task<> hdel(Call& call) {
-  TypedOperation operation;
-  for (const Bytes& field : call.from(2))
-    operation.steps.push_back({StepKind::remove_field, field});
-  const std::int64_t removed = co_await call.database.apply(call.key(), operation);
+void hdel(DataCall& call) {
+  std::int64_t removed = 0;
+  for (const BytesView field : call.from(2)) {
+    removed += call.key().apply({StepKind::remove_field, field});
+  }
   call.reply.integer(removed);
 }
 
-Task<> hexists(Call& call) {
-  const StoredKey stored = co_await call.database.read(call.key());
-  call.reply.count(stored.fields().count(call.arguments[2]));
+void hexists(DataCall& call) { call.reply.integer(call.key().field(call.arguments[2]) ? 1 : 0); }
+
+void hlen(DataCall& call) { call.reply.count(call.key().size(DataType::map)); }
+
+void hstrlen(DataCall& call) {
+  call.reply.count(call.key().field(call.arguments[2]).value_or("").size());
 }
 
-Task<> hlen(Call& call) {
-  const StoredKey stored = co_await call.database.read(call.key());
-  call.reply.count(stored.fields().size());
-}
-
-Task<> hstrlen(Call& call) {
-  const StoredKey stored = co_await call.database.read(call.key());
-  call.reply.count(stored.field(call.arguments[2]).value_or("").size());
-}
-
-Task<> hincrby(Call& call) {
+void hincrby(DataCall& call) {
   const std::int64_t amount = integer_argument(call.arguments[3]);
-  const TypedStep step{StepKind::increment_field, call.arguments[2], {}, amount};
-  const std::int64_t value = co_await call.database.apply(call.key(), step);
-  call.reply.integer(value);
+  call.reply.integer(call.key().apply({StepKind::increment_field, call.arguments[2], {}, amount}));
 }
 
-Task<> hincrbyfloat(Call& call) {
+void hincrbyfloat(DataCall& call) {
   const auto increment = parse_float(call.arguments[3]);
   if (!increment) throw CommandError(kNotAFloat);
   if (std::isinf(*increment)) throw CommandError("ERR value is NaN or Infinity");
-  Bytes text;
-  const Database::Decide decide = [&](const StoredKey& stored, TypedOperation& operation) {
-    const auto value = parse_float(stored.field(call.arguments[2]).value_or("0"));
-    if (!value) throw CommandError("ERR hash value is not a float");
-    text = float_sum(*value, *increment);
-    operation.steps.push_back({StepKind::put_field, call.arguments[2], text});
-  };
-  co_await call.database.update(call.key(), decide);
+  const auto value = parse_float(call.key().field(call.arguments[2]).value_or("0"));
+  if (!value) throw CommandError("ERR hash value is not a float");
+  const Bytes text = float_sum(*value, *increment);
+  call.key().apply({StepKind::put_field, call.arguments[2], text});
   call.reply.bulk(text);
 }
 
-Task<> hrandfield(Call& call) {
+void hrandfield(DataCall& call) {
   const bool has_count = call.arguments.size() > 2;
   const std::int64_t count = has_count ? sample_count_argument(call.arguments[2]) : 1;
   call.limit_arguments(4);
@@ -99,20 +79,17 @@ Task<> hrandfield(Call& call) {
   if (has_values && count > std::numeric_limits<std::int64_t>::max() / 2) {
     throw CommandError("ERR value is out of range");
   }
-  const StoredKey stored = co_await call.database.read(call.key());
-  const auto chosen = sample(stored.fields(), count, call.random());
+  Sample chosen(call.key().elements(DataType::map), count, call.seed);
   RespWriter& reply = call.reply;
   if (has_count) {
     reply.array(has_values && !reply.is_resp3 ? 2 * chosen.size() : chosen.size());
-  } else if (chosen.empty()) {
+  } else if (chosen.size() == 0) {
     reply.null();
   }
-  const Pacer::Charge charge(call.pacer(), chosen.size() * sizeof(void*));
-  for (const auto* field : chosen) {
-    if (call.reply.is_pause_due()) co_await call.pacer().pace();
+  while (const auto* field = chosen.next()) {
     if (has_values && reply.is_resp3) reply.array(2);
     reply.bulk(field->first);
-    if (has_values) reply.bulk(field->second.text());
+    if (has_values) reply.bulk(field->second);
   }
 }
 

@@ -161,7 +161,8 @@ bool Pipeline::parse_next() {
   job_bytes_ += job.bytes;
   job.command = is_command ? find_command(arguments.front()) : nullptr;
   if (job.command == nullptr || !job.command->accepts(arguments.size())) return true;
-  const auto keys = job.command->keys_in(arguments);
+  if (job.command->has(kBlocking)) return true;
+  const ArgumentViews keys = job.command->keys_in(views_of(arguments));
   if (keys.size() > kTrackedKeyCountMax) return true;
   for (const BytesView key : keys) job.keys.push_back(hash64(key));
   return true;
@@ -172,7 +173,7 @@ bool Pipeline::must_wait(const Job& job) const {
   if (running_key_count_ + job.keys.size() > kPipelineDepth) return true;
   return std::ranges::any_of(running_, [&job](const Job& other) {
     if (other.is_done || canary(FrontendCanary::pipeline_ignores_keys)) return false;
-    if (job.command->right == Right::read && other.command->right == Right::read) return false;
+    if (job.command->has(kRead) && other.command->has(kRead)) return false;
     return std::ranges::find_first_of(job.keys, other.keys) != job.keys.end();
   });
 }

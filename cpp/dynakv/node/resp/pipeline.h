@@ -1,11 +1,11 @@
 // One connection as a machine with bytes in and bytes out: it has no socket and reads no clock.
 //
 // Invariant 1: replies leave in the order of the commands. Invariant 2: a command starts only when
-// no earlier one that shares a key with it is running, unless both only read. A command without
-// keys, or with many, runs alone. Invariant 3: at most kPipelineDepth keys are in flight.
-// Invariant 4: while the output has no room, no command starts or continues; while the commands
-// hold large replies, only the first one does. Invariant 5: an exception in a command ends the
-// connection, and nothing else.
+// no earlier one that shares a key with it is running, unless both only read. A command that
+// blocks, or has no keys or many, runs alone. Invariant 3: at most kPipelineDepth keys are in
+// flight. Invariant 4: while the output has no room, no command starts or continues; while the
+// commands hold large replies, only the first one does. Invariant 5: an exception in a command ends
+// the connection, and nothing else.
 //
 // Threads: the node's.
 #pragma once

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "dynakv/node/frontend/caller.h"
+#include "dynakv/node/frontend/request_failed.h"
 
 namespace dynakv {
 
@@ -13,17 +13,29 @@ void RespWriter::line(char type, BytesView text) {
   bytes += "\r\n";
 }
 
-void RespWriter::header(char type, std::size_t size) { line(type, std::to_string(size)); }
+void RespWriter::header(char type, std::size_t size) {
+  bytes.push_back(type);
+  bytes.append(std::to_string(size)).append("\r\n");
+}
 
 void RespWriter::integer(std::int64_t number) { line(':', std::to_string(number)); }
 
+void RespWriter::check_room(std::size_t size) const {
+  if (bytes.size() + size <= bytes_max) return;
+  throw RequestFailed(
+      ErrorCode::value_too_large,
+      "the reply would exceed " + std::to_string(bytes_max >> 20) + " MiB; ask for less at a time");
+}
+
 void RespWriter::bulk(BytesView value) {
-  if (is_limited && bytes.size() + value.size() > kResponseBytesMax) {
-    throw RequestFailed(ErrorCode::value_too_large,
-                        "the reply would exceed 64 MiB; ask for less at a time");
-  }
+  check_room(value.size());
   header('$', value.size());
   bytes.append(value).append("\r\n");
+}
+
+void RespWriter::append(BytesView encoded) {
+  check_room(encoded.size());
+  bytes += encoded;
 }
 
 bool RespWriter::is_pause_due() {

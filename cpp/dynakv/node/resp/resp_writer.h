@@ -18,8 +18,10 @@ class RespWriter {
   void error(BytesView text) { line('-', text); }
   void integer(std::int64_t number);
   void count(std::size_t number) { integer(static_cast<std::int64_t>(number)); }
-  /// Throws RequestFailed if the reply would exceed kResponseBytesMax.
+  /// This and append() throw RequestFailed if the reply would exceed `bytes_max`.
   void bulk(BytesView value);
+  /// Part of a reply that is encoded already.
+  void append(BytesView encoded);
   void bulk_or_null(const std::optional<Bytes>& value);
   /// Text for people.
   void verbatim(BytesView text);
@@ -40,13 +42,13 @@ class RespWriter {
   bool is_pause_due();
 
   bool is_resp3 = false;
-  /// Off for the reply to a write, which must not fail once the write is applied.
-  bool is_limited = true;
+  std::size_t bytes_max = SIZE_MAX;
   Bytes bytes;
 
  private:
   std::size_t paused_at_ = 0;
 
+  void check_room(std::size_t size) const;
   void line(char type, BytesView text);
   void header(char type, std::size_t size);
 };

@@ -1,13 +1,13 @@
-// Commands that walk a database, or the elements of one key.
+// Commands that walk a database.
 //
 // A bucket's keys are stored in the order of their tokens, so a SCAN cursor is the upper part of a
 // token. It has 53 bits, because some clients keep it in a double.
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <string>
 #include <utility>
 
+#include "dynakv/node/resp/data_executor.h"
 #include "dynakv/node/resp/glob.h"
 #include "dynakv/node/resp/handlers.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -40,43 +40,11 @@ std::uint64_t cursor_before(BytesView bucket, BytesView place) {
   return cursor;
 }
 
-struct ScanFilter {
-  BytesView pattern = "*";
-  /// As TYPE replies; empty for all.
-  BytesView type;
-  std::size_t count = 10;
-};
-
 struct CursorPage {
   std::vector<Bytes> keys;
   /// 0 at the end.
   std::uint64_t next = 0;
 };
-
-std::uint64_t cursor_argument(BytesView argument) {
-  std::uint64_t cursor = 0;
-  const char* const end = argument.data() + argument.size();
-  const auto parsed = std::from_chars(argument.data(), end, cursor);
-  if (parsed.ec != std::errc() || parsed.ptr != end) throw CommandError("ERR invalid cursor");
-  return cursor;
-}
-
-ScanFilter filter_argument(std::span<const Bytes> options, bool allows_type) {
-  ScanFilter filter;
-  for (; !options.empty(); options = options.subspan(2)) {
-    if (options.size() < 2) throw CommandError(kSyntaxError);
-    if (is_keyword(options[0], "match")) {
-      filter.pattern = pattern_argument(options[1]);
-    } else if (is_keyword(options[0], "type") && allows_type) {
-      filter.type = options[1];
-    } else if (is_keyword(options[0], "count") && integer_argument(options[1]) > 0) {
-      filter.count = static_cast<std::size_t>(integer_argument(options[1]));
-    } else {
-      throw CommandError(kSyntaxError);
-    }
-  }
-  return filter;
-}
 
 std::size_t bytes_of_keys(const std::vector<Bytes>& names) {
   std::size_t bytes = 0;
@@ -119,7 +87,7 @@ Task<CursorPage> scan_from(const Database& database, std::uint64_t cursor, ScanF
   CursorPage listed = co_await list_from(database, cursor, filter);
   CursorPage confirmed{.next = listed.next};
   const Pacer::Charge charge(database.pacer(), 2 * bytes_of_keys(listed.keys));
-  const Database::TakeKey confirm = [&](BytesView key, StoredKey& stored) {
+  const Database::TakeKey confirm = [&](BytesView key, const Key& stored) {
     if (stored.exists() && (filter.type.empty() || is_keyword(filter.type, stored.type_name()))) {
       confirmed.keys.emplace_back(key);
     }
@@ -130,15 +98,17 @@ Task<CursorPage> scan_from(const Database& database, std::uint64_t cursor, ScanF
 
 Task<> flush_database(const Database& database, bool& has_deleted) {
   const ScanFilter all{.count = kPageKeyCount};
-  const TypedOperation clear{.steps = {{StepKind::clear}}};
   std::uint64_t cursor = 0;
   do {
     const CursorPage page = co_await list_from(database, cursor, all);
-    std::vector<KeyWrite> deletes;
-    deletes.reserve(page.keys.size());
-    for (const Bytes& key : page.keys) deletes.push_back({key, clear});
-    co_await database.apply_each(deletes);
-    has_deleted = has_deleted || !deletes.empty();
+    if (!page.keys.empty()) {
+      ArgumentViews arguments = views_of(page.keys);
+      arguments.insert(arguments.begin(), "del");
+      RespWriter count;
+      DataExecutor deletion(database, *find_command("del"), arguments, count);
+      co_await deletion.run();
+      has_deleted = true;
+    }
     cursor = page.next;
   } while (cursor != 0);
 }
@@ -147,34 +117,18 @@ Task<> flush_database(const Database& database, bool& has_deleted) {
 
 Task<> scan(Call& call) {
   const std::uint64_t cursor = cursor_argument(call.arguments[1]);
-  const ScanFilter filter = filter_argument(call.from(2), true);
+  const ArgumentViews options = views_of(call.from(2));
+  const ScanFilter filter = filter_argument(options, true);
   const CursorPage page = co_await scan_from(call.database, cursor, filter);
   call.reply.array(2);
   call.reply.bulk(std::to_string(page.next));
   call.reply.bulks(page.keys);
 }
 
-Task<> scan_elements(Call& call) {
-  cursor_argument(call.arguments[2]);
-  const StoredKey stored = co_await call.database.read(call.key());
-  const bool is_hash = call.name == "hscan";
-  const StoredKey::Cells& cells = is_hash ? stored.fields() : stored.members();
-  const ScanFilter filter = cells.empty() ? ScanFilter() : filter_argument(call.from(3), false);
-  const Glob glob(filter.pattern);
-  std::vector<Bytes> elements;
-  for (const auto& [name, cell] : cells) {
-    if (!glob.matches(name)) continue;
-    elements.emplace_back(name);
-    if (is_hash) elements.push_back(cell.text());
-  }
-  call.reply.array(2);
-  call.reply.bulk("0");
-  call.reply.bulks(elements);
-}
-
 Task<> keys(Call& call) {
   const ScanFilter filter{.pattern = pattern_argument(call.arguments[1]), .count = kPageKeyCount};
   RespWriter elements;
+  elements.bytes_max = kResponseBytesMax;
   Pacer::Charge charge(call.pacer());
   std::size_t count = 0;
   std::uint64_t cursor = 0;
@@ -233,7 +187,7 @@ Task<> flush(Call& call) {
   }
   std::vector<Database> databases{call.database};
   for (int index = 0; call.name == "flushall" && index < kDatabaseCount; ++index) {
-    const Database other(call.session.caller, index, call.pacer());
+    const Database other = call.database.other(index);
     if (other.exists() && index != call.database.index()) databases.push_back(other);
   }
   for (const Database& each : databases) call.session.caller.require(Right::write, each.bucket());

@@ -26,6 +26,11 @@ constexpr std::pair<const char*, const char*> kThresholds[] = {
     {"stream-node-max-entries", "100"},   {"stream-node-max-bytes", "4096"},
 };
 
+constexpr std::pair<CommandFlag, const char*> kReportedFlags[] = {
+    {kWrite, "write"},       {kRead, "readonly"},  {kNoScript, "noscript"},
+    {kBlocking, "blocking"}, {kNoAuth, "no_auth"},
+};
+
 std::map<std::string, std::string> settings_of(const Server& server) {
   const NodeOptions& options = server.context.options;
   const bool is_on_disk = options.storage == StorageKind::rocksdb;
@@ -80,8 +85,13 @@ void describe_command(const Command& described, RespWriter& reply) {
   reply.array(6 + kUnusedFieldCount);
   reply.bulk(described.name);
   reply.integer(described.arity);
-  reply.set(described.right ? 1 : 0);
-  if (described.right) reply.status(described.right == Right::read ? "readonly" : "write");
+  std::vector<BytesView> flags;
+  for (const auto& [flag, name] : kReportedFlags) {
+    if (described.has(flag)) flags.emplace_back(name);
+  }
+  if (described.keys.count_at != 0) flags.emplace_back("movablekeys");
+  reply.set(flags.size());
+  for (const BytesView flag : flags) reply.status(flag);
   reply.integer(described.keys.first);
   reply.integer(described.keys.last);
   reply.integer(described.keys.step);
@@ -89,7 +99,7 @@ void describe_command(const Command& described, RespWriter& reply) {
 }
 
 void report_keys(Call& call) {
-  const auto arguments = call.from(2);
+  const ArgumentViews arguments = views_of(call.from(2));
   const Command* asked = find_command(arguments.front());
   if (asked == nullptr) throw CommandError("ERR Invalid command specified");
   if (!asked->accepts(arguments.size())) {

@@ -109,7 +109,7 @@ struct Call {
   BytesView name;
   /// The first is the command's name.
   const Arguments& arguments;
-  Database database;
+  const Database& database;
   RespWriter& reply;
 };
 

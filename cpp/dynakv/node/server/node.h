@@ -25,7 +25,6 @@
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/support/node_options.h"
-#include "dynakv/protocol/messages/messages.h"
 
 namespace dynakv {
 

@@ -11,6 +11,9 @@
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/observe/slow_requests.h"
+#include "dynakv/node/resp/interpreter.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/requests/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -72,6 +75,7 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   core_options.contact_points = options_.contact_points;
   core_options.rejoin = options_.rejoin;
   core_options.accept_backup = options_.accept_backup;
+  core_options.interpreter = &resp::command_interpreter();
   core_options.protocol = options_.protocol;
   core_options.protocol.summaries.is_on &= store_->is_on_disk();
   core_options.effects_wait_for_sync = options_.durability == Durability::group;
@@ -262,7 +266,7 @@ void NodeLoop::release() {
 }
 
 void NodeLoop::send(Send& effect) {
-  if (auto* status = std::get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
+  if (auto* status = get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
   const ExplainRecord record =
       meter_ == nullptr ? nullptr : meter_->take_record(effect.to.front(), effect.message);
   if (service_ != nullptr && effect.to.size() == 1 && effect.to.front() == service_->id()) {

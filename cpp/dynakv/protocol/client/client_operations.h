@@ -47,6 +47,8 @@ struct GetOperation {
   Bytes bucket;
   Bytes key;
   OperationOptions options;
+  /// See GetRequest::operation. REQUIRES: it is empty in a flow.
+  Bytes operation;
 };
 
 struct WriteOperation {
@@ -66,6 +68,7 @@ struct WriteOperation {
   std::int64_t expires_at_ms = 0;
   /// Of the explicit context; see WriteRequest::observation.
   Bytes observation;
+  Dependence dependence = Dependence::majority;
 };
 
 /// Asks one member, or any member (nil), for its status, and what it has of a key (empty: of none).

@@ -506,8 +506,10 @@ void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorRepl
       (code == ErrorCode::quorum_unavailable || code == ErrorCode::quorum_timeout)) {
     return finish(pending, behind_its_flow(), out);
   }
-  // In the midst of an upgrade, another node may know the request.
-  const bool is_temporary = error_is_retryable(code) || code == ErrorCode::version_mismatch;
+  // In the midst of an upgrade, another node may know the request. But a key's operations must stay
+  // with its first owner, so their sender falls back to steps.
+  const bool is_temporary = error_is_retryable(code) ||
+                            (code == ErrorCode::version_mismatch && !pending.is_interpreted());
   const bool may_repeat = !error.in_doubt && is_temporary && code != ErrorCode::timeout;
   if (may_repeat && (pending.waits_for_layout || may_try_again(pending))) {
     sometimes(Sometimes::client_retried_refusal);

@@ -20,7 +20,7 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   const bool is_quiet =
       selector_.concurrency() <= kDirectConcurrencyMax && pacer_.expects_small_answers();
   if (get == nullptr || !is_quiet || pending.has_asked_owners || pending.attempts > 0 ||
-      get->options.explain || !view_.has_layout()) {
+      get->options.explain || !get->operation.empty() || !view_.has_layout()) {
     return false;
   }
   GetRequest request = pending.make_get_request(now.steady, view_.version());

@@ -29,8 +29,9 @@ bool has_same_terms(const GetRequest& a, const GetRequest& b) {
          a.head.bucket == b.head.bucket && a.context_only == b.context_only;
 }
 
-SingleGet single_of(const Send& send) {
-  return {send.message.id, get_as<GetRequest>(send.message.body).head.key};
+SingleGet single_of(Send& send) {
+  auto& get = get_as<GetRequest>(send.message.body);
+  return {send.message.id, get.head.key, std::exchange(get.operation, {})};
 }
 
 /// The first get's effect becomes that of all, and the others become empty.

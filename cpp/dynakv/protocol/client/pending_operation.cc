@@ -36,10 +36,15 @@ bool is_node_failure(const NodeError& error) {
 
 }  // namespace
 
+bool PendingOperation::is_interpreted() const {
+  const auto* write = std::get_if<WriteOperation>(&what);
+  return write != nullptr && write->kind == WriteKind::execute;
+}
+
 bool PendingOperation::is_typed_write(const ClusterView& view) const {
   const auto* write = std::get_if<WriteOperation>(&what);
   if (write == nullptr || write->kind == WriteKind::merge) return false;
-  return write->kind == WriteKind::operate ||
+  return is_operation(write->kind) ||
          traits_of(view.layout().properties_of(write->bucket).kind).has_entries;
 }
 
@@ -58,7 +63,7 @@ GetRequest PendingOperation::make_get_request(Instant now, LayoutVersion version
   const auto& get = std::get<GetOperation>(what);
   return {request_head_for(get, version, deadline - now),
           ask_all ? QuorumSize::all() : get.options.quorum, get.options.read_repair,
-          deferred_write != nullptr};
+          deferred_write != nullptr, get.operation};
 }
 
 Body PendingOperation::make_request(Instant now, const ClusterView& view,
@@ -68,7 +73,7 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
   if (const auto* write = std::get_if<WriteOperation>(&what)) {
     // The effect of these writes depends on the coordinator's state or clock.
     const bool needs_deadline =
-        write->precondition != Precondition::none || write->kind == WriteKind::operate ||
+        write->precondition != Precondition::none || is_operation(write->kind) ||
         (write->kind != WriteKind::merge &&
          !traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context);
     const ClockReading node_deadline =
@@ -89,6 +94,7 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         node_deadline,
                         write->expires_at_ms,
                         needs_deadline && std::ranges::any_of(node_errors, is_node_failure),
+                        write->dependence,
                         uses_observation ? write->observation : Bytes()};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {

@@ -75,6 +75,8 @@ struct PendingOperation {
     return std::holds_alternative<GetOperation>(what) ||
            std::holds_alternative<WriteOperation>(what);
   }
+  /// The operation is a write of the kind `execute`.
+  bool is_interpreted() const;
   /// The operation writes to a `crdt` bucket. REQUIRES: the view has a layout.
   bool is_typed_write(const ClusterView& view) const;
   /// Of a range read, its collection. REQUIRES: has_key(), or a range read.

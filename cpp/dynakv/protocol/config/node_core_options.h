@@ -10,6 +10,8 @@
 
 namespace dynakv {
 
+class Interpreter;
+
 struct NodeCoreOptions {
   std::string name;
   /// Where peers and clients reach this node, "host:port".
@@ -31,6 +33,8 @@ struct NodeCoreOptions {
   /// not (`os`), a loss of power loses acknowledged writes.
   bool effects_wait_for_sync = true;
   RingSource ring_source;
+  /// Runs the operations that requests carry. Null: their senders must run them.
+  const Interpreter* interpreter = nullptr;
 };
 
 }  // namespace dynakv

@@ -16,6 +16,8 @@ inline constexpr std::size_t kKeyBytesMax = 4096;
 /// Largest value that any configuration allows, bytes.
 inline constexpr std::size_t kValueBytesHardMax = 16u << 20;
 inline constexpr std::size_t kContentTypeBytesMax = 255;
+/// Of the operation in a get, which includes its key.
+inline constexpr std::size_t kReadOperationBytesMax = 2 * kKeyBytesMax;
 
 inline constexpr std::size_t kFrameHeaderBytes = 24;
 /// Largest body of one frame: a value of the default limit, with its key, context and a sibling

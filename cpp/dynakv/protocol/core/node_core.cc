@@ -350,6 +350,7 @@ void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
 
 void NodeCore::end_step() {
   parts_->actors.end_step();
+  parts_->operations.end_step();
   parts_->store.end_step();
   parts_->summaries.end_step();
   parts_->identity.end_step(parts_->disk.has_pending());

@@ -138,6 +138,7 @@ struct NodeCore::Parts {
   Leftovers leftovers;
   Foreground foreground;
   EarlyMessages early;
+  OperationRunner operations{options.interpreter, options.protocol.admission.value_bytes_max};
 
   // Every machine, one line each, in the order in which they hear what concerns all: first what
   // this node is, then who is there, then what is done with that.
@@ -179,6 +180,7 @@ struct NodeCore::Parts {
       .hints = hints,
       .fence = fence,
       .options = options.protocol.coordinators,
+      .operations = operations,
   });
   MultiGetCoordinator& multi_gets = add<MultiGetCoordinator>(MultiGetCoordinator::Needs{
       .identity = identity,
@@ -186,6 +188,7 @@ struct NodeCore::Parts {
       .objects = objects,
       .fence = fence,
       .options = options.protocol.coordinators,
+      .operations = operations,
   });
   WriteCoordinator& writes = add<WriteCoordinator>(WriteCoordinator::Needs{
       .identity = identity,
@@ -195,6 +198,7 @@ struct NodeCore::Parts {
       .hints = hints,
       .fence = fence,
       .options = options.protocol.coordinators,
+      .operations = operations,
   });
   Forwarder& forwarder = add<Forwarder>(identity, view);
   ScanCoordinator& scans = add<ScanCoordinator>(ScanCoordinator::Needs{

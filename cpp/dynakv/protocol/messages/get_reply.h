@@ -20,6 +20,8 @@ struct GetReply {
   bool all_answered = false;
   /// R was met by owners alone.
   bool is_strict = false;
+  /// `object` holds the result of the request's operation instead.
+  bool is_result = false;
   /// What reaped tombstones of the key had seen: who read the key before need not miss it.
   Context forgotten;
   ExplainRecord explain;

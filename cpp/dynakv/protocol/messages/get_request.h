@@ -17,15 +17,18 @@ struct GetRequest {
   ReadRepair read_repair = ReadRepair::bucket_default;
   /// The reply's object may omit its values. Older nodes send them.
   bool context_only = false;
+  /// Unless empty, the coordinator may reply with the result of this operation (OperationRunner).
+  Bytes operation;
 };
 
 /// One of many gets. Its id is the one that it would have alone, and it may be answered alone.
 struct SingleGet {
   RequestId id{};
   ShortBytes key;
+  Bytes operation;
 };
 
-/// Gets of a client that differ only in their keys.
+/// Gets of a client that differ only in their keys and operations.
 struct MultiGet {
   /// What it says of a key is true of each in `gets`; its own is empty.
   GetRequest terms;
@@ -36,6 +39,7 @@ struct MultiGet {
 inline Message alone(const MultiGet& of, SingleGet get) {
   GetRequest request = of.terms;
   request.head.key = std::move(get.key);
+  request.operation = std::move(get.operation);
   return {get.id, std::move(request)};
 }
 

@@ -112,15 +112,18 @@ template <class Archive>
 void serialize(Archive& ar, GetRequest& v) {
   ar(v.head, v.r, v.read_repair);
   if (has_version(ar, 6)) ar(v.context_only);
+  if (has_version(ar, 9)) ar(bounded(v.operation, kReadOperationBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, GetReply& v) {
   ar(bounded(v.object, kMessageBytesMax), v.answered, v.fallbacks, v.all_answered, v.is_strict,
      v.forgotten, v.explain);
+  if (has_version(ar, 9)) ar(v.is_result);
 }
 template <class Archive>
 void serialize(Archive& ar, SingleGet& v) {
   ar(v.id, bounded(v.key, kKeyBytesMax));
+  if (has_version(ar, 9)) ar(bounded(v.operation, kReadOperationBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, MultiGet& v) {
@@ -151,12 +154,14 @@ void serialize(Archive& ar, WriteRequest& v) {
   if (has_version(ar, 6) && v.has_deadline) ar(v.deadline);
   if (v.has_deadline && has_version(ar, 7)) ar(v.is_failover);
   if (v.has_deadline && has_version(ar, 8)) ar(bounded(v.observation, kObservationBytesMax));
+  if (v.kind == WriteKind::execute && has_version(ar, 9)) ar(v.dependence);
 }
 template <class Archive>
 void serialize(Archive& ar, WriteReply& v) {
   ar(v.context, v.dot, v.acked, v.hinted, v.is_strict, v.has_siblings, v.explain);
   if (has_version(ar, 6) && v.has_siblings) ar(v.sibling_count, v.sibling_count_max);
   if (has_version(ar, 7)) ar(v.results);
+  if (has_version(ar, 9)) ar(bounded(v.result, kMessageBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, ErrorReply& v) {

@@ -12,6 +12,23 @@ enum class WriteKind : std::uint8_t {
   merge = 2,
   /// Applies a TypedOperation to a key of a `crdt` bucket.
   operate = 3,
+  /// Has an Interpreter run an operation on such a key (protocol/operations/partition.h).
+  execute = 4,
+};
+
+/// Only a `crdt` bucket takes it, and its effect depends on where and when it runs.
+inline bool is_operation(WriteKind kind) {
+  return kind == WriteKind::operate || kind == WriteKind::execute;
+}
+
+/// How much of its key a write to a `crdt` bucket must see. The values are on the wire.
+enum class Dependence : std::uint8_t {
+  /// It only adds data, so even a node without a replica may coordinate it.
+  none = 0,
+  /// An owner's replica, joined with those of R owners as far as they answer.
+  quorum = 1,
+  /// It decides by what it reads, so it reads and writes a strict majority.
+  majority = 2,
 };
 
 /// A condition that a quorum read must meet before the write. Not a compare-and-set: two writers

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "dynakv/base/bytes.h"
 #include "dynakv/domain/object/context.h"
 #include "dynakv/protocol/messages/explain.h"
 #include "dynakv/protocol/messages/stand_in.h"
@@ -29,6 +30,8 @@ struct WriteReply {
   std::uint32_t sibling_count_max = 0;
   /// In a `crdt` bucket: the result of each step, in two's complement.
   std::vector<std::uint64_t> results;
+  /// Of the kind `execute`: the operation's reply. If it had no effects, nobody is in `acked`.
+  Bytes result;
 };
 
 }  // namespace dynakv

@@ -20,7 +20,7 @@ struct WriteRequest {
   /// What the writer has seen, and the (bucket, key) for which it has seen it (context_scope()).
   Context context;
   std::uint64_t context_scope = 0;
-  /// To merge: encode_object(). To operate: encode_operation().
+  /// To merge: encode_object(). To operate: encode_operation(). To execute: the operation.
   Bytes value;
   Bytes content_type;
   /// Lifetime of the value; zero = for ever.
@@ -35,6 +35,8 @@ struct WriteRequest {
   /// An earlier attempt failed at another node, so any owner may coordinate a write to a `crdt`
   /// bucket. Otherwise it is forwarded to the first reachable one. Sent only with a deadline.
   bool is_failover = false;
+  /// Of the kind `execute`.
+  Dependence dependence = Dependence::majority;
   /// encode_observation() of the read that `context` is from. Sent only with a deadline.
   Bytes observation;
 };

@@ -23,6 +23,8 @@ Status validate_write(const WriteRequest& request, const KeyRef& key,
                       const AdmissionOptions& options) {
   if (request.kind == WriteKind::operate) {
     if (Status valid = validate_operation(request, options); !valid) return valid;
+  } else if (request.kind == WriteKind::execute && request.value.size() > kOperationBytesMax) {
+    return fail(typed_limit_error());
   }
   // An object or an operation may be larger than any value (B42).
   const bool is_value = request.kind == WriteKind::put || request.kind == WriteKind::remove;

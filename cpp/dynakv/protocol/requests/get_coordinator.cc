@@ -53,7 +53,7 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
     refusal.explain = explain_refusal(std::move(explain), now, route, peers_);
     return out.answer(routed.origin(), std::move(refusal));
   }
-  if (reach.required == 1 && answer_alone(routed, out)) return;
+  if (reach.required == 1 && answer_alone(now, routed, out)) return;
   const RequestId flight_id = ids_.next(identity_.progress());
   explain.set_request(flight_id);
   QuorumGroups groups;
@@ -77,7 +77,7 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
   advance(now, at, out);
 }
 
-bool GetCoordinator::answer_alone(const RoutedRequest& routed, Outbox& out) {
+bool GetCoordinator::answer_alone(Now now, const RoutedRequest& routed, Outbox& out) {
   const auto& request = get_as<GetRequest>(routed.message.body);
   const Route& route = routed.route;
   const ReadRepair repair = repair_of(request, route.bucket);
@@ -93,11 +93,13 @@ bool GetCoordinator::answer_alone(const RoutedRequest& routed, Outbox& out) {
   if (own == nullptr) return false;
   sometimes(Sometimes::read_needed_nobody_else);
   Bytes object = request.context_only ? without_values(own->encoded()) : Bytes(own->encoded());
-  out.answer(routed.origin(), GetReply{.object = std::move(object),
-                                       .answered = {identity_.id()},
-                                       .all_answered = is_only_owner && !route.is_partial,
-                                       .is_strict = true,
-                                       .forgotten = fence_.forgotten(key)});
+  GetReply reply{.object = std::move(object),
+                 .answered = {identity_.id()},
+                 .all_answered = is_only_owner && !route.is_partial,
+                 .is_strict = true,
+                 .forgotten = fence_.forgotten(key)};
+  operations_.read(request.operation, key.key, now.wall, reply);
+  out.answer(routed.origin(), std::move(reply));
   return true;
 }
 
@@ -416,6 +418,7 @@ void GetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
   ++replied_count_;
   flight.explain.note(now.steady, ExplainKind::replied, identity_.id());
   reply.explain = flight.explain.record();
+  operations_.read(flight.request.operation, flight.request.head.key, now.wall, reply);
   out.answer(flight.client, std::move(reply));
 }
 

@@ -25,6 +25,7 @@
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/operations/operation_runner.h"
 #include "dynakv/protocol/requests/read_phase.h"
 #include "dynakv/protocol/requests/read_repair.h"
 #include "dynakv/protocol/routing/reachability.h"
@@ -44,6 +45,7 @@ class GetCoordinator final : public Machine {
     HintTable& hints;
     ReapFence& fence;
     const CoordinatorOptions& options;
+    OperationRunner& operations;
   };
   explicit GetCoordinator(const Needs& needs)
       : identity_(needs.identity),
@@ -51,7 +53,8 @@ class GetCoordinator final : public Machine {
         objects_(needs.objects),
         hints_(needs.hints),
         fence_(needs.fence),
-        options_(needs.options) {}
+        options_(needs.options),
+        operations_(needs.operations) {}
 
   MachineInputs inputs() const override;
   /// REQUIRES: the request is valid, and this node is an owner of the key, or the quorum is sloppy
@@ -121,7 +124,7 @@ class GetCoordinator final : public Machine {
 
   /// Replies at once to a read at R=1 that this node's copy is enough for, and that would repair
   /// nobody. False: it is not such a one.
-  bool answer_alone(const RoutedRequest& routed, Outbox& out);
+  bool answer_alone(Now now, const RoutedRequest& routed, Outbox& out);
   /// This node's copy, if it is in memory, counts, and can be shown as it is; else null.
   RecentObject* plain_copy(const KeyRef& key, const Route& route);
   bool read_local(Now now, Flight& flight);
@@ -170,6 +173,7 @@ class GetCoordinator final : public Machine {
   HintTable& hints_;
   ReapFence& fence_;
   const CoordinatorOptions& options_;
+  OperationRunner& operations_;
   RequestIds ids_{Waiter::get_coordinator};
   Flights in_flight_;
   Deadlines deadlines_{TimerKind::get_deadline};

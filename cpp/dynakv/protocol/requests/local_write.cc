@@ -34,10 +34,6 @@ Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
 }
 
 [[gnu::noinline]] Result<Bytes> LocalWrite::operate_as_owner(Now now, const Input& input) {
-  if (needs_->objects.condition() == StoreCondition::disk_full &&
-      operation_of(input.request).adds_data()) {
-    return coordinator_is_full();
-  }
   const KeyRef key = input.key();
   const Slot slot = key.slot();
   ObjectTable::Place place = needs_->objects.find(key);
@@ -50,33 +46,39 @@ Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
   Object object = as_kind(written_kind_, std::move(*loaded));
   needs_->actors.check_against(slot, object.context());
   const auto next_dot = [&] { return needs_->actors.next_dot(slot); };
-  if (const Status applied = operate(now, input, next_dot, object); !applied) {
-    return fail(applied.error());
-  }
+  const Result<bool> applied = operate(now, input, next_dot, object);
+  if (!applied) return fail(applied.error());
+  if (!*applied) return Bytes();
   Bytes encoded = encode_object(object);
   if (!object.is_absent()) needs_->objects.save(place, *outline_, encoded);
   actor_ = needs_->actors.actor_of(slot);
   return encoded;
 }
 
-Status LocalWrite::operate(Now now, const Input& input, const DotSource& next_dot, Object& object) {
+Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& next_dot,
+                                 Object& object) {
   Dot last;
   const WriteEvent event{input.request, input.seen, [&] { return last = next_dot(); }};
-  const auto results = apply_typed_write(now, event, object);
+  auto results = apply_typed_write(now, event, needs_->operations, object);
   if (!results) {
     if (results.error().code == ErrorCode::condition_failed && !object.is_absent()) {
       set_encoded_base(encode_object(object));
     }
     return fail(results.error());
   }
+  if (results->adds_data && is_owner_ && needs_->objects.condition() == StoreCondition::disk_full) {
+    return coordinator_is_full();
+  }
   WriteReply& reply = input.reply;
-  reply.results.assign(results->begin(), results->end());
+  reply.result = std::move(results->reply);
+  if (!results->has_effects) return false;
+  reply.results.assign(results->step_results.begin(), results->step_results.end());
   reply.context = object.context();
   if (object.context().covers(last) && input.request.kind != WriteKind::remove) reply.dot = last;
   outline_ = std::make_unique<ObjectOutline>(object);
   // The client has not seen what its delete spared.
   if (input.request.kind == WriteKind::remove && outline_->has_data) reply.context = input.seen;
-  return {};
+  return true;
 }
 
 Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
@@ -185,8 +187,9 @@ Result<Bytes> LocalWrite::apply_as_fallback(Now now, const Input& input) {
   draft->object = as_kind(written_kind_, std::move(draft->object));
   const auto next_dot = [&] { return needs_->hints.next_dot(*draft, input.seen); };
   if (is_typed_write(input.request, written_kind_)) {
-    const Status applied = operate(now, input, next_dot, draft->object);
+    const Result<bool> applied = operate(now, input, next_dot, draft->object);
     if (!applied) return fail(applied.error());
+    if (!*applied) return Bytes();
   } else {
     const ObjectOutline before(draft->object);
     draft->object.expire(now.wall);

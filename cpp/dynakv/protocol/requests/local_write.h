@@ -14,6 +14,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/operations/operation_runner.h"
 #include "dynakv/protocol/requests/write_event.h"
 #include "dynakv/protocol/routing/route.h"
 #include "dynakv/protocol/storage/actor_table.h"
@@ -30,6 +31,7 @@ class LocalWrite {
     ActorTable& actors;
     HintTable& hints;
     const CoordinatorOptions& options;
+    const OperationRunner& operations;
   };
   struct Input {
     /// apply() may move its value.
@@ -52,7 +54,8 @@ class LocalWrite {
   void set_encoded_base(Bytes&& base) { encoded_base_ = std::make_unique<Bytes>(std::move(base)); }
   /// After a typed operation has failed: the encoded object that it was applied to.
   Bytes take_base() { return encoded_base_ ? std::move(*encoded_base_) : Bytes(); }
-  /// Stores the write and returns the encoded object. On an error nothing was stored.
+  /// Stores the write and returns the encoded object. Nothing was stored after an error, or if the
+  /// result is empty: then an operation has had no effects, and the reply is complete.
   Result<Bytes> apply(Now now, const Input& input);
 
   /// The encoded object as this node has it now. Errors: corruption, if it no longer contains the
@@ -75,8 +78,8 @@ class LocalWrite {
   Result<Bytes> apply_as_owner(Now now, const Input& input);
   Result<Bytes> apply_as_fallback(Now now, const Input& input);
   Result<Bytes> operate_as_owner(Now now, const Input& input);
-  /// Applies a typed operation, and does what note_event() does for other writes.
-  Status operate(Now now, const Input& input, const DotSource& next_dot, Object& object);
+  /// Applies a typed write, and does what note_event() does for others. False if it has no effects.
+  Result<bool> operate(Now now, const Input& input, const DotSource& next_dot, Object& object);
   /// The fast path of apply_as_owner(). REQUIRES: replaces_all().
   Bytes replace_as_owner(Now now, const Input& input, ObjectTable::Place& place,
                          SimpleObject& object);

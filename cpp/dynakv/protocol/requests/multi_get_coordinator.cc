@@ -208,6 +208,7 @@ void MultiGetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
     single.reply.all_answered = get.answered.size() == flight.owner_count;
     single.reply.is_strict = true;
     single.reply.forgotten = fence_.forgotten(key);
+    operations_.read(get.request.operation, key.key, now.wall, single.reply);
   }
   if (replies.replies.empty()) return;
   sometimes(Sometimes::multi_get_answered);

@@ -23,6 +23,7 @@
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/operations/operation_runner.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
@@ -37,13 +38,15 @@ class MultiGetCoordinator final : public Machine {
     ObjectTable& objects;
     const ReapFence& fence;
     const CoordinatorOptions& options;
+    OperationRunner& operations;
   };
   explicit MultiGetCoordinator(const Needs& needs)
       : identity_(needs.identity),
         view_(needs.view),
         objects_(needs.objects),
         fence_(needs.fence),
-        options_(needs.options) {}
+        options_(needs.options),
+        operations_(needs.operations) {}
 
   MachineInputs inputs() const override;
   /// Returns how many of the gets it takes on; the others are left alone.
@@ -115,6 +118,7 @@ class MultiGetCoordinator final : public Machine {
   ObjectTable& objects_;
   const ReapFence& fence_;
   const CoordinatorOptions& options_;
+  OperationRunner& operations_;
   RequestIds ids_{Waiter::multi_get_coordinator};
   Flights in_flight_;
   Deadlines deadlines_{TimerKind::multi_get_deadline};

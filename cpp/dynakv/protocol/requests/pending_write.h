@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "dynakv/protocol/messages/explain.h"
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/requests/local_write.h"
 #include "dynakv/protocol/routing/route.h"
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

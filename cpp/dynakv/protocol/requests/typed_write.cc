@@ -6,6 +6,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object/typed_editor.h"
+#include "dynakv/protocol/operations/object_partition.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv {
@@ -29,8 +30,7 @@ QuorumSize at_least_majority(QuorumSize size, int n) {
   return is_enough ? size : QuorumSize::majority();
 }
 
-}  // namespace
-
+/// The result refers to the request. REQUIRES: it is valid, and of the kind put, remove or operate.
 TypedOperation operation_of(const WriteRequest& request) {
   if (request.kind == WriteKind::operate) {
     auto decoded = decode_operation(request.value);
@@ -52,14 +52,20 @@ TypedOperation operation_of(const WriteRequest& request) {
   return operation;
 }
 
+Dependence dependence_of(const WriteRequest& request) {
+  if (request.kind == WriteKind::execute) return request.dependence;
+  const TypedOperation operation = operation_of(request);
+  if (operation.condition != TypedCondition::none) return Dependence::majority;
+  return operation.is_blind() ? Dependence::none : Dependence::quorum;
+}
+
+}  // namespace
+
 Status validate_operation(const WriteRequest& request, const AdmissionOptions& options) {
   const auto operation = decode_operation(request.value);
   if (!operation) return fail(operation.error());
   for (const TypedStep& step : operation->steps) {
-    if (step.kind != StepKind::put) continue;
-    if (step.value.size() > options.value_bytes_max || step.name.size() > kContentTypeBytesMax) {
-      return fail(ErrorCode::value_too_large, "a value or its content type exceeds its size limit");
-    }
+    if (Status valid = validate_step(step, options.value_bytes_max); !valid) return valid;
   }
   return {};
 }
@@ -78,17 +84,17 @@ NodeId first_owner_for(const WriteRequest& request, const Route& route, const Cl
     return at == owners.end() ? NodeId{} : *at;
   };
   const bool is_global =
-      !route.datacenters.empty() && operation_of(request).condition != TypedCondition::none;
+      !route.datacenters.empty() && dependence_of(request) == Dependence::majority;
   return is_global ? first_of(view.owners(route.slot(), route.bucket.n)) : first_of(route.owners);
 }
 
 TypedRead plan_typed_write(WriteRequest& request, Route& route) {
   const BucketProperties& bucket = route.bucket;
-  const TypedOperation operation = operation_of(request);
-  if (operation.condition == TypedCondition::none) {
+  const Dependence dependence = dependence_of(request);
+  if (dependence != Dependence::majority) {
     const bool is_local = request.w == QuorumSize::local_majority();
     return {is_local ? request.w : bucket.r, route.is_sloppy,
-            route.is_sloppy && operation.is_blind()};
+            route.is_sloppy && dependence == Dependence::none};
   }
   request.w = at_least_majority(w_of(request, bucket), bucket.n);
   request.head.mode = QuorumMode::strict;
@@ -96,13 +102,20 @@ TypedRead plan_typed_write(WriteRequest& request, Route& route) {
   return {at_least_majority(bucket.r, bucket.n)};
 }
 
-Result<StepResults> apply_typed_write(Now now, const WriteEvent& event, Object& object) {
+Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,
+                                                   const OperationRunner& runner, Object& object) {
   const WriteRequest& request = event.request;
   const bool clears_only_seen =
       request.kind == WriteKind::remove && request.precondition == Precondition::none;
   const Observation observed = decode_observation(request.observation).value();
   const TypedWriter writer{now.wall, event.next_dot, &request.context, clears_only_seen, &observed};
-  return apply_operation(operation_of(request), writer, object);
+  if (request.kind == WriteKind::execute) {
+    return runner.write(request.value, request.head.key, writer, object);
+  }
+  const TypedOperation operation = operation_of(request);
+  auto results = apply_operation(operation, writer, object);
+  if (!results) return fail(results.error());
+  return OperationRunner::Written{{}, true, operation.adds_data(), std::move(*results)};
 }
 
 }  // namespace dynakv

@@ -1,5 +1,6 @@
-// Writes to `crdt` buckets. Every such write except a merge is a TypedOperation, also a plain put
-// or delete; the coordinator applies it to the join of a quorum read and its own replica.
+// Writes to `crdt` buckets. Every such write except a merge is an operation: one for the node's
+// Interpreter, or a TypedOperation, which a plain put or delete is translated into. The coordinator
+// applies it to the join of a quorum read and its own replica.
 #pragma once
 
 #include "dynakv/base/result.h"
@@ -7,18 +8,16 @@
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/operations/operation_runner.h"
 #include "dynakv/protocol/requests/write_event.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 
 namespace dynakv {
 
-/// Whether the request is applied as a TypedOperation in a bucket of this kind.
+/// Whether the request is applied as an operation in a bucket of this kind.
 inline bool is_typed_write(const WriteRequest& request, ObjectKind kind) {
   return traits_of(kind).has_entries && request.kind != WriteKind::merge;
 }
-
-/// The result refers to the request. REQUIRES: the request is valid, and not a merge.
-TypedOperation operation_of(const WriteRequest& request);
 
 /// Checks a request of the kind `operate`. Errors: invalid_argument, value_too_large.
 Status validate_operation(const WriteRequest& request, const AdmissionOptions& options);
@@ -42,7 +41,8 @@ struct TypedRead {
 /// Also raises the write quorum of a conditional operation to a strict majority.
 TypedRead plan_typed_write(WriteRequest& request, Route& route);
 
-/// Applies the request to the object. Errors: those of apply_operation().
-Result<StepResults> apply_typed_write(Now now, const WriteEvent& event, Object& object);
+/// Applies the request to the object. Errors: those of apply_operation() and of the runner.
+Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,
+                                                   const OperationRunner& runner, Object& object);
 
 }  // namespace dynakv

@@ -36,10 +36,10 @@ void WriteCoordinator::add_to(Counters& counters) const {
 }
 
 void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out) {
-  auto& request = std::get<WriteRequest>(routed.message.body);
+  auto& request = get_as<WriteRequest>(routed.message.body);
   const NodeId& self = identity_.id();
   auto planned = WritePlanner{self, peers_}.plan(now, request, routed.route);
-  if (auto* refusal = std::get_if<ErrorReply>(&planned)) {
+  if (auto* refusal = get_if<ErrorReply>(&planned)) {
     return out.answer(routed.origin(), std::move(*refusal));
   }
   const WritePlan& plan = std::get<WritePlan>(planned);
@@ -126,8 +126,14 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
     reply(now, flight, std::move(error), out);
     return forget(at);
   }
+  if (encoded->empty()) {
+    flight.reply.is_strict = write.local.is_owner() && !flight.has_read_too_few;
+    flight.reply.explain = note_replied(now, flight);
+    out.answer(flight.client, std::move(flight.reply));
+    return forget(at);
+  }
   // From here on the value is in the messages that carry it. A fallback keeps what it wrote.
-  set_bytes(flight, write.local.is_owner() ? 0 : encoded->size());
+  set_bytes(flight, (write.local.is_owner() ? 0 : encoded->size()) + flight.reply.result.size());
   release(write.request.value);
   release(write.request.observation);
   flight.copies.send(now, write, flight.w, std::move(*encoded), out);
@@ -213,7 +219,7 @@ void WriteCoordinator::begin_again(Now now, Flights::iterator at, const ClusterV
                                    Outbox& out) {
   Flight& flight = at->second;
   Message message{flight.client.request, std::move(flight.write.request)};
-  RequestHead& head = std::get<WriteRequest>(message.body).head;
+  RequestHead& head = get_as<WriteRequest>(message.body).head;
   head.time_left = flight.deadline - now.steady;
   Route route = view.route_to(flight.write.route.key_in(head.bucket, head.key), head.mode);
   RoutedRequest again{flight.client.node, message, route};

@@ -21,6 +21,7 @@
 #include "dynakv/base/id_map.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/requests/owner_progress.h"
 #include "dynakv/protocol/requests/pending_write.h"
 #include "dynakv/protocol/requests/prior_read.h"
@@ -38,6 +39,7 @@ class WriteCoordinator final : public Machine {
     HintTable& hints;
     ReapFence& fence;
     const CoordinatorOptions& options;
+    const OperationRunner& operations;
   };
   explicit WriteCoordinator(const Needs& needs)
       : identity_(needs.identity),
@@ -45,7 +47,8 @@ class WriteCoordinator final : public Machine {
         objects_(needs.objects),
         fence_(needs.fence),
         options_(needs.options),
-        local_needs_{needs.identity, needs.objects, needs.actors, needs.hints, needs.options},
+        local_needs_{needs.identity, needs.objects, needs.actors,
+                     needs.hints,    needs.options, needs.operations},
         shared_{needs.identity, needs.peers, needs.actors, needs.fence, needs.options},
         owners_(needs.options.hint_timeout) {}
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

@@ -15,6 +15,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/identity/progress_notifier.h"
 #include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/requests/pending_write.h"
 #include "dynakv/protocol/routing/reachability.h"
 #include "dynakv/protocol/routing/replication.h"

@@ -19,7 +19,7 @@ std::variant<WritePlan, ErrorReply> WritePlanner::plan(Now now, WriteRequest& re
   if (is_typed) {
     read = plan_typed_write(request, route);
     w = w_of(request, bucket);
-  } else if (request.kind == WriteKind::operate) {
+  } else if (is_operation(request.kind)) {
     return refused(not_typed_error(request.head.bucket, bucket.kind));
   }
   const auto refuse = [&](const QuorumReach& reach, bool is_strict) {

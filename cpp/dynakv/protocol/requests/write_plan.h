@@ -3,7 +3,8 @@
 
 #include <variant>
 
-#include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/message_table.h"
 #include "dynakv/protocol/routing/reachability.h"
 #include "dynakv/protocol/routing/route.h"
 

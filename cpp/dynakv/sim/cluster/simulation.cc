@@ -43,6 +43,9 @@ Simulation::Simulation(SimulationOptions options)
     node_options.core.address = node_options.core.name + ":7400";
     node_options.core.protocol = options_.protocol;
     node_options.core.ring_source = shared_ring();
+    if (const auto& all = options_.interpreters; !all.empty()) {
+      node_options.core.interpreter = all[static_cast<std::size_t>(i) % all.size()];
+    }
     node_options.core.effects_wait_for_sync = options_.sync_before_effects;
     node_options.sync_delay_mean = options_.sync_delay_mean;
     node_options.store = options_.store;

@@ -45,6 +45,8 @@ struct SimulationOptions {
   /// The version of the protocol that each node speaks, as in the midst of an upgrade; empty: all
   /// the newest.
   std::vector<std::uint8_t> wire_versions;
+  /// NodeCoreOptions::interpreter of each node; empty: none has one.
+  std::vector<const Interpreter*> interpreters;
   /// How long a host takes to notice that a silent peer is gone.
   Duration silence_noticed_mean = seconds(3);
   Disturbances disturbances;

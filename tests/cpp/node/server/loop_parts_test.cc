@@ -3,13 +3,16 @@
 
 #include <atomic>
 #include <thread>
-#include <variant>
 #include <vector>
 
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/node/disk/disk_driver.h"
 #include "dynakv/node/net/message_sender.h"
 #include "dynakv/node/server/node_board.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/multi_put_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/wait.h"
 
 namespace dynakv {
@@ -101,7 +104,7 @@ TEST_F(MessageSenderTest, ARequestThatThePeerCannotDecodeIsAnsweredHere) {
   ASSERT_EQ(answers.size(), 1U);
   EXPECT_EQ(answers[0].from, kPeer);
   EXPECT_EQ(answers[0].message.id, RequestId{9});
-  const auto& refusal = std::get<ErrorReply>(answers[0].message.body);
+  const auto& refusal = get_as<ErrorReply>(answers[0].message.body);
   EXPECT_EQ(refusal.error.code, ErrorCode::version_mismatch);
   EXPECT_FALSE(refusal.in_doubt);
 }
@@ -111,7 +114,7 @@ TEST_F(MessageSenderTest, ABatchOfWritesIsSplitForAnOlderPeer) {
   batch.puts.resize(2);
   EXPECT_FALSE(send(std::move(batch)));
   ASSERT_EQ(replacements.size(), 2U);
-  EXPECT_TRUE(std::holds_alternative<ReplicaPut>(replacements[1].body));
+  EXPECT_TRUE(holds_alternative<ReplicaPut>(replacements[1].body));
   EXPECT_FALSE(sender.has_own_answers());
 }
 

@@ -7,6 +7,7 @@
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/node_core_options.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/requests/owner_progress.h"
 #include "dynakv/protocol/requests/prior_read.h"
 #include "dynakv/protocol/requests/write_copies.h"
@@ -67,7 +68,7 @@ class WriteStages : public ::testing::Test {
     std::vector<NodeId> nodes;
     for (const Effect& effect : out.take()) {
       const auto* sent = std::get_if<Send>(&effect);
-      if (sent == nullptr || !std::holds_alternative<M>(sent->message.body)) continue;
+      if (sent == nullptr || !holds_alternative<M>(sent->message.body)) continue;
       nodes.insert(nodes.end(), sent->to.begin(), sent->to.end());
     }
     return nodes;
@@ -86,7 +87,8 @@ class WriteStages : public ::testing::Test {
   ObjectTable objects{{store, actors, identity.incomplete(), trees, tombstones, options.objects,
                        options.summaries}};
   HintTable hints{store, Random(3), options.hints};
-  LocalWrite::Needs local_needs{identity, objects, actors, hints, options.coordinators};
+  OperationRunner operations{nullptr, 0};
+  LocalWrite::Needs local_needs{identity, objects, actors, hints, options.coordinators, operations};
   WriteCopies::Shared shared{identity, view, actors, fence, options.coordinators};
   WriteCopies copies{shared};
   WriteRequest request;
@@ -108,7 +110,7 @@ TEST_F(WriteStages, AFallbackCountsForAWriteButNotForItsCondition) {
   view.set_down(kThirdOwner);
   EXPECT_TRUE(std::holds_alternative<WritePlan>(plan()));
   request.precondition = Precondition::if_absent;
-  const ErrorReply refusal = std::get<ErrorReply>(plan());
+  const ErrorReply refusal = get_as<ErrorReply>(plan());
   EXPECT_EQ(refusal.error.code, ErrorCode::quorum_unavailable);
   EXPECT_FALSE(refusal.in_doubt);
 }

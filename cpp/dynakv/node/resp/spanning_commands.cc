@@ -1,0 +1,152 @@
+// Commands that no partition of a `crdt` database can run: they read any number of keys, a few at a
+// time, or span two databases.
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/node/resp/data_executor.h"
+#include "dynakv/node/resp/handlers.h"
+#include "dynakv/node/resp/trial_partition.h"
+
+namespace dynakv::resp {
+namespace {
+
+using Members = std::set<Bytes, std::less<>>;
+
+enum class Combination : std::uint8_t { all, common, only_first };
+
+/// Reads every key, also once the result is empty, so that a wrong type is always reported.
+Task<Members> combine(const Database& database, std::span<const Bytes> names, Combination how) {
+  Members result;
+  std::size_t bytes = 0;
+  bool is_first = true;
+  Pacer::Charge charge(database.pacer());
+  const Database::TakeKey take = [&](BytesView, const Key& stored) {
+    const Key::Elements members = stored.elements(DataType::set);
+    if (!std::exchange(is_first, false) && how != Combination::all) {
+      std::erase_if(result, [&](const Bytes& member) {
+        const auto name = &Key::Elements::value_type::first;
+        return std::ranges::binary_search(members, member, {}, name) ==
+               (how == Combination::only_first);
+      });
+      return;
+    }
+    for (const auto& member : members) {
+      if (result.emplace(member.first).second) bytes += 2 * sizeof(Bytes) + member.first.size();
+    }
+    charge.set(bytes);
+    if (bytes > kResponseBytesMax) throw CommandError("ERR the union would exceed 64 MiB");
+  };
+  co_await database.read_each(names, take);
+  co_return result;
+}
+
+}  // namespace
+
+Task<> combine_sets(Call& call) {
+  const Combination how = call.name.starts_with("sinter")  ? Combination::common
+                          : call.name.starts_with("sdiff") ? Combination::only_first
+                                                           : Combination::all;
+  const bool stores = call.name.ends_with("store");
+  const std::span<const Bytes> sources = call.from(stores ? 2 : 1);
+  Members members = co_await combine(call.database, sources, how);
+  if (!stores) {
+    call.reply.set(members.size());
+    for (; !members.empty(); members.erase(members.begin())) {
+      call.reply.bulk(*members.begin());
+      if (call.reply.is_pause_due()) co_await call.pacer().pace();
+    }
+    co_return;
+  }
+  if (members.size() > kTypedCountMax) throw RequestFailed(typed_limit_error());
+  TypedOperation operation{.steps = {{StepKind::clear}}};
+  for (const Bytes& member : members) operation.steps.push_back({StepKind::add_member, member});
+  co_await call.database.write(call.key(), operation);
+  call.reply.count(members.size());
+}
+
+Task<> sintercard(Call& call) {
+  constexpr const char* kNoKeyCount = "ERR numkeys should be greater than 0";
+  constexpr const char* kNegativeLimit = "ERR LIMIT can't be negative";
+  const std::int64_t key_count = integer_argument(call.arguments[1], kNoKeyCount);
+  if (key_count < 1) throw CommandError(kNoKeyCount);
+  if (std::cmp_greater(key_count, call.from(2).size())) {
+    throw CommandError("ERR Number of keys can't be greater than number of args");
+  }
+  const auto sources = call.from(2).first(static_cast<std::size_t>(key_count));
+  std::int64_t limit = 0;
+  for (auto rest = call.from(2 + sources.size()); !rest.empty(); rest = rest.subspan(2)) {
+    if (rest.size() < 2 || !is_keyword(rest[0], "limit")) throw CommandError(kSyntaxError);
+    limit = integer_argument(rest[1], kNegativeLimit);
+    if (limit < 0) throw CommandError(kNegativeLimit);
+  }
+  const Members members = co_await combine(call.database, sources, Combination::common);
+  const auto count = static_cast<std::int64_t>(members.size());
+  call.reply.integer(limit > 0 ? std::min(count, limit) : count);
+}
+
+Task<> msetnx(Call& call) {
+  if (call.arguments.size() % 2 == 0) throw arity_error(call.name);
+  std::vector<Bytes> names;
+  for (std::size_t i = 1; i < call.arguments.size(); i += 2) names.push_back(call.arguments[i]);
+  bool has_any = false;
+  const Database::TakeKey take = [&has_any](BytesView, const Key& stored) {
+    has_any = has_any || stored.exists();
+  };
+  co_await call.database.read_each(names, take);
+  if (!has_any) {
+    const ArgumentViews arguments = views_of(call.arguments);
+    RespWriter ok;
+    DataExecutor writes(call.database, *find_command("mset"), arguments, ok);
+    co_await writes.run();
+  }
+  call.reply.integer(has_any ? 0 : 1);
+}
+
+Task<> copy(Call& call) {
+  const Arguments& arguments = call.arguments;
+  int index = call.database.index();
+  bool replaces = false;
+  for (std::size_t i = 3; i < arguments.size(); ++i) {
+    if (is_keyword(arguments[i], "replace")) {
+      replaces = true;
+    } else if (is_keyword(arguments[i], "db") && i + 1 < arguments.size()) {
+      index = database_argument(arguments[++i]);
+    } else {
+      throw CommandError(kSyntaxError);
+    }
+  }
+  if (index == call.database.index() && arguments[2] == call.key()) {
+    throw CommandError("ERR source and destination objects are the same");
+  }
+  const Database target = call.database.other(index);
+  Object object = co_await call.database.fetch(call.key());
+  const auto snapshot = call.database.snapshot(call.key(), std::move(object));
+  const Key source(snapshot->partition(), call.key());
+  if (!source.exists()) {
+    call.reply.integer(0);
+    co_return;
+  }
+  StepList copied;
+  TrialPartition trial(call.wall(), target.value_bytes_max(), &copied);
+  Key(trial, arguments[2]).copy_from(source);
+  if (!replaces) copied.operation.condition = TypedCondition::if_absent;
+  const bool is_copied = co_await target.write(arguments[2], copied.operation);
+  call.reply.integer(is_copied ? 1 : 0);
+}
+
+Task<> memory(Call& call) {
+  if (!is_subcommand(call, "usage", 3, 5)) throw unknown_subcommand(call);
+  const Bytes& key = call.arguments[2];
+  Object object = co_await call.database.fetch(key);
+  const auto snapshot = call.database.snapshot(key, std::move(object));
+  if (Key(snapshot->partition(), key).exists()) {
+    call.reply.count(key.size() + encode_object(snapshot->object()).size());
+  } else {
+    call.reply.null();
+  }
+}
+
+}  // namespace dynakv::resp

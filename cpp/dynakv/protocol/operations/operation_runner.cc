@@ -1,0 +1,46 @@
+#include "dynakv/protocol/operations/operation_runner.h"
+
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/operations/object_partition.h"
+
+namespace dynakv {
+namespace {
+
+/// By how much a read's result may exceed its object, which may be absent.
+constexpr std::size_t kResultSlackBytes = 1024;
+/// Room for the largest value, and for a set that joins have grown far beyond its limits.
+constexpr std::size_t kWriteResultBytes = std::size_t{32} << 20;
+
+}  // namespace
+
+void OperationRunner::run_read(BytesView operation, BytesView key, WallTime wall, GetReply& reply) {
+  if (interpreter_ == nullptr || read_bytes_ >= kStepReadBytes) return;
+  read_bytes_ += reply.object.size() + operation.size();
+  auto object = reply.object.empty() ? Result<Object>() : decode_object(reply.object);
+  if (!object) return;
+  ObjectSnapshot snapshot(key, std::move(*object), wall, value_bytes_max_);
+  auto result =
+      interpreter_->run(operation, snapshot.partition(), reply.object.size() + kResultSlackBytes);
+  if (!result || snapshot.partition().has_steps()) return;
+  reply.object = std::move(result->reply);
+  reply.is_result = true;
+}
+
+Result<OperationRunner::Written> OperationRunner::write(BytesView operation, BytesView key,
+                                                        const TypedWriter& writer,
+                                                        Object& object) const {
+  if (interpreter_ == nullptr) {
+    return fail(ErrorCode::version_mismatch, "this node has no interpreter for operations");
+  }
+  ObjectPartition partition(key, object, writer, value_bytes_max_);
+  auto result = interpreter_->run(operation, partition, kWriteResultBytes);
+  if (!result) return fail(result.error());
+  if (result->is_aborted || !partition.has_steps()) return Written{std::move(result->reply)};
+  Written written{std::move(result->reply), true, partition.adds_data()};
+  if (const Status fits = partition.commit(object); !fits) return fail(fits.error());
+  return written;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,81 @@
+// How an operation meets its data.
+//
+// An *operation* is a byte string that a request carries to an owner of its key. There an
+// Interpreter runs it against a Partition, which yields a reply and effects. The protocol knows
+// neither the language of operations nor the form of their replies, and an interpreter does not
+// know how a kind of bucket stores and replicates its data.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "dynakv/base/bytes.h"
+#include "dynakv/base/result.h"
+#include "dynakv/base/time.h"
+#include "dynakv/domain/object/typed_operation.h"
+
+namespace dynakv {
+
+/// A member of a set, a field of a map, or the value of a scalar, whose name is empty.
+struct Element {
+  /// Of a counter, in decimal.
+  Bytes value;
+  Bytes content_type;
+  bool is_counter = false;
+};
+
+/// The keys that one operation may use together, as of one moment. Reads see the operation's own
+/// writes. An expired key is absent.
+///
+/// Every method with a key REQUIRES contains(key).
+class Partition {
+ public:
+  using Visitor = std::function<void(BytesView name, Element&& element)>;
+
+  Partition() = default;
+  Partition(const Partition&) = delete;
+  Partition& operator=(const Partition&) = delete;
+  virtual ~Partition() = default;
+
+  virtual bool contains(BytesView key) const = 0;
+  /// The time of the operation.
+  virtual WallTime wall() const = 0;
+  /// Of a scalar.
+  virtual std::size_t value_bytes_max() const = 0;
+
+  /// None for an absent key.
+  virtual DataType type(BytesView key) = 0;
+  /// Unix time; 0 for a permanent or absent key.
+  virtual std::int64_t expires_at_ms(BytesView key) = 0;
+  /// The number of elements.
+  virtual std::size_t size(BytesView key) = 0;
+  virtual std::optional<Element> find(BytesView key, BytesView name) = 0;
+  /// In the order of their names. The visitor must not write.
+  virtual void for_each(BytesView key, const Visitor& visit) = 0;
+
+  /// Returns the step's result. After an error the operation must end with that error.
+  virtual Result<std::int64_t> apply(BytesView key, const TypedStep& step) = 0;
+};
+
+struct OperationResult {
+  /// Not empty.
+  Bytes reply;
+  /// The reply reports a failure, so the operation's writes are discarded.
+  bool is_aborted = false;
+};
+
+class Interpreter {
+ public:
+  virtual ~Interpreter() = default;
+
+  /// Takes any bytes, does not throw, and depends on nothing but its arguments. Its time is at most
+  /// about linear in the operation, the reply and the keys that it uses.
+  /// Errors: version_mismatch, for an operation that it does not know; value_too_large, for a reply
+  /// well beyond `reply_bytes_max`; invalid_argument; those of Partition::apply().
+  virtual Result<OperationResult> run(BytesView operation, Partition& partition,
+                                      std::size_t reply_bytes_max) const = 0;
+};
+
+}  // namespace dynakv
