@@ -45,8 +45,6 @@ def render() -> str:
     refused = [(_names(re.findall(r"\w+", names)), reason) for names, reason in refusals]
     return (
         f"## Supported ({len(commands())})\n\n"
-        "The flags `read` and `write` name the right that a command needs to its database. "
-        "`COMMAND` reports all flags.\n\n"
         + table(("Group", "Commands", "Flags", "Note"), rows)
         + "\n## Refused\n\n"
         + table(("Commands", "Reason in the error"), refused)
