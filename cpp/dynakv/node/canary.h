@@ -12,7 +12,7 @@ namespace dynakv {
   X(pipeline_ignores_keys,      "I34: pipelined commands on one key run concurrently")            \
   X(end_of_input_drops_commands, "I34: a half-closed connection ends before its commands ran")    \
   X(unread_replies_pile_up,     "I23: commands run although the client reads no replies")         \
-  X(closed_connection_stays,    "I23: the HTTP port keeps the input of a closed connection")
+  X(closed_input_stays_counted, "I23: a closed HTTP connection keeps its share of the budget")
 // clang-format on
 
 DYNAKV_DEFINE_CANARIES(FrontendCanary, kFrontendCanaries, DYNAKV_FRONTEND_CANARY_TABLE)

@@ -50,7 +50,7 @@ INSTANTIATE_TEST_SUITE_P(
         FrontendBug{&row_of(FrontendCanary::pipeline_ignores_keys), "as read by"},
         FrontendBug{&row_of(FrontendCanary::end_of_input_drops_commands), "request unanswered"},
         FrontendBug{&row_of(FrontendCanary::unread_replies_pile_up), "of unread replies"},
-        FrontendBug{&row_of(FrontendCanary::closed_connection_stays), "all clients have left"},
+        FrontendBug{&row_of(FrontendCanary::closed_input_stays_counted), "all clients have left"},
         FrontendBug{&row_of(Canary::failure_called_definite), "refused as not applied"},
         FrontendBug{&row_of(Canary::increment_is_retried), "counts an increment twice"}),
     [](const auto& bug) { return std::string(bug.param.row->name); });

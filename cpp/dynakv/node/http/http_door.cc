@@ -181,8 +181,8 @@ void HttpDoor::finish(ConnectionId connection, const HttpAnswer& answer) {
 void HttpDoor::handle_closed(ConnectionId connection, const std::string&) {
   deadlines_.cancel(connection);
   blocked_.erase(connection);
-  if (canary(FrontendCanary::closed_connection_stays)) return;
   const auto visitor = visitors_.extract(connection);
+  if (canary(FrontendCanary::closed_input_stays_counted)) return;
   if (visitor) input_bytes_ -= visitor.mapped().counted_bytes;
 }
 
