@@ -214,3 +214,26 @@ def test_the_connection_beyond_the_limit_is_told_so():
             assert stack.enter_context(RespClient(cluster.resp_addresses[0]))("PING")[0] == "+"
         with RespClient(cluster.resp_addresses[0]) as late:
             assert late.read() == ("-", b"ERR max number of clients reached")
+
+
+def test_without_a_majority_only_what_writes_nothing_is_answered():
+    buckets = {"db0": {"conflict": "crdt", "n": 2, "r": 1, "w": 1}}
+    with (
+        dynakv.LocalCluster(2, storage="memory", resp=True, buckets=buckets) as cluster,
+        RespClient(cluster.resp_addresses[0]) as client,
+    ):
+        cluster.kill(1)
+        assert client("SET", "k", "v") == ("+", b"OK")
+        assert client("GETEX", "k") == ("$", b"v")
+        assert client("GETDEL", "absent")[1] is None
+        for command in (("GETDEL", "k"), ("SETNX", "k", "w")):
+            assert client(*command)[1].startswith(b"TRYAGAIN")
+        assert client("GET", "k") == ("$", b"v")
+
+
+def test_a_command_looks_at_no_more_than_it_needs(resp):
+    assert resp("CONFIG", "RESETSTAT") == ("+", b"OK")
+    assert resp("GETRANGE", "absent", "x", "y")[1].startswith(b"ERR value is not an integer")
+    assert b"keyspace_hits:0\r\nkeyspace_misses:0\r\n" in resp("INFO")[1]
+    assert resp("RENAME", "absent", "") == ("-", b"ERR no such key")
+    assert resp("SMOVE", "absent", "", "m") == (":", 0)

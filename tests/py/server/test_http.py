@@ -132,6 +132,8 @@ def test_a_read_of_a_key_is_explained(watched: dynakv.LocalCluster) -> None:
     assert json.loads(ask(node.http_address, "/versions/default/none")[1])["siblings"] == []
     status, text = ask(node.http_address, "/versions/default")
     assert (status, "/versions/BUCKET/KEY" in text) == (400, True)
+    for path in (f"/versions/{'b' * 300}/k", f"/versions/default/{'k' * 5000}"):
+        assert ask(node.http_address, path)[0] == 400
 
 
 def test_a_crowd_at_the_port_does_not_hold_up_the_node(watched: dynakv.LocalCluster) -> None:

@@ -53,6 +53,7 @@ TypedEditor::TypedEditor(const TypedWriter& writer, const Object& object)
 }
 
 std::optional<Cell> TypedEditor::find(BytesView name) {
+  if (has_all_names_ && !named_.contains(name)) return std::nullopt;
   const Cell cell = cell_of(name);
   return is_present(cell) ? std::optional(cell) : std::nullopt;
 }

@@ -33,6 +33,8 @@ enum CommandFlag : std::uint16_t {
   kEachKey = 64,
   /// Its write is right even if what it has read was stale, so it needs no majority.
   kMerges = 128,
+  /// If it reads, it needs a majority even to decide that it writes nothing.
+  kStrict = 256,
 };
 
 /// Which arguments are keys, as COMMAND reports it: `last` counts from the end if it is negative.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <map>
 #include <utility>
 
 #include "dynakv/node/resp/data_commands.h"
@@ -12,10 +13,13 @@
 namespace dynakv::resp {
 namespace {
 
-bool is_unknown_operation(const Outcome& outcome) {
+bool is_refused_as(ErrorCode code, const Outcome& outcome) {
   const auto* failed = get_if<ErrorReply>(&outcome);
-  return failed != nullptr && failed->error.code == ErrorCode::version_mismatch &&
-         !failed->in_doubt;
+  return failed != nullptr && failed->error.code == code && !failed->in_doubt;
+}
+
+bool is_unknown_operation(const Outcome& outcome) {
+  return is_refused_as(ErrorCode::version_mismatch, outcome);
 }
 
 }  // namespace
@@ -31,10 +35,11 @@ DataExecutor::DataExecutor(const Database& database, const Command& command,
 Task<> DataExecutor::run() {
   const Caller& caller = database_.caller();
   const bool writes = command_.has(kWrite);
-  if (writes) make_trial();
+  if (writes || (arguments_.size() > 2 && !command_.has(kEachKey))) make_trial();
   const bool has_two_keys = !command_.has(kEachKey) && command_.keys.last != command_.keys.first;
   // A command that may turn out to write nothing must not create the bucket.
-  if (has_two_keys || (has_read_ && !database_.exists())) co_return co_await run_here();
+  const bool spares_bucket = has_read_ && !command_.has(kStrict) && !database_.exists();
+  if (has_two_keys || spares_bucket) co_return co_await run_here();
 
   const ShortList<std::size_t> parts = split();
   part_count_ = parts.size();
@@ -48,8 +53,8 @@ Task<> DataExecutor::run() {
     requests.reserve(window.size());
     for (const std::size_t part : window) requests.push_back(request_for(part));
     std::vector<Outcome> outcomes = co_await caller.service().run(caller.proof, requests);
+    if (has_read_ && is_left_here(outcomes.front())) co_return co_await run_here();
     if (writes && std::ranges::any_of(outcomes, is_unknown_operation)) {
-      if (has_read_) co_return co_await run_here();
       co_await send_as_steps(window, outcomes);
     }
     if (writes) check_writes(outcomes);
@@ -68,6 +73,7 @@ void DataExecutor::make_trial() {
   } catch (const std::exception&) {
     if (!trial.has_read()) throw;
   }
+  if (!command_.has(kWrite)) return;
   has_read_ = trial.has_read();
   if (has_read_ && !command_.has(kMerges)) {
     dependence_ = Dependence::majority;
@@ -187,20 +193,39 @@ void DataExecutor::merge(BytesView encoded) {
   }
 }
 
+bool DataExecutor::is_left_here(const Outcome& outcome) const {
+  return is_unknown_operation(outcome) ||
+         (!command_.has(kStrict) && is_refused_as(ErrorCode::quorum_unavailable, outcome));
+}
+
 Task<> DataExecutor::run_here() {
   const DataService& service = database_.caller().service();
   const Instant deadline = service.now().steady + kServiceTimeout;
   const ArgumentViews keys = command_.keys_in(arguments_);
-  while (service.now().steady < deadline) {
+  OperationOptions options;
+  if (command_.has(kStrict))
+    options = {.quorum = QuorumSize::majority(), .mode = QuorumMode::strict};
+  std::map<BytesView, Object> objects;
+  for (BytesView wanted = keys.front(); service.now().steady < deadline;) {
+    Object object = co_await database_.fetch(wanted, options);
+    objects[wanted] = std::move(object);
     FetchedPartition partition;
     for (const BytesView key : keys) {
       if (partition.contains(key)) continue;
-      Object object = co_await database_.fetch(key);
-      partition.add(key, database_.snapshot(key, std::move(object)));
+      const bool is_fetched = objects.contains(key);
+      partition.add(key, database_.snapshot(key, is_fetched ? objects[key] : Object()), is_fetched);
     }
-    const Bytes encoded = run_on(partition, arguments_);
+    Bytes encoded;
+    try {
+      encoded = run_on(partition, arguments_);
+    } catch (const FetchedPartition::Unfetched& unfetched) {
+      wanted = unfetched.key;
+      continue;
+    }
     const bool is_done = co_await send_writes(partition);
     if (is_done) co_return reply_.append(encoded);
+    objects.clear();
+    wanted = keys.front();
   }
   throw RequestFailed(ErrorCode::overloaded,
                       "other clients kept changing the key; nothing was applied");

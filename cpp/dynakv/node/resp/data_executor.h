@@ -1,11 +1,12 @@
 // Gets one data command (data_commands.h) run on a `crdt` database, where each key is a partition.
 //
 // A command with one key goes to that key's owner as an operation, and one with the flag kEachKey
-// as one operation for each key. Before a write, a trial run without data finds errors in the
-// arguments, and shows whether the command reads and so needs a majority.
+// as one operation for each key. First, a trial run without data finds errors in the arguments, and
+// shows whether a write reads and so needs a majority.
 //
 // The command runs here instead if it has two keys, or if the owner leaves it: the owner runs an
 // older release, or a read would cost its step too much. Its steps are then sent as they are.
+// It also runs here if no majority can be reached, since it may turn out to write nothing.
 #pragma once
 
 #include <cstddef>
@@ -45,7 +46,9 @@ class DataExecutor {
   /// Adds the reply of one operation to that of the command.
   void merge(BytesView encoded);
 
-  /// Fetches the keys, runs the command, and sends its steps, key by key.
+  /// Whether a write that reads is to run here after this outcome.
+  bool is_left_here(const Outcome& outcome) const;
+  /// Fetches the keys that the command reads, runs it, and sends its steps, key by key.
   Task<> run_here();
   /// False, with nothing changed, if the first key has changed since the command read it.
   Task<bool> send_writes(const FetchedPartition& partition) const;
@@ -57,7 +60,7 @@ class DataExecutor {
   const std::span<const BytesView> arguments_;
   RespWriter& reply_;
   const std::uint64_t seed_;
-  /// Of a write.
+  /// These three are of a write.
   Dependence dependence_ = Dependence::none;
   bool has_read_ = false;
   bool has_changed_any_ = false;

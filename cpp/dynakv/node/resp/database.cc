@@ -34,8 +34,8 @@ void Database::count_lookup(bool is_found) const {
   if (lookups_ != nullptr) ++(is_found ? lookups_->hits : lookups_->misses);
 }
 
-Task<Object> Database::fetch(BytesView key) const {
-  AnyOperation get = GetOperation{bucket_, Bytes(key)};
+Task<Object> Database::fetch(BytesView key, OperationOptions options) const {
+  AnyOperation get = GetOperation{bucket_, Bytes(key), options};
   std::vector<Outcome> outcomes = co_await caller_->service().run(caller_->proof, {&get, 1});
   const Pacer::Charge charge(*pacer_, read_bytes_in(outcomes));
   co_await pacer_->pace();

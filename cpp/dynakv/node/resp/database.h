@@ -47,7 +47,7 @@ class Database {
   void count_lookup(bool is_found) const;
 
   /// Reads a whole key.
-  Task<Object> fetch(BytesView key) const;
+  Task<Object> fetch(BytesView key, OperationOptions options = {}) const;
   std::unique_ptr<ObjectSnapshot> snapshot(BytesView key, Object object) const;
   /// Passes each key's content to `take`, in order. Only a few are in memory at a time.
   using TakeKey = std::function<void(BytesView name, const Key& stored)>;

@@ -16,9 +16,10 @@ Result<std::int64_t> TrialPartition::apply(BytesView, const TypedStep& step) {
   return index < results_.size() ? static_cast<std::int64_t>(results_[index]) : 0;
 }
 
-void FetchedPartition::add(BytesView key, std::unique_ptr<ObjectSnapshot> snapshot) {
+void FetchedPartition::add(BytesView key, std::unique_ptr<ObjectSnapshot> snapshot,
+                           bool is_fetched) {
   const std::size_t entry_count = snapshot->partition().entry_count();
-  keys_.push_back({key, std::move(snapshot), entry_count});
+  keys_.push_back({key, std::move(snapshot), entry_count, is_fetched});
 }
 
 bool FetchedPartition::contains(BytesView key) const {
@@ -32,6 +33,7 @@ FetchedPartition::Fetched& FetchedPartition::fetched(BytesView key) {
 
 Partition& FetchedPartition::read(BytesView key) {
   Fetched& one = fetched(key);
+  if (!one.is_fetched) throw Unfetched{key};
   one.was_read = true;
   return one.snapshot->partition();
 }

@@ -68,12 +68,19 @@ class FetchedPartition final : public Partition {
     std::unique_ptr<ObjectSnapshot> snapshot;
     /// Before any write.
     std::size_t entry_count = 0;
+    /// Otherwise the snapshot is empty, and only takes writes.
+    bool is_fetched = false;
     bool was_read = false;
     StepList steps;
   };
 
+  /// Thrown by a read of a key that is not fetched.
+  struct Unfetched {
+    BytesView key;
+  };
+
   /// Before the command runs.
-  void add(BytesView key, std::unique_ptr<ObjectSnapshot> snapshot);
+  void add(BytesView key, std::unique_ptr<ObjectSnapshot> snapshot, bool is_fetched);
 
   bool contains(BytesView key) const override;
   WallTime wall() const override { return keys_.front().snapshot->partition().wall(); }

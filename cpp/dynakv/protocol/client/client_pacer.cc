@@ -7,12 +7,12 @@ namespace dynakv {
 
 void ClientPacer::Lane::add(RequestId request, const Sent& sent) {
   out.add(request, sent);
-  read_count += sent.kind == Kind::read ? 1 : 0;
+  read_count += sent.reads ? 1 : 0;
   written_bytes += sent.bytes;
 }
 
 void ClientPacer::Lane::remove(const Sent& sent) {
-  read_count -= sent.kind == Kind::read ? 1 : 0;
+  read_count -= sent.reads ? 1 : 0;
   written_bytes -= sent.bytes;
 }
 
@@ -25,8 +25,9 @@ bool ClientPacer::end(Instant now, const NodeId& node, RequestId request, Answer
   lane.has_failed[static_cast<std::size_t>(sent->second.kind)] = answer != Answer::good;
   adapt_window(now, lane, sent->second, answer);
   lane.remove(sent->second);
+  const bool reads = sent->second.reads;
   lane.out.erase(sent);
-  return true;
+  return reads;
 }
 
 const ClientPacer::Lane* ClientPacer::find(const NodeId& node) const {
@@ -81,10 +82,10 @@ void ClientPacer::note_read_sent(const NodeId& node, RequestId request, Times ti
 }
 
 void ClientPacer::note_write_sent(const NodeId& node, RequestId request, Times times,
-                                  std::size_t bytes) {
+                                  std::size_t bytes, bool reads) {
   note_in_burst(node, times.sent_at);
   Lane& to = lane(node);
-  to.add(request, {times, Kind::write, bytes, used_bytes(to)});
+  to.add(request, {times, Kind::write, bytes, used_bytes(to), reads});
 }
 
 void ClientPacer::adapt_window(Instant now, Lane& lane, const Sent& sent, Answer answer) const {

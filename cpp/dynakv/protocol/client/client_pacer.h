@@ -81,9 +81,10 @@ class ClientPacer {
   /// has had enough, or its last answer of the kind was an error.
   NodeId in_burst_of(Instant now, std::span<const NodeId> nodes, Kind kind) const;
   void note_read_sent(const NodeId& node, RequestId request, Times times);
-  /// `bytes`: of the value.
-  void note_write_sent(const NodeId& node, RequestId request, Times times, std::size_t bytes);
-  /// `answer_bytes`: of the object that a read has found; nothing for all other answers.
+  /// `bytes`: of the value. A write that `reads` counts as a read too: its answer may be as large.
+  void note_write_sent(const NodeId& node, RequestId request, Times times, std::size_t bytes,
+                       bool reads = false);
+  /// `answer_bytes`: of the object or result in the answer, if it has one.
   void note_answered(Instant now, const NodeId& node, RequestId request,
                      std::optional<std::size_t> answer_bytes);
   /// The answer is an error.
@@ -123,6 +124,7 @@ class ClientPacer {
     std::size_t bytes = 0;
     /// Of the window, by those before it.
     std::size_t used_bytes = 0;
+    bool reads = kind == Kind::read;
   };
   struct Lane {
     IdMap<RequestId, Sent> out;
@@ -147,7 +149,7 @@ class ClientPacer {
   };
 
   void note_in_burst(const NodeId& node, Instant now);
-  /// False when the request was not out.
+  /// Whether the request was out, and reads.
   bool end(Instant now, const NodeId& node, RequestId request, Answer answer);
   /// Lets more be out there after a timely answer, up to the client's window, and less after
   /// others.

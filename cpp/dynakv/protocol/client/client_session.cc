@@ -40,6 +40,12 @@ ErrorReply wrong_kind_of_reply() {
   return refused(ErrorCode::protocol, "the node sent an unexpected reply type");
 }
 
+std::optional<std::size_t> data_bytes_in(const Body& reply) {
+  if (const auto* got = get_if<GetReply>(&reply)) return got->object.size();
+  if (const auto* written = get_if<WriteReply>(&reply)) return written->result.size();
+  return std::nullopt;
+}
+
 RequestId as_request(OperationId id) { return static_cast<RequestId>(to_number(id)); }
 OperationId as_operation(RequestId id) { return static_cast<OperationId>(to_number(id)); }
 
@@ -185,15 +191,13 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message&& messag
     if (layouts_.handle_reply(now, from, *reply, out)) retry_under_layout(now, out);
     if (message.id == RequestId{}) return;
   }
-  const auto* got = get_if<GetReply>(&message.body);
   const auto* error = get_if<ErrorReply>(&message.body);
   if (error != nullptr && error->error.code == ErrorCode::overloaded) {
     pacer_.note_refused(now.steady, from, message.id);
   } else if (error != nullptr) {
     pacer_.note_failed(now.steady, from, message.id);
   } else {
-    pacer_.note_answered(now.steady, from, message.id,
-                         got != nullptr ? std::optional(got->object.size()) : std::nullopt);
+    pacer_.note_answered(now.steady, from, message.id, data_bytes_in(message.body));
   }
   if (direct_reads_.contains(message.id)) {
     handle_direct_answer(now, from, std::move(message), out);
@@ -283,7 +287,8 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   requests_.add(pending.request, pending.operation);
   if (const auto* write = std::get_if<WriteOperation>(&pending.what)) {
     pacer_.note_write_sent(pending.target, pending.request, {now.steady, pending.deadline},
-                           write->value.size());
+                           write->value.size(),
+                           pending.is_interpreted() && write->dependence == Dependence::majority);
   } else if (std::holds_alternative<GetOperation>(pending.what)) {
     pacer_.note_read_sent(pending.target, pending.request, {now.steady, pending.deadline});
   }

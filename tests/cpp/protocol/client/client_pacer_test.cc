@@ -62,6 +62,16 @@ TEST(ClientPacer, LearnsFromAnswersHowManyReadsFit) {
   EXPECT_TRUE(pacer.is_busy(kNode));
 }
 
+TEST(ClientPacer, OnlyAWriteThatReadsCountsForItsAnswer) {
+  ClientPacer pacer(kWindow);
+  for (std::uint64_t i = 1; i <= 20; ++i) pacer.note_write_sent(kNode, request(i), {}, 10, true);
+  pacer.note_write_sent(kNode, request(21), {}, 10);
+  pacer.note_answered({}, kNode, request(21), 1u << 20);
+  EXPECT_TRUE(pacer.has_room(kNode));
+  pacer.note_answered({}, kNode, request(1), 1u << 20);
+  EXPECT_FALSE(pacer.has_room(kNode));
+}
+
 TEST(ClientPacer, LetsAVeryLargeValueGoAlone) {
   ClientPacer pacer(kWindow);
   pacer.note_write_sent(kNode, request(1), {}, 0);
