@@ -1,12 +1,12 @@
-// dynakv_bench: measures DynaKV beside its floor, in one run.
+// dynakv_bench: measures DynaKV, and compares its variants within one run.
 //
 // Usage: dynakv_bench [--quick] [--rounds N] [--only NAME] [--json] [--keep FILE]
 //        dynakv_bench --work NAME COUNT        measures nothing (bench/workloads.h)
 //        dynakv_bench --drive ...              loads a running cluster (bench/client_load.h)
 //
 // Prints, for each row, the median and the range of N rounds (5): operations per second, CPU time
-// of the whole process for each operation, and the ratio to the floor by round. A goal that is not
-// reached is told, and is no failure. See PERFORMANCE.md §3.
+// of the whole process for each operation, and the ratio of two variants by round. A goal that is
+// not reached is told, and is no failure. See PERFORMANCE.md §3.
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>

@@ -13,11 +13,11 @@ namespace {
 /// As many operations are submitted together as a pipeline of the other stores holds.
 constexpr int kPipelineDepth = 64;
 
-StoreLoad pass_over_all(FloorKind kind, std::uint64_t keys) {
+StoreLoad pass_over_all(LoadKind kind, std::uint64_t keys) {
   StoreLoad load{.flow = FlowId{1}, .batch = kPipelineDepth};
   load.load.kind = kind;
   load.load.operations = load.load.keys = keys;
-  load.load.distribution = FloorDistribution::kSequential;
+  load.load.distribution = KeyOrder::kSequential;
   load.load.in_flight = 8 * kPipelineDepth;
   return load;
 }
@@ -31,15 +31,15 @@ void run_client_load(std::span<const std::string> arguments) {
   const auto client =
       good(Client::connect({arguments.begin() + 4, arguments.end()}, {}, kPatience), "no client");
   // Without their contexts, the puts would add siblings.
-  if (verb == "put") (void)drive(*client, pass_over_all(FloorKind::kGet, keys));
+  if (verb == "put") (void)drive(*client, pass_over_all(LoadKind::kGet, keys));
 
-  StoreLoad load = pass_over_all(verb == "get" ? FloorKind::kGet : FloorKind::kPut, keys);
+  StoreLoad load = pass_over_all(verb == "get" ? LoadKind::kGet : LoadKind::kPut, keys);
   std::puts("ready");
   std::fflush(stdout);
   const double begun = wall_seconds_now();
   if (verb != "fill") {
     load.load.operations = std::numeric_limits<std::uint64_t>::max();
-    load.load.distribution = FloorDistribution::kUniform;
+    load.load.distribution = KeyOrder::kUniform;
     load.load.seed = static_cast<std::uint64_t>(begun * 1e3);
     load.load.in_flight = std::stoi(arguments[1]);
     load.batch = static_cast<std::size_t>(std::min(load.load.in_flight, kPipelineDepth));

@@ -15,10 +15,6 @@ namespace {
 constexpr std::uint64_t kClusterKeys = 100'000;
 constexpr int kConnections = 3;
 constexpr int kInFlight = 64;  // For each connection.
-constexpr double kRateGoal = 0.9;
-/// Of gets from memory, while the floor reads RocksDB.
-constexpr double kHotGetGoal = 2.5;
-constexpr double kLatencyGoal = 1.3;
 /// The flow that remembers contexts, and whose puts carry them.
 constexpr FlowId kFlow{1};
 /// Keys that each row may use for itself, beyond those that are filled once.
@@ -35,7 +31,7 @@ struct Store {
     StoreLoad load{.flow = kFlow};
     load.load.operations = load.load.keys = keys;
     load.load.first_key = first_key;
-    load.load.distribution = FloorDistribution::kSequential;
+    load.load.distribution = KeyOrder::kSequential;
     load.load.in_flight = kConnections * kInFlight;
     (void)run(load);
   }
@@ -44,188 +40,120 @@ struct Store {
   std::unique_ptr<Client> client;
 };
 
-FloorOptions floor_options(const std::string& directory) {
-  return {.read_modify_write = true, .fsync_per_step = true, .directory = directory};
-}
-
-/// Floor and store on one disk, filled with the same keys.
-struct Pair {
-  explicit Pair(const NodeOptions& options = {})
-      : floor(floor_options(directory.path())), store(directory.path(), options) {
-    floor.start();
-    LoadOptions fill;
-    fill.operations = fill.keys = kClusterKeys;
-    fill.distribution = FloorDistribution::kSequential;
-    (void)run_floor(floor, fill);
+/// Nodes in a directory of their own, filled with the first kClusterKeys.
+struct FilledStore {
+  explicit FilledStore(const NodeOptions& options = {}) : store(directory.path(), options) {
     store.fill(0, kClusterKeys);
   }
 
   /// Rows that write new keys push these out of memory, and gets of them would not be hot.
   void read_all() const {
-    LoadOptions all;
-    all.kind = FloorKind::kGet;
-    all.keys = kClusterKeys;
-    all.operations = 2 * kClusterKeys;
-    all.distribution = FloorDistribution::kSequential;
-    (void)run_floor(floor, all);
-    (void)store.run({.load = all});
+    (void)store.run({.load = {.operations = 2 * kClusterKeys,
+                              .keys = kClusterKeys,
+                              .kind = LoadKind::kGet,
+                              .distribution = KeyOrder::kSequential}});
   }
 
   TempDirectory directory;
-  FloorCluster floor;
   Store store;
 };
 
-/// What the floor is loaded with. `round` makes other rounds draw other keys.
-LoadOptions load_of(FloorKind kind, std::uint64_t operations, int round) {
-  LoadOptions load;
-  load.connections = kConnections;
-  load.in_flight = kInFlight;
-  load.operations = operations;
-  load.keys = kClusterKeys;
-  load.kind = kind;
-  load.seed = static_cast<std::uint64_t>(round) + 1;
-  return load;
+/// Through one client, whose puts carry contexts. Each round draws other keys.
+StoreLoad load_of(LoadKind kind, std::uint64_t operations, int round) {
+  return {.load = {.in_flight = kConnections * kInFlight,
+                   .operations = operations,
+                   .keys = kClusterKeys,
+                   .kind = kind,
+                   .seed = static_cast<std::uint64_t>(round) + 1},
+          .flow = kind == LoadKind::kPut ? kFlow : FlowId{}};
 }
 
-/// The same for the store, through one client: its connections go to the three nodes.
-StoreLoad store_load_of(const LoadOptions& load) {
-  StoreLoad same{.load = load};
-  same.load.in_flight = load.connections * load.in_flight;
-  if (load.kind == FloorKind::kPut) same.flow = kFlow;
-  return same;
+/// Puts without contexts, to keys that no other row or round uses.
+StoreLoad blind_puts(std::uint64_t row, std::uint64_t operations, int round) {
+  StoreLoad puts = load_of(LoadKind::kPut, operations, round);
+  puts.load.first_key = row * kRowKeys + static_cast<std::uint64_t>(round) * kClusterKeys;
+  puts.flow = FlowId{};
+  return puts;
 }
 
-RowPlan against_floor(Pair& pair, std::string name, std::string what,
-                      std::function<LoadOptions(int)> load_of_round) {
-  return {.name = std::move(name),
-          .what = std::move(what),
-          .goal = kRateGoal,
-          .floor_name = "floor",
-          .floor = [&pair, load_of_round](
-                       int round) { return run_floor(pair.floor, load_of_round(round)); },
-          .store = [&pair, load_of_round](
-                       int round) { return pair.store.run(store_load_of(load_of_round(round))); }};
+std::function<Sample(int)> rounds_of(const Store& store, LoadKind kind, std::uint64_t count) {
+  return [&store, kind, count](int round) { return store.run(load_of(kind, count, round)); };
 }
 
-void run_rate_rows(Report& report, Pair& pair) {
-  const BenchOptions& options = report.options();
-  const std::uint64_t puts = options.count(60'000);
-  const std::uint64_t gets = options.count(120'000);
-  const auto put_load = [puts](int round) { return load_of(FloorKind::kPut, puts, round); };
-  const auto get_load = [gets](int round) { return load_of(FloorKind::kGet, gets, round); };
-  report.run(against_floor(
-      pair, "put",
-      "put with contexts over 100,000 existing keys, 100 B, uniform; N=3 W=2, fsync before "
-      "acknowledgement; 3 connections x 64 (DynaKV: 1 client, 192 in flight)",
-      put_load));
-
-  const auto blind_load = [=](int round) {
-    LoadOptions load = put_load(round);
-    load.first_key = kRowKeys + static_cast<std::uint64_t>(round) * kClusterKeys;
-    return load;
-  };
-  RowPlan blind = against_floor(
-      pair, "put_blind", "the same without sessions, over 100,000 keys that are new in each round",
-      blind_load);
-  blind.store = [&pair, blind_load](int round) {
-    StoreLoad load = store_load_of(blind_load(round));
-    load.flow = FlowId{};
-    return pair.store.run(load);
-  };
-  report.run(blind);
-
-  RowPlan get = against_floor(
-      pair, "get", "get of the 100,000 keys, uniform; N=3 R=2; the floor reads RocksDB", get_load);
-  get.goal = kHotGetGoal;
-  if (report.wants(get.name)) pair.read_all();
-  report.run(get);
-
-  get.name = "get_session";
-  get.what = "the same in a session, which remembers the context of each key, as Python's do";
-  get.store = [&pair, get_load](int round) {
-    StoreLoad load = store_load_of(get_load(round));
-    load.flow = kFlow;
-    return pair.store.run(load);
-  };
-  if (report.wants(get.name)) pair.read_all();
-  report.run(get);
+void run_rate_rows(Report& report, const FilledStore& nodes) {
+  const Store& store = nodes.store;
+  const std::uint64_t puts = report.options().count(60'000);
+  const std::uint64_t gets = report.options().count(120'000);
+  report.run({.name = "put",
+              .what = "put with contexts over 100,000 existing keys, 100 B, uniform; N=3 W=2, "
+                      "fsync before acknowledgement; 1 client, 192 in flight",
+              .store = rounds_of(store, LoadKind::kPut, puts)});
+  report.run({.name = "put_blind",
+              .what = "the same without sessions, over 100,000 keys that are new in each round",
+              .store = [&](int round) { return store.run(blind_puts(1, puts, round)); }});
+  if (report.wants_any({"get", "get_session"})) nodes.read_all();
+  report.run({.name = "get",
+              .what = "get of the 100,000 keys, uniform; N=3 R=2",
+              .store = rounds_of(store, LoadKind::kGet, gets)});
+  report.run({.name = "get_session",
+              .what = "the same in a session, which remembers the context of each key",
+              .store = [&](int round) {
+                StoreLoad load = load_of(LoadKind::kGet, gets, round);
+                load.flow = kFlow;
+                return store.run(load);
+              }});
 }
 
 /// Each connection a client of its own, with a thread of its own; puts are blind and to new keys.
-void run_three_clients_row(Report& report, Pair& pair, FloorKind kind, std::uint64_t count) {
-  const std::string verb = kind == FloorKind::kPut ? "put" : "get";
-  const auto load = [=](int round) {
-    LoadOptions options = load_of(kind, count, round);
-    if (kind == FloorKind::kPut) {
-      options.first_key = 2 * kRowKeys + static_cast<std::uint64_t>(round) * kClusterKeys;
-    }
-    return options;
-  };
-  RowPlan plan =
-      against_floor(pair, verb + "_3_clients",
-                    std::string("as ") + (kind == FloorKind::kPut ? "put_blind" : "get") +
-                        ", but DynaKV through 3 clients, 64 in flight each",
-                    load);
-  if (!report.wants(plan.name)) return;
-  if (kind == FloorKind::kGet) {
-    plan.goal = kHotGetGoal;
-    pair.read_all();
-  }
+void run_three_clients_row(Report& report, const FilledStore& nodes, LoadKind kind,
+                           std::uint64_t count) {
+  const bool is_put = kind == LoadKind::kPut;
+  const std::string name = is_put ? "put_3_clients" : "get_3_clients";
+  if (!report.wants(name)) return;
+  if (!is_put) nodes.read_all();
   std::vector<std::unique_ptr<Client>> clients;
   std::vector<Client*> pointers;
   for (int i = 0; i < kConnections; ++i) {
-    clients.push_back(pair.store.cluster.connect(kClusterKeys));
+    clients.push_back(nodes.store.cluster.connect(kClusterKeys));
     pointers.push_back(clients.back().get());
   }
-  plan.store = [&](int round) {
-    return run_store_load(pair.store.cluster, pointers, {.load = load(round)});
-  };
-  report.run(plan);
+  report.run({.name = name,
+              .what = std::string("as ") + (is_put ? "put_blind" : "get") +
+                      ", but through 3 clients, 64 in flight each",
+              .store = [&](int round) {
+                StoreLoad load = is_put ? blind_puts(2, count, round) : load_of(kind, count, round);
+                load.load.in_flight = kInFlight;
+                return run_store_load(nodes.store.cluster, pointers, load);
+              }});
 }
 
 /// What Python's get_many and put_many do, in C++. But these gets belong to no session.
-void run_many_row(Report& report, Pair& pair, FloorKind kind, std::uint64_t count) {
+void run_many_row(Report& report, const Store& store, LoadKind kind, std::uint64_t count) {
   constexpr int kBatch = 1000;
-  const std::string verb = kind == FloorKind::kPut ? "put" : "get";
-  const auto load = [=](int round) {
-    LoadOptions options = load_of(kind, count, round);
-    options.in_flight = kBatch / kConnections + 1;
-    return options;
-  };
-  RowPlan plan = against_floor(
-      pair, verb + "_many",
-      verb + "s in batches of 1,000 keys, one batch at a time; the floor: 3 connections x 334",
-      load);
-  plan.store = [&pair, load](int round) {
-    StoreLoad many = store_load_of(load(round));
-    many.load.in_flight = kBatch;
-    many.batch = kBatch;
-    return pair.store.run(many);
-  };
-  plan.goal = std::nullopt;
-  report.run(plan);
+  const std::string verb = kind == LoadKind::kPut ? "put" : "get";
+  report.run({.name = verb + "_many",
+              .what = verb + "s in batches of 1,000 keys, one batch at a time",
+              .store = [&](int round) {
+                StoreLoad many = load_of(kind, count, round);
+                many.load.in_flight = kBatch;
+                many.batch = kBatch;
+                return store.run(many);
+              }});
 }
 
-void run_latency_rows(Report& report, Pair& pair) {
-  const BenchOptions& options = report.options();
-  const auto row = [&](const std::string& name, FloorKind kind, std::uint64_t count) {
-    const auto load = [=](int round) {
-      LoadOptions one = load_of(kind, count, round);
-      one.connections = 1;
-      one.in_flight = 1;
-      return one;
-    };
-    RowPlan plan = against_floor(pair, name, "one client, one operation at a time", load);
-    plan.compare = Compare::latency;
-    plan.goal = kLatencyGoal;
-    plan.store = [&pair, load](int round) {
-      return run_store_serial(pair.store.cluster, *pair.store.client, store_load_of(load(round)));
-    };
-    report.run(plan);
+void run_latency_rows(Report& report, const Store& store) {
+  const auto row = [&](const std::string& name, LoadKind kind, std::uint64_t count) {
+    report.run({.name = name,
+                .what = "one client, one operation at a time",
+                .compare = Compare::latency,
+                .store = [&](int round) {
+                  StoreLoad one = load_of(kind, count, round);
+                  one.load.in_flight = 1;
+                  return run_store_serial(store.cluster, *store.client, one);
+                }});
   };
-  row("latency_put", FloorKind::kPut, options.count(5'000));
-  row("latency_get", FloorKind::kGet, options.count(10'000));
+  row("latency_put", LoadKind::kPut, report.options().count(5'000));
+  row("latency_get", LoadKind::kGet, report.options().count(10'000));
 }
 
 /// Puts over existing keys, each once: blind, and by a flow that has seen the keys.
@@ -233,11 +161,10 @@ void run_context_row(Report& report, const Store& store) {
   const std::uint64_t keys = report.options().count(40'000);
   const auto puts = [&store, keys](std::uint64_t first_key, FlowId flow) {
     store.fill(first_key, keys);
-    LoadOptions load = load_of(FloorKind::kPut, keys, 0);
-    load.keys = keys;
-    load.first_key = first_key;
-    load.distribution = FloorDistribution::kSequential;
-    StoreLoad mine = store_load_of(load);
+    StoreLoad mine = load_of(LoadKind::kPut, keys, 0);
+    mine.load.keys = keys;
+    mine.load.first_key = first_key;
+    mine.load.distribution = KeyOrder::kSequential;
     mine.flow = flow;
     return store.run(mine);
   };
@@ -252,33 +179,17 @@ void run_context_row(Report& report, const Store& store) {
               .store = [=](int round) { return puts(first_key(4, round), kFlow); }});
 }
 
-/// Nodes with other options than those of the pair, filled with the same keys.
-struct OtherNodes {
-  explicit OtherNodes(const NodeOptions& options) : store(directory.path(), options) {
-    store.fill(0, kClusterKeys);
-  }
-
-  TempDirectory directory;
-  Store store;
-};
-
-std::function<Sample(int)> puts_to(const Store& store, std::uint64_t count) {
-  return [&store, count](int round) {
-    return store.run(store_load_of(load_of(FloorKind::kPut, count, round)));
-  };
-}
-
-void run_durability_row(Report& report, const Pair& pair) {
+void run_durability_row(Report& report, const Store& store) {
   if (!report.wants("durability_os")) return;
   NodeOptions options;
   options.durability = Durability::os;
-  const OtherNodes os(options);
+  const FilledStore os(options);
   const std::uint64_t puts = report.options().count(60'000);
   report.run({.name = "durability_os",
               .what = "put as above; durability os against group",
               .floor_name = "group",
-              .floor = puts_to(pair.store, puts),
-              .store = puts_to(os.store, puts)});
+              .floor = rounds_of(store, LoadKind::kPut, puts),
+              .store = rounds_of(os.store, LoadKind::kPut, puts)});
 }
 
 /// What Merkle trees cost a put on real nodes, where each compares them with the others all along.
@@ -286,20 +197,20 @@ void run_put_trees_row(Report& report) {
   if (!report.wants("put_trees")) return;
   NodeOptions options;
   // Not the nodes of the other rows: they have more keys by now.
-  const OtherNodes with(options);
+  const FilledStore with(options);
   options.protocol.anti_entropy.is_on = false;
-  const OtherNodes without(options);
+  const FilledStore without(options);
   const std::uint64_t puts = 4'000;
   report.run({.name = "put_trees",
               .what = "put as above, with Merkle trees against without",
               .floor_name = "no trees",
-              .floor = puts_to(without.store, puts),
-              .store = puts_to(with.store, puts),
+              .floor = rounds_of(without.store, LoadKind::kPut, puts),
+              .store = rounds_of(with.store, LoadKind::kPut, puts),
               .round_factor = kShortRounds});
 }
 
 /// What it costs that all connections are encrypted.
-void run_tls_rows(Report& report, const Pair& pair) {
+void run_tls_rows(Report& report, const Store& store) {
   if (!report.wants_any({"put_tls", "get_tls"})) return;
   const TempDirectory certificates;
   const auto authority = make_authority("bench", 1);
@@ -310,34 +221,32 @@ void run_tls_rows(Report& report, const Pair& pair) {
   std::ofstream(certificates.path() + "/tls.key") << own->key;
   NodeOptions options;
   options.tls = certificates.path();
-  const OtherNodes encrypted(options);
-  const auto row = [&](FloorKind kind, const std::string& verb, std::uint64_t count) {
-    const auto load = [=](int round) { return store_load_of(load_of(kind, count, round)); };
+  const FilledStore encrypted(options);
+  const auto row = [&](LoadKind kind, const std::string& verb, std::uint64_t count) {
     report.run({.name = verb + "_tls",
                 .what = verb + " as above, with TLS against without",
                 .floor_name = "no TLS",
-                .floor = [&, load](int round) { return pair.store.run(load(round)); },
-                .store = [&, load](int round) { return encrypted.store.run(load(round)); }});
+                .floor = rounds_of(store, kind, count),
+                .store = rounds_of(encrypted.store, kind, count)});
   };
-  row(FloorKind::kPut, "put", report.options().count(60'000));
-  row(FloorKind::kGet, "get", report.options().count(120'000));
+  row(LoadKind::kPut, "put", report.options().count(60'000));
+  row(LoadKind::kGet, "get", report.options().count(120'000));
 }
 
-void run_cold_row(Report& report, Pair& pair) {
+void run_cold_row(Report& report, const FilledStore& nodes) {
   if (!report.wants("get_cold") && !report.wants("put_cold")) return;
   NodeOptions options;
   options.protocol.objects.cache_bytes = 1u << 20;
-  const OtherNodes cold(options);
-  const auto row = [&](FloorKind kind, const std::string& name, std::uint64_t count) {
-    const auto load = [=](int round) { return load_of(kind, count, round); };
-    RowPlan plan = against_floor(
-        pair, name, "the same with room for one recent object in twenty: the others are in RocksDB",
-        load);
-    plan.store = [&cold, load](int round) { return cold.store.run(store_load_of(load(round))); };
-    report.run(plan);
+  const FilledStore cold(options);
+  const auto row = [&](LoadKind kind, const std::string& name, std::uint64_t count) {
+    report.run({.name = name,
+                .what = "as above, with one key in twenty in the object cache against all",
+                .floor_name = "all cached",
+                .floor = rounds_of(nodes.store, kind, count),
+                .store = rounds_of(cold.store, kind, count)});
   };
-  row(FloorKind::kPut, "put_cold", report.options().count(60'000));
-  row(FloorKind::kGet, "get_cold", report.options().count(120'000));
+  row(LoadKind::kPut, "put_cold", report.options().count(60'000));
+  row(LoadKind::kGet, "get_cold", report.options().count(120'000));
 }
 
 }  // namespace
@@ -349,20 +258,20 @@ void run_cluster_rows(Report& report) {
                          "get_tls"})) {
     return;
   }
-  Pair pair;
-  run_rate_rows(report, pair);
-  run_cold_row(report, pair);
-  run_latency_rows(report, pair);
+  const FilledStore nodes;
+  run_rate_rows(report, nodes);
+  run_cold_row(report, nodes);
+  run_latency_rows(report, nodes.store);
   const BenchOptions& options = report.options();
-  for (const FloorKind kind : {FloorKind::kPut, FloorKind::kGet}) {
-    const std::uint64_t count = options.count(kind == FloorKind::kPut ? 60'000 : 120'000);
-    run_three_clients_row(report, pair, kind, count);
-    run_many_row(report, pair, kind, count);
+  for (const LoadKind kind : {LoadKind::kPut, LoadKind::kGet}) {
+    const std::uint64_t count = options.count(kind == LoadKind::kPut ? 60'000 : 120'000);
+    run_three_clients_row(report, nodes, kind, count);
+    run_many_row(report, nodes.store, kind, count);
   }
-  run_durability_row(report, pair);
+  run_durability_row(report, nodes.store);
   run_put_trees_row(report);
-  run_tls_rows(report, pair);
-  run_context_row(report, pair.store);
+  run_tls_rows(report, nodes.store);
+  run_context_row(report, nodes.store);
 }
 
 }  // namespace dynakv::bench

@@ -23,7 +23,7 @@ class FilledCluster {
   explicit FilledCluster(const NodeOptions& options)
       : cluster_(directory_.path(), options), client_(cluster_.connect(10 * kOptionKeys)) {
     StoreLoad fill = puts(kOptionKeys, 0);
-    fill.load.distribution = FloorDistribution::kSequential;
+    fill.load.distribution = KeyOrder::kSequential;
     (void)run_store_load(cluster_, {client_.get()}, fill);
   }
 

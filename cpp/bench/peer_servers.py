@@ -13,8 +13,6 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-import cassandra_nodes
-
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.resp_client import RespClient
@@ -131,37 +129,3 @@ def etcd(directory: Path) -> Iterator[Servers]:
     with _processes(commands) as pids:
         wait_for("etcd", lambda: subprocess.run(health, capture_output=True, check=True))
         yield Servers(pids, addresses)
-
-
-def can_run_cassandra() -> bool:
-    """Return whether its jars can be fetched and run."""
-    return bool(shutil.which("java") and shutil.which("mvn"))
-
-
-@contextmanager
-def cassandra(directory: Path) -> Iterator[Servers]:
-    """Run three nodes with the table ``bench.kv``, which has three replicas."""
-    from cassandra.cluster import Cluster  # installed for these benchmarks only
-
-    ports = free_ports(2)
-    hosts = [f"127.0.0.{i + 1}" for i in range(NODES)]
-
-    def create_table() -> bool:
-        for host in hosts:
-            socket.create_connection((host, ports[1])).close()
-        with Cluster(hosts, port=ports[1]) as cluster:
-            session = cluster.connect()
-            if len(cluster.metadata.all_hosts()) < NODES:
-                return False
-            session.execute(
-                "CREATE KEYSPACE IF NOT EXISTS bench WITH replication = "
-                "{'class': 'SimpleStrategy', 'replication_factor': 3}"
-            )
-            session.execute(
-                "CREATE TABLE IF NOT EXISTS bench.kv (key text PRIMARY KEY, value blob)"
-            )
-            return bool(cluster.control_connection.wait_for_schema_agreement())
-
-    with _processes([cassandra_nodes.command(directory / at, at, ports) for at in hosts]) as pids:
-        wait_for("Cassandra", create_table)
-        yield Servers(pids, [f"{host}:{ports[1]}" for host in hosts])

@@ -1,4 +1,4 @@
-"""DynaKV against Valkey, etcd and Cassandra, each with a compiled client: ``./dev bench peers``.
+"""DynaKV against Valkey and etcd, each with a compiled client: ``./dev bench peers``.
 
 DynaKV and one peer run at the same time and are loaded in alternating rounds. A row reports the
 median and the range of the rounds' ratios. docs/benchmarks.md describes the method.
@@ -89,23 +89,15 @@ class Comparison:
     def etcd(self, directory: Path) -> Iterator[Row]:
         """Yield the rows against etcd."""
         with peer_servers.etcd(directory) as servers:
-            yield from self._go_rows("etcd", servers, warm_up=0)
 
-    def cassandra(self, directory: Path) -> Iterator[Row]:
-        """Yield the rows against Cassandra, whose code is compiled as it runs."""
-        with peer_servers.cassandra(directory) as servers:
-            yield from self._go_rows("Cassandra", servers, warm_up=30)
+            def load(verb: str, in_flight: int) -> Load:
+                arguments = [verb, str(in_flight), self._seconds, str(KEYS), *servers.addresses]
+                return Load(servers, [str(BUILD / "bench/go_load"), *arguments])
 
-    def _go_rows(self, name: str, servers: Servers, warm_up: int) -> Iterator[Row]:
-        def load(verb: str, in_flight: int, seconds: str) -> Load:
-            arguments = [name.lower(), verb, str(in_flight), seconds, str(KEYS)]
-            return Load(servers, [str(BUILD / "bench/go_load"), *arguments, *servers.addresses])
-
-        load("fill", IN_FLIGHT, "0").run()
-        for verb in ("put", "get"):
-            load(verb, IN_FLIGHT, str(warm_up)).run()
-            for in_flight in (IN_FLIGHT, 1):
-                yield self._row(name, verb, in_flight, load(verb, in_flight, self._seconds))
+            load("fill", IN_FLIGHT).run()
+            for verb in ("put", "get"):
+                for in_flight in (IN_FLIGHT, 1):
+                    yield self._row("etcd", verb, in_flight, load(verb, in_flight))
 
     def _our_load(self, verb: str, in_flight: int) -> Load:
         arguments = ["--drive", verb, str(in_flight), self._seconds, str(KEYS)]
@@ -133,16 +125,13 @@ def wait_until_quiet(pids: list[int]) -> None:
 
 def main() -> None:
     """Print a table, and draw its chart."""
-    names = ["valkey", "etcd", "cassandra"]
+    names = ["valkey", "etcd"]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", choices=names, action="append", help="may be repeated")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=2, help="of each round")
     parser.add_argument("--chart", type=Path, default=BUILD / "bench/peers.svg")
     arguments = parser.parse_args()
-    if not arguments.only and not peer_servers.can_run_cassandra():
-        print("without Cassandra, which needs a JDK and Maven")
-        names.remove("cassandra")
     rows = []
     with (
         tempfile.TemporaryDirectory() as home,

@@ -1,6 +1,6 @@
 // Real nodes on RocksDB that hold the same keys, for benchmarks of what nodes do by themselves:
-// comparing, healing, recovering, moving. Nothing here has a floor: goals are times, bytes, and
-// ratios to the same nodes at rest, or to RocksDB alone.
+// comparing, healing, recovering, moving. Goals are times, bytes, and ratios to
+// the same nodes at rest, or to RocksDB alone.
 #pragma once
 
 #include <cstdint>

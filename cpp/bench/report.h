@@ -48,7 +48,7 @@ struct RowPlan {
   Compare compare = Compare::rate;
   /// What the ratio should reach.
   std::optional<double> goal;
-  /// Nothing where there is no floor.
+  /// The floor is the variant that the row is compared with. Empty: there is none.
   std::string floor_name;
   /// Called with the round's number, 0 for the one that is thrown away.
   std::function<Sample(int)> floor;

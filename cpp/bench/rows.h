@@ -11,7 +11,7 @@ void run_value_rows(Report& report);
 /// NodeCore on memory, without sockets: one node, and three that pass messages in the process.
 void run_core_rows(Report& report);
 
-/// Three real nodes on RocksDB and sockets, beside the floor and beside each other.
+/// Three real nodes on RocksDB and sockets, with different loads and options.
 void run_cluster_rows(Report& report);
 
 /// Overlapped syncs, batched writes and saved Merkle trees, each against a cluster without them.

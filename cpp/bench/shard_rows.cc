@@ -25,12 +25,12 @@ struct Shards {
         client(cluster.connect(10 * kShardKeys)) {
     StoreLoad fill{.flow = kShardFlow};
     fill.load.operations = fill.load.keys = kShardKeys;
-    fill.load.distribution = FloorDistribution::kSequential;
+    fill.load.distribution = KeyOrder::kSequential;
     fill.load.in_flight = kShardInFlight;
     (void)run_store_load(cluster, {client.get()}, fill);
   }
 
-  Sample run(FloorKind kind, std::uint64_t count, int round) const {
+  Sample run(LoadKind kind, std::uint64_t count, int round) const {
     StoreLoad load{.flow = kShardFlow};
     load.load.operations = count;
     load.load.keys = kShardKeys;
@@ -57,19 +57,19 @@ void run_shards(Report& report, bool is_cold) {
   };
   const Shards one = shards_of(1);
   const Shards two = shards_of(2);
-  const auto row = [&](const std::string& name, FloorKind kind, std::uint64_t count) {
+  const auto row = [&](const std::string& name, LoadKind kind, std::uint64_t count) {
     report.run({.name = name,
-                .what = std::string(kind == FloorKind::kPut ? "puts" : "gets") +
+                .what = std::string(kind == LoadKind::kPut ? "puts" : "gets") +
                         " of 100,000 keys with one copy each, " +
                         (is_cold ? "most only in RocksDB, " : "") +
                         "192 in flight, two shards against one",
                 .floor_name = "one shard",
                 .floor = [&, kind, count](int round) { return one.run(kind, count, round); },
                 .store = [&, kind, count](int round) { return two.run(kind, count, round); },
-                .round_factor = kind == FloorKind::kGet && !is_cold ? kShortRounds : kShardRounds});
+                .round_factor = kind == LoadKind::kGet && !is_cold ? kShortRounds : kShardRounds});
   };
-  row(put, FloorKind::kPut, report.options().count(60'000));
-  row(get, FloorKind::kGet, 20'000);
+  row(put, LoadKind::kPut, report.options().count(60'000));
+  row(get, LoadKind::kGet, 20'000);
 }
 
 }  // namespace

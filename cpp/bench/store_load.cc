@@ -7,8 +7,6 @@
 #include <thread>
 #include <utility>
 
-#include "bench/floor_keys.h"
-
 #include "dynakv/protocol/messages/write_reply.h"
 
 namespace dynakv::bench {
@@ -62,7 +60,7 @@ class Workload {
   Operation operation(std::uint64_t number) {
     const auto key = key_bytes(number);
     const OperationOptions options{.timeout = kStartPatience, .flow = load_.flow};
-    if (load_.load.kind == FloorKind::kGet) {
+    if (load_.load.kind == LoadKind::kGet) {
       return GetOperation{load_.bucket, Bytes(key.data(), key.size()), options};
     }
     fill_value(number, &value_);
@@ -75,7 +73,7 @@ class Workload {
   }
 
   bool is_right(const Reply& reply, std::uint64_t number) const {
-    if (load_.load.kind == FloorKind::kPut) {
+    if (load_.load.kind == LoadKind::kPut) {
       return holds_alternative<WriteReply>(reply.outcome);
     }
     // An object's byte form ends with the value of its last sibling; all siblings are of this key.
@@ -86,7 +84,7 @@ class Workload {
   }
 
   const StoreLoad& load_;
-  FloorKeys keys_;
+  LoadKeys keys_;
   Bytes value_;
   std::uint64_t made_ = 0;
   bool is_late_ = false;
@@ -97,7 +95,7 @@ class ReplicaWork {
  public:
   ReplicaWork(const StoreCluster& cluster, const StoreLoad& load)
       : cluster_(cluster),
-        counters_(load.load.kind == FloorKind::kPut
+        counters_(load.load.kind == LoadKind::kPut
                       ? std::vector<std::string>{"writes", "replica_puts"}
                       : std::vector<std::string>{"gets", "replica_gets"}),
         expected_(cluster.count_all(counters_) + load.load.operations * cluster.copies()),
@@ -272,26 +270,6 @@ Sample run_store_serial(const StoreCluster& cluster, Client& client, const Store
   });
   sample.p50_us = quantile(latencies, 500);
   sample.p99_us = quantile(latencies, 990);
-  return sample;
-}
-
-Sample run_floor(const FloorCluster& cluster, const LoadOptions& load) {
-  const FloorCounters before = cluster.counters();
-  LoadResult result;
-  Sample sample = measure(load.operations, [&] {
-    result = run_floor_load(cluster.ports(), load);
-    cluster.drain();
-  });
-  require(result.failed == 0, "the floor failed");
-  const FloorCounters after = cluster.counters();
-  if (load.kind == FloorKind::kPut) {
-    require(after.records_written - before.records_written == 3 * load.operations,
-            "the floor did not store every copy");
-  }
-  if (load.connections * load.in_flight == 1) {
-    sample.p50_us = result.p50_us;
-    sample.p99_us = result.p99_us;
-  }
   return sample;
 }
 

@@ -1,7 +1,4 @@
-// Loads a cluster of real nodes through the real Client, as floor_load.cc loads the floor.
-//
-// Why: the same keys in the same order, the same values and counts, the same number in flight, and
-// replies checked in the same way, so that only the store differs.
+// Loads a cluster of real nodes through the real Client.
 //
 // Invariants: 1. anything but a right reply to every operation ends the program; 2. a sample covers
 // the time from the first request until every replica has stored or answered everything.
@@ -13,7 +10,7 @@
 
 #include "dynakv/node/client/client.h"
 #include "dynakv/node/server/node.h"
-#include "bench/floor.h"
+#include "bench/load_keys.h"
 #include "bench/measure.h"
 
 namespace dynakv::bench {
@@ -51,7 +48,6 @@ class StoreCluster {
 };
 
 struct StoreLoad {
-  /// Operations, keys, value_bytes, kind, distribution, seed, first_key; in_flight for each client.
   LoadOptions load;
   Bytes bucket = "default";
   /// 0: puts carry no context. Otherwise they carry what the flow has seen.
@@ -70,8 +66,5 @@ Sample run_store_load(const StoreCluster& cluster, const std::vector<Client*>& c
 
 /// One at a time, waited for by this thread; latencies are measured.
 Sample run_store_serial(const StoreCluster& cluster, Client& client, const StoreLoad& load);
-
-/// The same measurement of the floor; latencies when one is in flight.
-Sample run_floor(const FloorCluster& cluster, const LoadOptions& load);
 
 }  // namespace dynakv::bench

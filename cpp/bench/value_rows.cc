@@ -6,8 +6,6 @@
 #include "dynakv/base/random.h"
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "bench/floor_wire.h"
 #include "bench/rows.h"
 #include "bench/samples.h"
 
@@ -92,12 +90,6 @@ void run_ring_rows(Report& report) {
   }
 }
 
-/// The floor's message of the same key and as many bytes of object.
-FloorFrame floor_frame(const Message& message) {
-  const auto& put = get_as<ReplicaPut>(message.body);
-  return {.type = FloorType::kStore, .id = 77, .key = put.envelope.key, .body = put.object};
-}
-
 Sample encode_run(std::uint64_t count, const std::function<void(std::string&)>& encode) {
   constexpr std::size_t kBufferBytes = 64 << 10;
   std::string out;
@@ -115,38 +107,19 @@ void run_codec_rows(Report& report) {
   const Message message = replica_put();
   report.run({.name = "codec_encode",
               .what = "ReplicaPut, 16 B key, object of 100 B, with checksum",
-              .floor_name = "by hand, no checksum",
-              .floor =
-                  [&](int) {
-                    const FloorFrame frame = floor_frame(message);
-                    return encode_run(count, [&](std::string& out) { encode_frame(frame, &out); });
-                  },
-              .store =
-                  [&](int) {
-                    return encode_run(
-                        count, [&](std::string& out) { (void)encode_message(message, out); });
-                  }});
+              .store = [&](int) {
+                return encode_run(count,
+                                  [&](std::string& out) { (void)encode_message(message, out); });
+              }});
   Bytes frame;
   require(encode_message(message, frame), "encode");
-  std::string floor_bytes;
-  encode_frame(floor_frame(message), &floor_bytes);
-  report.run({.name = "codec_decode",
-              .what = "the same",
-              .floor_name = "views of the bytes",
-              .floor =
-                  [&](int) {
-                    return measure(count, [&] {
-                      for (std::uint64_t i = 0; i < count; ++i) keep(decode_frame(floor_bytes));
-                    });
-                  },
-              .store =
-                  [&](int) {
-                    FrameReader reader;
-                    reader.accept(Sender::member);
-                    return measure(count, [&] {
-                      for (std::uint64_t i = 0; i < count; ++i) decode_once(reader, frame);
-                    });
-                  }});
+  report.run({.name = "codec_decode", .what = "the same", .store = [&](int) {
+                FrameReader reader;
+                reader.accept(Sender::member);
+                return measure(count, [&] {
+                  for (std::uint64_t i = 0; i < count; ++i) decode_once(reader, frame);
+                });
+              }});
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
-// A load generator for etcd and Cassandra, through their Go clients (./dev bench peers).
+// A load generator for etcd, through its Go client (./dev bench peers).
 //
-//	go_load etcd|cassandra fill|put|get IN_FLIGHT SECONDS KEYS HOST:PORT...
+//	go_load fill|put|get IN_FLIGHT SECONDS KEYS HOST:PORT...
 //
 // It prints "ready" when it is connected, and then the operations per second. Any error ends it.
 // "fill" writes each key once, however long that takes.
@@ -20,7 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gocql/gocql"
 	etcd "go.etcd.io/etcd/client/v3"
 )
 
@@ -63,40 +62,14 @@ func connectEtcd(addresses []string) store {
 	}
 }
 
-// The driver prepares the statements, and sends each to an owner of its key.
-func connectCassandra(addresses []string, inFlight int) store {
-	cluster := gocql.NewCluster(addresses...)
-	cluster.Keyspace, cluster.Consistency, cluster.ProtoVersion = "bench", gocql.Quorum, 4
-	cluster.Timeout, cluster.ConnectTimeout = time.Minute, time.Minute
-	cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy())
-	if inFlight == 1 {
-		cluster.WriteCoalesceWaitTime = 0
-	}
-	session := must(cluster.CreateSession())
-	return store{
-		put: func(key string) error {
-			return session.Query("INSERT INTO kv (key, value) VALUES (?, ?)", key, value).Exec()
-		},
-		get: func(key string) error {
-			var found []byte
-			return session.Query("SELECT value FROM kv WHERE key = ?", key).Scan(&found)
-		},
-	}
-}
-
 func main() {
-	if len(os.Args) < 7 {
-		log.Fatal("usage: go_load etcd|cassandra fill|put|get IN_FLIGHT SECONDS KEYS HOST:PORT...")
+	if len(os.Args) < 6 {
+		log.Fatal("usage: go_load fill|put|get IN_FLIGHT SECONDS KEYS HOST:PORT...")
 	}
 	debug.SetGCPercent(800)
-	verb, inFlight, keys := os.Args[2], must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[5]))
-	length := must(time.ParseDuration(os.Args[4] + "s"))
-	var peer store
-	if os.Args[1] == "etcd" {
-		peer = connectEtcd(os.Args[6:])
-	} else {
-		peer = connectCassandra(os.Args[6:], inFlight)
-	}
+	verb, inFlight, keys := os.Args[1], must(strconv.Atoi(os.Args[2])), must(strconv.Atoi(os.Args[4]))
+	length := must(time.ParseDuration(os.Args[3] + "s"))
+	peer := connectEtcd(os.Args[5:])
 	request := peer.put
 	if verb == "get" {
 		request = peer.get
