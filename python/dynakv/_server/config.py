@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, fields, replace
 from difflib import get_close_matches
 from ipaddress import ip_address
+from pathlib import Path
 from typing import Any, Literal
 
 from dynakv import _core
@@ -477,7 +478,9 @@ class NodeConfig:
         """
         count = (self.shards or 1) if count is None else count
         _check_shards(count)
-        check_shard_count(self, count)
+        if self.storage != "memory":
+            is_joining = bool(self.contact_points)
+            check_shard_count(Path(self.data_dir), self.name, count, is_joining=is_joining)
         zone = self.zone.split("/", 2)
         zone += ["r1", self.name][len(zone) - 1 :]
         members = {

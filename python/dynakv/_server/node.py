@@ -7,6 +7,7 @@ import weakref
 from collections.abc import Sequence
 from contextlib import suppress
 from math import ceil
+from pathlib import Path
 from types import TracebackType
 from typing import Self
 
@@ -82,7 +83,8 @@ class Node:
                 f"data directory {directory} is in use in this process by {holder!r}; call its "
                 "stop(), exit its with block, or choose another directory"
             )
-        check_node_directory(config)
+        if config.storage != "memory":
+            check_node_directory(Path(config.data_dir), config.name)
         fill_standard_streams()
         link_faults = self._link_faults
         self._native = _core.Node.start(

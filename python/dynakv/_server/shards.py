@@ -11,14 +11,10 @@ import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from dynakv import _core
 from dynakv._common.exceptions import ConfigError
 from dynakv._common.reading import counted
-
-if TYPE_CHECKING:
-    from dynakv._server.config import NodeConfig
 
 _SHARDS_MAX = 64
 
@@ -31,17 +27,14 @@ class _StoredNode:
     layout_version: int
 
 
-def check_node_directory(config: NodeConfig) -> None:
+def check_node_directory(directory: Path, name: str) -> None:
     """Refuse to start an empty node on a sharded directory, or an empty shard in an unsharded one.
 
     Raises
     ------
     ConfigError
     """
-    if config.storage == "memory":
-        return
-    directory = Path(config.data_dir)
-    if directory.name.isdecimal() and config.name.endswith(f"/{directory.name}"):
+    if directory.name.isdecimal() and name.endswith(f"/{directory.name}"):
         _check_not_unsharded(directory.parent)
     if not _shard_numbers(directory) or _stored_node(directory):
         return
@@ -56,16 +49,13 @@ def check_node_directory(config: NodeConfig) -> None:
         )
 
 
-def check_shard_count(config: NodeConfig, count: int) -> None:
+def check_shard_count(directory: Path, name: str, count: int, *, is_joining: bool) -> None:
     """Refuse a number of shards that does not fit the data directory of a machine.
 
     Raises
     ------
     ConfigError
     """
-    if config.storage == "memory":
-        return
-    directory = Path(config.data_dir)
     _check_not_unsharded(directory)
     numbers = _shard_numbers(directory)
     dropped = _member_shards(directory, [number for number in numbers if number >= count])
@@ -77,8 +67,8 @@ def check_shard_count(config: NodeConfig, count: int) -> None:
             f"{_options('--leave', dropped.values())}. If those shards were declared dead, move "
             "their subdirectories away"
         )
-    empty = [f"{config.name}/{number}" for number in range(count) if number not in numbers]
-    if not empty or not numbers or config.contact_points:
+    empty = [f"{name}/{number}" for number in range(count) if number not in numbers]
+    if not empty or not numbers or is_joining:
         return
     first = _stored_node(directory / str(numbers[0]))
     added = [name for name in empty if first and name not in first.members]
