@@ -38,7 +38,8 @@ dynakv_add_sockets(USES base domain protocol
                    THIRD_PARTY dynakv_asio dynakv_beast OpenSSL::SSL Threads::Threads)
 dynakv_add_layer(sim USES base domain protocol adapters)
 dynakv_add_layer(node USES base domain protocol adapters sockets
-                 THIRD_PARTY dynakv_asio ${dynakv_spdlog} Threads::Threads)
+                 THIRD_PARTY dynakv_asio Threads::Threads)
+dynakv_add_log(${dynakv_spdlog})
 
 if(DYNAKV_PYTHON)
   dynakv_add_python_module()

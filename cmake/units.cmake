@@ -1,41 +1,69 @@
 # Unity builds: which sources are compiled together. A compiler spends most of its time on headers
-# and on the templates that they instantiate, so a unit holds sources that share them. Sources that
-# use the same messages are then also the only ones to be recompiled when one of those changes.
+# and on the templates that they instantiate, so a unit holds sources that share them. A change to a
+# message then also rebuilds only the units that use it.
 
-# Each pattern selects the sources of one unit; the first match counts. The other sources of a
-# library are taken in order.
-set(dynakv_units
-    "/domain/layout/"
-    "/protocol/(config|messages)/"
-    "/protocol/(machine|routing|storage)/"
-    "/protocol/(identity|membership)/"
-    "/protocol/(operations|requests)/"
-    "/protocol/repair/"
-    "/protocol/client/"
-    "/adapters/wire/"
-    "/adapters/beast/"
-    "/node/(support|disk)/"
-    "/node/(net|server|client)/"
-    "/node/(observe|http)/"
-    "/node/api/"
-    "/bindings/(bind_client|bind_errors|bind_results|client_handle|explain_fields|results)\\.")
-set(dynakv_unit_size_max 28)
+# dynakv_unit(<name> HOT|COLD <pattern>...): the sources below cpp/dynakv whose paths begin with a
+# pattern, unless an earlier unit has them. COLD: gets and puts do not spend their time there, so a
+# release build compiles the unit with -O1, which takes a quarter less time.
+function(dynakv_unit name temperature)
+  list(JOIN ARGN "|" pattern)
+  set(dynakv_units ${dynakv_units} ${name} PARENT_SCOPE)
+  set(dynakv_unit_pattern_${name} "/cpp/dynakv/(${pattern})" PARENT_SCOPE)
+  set(dynakv_unit_temperature_${name} ${temperature} PARENT_SCOPE)
+endfunction()
 
-# dynakv_group(<name> <source>...): assigns the sources of one library to units.
-function(dynakv_group name)
+dynakv_unit(planner COLD "domain/layout/(claims|dead_|hosts|layout_|next_|pla|shares|slot_)")
+dynakv_unit(messages HOT protocol/config/ protocol/messages/)
+dynakv_unit(storage HOT protocol/machine/ protocol/routing/ protocol/storage/)
+dynakv_unit(membership COLD protocol/membership/)
+dynakv_unit(requests HOT protocol/operations/ protocol/requests/)
+dynakv_unit(repair COLD protocol/repair/)
+dynakv_unit(client HOT protocol/client/)
+dynakv_unit(wire HOT adapters/wire/)
+dynakv_unit(beast HOT adapters/beast/)
+dynakv_unit(simulator COLD sim/)
+dynakv_unit(admin COLD "node/disk/(backup|last_backup|restore|store)" "node/http/[a-z]+_page"
+            node/observe/metrics "node/support/(node_options|process_usage|resources)")
+dynakv_unit(loops HOT node/net/ node/server/ node/client/)
+dynakv_unit(api HOT node/api/)
+dynakv_unit(resp HOT node/resp/)
+dynakv_unit(calls HOT "bindings/(bind_client|bind_errors|bind_results|client_|explain_|results)")
+dynakv_unit(tools COLD bindings/)
+dynakv_unit(rest HOT ".")
+
+# More sources are divided evenly, which bounds the compiler's memory and the time of a rebuild.
+set(dynakv_unit_size_max 32)
+
+# dynakv_add_units(<target> <source>...): adds the sources to the target, grouped into units.
+function(dynakv_add_units target)
   set(left ${ARGN})
-  foreach(pattern IN LISTS dynakv_units ITEMS "/")
+  set(HOT)
+  set(COLD)
+  foreach(unit IN LISTS dynakv_units)
     set(own ${left})
-    list(FILTER own INCLUDE REGEX "/cpp/dynakv.*${pattern}")
-    list(FILTER left EXCLUDE REGEX "/cpp/dynakv.*${pattern}")
+    list(FILTER own INCLUDE REGEX "${dynakv_unit_pattern_${unit}}")
+    list(FILTER left EXCLUDE REGEX "${dynakv_unit_pattern_${unit}}")
+    list(APPEND ${dynakv_unit_temperature_${unit}} ${own})
     list(LENGTH own count)
     math(EXPR parts "(${count} + ${dynakv_unit_size_max} - 1) / ${dynakv_unit_size_max}")
-    string(REGEX MATCH "^/[a-z]+/\\(?([a-z_]+)" matched "${pattern}")
     set(index 0)
     foreach(source IN LISTS own)
       math(EXPR part "${index} * ${parts} / ${count}")
       math(EXPR index "${index} + 1")
-      set_property(SOURCE ${source} PROPERTY UNITY_GROUP ${name}_${CMAKE_MATCH_1}${part})
+      set_property(SOURCE ${source} PROPERTY UNITY_GROUP ${target}_${unit}${part})
     endforeach()
   endforeach()
+  target_sources(${target} PRIVATE ${HOT})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  if(COLD)
+    # A source with flags of its own would leave its unit, so these get a target of their own.
+    add_library(${target}_cold OBJECT ${COLD})
+    set_target_properties(${target}_cold PROPERTIES UNITY_BUILD_MODE GROUP)
+    foreach(property INCLUDE_DIRECTORIES COMPILE_DEFINITIONS COMPILE_OPTIONS)
+      set_property(TARGET ${target}_cold PROPERTY ${property}
+                   $<TARGET_PROPERTY:${target},${property}>)
+    endforeach()
+    target_compile_options(${target}_cold PRIVATE $<$<CONFIG:Release>:-O1>)
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_cold>)
+  endif()
 endfunction()
