@@ -19,7 +19,7 @@ namespace {
 constexpr std::size_t kSmallValueBytes = 100;
 constexpr int kParts = 30;
 constexpr int kLoaders = 4;
-constexpr std::size_t kKeysAtATime = 256;
+constexpr std::size_t kLoadBatchKeys = 256;
 /// Rate of the first part against the last one; seconds until a restarted node has compared.
 constexpr double kSlowdownGoal = 1 / 0.6;
 constexpr double kComparedGoal = 30;
@@ -29,7 +29,7 @@ constexpr double kCachesMib = 3 * 64 + 64 + 64 + 32;
 void put(Client& client, std::uint64_t first, std::uint64_t last) {
   for (std::uint64_t next = first; next < last;) {
     std::vector<Operation> puts;
-    for (; next < last && puts.size() < kKeysAtATime; ++next) {
+    for (; next < last && puts.size() < kLoadBatchKeys; ++next) {
       puts.emplace_back(WriteOperation{.bucket = Bytes(kDefaultBucket),
                                        .key = "key" + std::to_string(next),
                                        .value = value_of(next, kSmallValueBytes)});

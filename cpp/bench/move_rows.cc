@@ -16,7 +16,7 @@ namespace {
 /// Times as long as RocksDB alone takes the same objects.
 constexpr double kMoveGoal = 2;
 /// Times as long as the same nodes take at rest.
-constexpr double kForegroundGoal = 2;
+constexpr double kMoveForegroundGoal = 2;
 
 Layout layout_of(const Node& node) {
   return good(decode_layout(node.encoded_layout()), "a node has no layout");
@@ -70,10 +70,10 @@ void measure_foreground(Replicas& replicas) {
   Foreground meanwhile(replicas.addresses());
   std::printf("    while clients use the nodes, one more has its share after %.1f s\n",
               join(replicas, newcomer));
-  tell("p99 of puts and gets meanwhile", meanwhile.p99() / p99, "x", kForegroundGoal);
+  tell("p99 of puts and gets meanwhile", meanwhile.p99() / p99, "x", kMoveForegroundGoal);
   Foreground since(replicas.addresses());
   std::printf("    the others have erased it %.1f s later\n", clear(replicas));
-  tell("p99 of puts and gets since", since.p99() / p99, "x", kForegroundGoal);
+  tell("p99 of puts and gets since", since.p99() / p99, "x", kMoveForegroundGoal);
 }
 
 }  // namespace
