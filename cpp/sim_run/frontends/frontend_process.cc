@@ -87,7 +87,8 @@ NodeFrontends::NodeFrontends(Simulation& simulation, Oracle& oracle, int node,
       node_(node),
       options_(options_of(simulation, node, limits)),
       random_(random),
-      service_(options_, random.stream("data service")) {
+      service_(options_, random.stream("data service"),
+               [&simulation](const Layout& layout) { return simulation.ring_of(layout); }) {
   service_.set_slice([this] { return --slice_left_ < 0; });
   const FrontendPlatform platform{
       [this](const TransportOptions& options, TransportHandler& handler) {

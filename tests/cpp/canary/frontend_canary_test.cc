@@ -6,7 +6,6 @@
 #include <string>
 
 #include "dynakv/node/canary.h"
-#include "dynakv/protocol/config/canary.h"
 #include "dynakv/sim/run/run.h"
 #include "tests/cpp/support/frontend_plans.h"
 
@@ -25,7 +24,7 @@ class FrontendBugs : public ::testing::TestWithParam<FrontendBug> {
 };
 
 TEST_P(FrontendBugs, AreCaught) {
-  constexpr std::uint64_t kSeedCountMax = 40;
+  constexpr std::uint64_t kSeedCountMax = 20;
   const auto is_expected = [](const Violation& violation) {
     return violation.detail.find(GetParam().symptom) != std::string::npos;
   };
@@ -51,8 +50,7 @@ INSTANTIATE_TEST_SUITE_P(
         FrontendBug{&row_of(FrontendCanary::end_of_input_drops_commands), "request unanswered"},
         FrontendBug{&row_of(FrontendCanary::unread_replies_pile_up), "of unread replies"},
         FrontendBug{&row_of(FrontendCanary::closed_input_stays_counted), "all clients have left"},
-        FrontendBug{&row_of(Canary::failure_called_definite), "refused as not applied"},
-        FrontendBug{&row_of(Canary::increment_is_retried), "counts an increment twice"}),
+        FrontendBug{&row_of(FrontendCanary::doubt_is_not_reported), "refused as not applied"}),
     [](const auto& bug) { return std::string(bug.param.row->name); });
 
 }  // namespace

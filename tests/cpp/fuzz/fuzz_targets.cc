@@ -24,6 +24,7 @@
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/fuzz/http_connection_target.h"
 #include "tests/cpp/fuzz/resp_connection_target.h"
+#include "tests/cpp/fuzz/shared_rings.h"
 #include "tests/cpp/support/certificates.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/temp_directory.h"
@@ -250,6 +251,7 @@ void start_with_record(BytesView input) {
   NodeCoreOptions options;
   options.name = "n0";
   options.address = "n0:1";
+  options.ring_source = shared_ring;
   NodeCore core(options, store, Random(1));
   Outbox out;
   (void)core.start({Instant{1'000'000'000}, WallTime{1'700'000'000'000}}, {"boot-1", "place-1"},

@@ -8,7 +8,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object/entry.h"
 #include "dynakv/node/http/http_router.h"
-#include "tests/cpp/support/core_cluster.h"
+#include "tests/cpp/fuzz/single_node.h"
 
 namespace dynakv::fuzz {
 namespace {
@@ -19,14 +19,6 @@ struct HttpHabits {
   bool has_certificate = false;
   bool ends_input = false;
 };
-
-BucketProperties one_replica(ObjectKind kind) {
-  BucketProperties alone;
-  alone.kind = kind;
-  alone.n = 1;
-  alone.r = alone.w = QuorumSize::count(1);
-  return alone;
-}
 
 /// One node with one connection. Each input gets a new one, so that a failure can be replayed.
 class HttpNode final : FrontendHost {
@@ -96,10 +88,9 @@ class HttpNode final : FrontendHost {
   NodeStatus status() const override { return {.id = core().id(), .counters = core().counters()}; }
 
   const HttpHabits habits_;
-  testing::CoreCluster cluster_{
-      1, one_replica(ObjectKind::siblings), {{"t", one_replica(ObjectKind::crdt)}}};
+  testing::CoreCluster cluster_ = single_node("t");
   const NodeOptions options_{.name = "n0", .http_api = true};
-  DataService service_{options_, Random(1)};
+  DataService service_{options_, Random(1), shared_ring};
   RequestMeter meter_{false};
   HttpRouter router_{{.options = options_,
                       .host = *this,

@@ -6,8 +6,9 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/node/resp/interpreter.h"
 #include "dynakv/node/resp/pipeline.h"
-#include "tests/cpp/support/core_cluster.h"
+#include "tests/cpp/fuzz/single_node.h"
 
 namespace dynakv::fuzz {
 namespace {
@@ -18,6 +19,10 @@ struct ClientHabits {
   /// The time slice is over at every so-manyth question.
   unsigned slice_length = 0;
   bool is_evicted = false;
+  /// Null: the front end runs the commands itself, as it does for owners of an older release.
+  const Interpreter* interpreter = nullptr;
+  /// Empty: the first write creates it, after two scans that take longer than most inputs.
+  BytesView first_database = "db0";
 };
 
 /// One node with one connection. Each input gets a new one, so that a failure can be replayed.
@@ -56,13 +61,6 @@ class RespNode final : FrontendHost, ConnectionProblems {
   }
 
  private:
-  static BucketProperties single_replica() {
-    BucketProperties alone;
-    alone.n = 1;
-    alone.r = alone.w = QuorumSize::count(1);
-    return alone;
-  }
-
   /// False if nothing happened.
   bool turn() {
     service_.begin_turn(cluster_.now, cluster_.core(0));
@@ -92,9 +90,9 @@ class RespNode final : FrontendHost, ConnectionProblems {
   }
 
   const ClientHabits habits_;
-  testing::CoreCluster cluster_{1, single_replica()};
+  testing::CoreCluster cluster_ = single_node(habits_.first_database, habits_.interpreter);
   const NodeOptions options_{.name = "n0"};
-  DataService service_{options_, Random(1)};
+  DataService service_{options_, Random(1), shared_ring};
   resp::Server server_{.context = {options_, *this, *this, service_}};
   resp::Pipeline pipeline_{{.server = server_, .caller = Caller(service_), .id = 1},
                            [this] { is_woken_ = true; }};
@@ -160,7 +158,9 @@ void run_resp_connection(BytesView input) {
   const ClientHabits odd{.piece_bytes = std::size_t{1} << (choice % 8),
                          .output_room = (choice & 8) != 0 ? 1 : kResponseBytesMax,
                          .slice_length = 1 + choice / 16 % 4,
-                         .is_evicted = choice >= 192};
+                         .is_evicted = choice >= 192,
+                         .interpreter = &resp::command_interpreter(),
+                         .first_database = choice % 16 == 1 ? "" : "db0"};
   const ClientHabits plain{input.size(), kResponseBytesMax, 1u << 30};
   const std::size_t count = count_replies(RespNode(odd).converse(input));
   const std::size_t expected = count_replies(RespNode(plain).converse(input));

@@ -48,8 +48,8 @@ class CoreCluster {
  public:
   explicit CoreCluster(const NodeZones& zones, BucketProperties defaults = {},
                        BucketMap buckets = {}, ProtocolOptions protocol_options = {},
-                       const Interpreter* of_operations = nullptr)
-      : protocol(protocol_options), interpreter(of_operations) {
+                       const Interpreter* of_operations = nullptr, RingSource rings = nullptr)
+      : protocol(protocol_options), interpreter(of_operations), ring_source(std::move(rings)) {
     const int node_count = static_cast<int>(zones.names.size());
     std::vector<Member> members;
     for (int i = 0; i < node_count; ++i) {
@@ -94,6 +94,7 @@ class CoreCluster {
     options.contact_points = n.contact_points;
     options.protocol = protocol;
     options.interpreter = interpreter;
+    options.ring_source = ring_source;
     options.effects_wait_for_sync = effects_wait_for_sync;
     n.core = std::make_unique<NodeCore>(options, *n.store,
                                         Random(1000 + seed * 100 + static_cast<unsigned>(i)));
@@ -366,6 +367,7 @@ class CoreCluster {
   /// Of nodes that are started from now on.
   bool effects_wait_for_sync = true;
   const Interpreter* interpreter = nullptr;
+  RingSource ring_source;
 
  private:
   template <typename Fire>

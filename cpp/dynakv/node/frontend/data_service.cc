@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "dynakv/node/canary.h"
 #include "dynakv/protocol/client/gather_gets.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -50,10 +51,10 @@ bool DataService::Operations::await_suspend(std::coroutine_handle<> caller) {
   return waiting_ > 0;
 }
 
-DataService::DataService(const NodeOptions& options, Random random)
+DataService::DataService(const NodeOptions& options, Random random, RingSource ring_source)
     : value_bytes_max_(options.protocol.admission.value_bytes_max),
       random_(random),
-      session_(service_client_options(options), random.stream("session")) {}
+      session_(service_client_options(options), random.stream("session"), std::move(ring_source)) {}
 
 Status DataService::check_right(const ClientProof& proof, const NeededRight& needed) {
   // Without a layout the users are unknown, and the operation could outlast that state.
@@ -129,6 +130,9 @@ void DataService::finish(Reply&& reply) {
   const Place place = places_.at(reply.operation);
   places_.erase(reply.operation);
   held_bytes_ -= place.bytes;
+  if (canary(FrontendCanary::doubt_is_not_reported)) {
+    if (auto* failed = get_if<ErrorReply>(&reply.outcome)) failed->in_doubt = false;
+  }
   Operations& batch = *place.batch;
   batch.outcomes_[place.index] = std::move(reply.outcome);
   if (--batch.waiting_ == 0) batch.caller_.resume();

@@ -58,7 +58,7 @@ class DataService {
   };
 
   /// The options must outlive the service.
-  DataService(const NodeOptions& options, Random random);
+  DataService(const NodeOptions& options, Random random, RingSource ring_source = nullptr);
 
   // For front ends.
 

@@ -1,0 +1,23 @@
+// The cluster behind the targets for whole connections. It is cheap to start.
+#pragma once
+
+#include "tests/cpp/fuzz/shared_rings.h"
+#include "tests/cpp/support/core_cluster.h"
+
+namespace dynakv::fuzz {
+
+/// One node. `typed_bucket`, unless it is empty, is a `crdt` bucket.
+inline testing::CoreCluster single_node(BytesView typed_bucket,
+                                        const Interpreter* interpreter = nullptr) {
+  BucketProperties alone;
+  alone.n = 1;
+  alone.r = alone.w = QuorumSize::count(1);
+  BucketMap buckets;
+  if (!typed_bucket.empty()) (buckets[Bytes(typed_bucket)] = alone).kind = ObjectKind::crdt;
+  ProtocolOptions options;
+  // It would search all slots for a peer to compare with.
+  options.anti_entropy.is_on = false;
+  return testing::CoreCluster(1, alone, std::move(buckets), options, interpreter, shared_ring);
+}
+
+}  // namespace dynakv::fuzz
