@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/ring.h"
 
 namespace dynakv::fuzz {
