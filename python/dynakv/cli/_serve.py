@@ -74,6 +74,13 @@ def parse_members(texts: list[str]) -> dict[str, str]:
     return members
 
 
+def _beside(first: dynakv.Node, shard: dynakv.NodeConfig) -> dynakv.NodeConfig:
+    """Tell a restarted shard where the first one is: free ports are not those in the layout."""
+    if first.layout is None or shard.members or not shard.listen.endswith(":0"):
+        return shard
+    return shard.changed(contact_points=(*shard.contact_points, first.address))
+
+
 def _explicit_settings(path: Path | None, given: Mapping[str, Any]) -> dict[str, Any]:
     content = {name: value for name, value in given.items() if value not in (None, {})}
     return content if path is None else dynakv.NodeConfig.read_toml(path) | content
@@ -307,7 +314,9 @@ def serve(
     explicit = _explicit_settings(config, given)
     configs = [settings] if settings.shards is None else settings.for_shards()
     with _told_to_stop() as stop, ExitStack() as running:
-        nodes = [running.enter_context(dynakv.Node(each)) for each in configs]
+        nodes = [running.enter_context(dynakv.Node(configs[0]))]
+        for each in configs[1:]:
+            nodes.append(running.enter_context(dynakv.Node(_beside(nodes[0], each))))
         if nodes[0].layout is None and not settings.members and not settings.contact_points:
             if settings.n != 1:
                 raise dynakv.ConfigError(

@@ -110,13 +110,20 @@ def test_an_http_listing_continues_at_another_shard(apis):
     assert sorted(found) == sorted(KEYS)
 
 
-def test_both_protocols_serve_their_data_after_a_restart(tmp_path):
+def are_connected(statuses):
+    links = [peer.connected for status in statuses if status.ready for peer in status.peers]
+    return links == [True] * (SHARDS * (SHARDS - 1))
+
+
+def test_both_protocols_serve_their_data_after_a_restart(tmp_path, wait_until):
     with serve(tmp_path) as before, RespClient(before[0]["resp"]) as client:
         for key in KEYS:
             assert client("HSET", key, "field", key) == (":", 1)
         url = f"http://{before[1]['http']}/v1/buckets/kept/keys/k"
         httpx.put(url, content=b"v", trust_env=False).raise_for_status()
     with serve(tmp_path) as after, RespClient(after[2]["resp"]) as client:
+        with dynakv.connect(after[0]["address"]) as kv:
+            wait_until(lambda: are_connected(kv.admin.status()), timeout_s=30)
         assert [client("HGET", key, "field") for key in KEYS] == [("$", k.encode()) for k in KEYS]
         url = f"http://{after[0]['http']}/v1/buckets/kept/keys/k"
         assert httpx.get(url, trust_env=False).content == b"v"
