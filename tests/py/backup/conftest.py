@@ -48,13 +48,15 @@ def content():
     never = datetime.max.replace(tzinfo=UTC)
 
     def read(kv):
-        return {
+        everything = {
             (name, found.key): sorted(
                 (each.raw, each.content_type, each.expires_at or never) for each in found.siblings
             )
             for name in kv.buckets()
             for found in kv.with_options(timeout=30).session().bucket(name).scan()
         }
+        assert everything, "two empty results would be equal"
+        return everything
 
     return read
 

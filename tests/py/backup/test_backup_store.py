@@ -180,9 +180,12 @@ def test_the_sample_of_format_1_restores(new_cluster):
     assert kv.admin.users()["shop"] == (("write", "cart*"),)
 
 
-def test_chunks_are_gzip_files_as_documented():
-    manifest = json.loads((SAMPLE / M).read_text())["backup"]
-    for entry in manifest["chunks"]:
-        line = gzip.decompress((SAMPLE / "chunks" / entry["file"]).read_bytes()).split(b"\n")[0]
-        header = json.loads(line)
-        assert (header["backup"], header["keys"]) == (manifest["id"], entry["keys"])
+def test_chunks_are_gzip_files_as_documented(filled, tmp_path):
+    filled.admin.backup_to(tmp_path, "new")
+    for backup, keys in ((SAMPLE, 6), (tmp_path / "new", 710)):
+        manifest = json.loads((backup / M).read_text())["backup"]
+        assert sum(entry["keys"] for entry in manifest["chunks"]) == keys
+        for entry in manifest["chunks"]:
+            chunk_bytes = gzip.decompress((backup / "chunks" / entry["file"]).read_bytes())
+            header = json.loads(chunk_bytes.split(b"\n")[0])
+            assert (header["backup"], header["keys"]) == (manifest["id"], entry["keys"])

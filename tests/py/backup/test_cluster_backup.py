@@ -126,7 +126,8 @@ def test_a_killed_backup_is_resumed_at_once(filled, new_cluster, store, content,
     killed = subprocess.run([sys.executable, "-c", KILLED, *arguments], timeout=120)
     assert killed.returncode == -signal.SIGKILL
     left = [each.state for each in store.list()]
-    assert left in (["incomplete"], [])
+    # In S3, the first write is only the lease.
+    assert left == ([] if writes == 1 and store.location.startswith("s3:") else ["incomplete"])
     assert filled.admin.backup_to(store).resumed == bool(left)
     _, restored = new_cluster()
     assert restored.admin.restore(store) == 710

@@ -123,12 +123,14 @@ def test_two_restores_at_once_leave_the_value(new_cluster, tmp_path, monkeypatch
     _, kv = new_cluster()
     kv.put("k", b"old")
     kv.admin.backup_to(tmp_path)
+    rivals = []
     for _ in range(6):  # the random actors decide which restore gives way
         kv.delete("k", context=kv.get("k").context)
         with monkeypatch.context() as patch:
-            before_the_first_merge(patch, lambda: kv.admin.restore(tmp_path))
+            before_the_first_merge(patch, lambda: rivals.append(kv.admin.restore(tmp_path)))
             kv.admin.restore(tmp_path)
         assert values(kv, "k") == [[b"old"]]
+    assert [rival.restored for rival in rivals] == [1] * 6
 
 
 def test_expired_values_do_not_return(new_cluster, tmp_path, wait_until):

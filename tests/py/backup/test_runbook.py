@@ -140,6 +140,8 @@ def test_a_disk_is_full(site):
 @pytest.mark.extended
 def test_a_majority_is_lost(site):
     site.run("dynakv backup --to /mnt/backups")
+    with site.connect() as kv:  # as if only the lost nodes had stored it
+        kv.bucket("carts").delete("user:42", w="all")
     site.kill("n2", "n3")
     site.follow("A majority is lost")
     site.assert_whole("n1", "n4", "n5")
@@ -175,13 +177,24 @@ def test_from_snapshots_in_place(site):
 
 def test_the_backup_guide(site, s3):
     site.replacements["s3://backups/shop"] = shlex.quote(s3)
-    for heading in commands_by_heading(GUIDE):
-        site.follow(heading, GUIDE)
-    site.assert_whole(*FIRST)
+    restores = []
+    for lines in commands_by_heading(GUIDE).values():
+        for line in lines:
+            if not line.startswith("dynakv restore") or "--dry-run" in line:
+                site.run(line)
+                continue
+            with site.connect() as kv:  # each restore must have something to bring back
+                kv.bucket("carts").delete("user:42", w="all")
+            site.run(line)
+            site.assert_whole(*FIRST)
+            restores.append(line)
+    assert restores
 
 
 def test_every_procedure_has_a_test():
-    for heading in commands_by_heading(RUNBOOK):
+    headings = commands_by_heading(RUNBOOK)
+    assert headings
+    for heading in headings:
         assert "test_" + re.sub(r"\W+", "_", heading.lower()) in globals()
 
 
