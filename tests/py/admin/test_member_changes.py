@@ -144,11 +144,12 @@ def test_who_calls_a_majority_dead_must_insist(cluster: dynakv.LocalCluster) -> 
 
 # Forty concurrent writers of one key can make enough siblings for the early warning.
 @pytest.mark.filterwarnings("ignore::dynakv.SiblingsWarning")
-def test_forty_clients_lose_no_write_while_nodes_join_and_leave() -> None:
+def test_forty_clients_lose_no_write_while_nodes_join_and_leave(wait_until) -> None:
     """Riak lost some (riak_kv#1754): read, add one item, write, with quorums of two of three."""
     acknowledged: list[set[tuple[str, bytes]]] = [set() for _ in range(40)]
     failures: list[BaseException] = []
-    ended = threading.Event()
+    # All write one key at once, and then the next, until the barrier is broken.
+    together = threading.Barrier(len(acknowledged))
 
     def items_of(found: dynakv.GetResult[bytes]) -> set[bytes]:
         return {item for value in found.values for item in value.split()}
@@ -156,12 +157,13 @@ def test_forty_clients_lose_no_write_while_nodes_join_and_leave() -> None:
     def work(kv: dynakv.Client, number: int) -> None:
         try:
             for turn in itertools.count():
-                if ended.wait(0.05):
-                    return
-                key, item = f"k{turn % 10}", b"%d.%d" % (number, turn)
+                together.wait()
+                key, item = f"k{turn // 5}", b"%d.%d" % (number, turn)
                 items = items_of(kv.get(key)) | {item}
                 kv.put(key, b" ".join(sorted(items)))
                 acknowledged[number].add((key, item))
+        except threading.BrokenBarrierError:
+            return
         except BaseException as error:
             failures.append(error)
 
@@ -169,19 +171,21 @@ def test_forty_clients_lose_no_write_while_nodes_join_and_leave() -> None:
         workers = [threading.Thread(target=work, args=[kv, number]) for number in range(40)]
         for worker in workers:
             worker.start()
-        cluster.add_node()
-        cluster.add_node()
-        for change in ({"join": ["n5", "n6"]}, {"leave": ["n0", "n3"]}):
-            kv.admin.commit(kv.admin.plan(**change))
-            cluster.wait_until("rebalanced")
-        ended.set()
-        for worker in workers:
-            worker.join()
+        try:
+            cluster.add_node()
+            cluster.add_node()
+            for change in ({"join": ["n5", "n6"]}, {"leave": ["n0", "n3"]}):
+                kv.admin.commit(kv.admin.plan(**change))
+                cluster.wait_until("rebalanced")
+            wait_until(lambda: failures or sum(map(len, acknowledged)) > 400, timeout_s=60)
+        finally:
+            together.abort()
+            for worker in workers:
+                worker.join()
         assert failures == []
-        found = {f"k{i}": items_of(kv.get(f"k{i}")) for i in range(10)}
+        written = set().union(*acknowledged)
+        found = {key: items_of(kv.get(key)) for key in {key for key, _ in written}}
         assert {m.name for m in kv.layout.members} == {"n1", "n2", "n4", "n5", "n6"}
-    written = set().union(*acknowledged)
-    assert len(written) > 400
     assert {(key, item) for key, item in written if item not in found[key]} == set()
 
 

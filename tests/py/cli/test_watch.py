@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import threading
 from collections.abc import Callable, Iterator
 
 import dynakv
@@ -61,7 +60,9 @@ def test_events_keep_their_json_values_and_have_labels_in_text(run_cli, monkeypa
     assert lines == ["n1 is down", "layout 3: rebalancing is complete"]
 
 
-def test_commands_watch_as_long_as_they_are_told(own: dynakv.LocalCluster) -> None:
+def test_commands_watch_as_long_as_they_are_told(
+    own: dynakv.LocalCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def run(*arguments: str) -> str:
         environment = {"DYNAKV_AT": own.addresses[0]}
         result = typer_testing.CliRunner().invoke(app, list(arguments), env=environment)
@@ -72,17 +73,12 @@ def test_commands_watch_as_long_as_they_are_told(own: dynakv.LocalCluster) -> No
     nodes = json.loads(run("top", "--count", "1", "--every", "0.05", "--json"))["nodes"]
     assert [row["node"] for row in nodes] == ["n0", "n1", "n2"]
     with own.client() as kv:
-        has_ended = threading.Event()
+        pauses = _watch._pauses
 
-        def change_buckets():  # repeatedly, because the command's first look may come late
-            while not has_ended.wait(0.2):
-                kv.admin.create_bucket(f"votes{kv.layout.version}", conflict="lww")
+        def pauses_with_a_change(every: float, count: int) -> Iterator[None]:
+            kv.admin.create_bucket("votes", conflict="lww")  # after the command's first look
+            yield from pauses(every, count)
 
-        changes = threading.Thread(target=change_buckets)
-        changes.start()
-        try:
-            told = run("events", "--count", "20", "--every", "0.1", "--json")
-        finally:
-            has_ended.set()
-            changes.join()
+        monkeypatch.setattr(_watch, "_pauses", pauses_with_a_change)
+        told = run("events", "--count", "20", "--every", "0.1", "--json")
     assert "buckets or users have changed" in told

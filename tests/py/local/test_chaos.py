@@ -7,6 +7,7 @@ import sys
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -169,21 +170,37 @@ class SlowCluster:
 
 
 class SlowNode:
-    START_S = 0.05  # longer than the schedule that it slows down
+    """Its start lasts until the nemesis waits for it."""
 
     def __init__(self, cluster: SlowCluster, index: int) -> None:
         self.cluster, self.index, self.has_fault = cluster, index, False
+        self.awaited = threading.Semaphore(0)
 
     def stop(self) -> None:
         pass
 
     def start(self) -> None:
-        threading.Event().wait(self.START_S)
+        assert self.awaited.acquire(timeout=20)
         self.has_fault = False
 
 
-def test_on_a_slow_machine_the_whole_schedule_is_done_in_its_order() -> None:
+def test_on_a_slow_machine_the_whole_schedule_is_done_in_its_order(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     cluster = SlowCluster()
+
+    class Pool(ThreadPoolExecutor):
+        def submit(self, do, fault):
+            future = super().submit(do, fault)
+
+            def result() -> None:
+                if fault.kind == "kill":
+                    cluster.nodes[fault.node].awaited.release()
+                future.result()
+
+            return SimpleNamespace(result=result)
+
+    monkeypatch.setattr("tests.chaos.nemesis.ThreadPoolExecutor", Pool)
     schedule = [Fault(0.004 * i, 0.001, "kill", i % 2) for i in range(20)]
     schedule += [
         Fault(0.09, 0.001, "pause", 0),

@@ -96,25 +96,40 @@ def test_nodes_come_and_go_while_another_thread_sets_faults(three: dynakv.LocalC
 
 @pytest.mark.slow
 def test_a_kill_ends_a_request_before_it_closes_the_pipes(monkeypatch: pytest.MonkeyPatch) -> None:
-    waiting, killed = threading.Event(), threading.Event()
+    waiting, may_read = threading.Event(), threading.Event()
 
     is_readable = _process.is_readable
 
     def wait_and_dally(descriptor: int, timeout: float) -> bool:
         waiting.set()
         ready = is_readable(descriptor, timeout)
-        killed.wait(0.3)  # long enough for a kill that does not wait for who reads
+        assert may_read.wait(20)
         return ready
+
+    class ReportingLock:
+        """Lets the reader continue once the kill has to wait for it."""
+
+        def __init__(self) -> None:
+            self._lock = threading.RLock()
+
+        def __enter__(self) -> None:
+            if not self._lock.acquire(blocking=False):
+                may_read.set()
+                self._lock.acquire()
+
+        def __exit__(self, *_: object) -> None:
+            self._lock.release()
 
     with dynakv.LocalCluster(1, mode="process") as cluster, ThreadPoolExecutor(1) as pool:
         node = cluster.nodes[0]
         assert isinstance(node, _process.ProcessNode)
         cluster.pause(0)  # it will not answer
         monkeypatch.setattr(_process, "is_readable", wait_and_dally)
+        monkeypatch.setattr(node, "_lock", ReportingLock())
         asking = pool.submit(node.wait_ready)
         assert waiting.wait(20)
         cluster.kill(0)
-        killed.set()
+        may_read.set()  # if the kill did not wait
         with pytest.raises(dynakv.ClosedError, match="exited with status -9"):
             asking.result(20)
 

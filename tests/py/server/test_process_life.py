@@ -167,18 +167,19 @@ def test_multiprocessing(run_python: RunPython) -> None:
 
 
 INTERRUPTED = """
-import os, signal, threading, time, dynakv
+import os, signal, threading, dynakv
 with dynakv.LocalCluster(1, mode="process", durability="os") as cluster:
     kv = cluster.client()
     kv.put("k", b"v")
     cluster.pause(0)
-    threading.Timer(0.3, os.kill, (os.getpid(), signal.SIGINT)).start()
-    started = time.monotonic()
+    def interrupt():
+        while not kv._connection.native.in_flight:
+            os.sched_yield()
+        os.kill(os.getpid(), signal.SIGINT)
+    threading.Thread(target=interrupt).start()
     try:
-        kv.get("k", timeout=30)
+        kv.get("k", timeout=600)  # longer than the test waits
     except KeyboardInterrupt:
-        took = time.monotonic() - started
-        assert took < 3, took
         print("interrupted")
     finally:
         cluster.resume(0)
@@ -193,15 +194,22 @@ def test_ctrl_c_interrupts_a_wait(run_python: RunPython) -> None:
 
 def test_ctrl_c_interrupts_connecting(run_python: RunPython) -> None:
     script = """
-    import os, signal, socket, threading, time, dynakv
+    import os, signal, socket, threading, dynakv
     mute = socket.create_server(("127.0.0.1", 0))
-    threading.Timer(0.3, os.kill, (os.getpid(), signal.SIGINT)).start()
-    started = time.monotonic()
+    accepted = []
+    def interrupt():
+        accepted.append(mute.accept()[0])
+        os.kill(os.getpid(), signal.SIGINT)
+    threading.Thread(target=interrupt).start()
     try:
         dynakv.connect("127.0.0.1:%d" % mute.getsockname()[1], connect_timeout=4)
     except KeyboardInterrupt:
-        assert time.monotonic() - started < 2
-        print("interrupted")
+        try:
+            while accepted[0].recv(65536, socket.MSG_DONTWAIT):
+                pass
+        except BlockingIOError:  # the attempt has not timed out and closed its socket
+            print("interrupted")
+    accepted[0].close()
     mute.close()
     """
     assert_clean(run_python(textwrap.dedent(script)), says="interrupted")

@@ -61,10 +61,10 @@ class FakeLayout:
 
 def readable_in_time(make: Make) -> viz.Figure:
     """Return the figure; fail when it takes too long, is too large or no XML."""
-    began = time.monotonic()
+    began = time.thread_time()
     figure = make()
     svg = figure.svg()
-    took = time.monotonic() - began
+    took = time.thread_time() - began
     root = ElementTree.fromstring(svg)
     assert took < LIMIT_S, f"{took:.1f} s"
     assert len(svg) < 1_000_000, f"{len(svg):,} characters"
