@@ -188,6 +188,7 @@ Result<Layout> decode_next(const Layout& parent, BytesView bytes) {
 std::optional<Layout> due_step(const Layout& layout,
                                const std::function<MemberProgress(const NodeId&)>& progress_of) {
   std::vector<MemberProgress> progress;
+  progress.reserve(layout.members.size());
   for (const Member& member : layout.members) progress.push_back(progress_of(member.id));
   if (auto next = step_without_lost(layout, progress)) return next;
   const auto knows = [&](std::size_t i) { return progress[i].layout >= layout.version; };
