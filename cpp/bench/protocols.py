@@ -30,14 +30,14 @@ IDLE_CONNECTIONS = 5000
 Rate = Callable[[], float]
 
 
-def compare(name: str, ours: Rate, theirs: Rate, goal: float, rounds: int) -> None:
+def compare(name: str, ours: Rate, theirs: Rate, goal: float | None, rounds: int) -> None:
     """Print the median rates, and the median and range of their ratios."""
     pairs = [(ours(), theirs()) for _ in range(rounds)]
     ratios = sorted(a / b for a, b in pairs)
     first, second = (statistics.median(rates) for rates in zip(*pairs, strict=True))
     print(
-        f"{name:<24}{first:>9,.0f}/s {second:>9,.0f}/s  {statistics.median(ratios):.2f} x "
-        f"({ratios[0]:.2f} to {ratios[-1]:.2f})  goal {goal}",
+        f"{name:<26}{first:>9,.0f}/s {second:>9,.0f}/s  {statistics.median(ratios):.2f} x "
+        f"({ratios[0]:.2f} to {ratios[-1]:.2f})" + (f"  goal {goal}" if goal else ""),
         flush=True,
     )
 
@@ -96,6 +96,13 @@ def main() -> None:
         )
         compare("GET", load(nodes, get), load(redis, get), 0.5, rounds)
         compare("GET, pipelined by 16", load(nodes, get, 16), load(redis, get, 16), 0.35, rounds)
+        with RespClient(nodes[0]) as client:
+            for size in (10, 9000):
+                client("HSET", f"hash{size}", *(w for i in range(size) for w in (f"f{i}", i)))
+        large, small = (
+            load(nodes, encode("HGET", f"hash{n}", "f5"), clients=1) for n in (9000, 10)
+        )
+        compare("HGET of 9,000, against 10", large, small, None, rounds)
         head = f"/v1/buckets/db0/keys/{KEY} HTTP/1.1\r\nHost: localhost\r\n"
         for name, request, own in [
             ("HTTP GET, against RESP", f"GET {head}\r\n", get),
