@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t kValueBytes = 1u << 20;
 constexpr int kBurst = 150;
 
-class Burst : public testing::Test {
+class Burst : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_NO_FATAL_FAILURE(cluster_.start());

@@ -40,7 +40,7 @@ class SmallStore final : public DurableStore {
 };
 
 /// A cluster of one, on such a store.
-class NodeWithoutRoom : public testing::Test {
+class NodeWithoutRoom : public ::testing::Test {
  protected:
   NodeWithoutRoom()
       : loop_(options(), std::make_unique<SmallStore>(has_room_), Random(1)), random_(2) {}

@@ -6,7 +6,7 @@
 namespace dynakv {
 namespace {
 
-class Faults : public testing::Test {
+class Faults : public ::testing::Test {
  protected:
   void SetUp() override {
     for (NodeOptions& node : cluster.options) node.development = true;

@@ -8,13 +8,14 @@
 #include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/node/stranger.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
 namespace {
 
-class Hostile : public testing::Test {
+class Hostile : public ::testing::Test {
  protected:
   Hostile() : cluster_(1) { cluster_.options[0].handshake_timeout = milliseconds(300); }
   void SetUp() override { ASSERT_NO_FATAL_FAILURE(cluster_.start()); }

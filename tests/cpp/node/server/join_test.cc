@@ -17,7 +17,7 @@ std::optional<PeerStatus> seen(const Node& at, const NodeId& id) {
   return std::nullopt;
 }
 
-class Join : public testing::Test {
+class Join : public ::testing::Test {
  protected:
   Join() : cluster_(3, StorageKind::rocksdb, Durability::os) {}
   void SetUp() override { ASSERT_NO_FATAL_FAILURE(cluster_.start()); }

@@ -18,7 +18,7 @@ Bytes value(std::size_t side, int i) {
   return made;
 }
 
-class LargeObject : public testing::Test {
+class LargeObject : public ::testing::Test {
  protected:
   LargeObject() : cluster_(3, StorageKind::rocksdb, Durability::os) {
     for (NodeOptions& node : cluster_.options) {

@@ -23,7 +23,7 @@ constexpr std::size_t kInFlightBytesMax = 64 * kMiB;
 /// Messages are copied on their way, and the allocator keeps some of what was freed.
 constexpr std::size_t kGrowthMax = 4 * kInFlightBytesMax;
 
-class Memory : public testing::Test {
+class Memory : public ::testing::Test {
  protected:
   Memory() : cluster_(1) {
     cluster_.options[0].protocol.admission.in_flight_bytes_max = kInFlightBytesMax;

@@ -14,14 +14,14 @@ struct Setup {
   Durability durability;
 };
 
-class NodeCluster : public testing::TestWithParam<Setup> {};
+class NodeCluster : public ::testing::TestWithParam<Setup> {};
 
-INSTANTIATE_TEST_SUITE_P(Setups, NodeCluster,
-                         testing::Values(Setup{"Memory", StorageKind::memory, Durability::group},
-                                         Setup{"RocksDbGroup", StorageKind::rocksdb,
-                                               Durability::group},
-                                         Setup{"RocksDbOs", StorageKind::rocksdb, Durability::os}),
-                         [](const auto& setup) { return setup.param.name; });
+INSTANTIATE_TEST_SUITE_P(
+    Setups, NodeCluster,
+    ::testing::Values(Setup{"Memory", StorageKind::memory, Durability::group},
+                      Setup{"RocksDbGroup", StorageKind::rocksdb, Durability::group},
+                      Setup{"RocksDbOs", StorageKind::rocksdb, Durability::os}),
+    [](const auto& setup) { return setup.param.name; });
 
 TEST_P(NodeCluster, PutsAndGetsThroughAClient) {
   TestCluster cluster(3, GetParam().storage, GetParam().durability);

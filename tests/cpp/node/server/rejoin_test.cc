@@ -13,7 +13,7 @@ Bytes key(int i) { return "k" + std::to_string(i); }
 /// How the wiped node is told where its cluster is.
 enum class ToldBy : std::uint8_t { contact_points, first_members };
 
-class RejoinNodes : public testing::TestWithParam<ToldBy> {
+class RejoinNodes : public ::testing::TestWithParam<ToldBy> {
  protected:
   RejoinNodes() : cluster_(3, StorageKind::rocksdb, Durability::os) {
     for (NodeOptions& node : cluster_.options) {
@@ -78,7 +78,7 @@ TEST_P(RejoinNodes, AWipedNodeComesBackAndNothingIsLost) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Ways, RejoinNodes,
-                         testing::Values(ToldBy::contact_points, ToldBy::first_members),
+                         ::testing::Values(ToldBy::contact_points, ToldBy::first_members),
                          [](const auto& way) {
                            return way.param == ToldBy::contact_points ? "ContactPoints"
                                                                       : "FirstMembers";

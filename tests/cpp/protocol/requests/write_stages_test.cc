@@ -110,7 +110,7 @@ TEST_F(WriteStages, AFallbackCountsForAWriteButNotForItsCondition) {
   view.set_down(kThirdOwner);
   EXPECT_TRUE(std::holds_alternative<WritePlan>(plan()));
   request.precondition = Precondition::if_absent;
-  const ErrorReply refusal = get_as<ErrorReply>(plan());
+  const ErrorReply refusal = std::get<ErrorReply>(plan());
   EXPECT_EQ(refusal.error.code, ErrorCode::quorum_unavailable);
   EXPECT_FALSE(refusal.in_doubt);
 }
