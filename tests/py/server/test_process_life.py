@@ -168,6 +168,7 @@ def test_multiprocessing(run_python: RunPython) -> None:
 
 INTERRUPTED = """
 import os, signal, threading, dynakv
+signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ignores it
 with dynakv.LocalCluster(1, mode="process", durability="os") as cluster:
     kv = cluster.client()
     kv.put("k", b"v")
@@ -195,6 +196,7 @@ def test_ctrl_c_interrupts_a_wait(run_python: RunPython) -> None:
 def test_ctrl_c_interrupts_connecting(run_python: RunPython) -> None:
     script = """
     import os, signal, socket, threading, dynakv
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ignores it
     mute = socket.create_server(("127.0.0.1", 0))
     accepted = []
     def interrupt():
