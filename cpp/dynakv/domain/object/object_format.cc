@@ -1,8 +1,10 @@
 #include "dynakv/domain/object/object_format.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/domain/object/entry.h"
+#include "dynakv/domain/object/narrow_object.h"
 #include "dynakv/domain/object/object_kinds.h"
 
 // Each put reads objects five times, field by field. The functions that it calls for that are
@@ -213,6 +215,36 @@ Result<Object> decode_object(BytesView bytes) {
   auto object = Object::from_parts(kind, std::move(context), std::move(siblings));
   if (!object) return malformed();
   return std::move(*object);
+}
+
+[[gnu::flatten]] std::optional<Object> decode_narrowed(BytesView encoded, BytesView name) {
+  ByteReader in(encoded);
+  Context context;
+  const ObjectKind kind = read_head(in, context);
+  if (!in.ok() || !traits_of(kind).has_entries) return std::nullopt;
+  std::vector<SiblingView> kept;
+  std::optional<SiblingView> newest;
+  for (std::size_t left = in.count(kSiblingBytesMin); left > 0; --left) {
+    const SiblingView each = read_sibling(in);
+    const std::optional<Entry> entry = decode_entry(each.value);
+    if (!entry || each.expires_at_ms != 0) return std::nullopt;
+    if (entry->type == DataType::none || entry->name == name) {
+      kept.push_back(each);
+    } else if (!newest || each.written_at >= newest->written_at) {
+      newest = each;  // of equal times, the later one has the higher dot
+    }
+  }
+  if (!in.finished()) return std::nullopt;
+  if (newest) {
+    kept.insert(std::ranges::lower_bound(kept, newest->dot, {}, &SiblingView::dot), *newest);
+  }
+  std::vector<Sibling> siblings;
+  siblings.reserve(kept.size());
+  for (const SiblingView& each : kept) {
+    siblings.push_back(
+        {each.dot, {Bytes(each.value), Bytes(each.content_type), each.written_at}, each.deleted});
+  }
+  return Object::from_parts(kind, std::move(context), std::move(siblings));
 }
 
 [[gnu::flatten]] Result<ObjectOutline> decode_outline(BytesView bytes) {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/operations/encoded_partition.h"
 #include "dynakv/protocol/operations/object_partition.h"
 
 namespace dynakv {
@@ -18,12 +18,9 @@ constexpr std::size_t kWriteResultBytes = std::size_t{32} << 20;
 void OperationRunner::run_read(BytesView operation, BytesView key, WallTime wall, GetReply& reply) {
   if (interpreter_ == nullptr || read_bytes_ >= kStepReadBytes) return;
   read_bytes_ += reply.object.size() + operation.size();
-  auto object = reply.object.empty() ? Result<Object>() : decode_object(reply.object);
-  if (!object) return;
-  ObjectSnapshot snapshot(key, std::move(*object), wall, value_bytes_max_);
-  auto result =
-      interpreter_->run(operation, snapshot.partition(), reply.object.size() + kResultSlackBytes);
-  if (!result || snapshot.partition().has_steps()) return;
+  EncodedPartition partition(key, reply.object, wall, value_bytes_max_);
+  auto result = interpreter_->run(operation, partition, reply.object.size() + kResultSlackBytes);
+  if (!result || !partition.is_valid()) return;
   reply.object = std::move(result->reply);
   reply.is_result = true;
 }

@@ -1,13 +1,15 @@
 // Operations at their owners, in a language that has nothing to do with Redis.
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/operations/object_partition.h"
+#include "dynakv/protocol/operations/encoded_partition.h"
 #include "dynakv/protocol/operations/operation_runner.h"
 #include "tests/cpp/support/core_cluster.h"
+#include "tests/cpp/support/seeds.h"
 
 namespace dynakv::testing {
 namespace {
@@ -153,6 +155,54 @@ TEST(OperationRunner, AStepRunsReadsOnlyUpToItsBudget) {
   EXPECT_FALSE(runs());
   runner.end_step();
   EXPECT_TRUE(runs());
+}
+
+/// The join of three replicas that were edited apart, with skewed clocks.
+Object random_typed_object(Random& random) {
+  constexpr std::array kKinds = {
+      StepKind::put_field, StepKind::increment_field, StepKind::remove_field, StepKind::add_member,
+      StepKind::expire_in, StepKind::clear,           StepKind::put_field,    StepKind::increment};
+  const Bytes large(5000, 'v');
+  std::vector<Object> replicas(3, Object(ObjectKind::crdt));
+  std::uint64_t counter = 0;
+  for (int i = 0; i < 30; ++i) {
+    const std::uint64_t actor = random.below(3);
+    const TypedWriter writer{{random.between(1, 100)}, [&] {
+                               return Dot{ActorId{actor + 1}, ++counter};
+                             }};
+    const Bytes name = std::to_string(random.below(6));
+    const TypedStep step{kKinds[random.below(kKinds.size())], name, large, random.between(1, 60)};
+    (void)apply_operation({.steps = {step}}, writer, replicas[actor]);
+    if (random.chance(1, 5)) replicas[actor].join(Object(replicas[random.below(3)]));
+  }
+  replicas[0].join(replicas[1]);
+  replicas[0].join(replicas[2]);
+  return replicas[0];
+}
+
+TEST(EncodedPartition, ShowsWhatTheWholeObjectShows) {
+  const std::uint64_t seed = test::seed_from_environment().value_or(1);
+  SCOPED_TRACE(test::replay_command(seed, "dynakv_protocol_tests"));
+  Random random(seed);
+  int found_count = 0;
+  for (int round = 0; round < 2000; ++round) {
+    const Object object = random_typed_object(random);
+    const Bytes encoded = encode_object(object);
+    const WallTime wall{random.between(1, 150)};
+    ObjectSnapshot whole("k", object, wall, 0);
+    EncodedPartition narrowed("k", encoded, wall, 0);
+    for (int i = 0; i < 6; ++i) {
+      const Bytes name = i == 2 ? "" : std::to_string(random.below(6));
+      ASSERT_EQ(narrowed.type("k"), whole.partition().type("k"));
+      ASSERT_EQ(narrowed.expires_at_ms("k"), whole.partition().expires_at_ms("k"));
+      const auto expected = whole.partition().find("k", name);
+      ASSERT_EQ(narrowed.find("k", name).value_or(Element{"none"}).value,
+                expected.value_or(Element{"none"}).value);
+      found_count += expected && encoded.size() > 4096 ? 1 : 0;
+    }
+    ASSERT_EQ(narrowed.size("k"), whole.partition().size("k"));
+  }
+  EXPECT_GT(found_count, 500);
 }
 
 TEST(ObjectPartition, FindsEveryNameBeforeAndAfterItIndexesAll) {
