@@ -189,7 +189,7 @@ std::vector<Violation> check_accesses(const AccessHistory& history, const Histor
     std::optional<Violation> problem = CellCheck(accesses, rules).run();
     if (!problem) continue;
     const auto& [key, element] = name;
-    problem->detail.insert(0, key + (element.empty() ? " " : "[" + element + "] "));
+    problem->detail.insert(0, element.empty() ? " " : "[" + element + "] ").insert(0, key);
     violations.push_back(std::move(*problem));
   }
   return violations;
