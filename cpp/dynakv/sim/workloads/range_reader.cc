@@ -15,6 +15,14 @@ constexpr int kFinalRangeAttempts = 10;
 constexpr Duration kFinalRangeTimeout = seconds(2);
 constexpr Duration kFinalRangeTimeMax = seconds(600);
 
+/// Attempts are a second apart. A read may also be the first to meet a corrupt item, and then waits
+/// for that owner's recovery, which pauses between its passes.
+int final_range_attempts(const Plan& plan) {
+  constexpr std::int64_t kPassCount = 3;
+  const Duration pauses = plan.simulation.protocol.recovery.retry_pause * kPassCount;
+  return kFinalRangeAttempts + static_cast<int>(pauses.milliseconds() / 1000);
+}
+
 SimKey collection_of(const SimKey& item) {
   return {item_key(split_item_key(item.name).partition_key, {}), item.bucket};
 }
@@ -69,7 +77,7 @@ bool RangeReader::take(const Reply& reply) {
     check_page(read, *page);
     if (page->next.empty() || --read.pages_left == 0) return true;
     read.operation.range.continue_at(page->next);
-    if (read.attempts_left > 0) read.attempts_left = kFinalRangeAttempts;
+    if (read.attempts_left > 0) read.attempts_left = final_range_attempts(plan_);
     ask_after({}, std::move(read));
   } else if (read.attempts_left > 1) {
     --read.attempts_left;
@@ -132,7 +140,7 @@ void RangeReader::check_end() {
                        {.is_reversed = is_reversed, .count_max = 100},
                        {.timeout = kFinalRangeTimeout, .read_repair = ReadRepair::off}},
          .pages_left = std::numeric_limits<int>::max(),
-         .attempts_left = kFinalRangeAttempts});
+         .attempts_left = final_range_attempts(plan_)});
     simulation_.run_until([this] { return pending_.empty() && waiting_count_ == 0; },
                           kFinalRangeTimeMax);
   }
