@@ -15,7 +15,7 @@ namespace {
 
 /// What a counter in a map counts towards the map's size.
 constexpr std::size_t kCounterBytes = 8;
-/// So many names are searched for one by one; an index of all names pays only beyond that.
+/// Up to this many names are found by linear search; the next lookup builds an index of all names.
 constexpr std::size_t kSearchCountMax = 32;
 
 const char* article_and_name(DataType type) {

@@ -10,7 +10,7 @@
 namespace dynakv {
 namespace {
 
-/// Beyond so many operations in flight, further ones are `overloaded`.
+/// The limit on operations in flight; further ones fail with `overloaded`.
 constexpr std::size_t kServiceOperationCountMax = 65'536;
 
 ClientOptions service_client_options(const NodeOptions& options) {
