@@ -10,9 +10,12 @@ thread_local std::size_t allocated = 0;
 }  // namespace
 
 // In a file of their own, so that no caller sees one of the pair inlined and the other not.
-void* operator new(std::size_t size) {
+void* operator new(std::size_t size, const std::nothrow_t&) noexcept {
   allocated += size;
-  void* memory = std::malloc(size);
+  return std::malloc(size);
+}
+void* operator new(std::size_t size) {
+  void* memory = operator new(size, std::nothrow);
   if (memory == nullptr) throw std::bad_alloc();
   return memory;
 }
