@@ -14,6 +14,7 @@ option(DYNAKV_PORTABLE "the Python extension is for machines that lack our libra
 option(DYNAKV_WERROR "warnings are errors" OFF)
 option(DYNAKV_ASSERTIONS "check the preconditions of the standard library" OFF)
 option(DYNAKV_FUZZ "build the fuzzer, which needs Clang" OFF)
+option(DYNAKV_SMALL_RING "256 slots and injected bugs; only for the simulator" OFF)
 set(DYNAKV_SANITIZE "" CACHE STRING "comma separated sanitizers, e.g. address,undefined")
 if(DYNAKV_PYTHON)
   set(DYNAKV_TESTS OFF)

@@ -39,6 +39,13 @@ option(DYNAKV_UNITY "compile several files at once" ON)
 set(CMAKE_UNITY_BUILD ${DYNAKV_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 
+# The ring has 2^14 slots, which is part of the stored format. With 2^8, a simulated cluster costs
+# far less and its keys share slots more often. That build also contains the injected bugs.
+if(DYNAKV_SMALL_RING)
+  add_compile_definitions(DYNAKV_SLOT_BITS=8 DYNAKV_CANARIES)
+else()
+  add_compile_definitions(DYNAKV_SLOT_BITS=14)
+endif()
 if(DYNAKV_ASSERTIONS)
   add_compile_definitions(_GLIBCXX_ASSERTIONS)
 endif()

@@ -26,6 +26,7 @@ FLAGS = [
     f"-isystem{sysconfig.get_path('include')}",
     '-DDYNAKV_TESTDATA_DIR=""',
     "-DDYNAKV_CANARIES",
+    "-DDYNAKV_SLOT_BITS=14",
     "-w",
 ]
 

@@ -10,6 +10,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/../dev"
 
 LAST_RELEASE=dd24f601
 SEEDS_IN_ALL=1100 # enough to require that every rare situation is reached
+STRONG_SEEDS_IN_ALL=10000
 
 list_stages() {
   cat <<TABLE
@@ -20,6 +21,9 @@ cpp                | build              | C++ tests
 cpp-extended       | build              | C++ suites named *Extended
 injected-bugs      | build              | the tests must find each injected bug
 seeds              | build              | $SEEDS_IN_ALL simulated clusters
+small-ring-build   |                    | build the simulator with 256 slots
+strong-seeds       | small-ring-build   | $STRONG_SEEDS_IN_ALL clusters that use strong buckets
+strong-injected-bugs | small-ring-build | those clusters must reveal each injected bug
 instructions       | build              | instruction counts against the recorded ones
 python             | package            | Python tests, except those of python-servers
 python-servers     | package            | Python tests of administration, backups and protocols
@@ -101,6 +105,10 @@ stage_cpp() { stage_build; cpp_tests dev '-*Extended.*' --label-exclude extended
 stage_cpp_extended() { stage_build; cpp_tests dev '*Extended.*' --label-exclude extended; }
 stage_injected_bugs() { stage_build; cpp_tests dev '*' --label-regex extended; }
 stage_seeds() { stage_build; begin_simulation dev "$SEEDS_IN_ALL"; end_simulation dev; }
+stage_small_ring_build() { configure_and_build small-ring dynakv_sim_run; }
+simulate_strong() { ./dev sim --small-ring --strong --jobs "$JOBS" "$@"; }
+stage_strong_seeds() { simulate_strong --seeds "$STRONG_SEEDS_IN_ALL"; }
+stage_strong_injected_bugs() { simulate_strong --seeds "$STRONG_SEEDS_IN_ALL" --inject all; }
 stage_instructions() { stage_build; count_instructions; }
 
 SERVER_TESTS=(tests/py/{admin,backup,protocols,server})

@@ -3,6 +3,7 @@
 // Usage: dynakv_bench [--quick] [--rounds N] [--only NAME] [--json] [--keep FILE]
 //        dynakv_bench --work NAME COUNT        measures nothing (bench/workloads.h)
 //        dynakv_bench --drive ...              loads a running cluster (bench/client_load.h)
+//        dynakv_bench --drive-strong ...       the same for a strong bucket (bench/strong_load.h)
 //
 // Prints, for each row, the median and the range of N rounds (5): operations per second, CPU time
 // of the whole process for each operation, and the ratio of two variants by round. A goal that is
@@ -15,6 +16,7 @@
 
 #include "bench/client_load.h"
 #include "bench/rows.h"
+#include "bench/strong_load.h"
 #include "bench/temp_directory.h"
 #include "bench/workloads.h"
 
@@ -78,6 +80,10 @@ int main(int argc, char** argv) {
   if (argc == 4 && std::string(argv[1]) == "--work") return work(argv[2], argv[3]);
   if (argc > 1 && std::string(argv[1]) == "--drive") {
     dynakv::bench::run_client_load(std::vector<std::string>(argv + 2, argv + argc));
+    return 0;
+  }
+  if (argc > 1 && std::string(argv[1]) == "--drive-strong") {
+    dynakv::bench::run_strong_load(std::vector<std::string>(argv + 2, argv + argc));
     return 0;
   }
   Report report(parse(argc, argv));

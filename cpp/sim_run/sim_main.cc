@@ -3,7 +3,9 @@
 // 5 nondeterminism, 6 a rare situation that a long run never met. The last line of a failure is the
 // command that replays it. A tenth of the seeds run the real store under their disks, or all with
 // `--rocksdb`. A sixth have Redis and HTTP clients on the real front ends, or all with
-// `--frontends`.
+// `--frontends`. An eighth use strong buckets; `--strong` runs small clusters that do little else.
+// In the small-ring build, `--inject NAME` or `--inject all` searches the seeds for one that
+// reveals an injected bug of strong buckets.
 // `--nodes 1000` runs one large cluster instead (sim/run/many_nodes.h).
 #include <chrono>
 #include <condition_variable>
@@ -16,6 +18,8 @@
 #include <thread>
 #include <vector>
 
+#include "dynakv/protocol/strong/canary.h"
+#include "dynakv/sim/plan/plan_strong.h"
 #include "dynakv/sim/run/many_nodes.h"
 #include "dynakv/sim/run/report.h"
 #include "dynakv/sim/run/run.h"
@@ -33,6 +37,7 @@ using dynakv::RunResult;
 
 constexpr int kUnmetStatus = 6;
 constexpr std::uint64_t kFailuresShown = 5;
+constexpr std::size_t kSmallRingSlotCount = 256;
 
 struct Arguments {
   std::uint64_t first = 1;
@@ -53,6 +58,11 @@ struct Arguments {
   bool collections = false;
   /// Every plan has Redis and HTTP clients.
   bool frontends = false;
+  /// See strong_plan_limits().
+  bool strong = false;
+  /// Tells ./dev which build to run.
+  bool small_ring = false;
+  std::string inject;
 };
 
 bool parse(int argc, char** argv, Arguments& arguments) {
@@ -63,11 +73,12 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       {"--nodes", &arguments.nodes},
       {"--repeat-every", &arguments.repeat_every}};
   const std::map<std::string, bool*> switches = {
-      {"--verbose", &arguments.verbose},    {"--trace", &arguments.trace},
-      {"--shrink", &arguments.shrink},      {"--points", &arguments.points},
-      {"--rocksdb", &arguments.rocksdb},    {"--fixed-members", &arguments.fixed_members},
-      {"--clears", &arguments.clears},      {"--collections", &arguments.collections},
-      {"--frontends", &arguments.frontends}};
+      {"--verbose", &arguments.verbose},      {"--trace", &arguments.trace},
+      {"--shrink", &arguments.shrink},        {"--points", &arguments.points},
+      {"--rocksdb", &arguments.rocksdb},      {"--fixed-members", &arguments.fixed_members},
+      {"--clears", &arguments.clears},        {"--collections", &arguments.collections},
+      {"--frontends", &arguments.frontends},  {"--strong", &arguments.strong},
+      {"--small-ring", &arguments.small_ring}};
   bool good = true;
   for (int i = 1; i < argc && good; ++i) {
     if (const auto number = numbers.find(argv[i]); number != numbers.end() && i + 1 < argc) {
@@ -76,15 +87,20 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       good = *argv[i] != '\0' && *end == '\0';
     } else if (const auto flag = switches.find(argv[i]); flag != switches.end()) {
       *flag->second = true;
+    } else if (argv[i] == std::string("--inject") && i + 1 < argc) {
+      arguments.inject = argv[++i];
     } else {
       good = false;
     }
   }
+  good = good && arguments.small_ring == (dynakv::kSlotCount == kSmallRingSlotCount) &&
+         (arguments.small_ring || arguments.inject.empty());
   if (good && arguments.jobs >= 1) return true;
   std::fprintf(stderr,
                "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
                "                      [--points] [--verbose] [--trace] [--shrink] [--rocksdb]\n"
                "                      [--fixed-members] [--clears] [--collections] [--frontends]\n"
+               "                      [--strong] [--small-ring [--inject NAME]]\n"
                "       dynakv_sim_run --nodes N [--first S]\n");
   return false;
 }
@@ -95,7 +111,8 @@ struct SeedRun {
 };
 
 SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
-  PlanLimits limits;
+  PlanLimits limits{.strong_percent = 15};
+  if (arguments.strong) limits = dynakv::strong_plan_limits();
   if (arguments.fixed_members) {
     limits.slot_moves_percent = limits.resizes_percent = limits.quorum_steps_percent =
         limits.called_dead_percent = limits.datacenters_percent = limits.scans_percent =
@@ -134,6 +151,11 @@ class Runner {
     for (std::uint64_t i = 0; i < arguments.jobs; ++i) {
       threads_.emplace_back([this] { work(); });
     }
+  }
+
+  ~Runner() {
+    const std::lock_guard lock(mutex_);
+    next_ = end_;
   }
 
   SeedRun wait_for(std::uint64_t seed) {
@@ -193,10 +215,11 @@ void print_failure(const Plan& plan, const RunResult& result, const Arguments& a
                 violation.detail.c_str());
     if (++shown == 12) break;
   }
-  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s\n",
+  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s%s%s\n",
               static_cast<unsigned long long>(plan.seed), arguments.rocksdb ? " --rocksdb" : "",
               arguments.fixed_members ? " --fixed-members" : "",
-              arguments.frontends ? " --frontends" : "");
+              arguments.frontends ? " --frontends" : "", arguments.strong ? " --strong" : "",
+              arguments.small_ring ? " --small-ring" : "");
 }
 
 void print_shrunk(const SeedRun& run) {
@@ -212,7 +235,8 @@ int conclude(const Report& report, const Arguments& arguments, double seconds) {
               static_cast<double>(report.runs()) / seconds,
               static_cast<double>(report.events()) / seconds, virtual_seconds / seconds,
               report.totals().c_str());
-  const bool must_meet_all = report.runs() >= dynakv::kRunsToMeetAll;
+  const bool must_meet_all =
+      report.runs() >= dynakv::kRunsToMeetAll && !arguments.strong && !arguments.small_ring;
   if (arguments.points || must_meet_all) {
     std::printf("seeds, share and situation:\n%s", report.points().c_str());
   }
@@ -252,12 +276,47 @@ int run_large_cluster(const Arguments& arguments) {
   return result.problem.empty() ? 0 : static_cast<int>(RunKind::safety);
 }
 
+#ifdef DYNAKV_CANARIES
+/// Whether some seed violates safety with the planted bug. Prints the first.
+bool finds_planted_bug(const Arguments& arguments) {
+  Runner runner(arguments);
+  for (std::uint64_t seed = arguments.first; seed < arguments.first + arguments.count; ++seed) {
+    const SeedRun run = runner.wait_for(seed);
+    if (run.result.kind != RunKind::safety) continue;
+    const std::string& detail = run.result.violations.front().detail;
+    std::printf("seed %s: %s\n", std::to_string(seed).c_str(),
+                detail.substr(0, detail.find('\n')).c_str());
+    return true;
+  }
+  std::printf("NOT FOUND\n");
+  return false;
+}
+
+int search_injected_bugs(const Arguments& arguments) {
+  int status = 2;
+  for (std::size_t i = 0; i < dynakv::strong::kStrongCanaries.size(); ++i) {
+    const dynakv::CanaryRow& bug = dynakv::strong::kStrongCanaries.at(i);
+    const bool is_of_all = arguments.inject == "all" && i < dynakv::strong::kSeededCanaryCount;
+    if (!is_of_all && arguments.inject != bug.name) continue;
+    std::printf("%-28s ", std::string(bug.name).c_str());
+    dynakv::planted_canary = &bug;
+    status = finds_planted_bug(arguments) && status != 1 ? 0 : 1;
+    std::fflush(stdout);
+  }
+  if (status == 2) std::fprintf(stderr, "no such bug; see protocol/strong/canary.h\n");
+  return status;
+}
+#endif
+
 }  // namespace
 
 int main(int argc, char** argv) {
   Arguments arguments;
   if (!parse(argc, argv, arguments)) return 2;
   if (arguments.nodes > 0) return run_large_cluster(arguments);
+#ifdef DYNAKV_CANARIES
+  if (!arguments.inject.empty()) return search_injected_bugs(arguments);
+#endif
   const auto begin = std::chrono::steady_clock::now();
   Report report;
   Runner runner(arguments);

@@ -39,6 +39,7 @@ _NODE = "node/support/node_options.h"
 _BUCKET = "domain/bucket/bucket.h"
 _ITEM_KEY = "domain/object/item_key.h"
 _TYPES = "domain/object/typed_operation.h"
+_TRANSACTION = "domain/strong/transaction.h"
 _USERS = "domain/bucket/users.h"
 _LAYOUT = "domain/layout/layout.h"
 _HTTP = "node/http/http_door.h"
@@ -79,7 +80,7 @@ LIMITS = {
     "Clusters and buckets": [
         Limit("Members", count, _LAYOUT, "kMemberCountMax",
               "Each shard counts. Also bounds the known node IDs, removed ones included."),
-        Limit("Slots", count, "base/types.h", "kSlotCount"),
+        Limit("Slots", lambda bits: count(2**bits), "base/types.h", r"SLOT_BITS;  // (\d+)"),
         Limit("Replicas (N)", count, _BUCKET, "kReplicasMax", "At most the number of members."),
         Limit("Buckets with their own properties", count, "domain/layout/next_layout.h",
               "kBucketCountMax", "Buckets with the default properties are not limited."),
@@ -94,6 +95,30 @@ LIMITS = {
         Limit("Shards of a server", count, "_server/shards.py", "_SHARDS_MAX"),
         Limit("Encoded layout", size, _LAYOUT, "kLayoutBytesMax",
               "Holds members, slot owners, bucket properties and users."),
+    ],
+    "Strong buckets": [
+        Limit("Items and ranges that a transaction reads; items that it writes", count,
+              _TRANSACTION, "kTransactionItemsMax", "Each. `ValueTooLarge`."),
+        Limit("Keys and values in one request of a transaction", size, _TRANSACTION,
+              "kTransactionBytesMax", "`ValueTooLarge`."),
+        Limit("Stored values that a transaction reads, replaces or deletes", size,
+              "protocol/strong/transaction_runner.h", "kTransactionStoredBytesMax",
+              "`ValueTooLarge`."),
+        Limit("Records in the ranges that a transaction reads", count, _TRANSACTION,
+              "kTransactionRangeRecordsMax", "Tombstones count. `ValueTooLarge`."),
+        Limit("Lock name", size, _ITEM_KEY, "kPartitionKeyBytesMax"),
+        Limit("Requests that wait for locks at one node", count, "protocol/strong/proposer.cc",
+              "kLockWaiterCountMax", _OVERLOADED),
+        Limit("Time for which a write is retried", duration, "domain/strong/ticket.h",
+              "kRetryTimeMax", "A longer timeout is shortened."),
+        Limit("Receipts of a partition's recent writes", size, "domain/strong/receipts.h",
+              "kReceiptBytesMax", f"{_OVERLOADED} Each client has one until its timeout passes."),
+        Limit("Partitions that backups read from one node at a time", count,
+              "protocol/strong/snapshots.h", "kSnapshotCountMax", "The oldest read fails."),
+        Limit("Values overwritten in those partitions meanwhile", size, _OPTIONS,
+              "StrongOptions::snapshot_bytes_max", "The backup fails, and can be resumed."),
+        Limit("Layout version", count, "domain/strong/stamp.h", "kStrongLayoutVersionMax",
+              "Beyond it, strong buckets refuse all requests."),
     ],
     "Clients": [
         Limit("Timeout of one attempt at a node", duration, _OPTIONS,
@@ -232,6 +257,7 @@ INTERNAL = frozenset(
     kObservationBytesMax kObservedDotsMax kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
+    kStoredKeyBytesMax
     """.split()  # noqa: SIM905
 )
 

@@ -48,6 +48,8 @@ from dynakv._common.exceptions import (
     ForkedError,
     InternalError,
     KeyTooLarge,
+    LockLost,
+    LockTimeout,
     NoNodesAvailable,
     NotFound,
     Overloaded,
@@ -71,7 +73,9 @@ from dynakv._core import Context, Layout, Member
 from dynakv._data.async_bucket import AsyncBucket, AsyncCollection
 from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.bucket import Bucket, Collection
+from dynakv._data.locks import AsyncLock, Lock
 from dynakv._data.requests import BucketProperties
+from dynakv._data.transactions import AsyncTransaction, Transaction
 from dynakv._data.typed import Counter, Map, Set
 from dynakv._local.async_cluster import AsyncLocalCluster
 from dynakv._local.cluster import LocalCluster
@@ -99,9 +103,11 @@ __all__ = [
     "AsyncCollection",
     "AsyncCounter",
     "AsyncLocalCluster",
+    "AsyncLock",
     "AsyncMap",
     "AsyncSession",
     "AsyncSet",
+    "AsyncTransaction",
     "AuthError",
     "BackupInfo",
     "BackupStore",
@@ -134,6 +140,9 @@ __all__ = [
     "KeyTooLarge",
     "Layout",
     "LocalCluster",
+    "Lock",
+    "LockLost",
+    "LockTimeout",
     "Loss",
     "Map",
     "Member",
@@ -171,6 +180,7 @@ __all__ = [
     "StorageError",
     "TombstoneReport",
     "TooManySiblings",
+    "Transaction",
     "UnevenKey",
     "UnevenLeaf",
     "ValueTooLarge",

@@ -4,6 +4,7 @@
 - ``dynakv_client`` is a client of that cluster.
 - ``dynakv_bucket`` is an empty bucket in a cluster shared by the whole test session, which makes it
   very cheap. With pytest-xdist, each worker has its own cluster.
+- ``dynakv_strong_bucket`` is the same with ``conflict="strong"``, for locks and transactions.
 - ``dynakv_sim`` is a `dynakv.Simulation`, with virtual time and fault injection.
 
 The ``dynakv`` marker sets the arguments of the cluster or simulation::
@@ -36,7 +37,14 @@ if TYPE_CHECKING:
     import dynakv
     import dynakv.sim
 
-__all__ = ["dynakv_bucket", "dynakv_client", "dynakv_cluster", "dynakv_shared", "dynakv_sim"]
+__all__ = [
+    "dynakv_bucket",
+    "dynakv_client",
+    "dynakv_cluster",
+    "dynakv_shared",
+    "dynakv_sim",
+    "dynakv_strong_bucket",
+]
 
 _SHOWN_EVENTS = 10  # of the trace, when a test fails
 
@@ -104,6 +112,22 @@ def dynakv_bucket(
 
 
 @pytest.fixture
+def dynakv_strong_bucket(
+    request: pytest.FixtureRequest, dynakv_shared: dynakv.Client
+) -> Iterator[dynakv.Bucket[bytes]]:
+    """Yield a new, empty strong bucket in the shared cluster, and drop it afterwards.
+
+    It is a single partition if the ``dynakv`` marker has ``single_partition=True``.
+    """
+    marker = request.node.get_closest_marker("dynakv")
+    is_single = marker is not None and marker.kwargs.get("single_partition", False)
+    name = f"strong-{secrets.token_hex(8)}"
+    dynakv_shared.admin.create_bucket(name, conflict="strong", single_partition=is_single)
+    yield dynakv_shared.bucket(name)
+    dynakv_shared.admin.drop_bucket(name)
+
+
+@pytest.fixture
 def dynakv_sim(request: pytest.FixtureRequest) -> Iterator[dynakv.Simulation]:
     """Yield a new simulation for this test, configured by the ``dynakv`` marker."""
     import dynakv
@@ -143,7 +167,7 @@ def _arguments(item: pytest.Item) -> tuple[dict[str, Any], dict[str, Any]]:
     of_config = {field.name for field in dataclasses.fields(dynakv.NodeConfig)}
     of_cluster = _keywords(inspect.signature(dynakv.LocalCluster)) | of_config
     of_simulation = _keywords(inspect.signature(dynakv.Simulation))
-    unknown = marker.kwargs.keys() - of_cluster - of_simulation
+    unknown = marker.kwargs.keys() - of_cluster - of_simulation - {"single_partition"}
     if unknown:
         raise pytest.UsageError(
             f"{item.nodeid}: the dynakv marker does not accept {', '.join(sorted(unknown))}; use "

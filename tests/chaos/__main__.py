@@ -38,6 +38,7 @@ from tests.chaos.report import (
 )
 from tests.chaos.rolling import compare_disks, count_copies, write_through_restarts
 from tests.chaos.schedule import NODES, make_schedule
+from tests.chaos.strong_load import STRONG_BUCKETS, StrongLoad
 from tests.chaos.typed_load import TYPED_BUCKET, TypedLoad
 from tests.chaos.workload import TIMEOUT_S, Worker
 
@@ -192,6 +193,8 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
     workers[-1].start()
     typed = TypedLoad(retrying, report.seed, timeout=TIMEOUT_S)
     typed.start()
+    strong = StrongLoad(retrying, report.seed, timeout=TIMEOUT_S)
+    strong.start()
     nemesis = Nemesis(cluster, log=log)
     stormy = Operator(cluster, report.seed + 1)
     stormy.start()
@@ -202,12 +205,14 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
     finally:
         stormy.halt()
         typed.halt()
+        strong.halt()
         for worker in workers:
             worker.halt()
     healed = time.monotonic()
     for worker in workers:
         worker.join(60)
     typed.join(60)
+    strong.join(60)
     report.faults, report.longest_pause = nemesis.counts, nemesis.longest_pause
     for each in (operator, stormy):
         report.faults["layout changes"] += each.made
@@ -220,6 +225,8 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
         for worker in [*writers, *calm, *workers]:
             worker.check_all(client)
         report.violations += typed.check(client)
+        report.violations += strong.check(client)
+        say(strong.summary())
         say(typed.summary())
         verdict, explanation = typed.linearizability()
         say(f"linearizability of the counters: {verdict} (not required under faults)")
@@ -265,7 +272,7 @@ def main() -> int:
         mode="process",
         durability=arguments.durability,
         start_timeout=60,
-        buckets={TYPED_BUCKET: {"conflict": "crdt"}},
+        buckets={TYPED_BUCKET: {"conflict": "crdt"}, **STRONG_BUCKETS},
     ) as cluster:
         pids = [node.pid for node in cluster.nodes]
         longest_s = report.seconds * (1 if arguments.calm else STRETCH)

@@ -1,9 +1,10 @@
 // A load generator for etcd, through its Go client (./dev bench peers).
 //
-//	go_load fill|put|get IN_FLIGHT SECONDS KEYS HOST:PORT...
+//	go_load fill|put|get|cas IN_FLIGHT SECONDS KEYS HOST:PORT...
 //
 // It prints "ready" when it is connected, and then the operations per second. Any error ends it.
-// "fill" writes each key once, however long that takes.
+// "fill" writes each key once, however long that takes. "cas" gives each worker its own keys, whose
+// revisions it knows, so every comparison succeeds.
 package main
 
 import (
@@ -25,7 +26,11 @@ import (
 
 var value = strings.Repeat("x", 100)
 
-type store struct{ put, get func(key string) error }
+type store struct {
+	put, get func(key string) error
+	// Reads all revisions, and returns a compare-and-set. No two callers may share a key.
+	prepareCas func() func(key string) error
+}
 
 func must[T any](result T, err error) T {
 	check(err)
@@ -59,12 +64,30 @@ func connectEtcd(addresses []string) store {
 			}
 			return err
 		},
+		prepareCas: func() func(key string) error {
+			revisions := map[string]*int64{}
+			for _, each := range must(client.Get(background, "key:", etcd.WithPrefix(), etcd.WithKeysOnly())).Kvs {
+				revisions[string(each.Key)] = &each.ModRevision
+			}
+			return func(key string) error {
+				unchanged := etcd.Compare(etcd.ModRevision(key), "=", *revisions[key])
+				reply, err := client.Txn(background).If(unchanged).Then(etcd.OpPut(key, value)).Commit()
+				if err != nil {
+					return err
+				}
+				if !reply.Succeeded {
+					return errors.New("changed: " + key)
+				}
+				*revisions[key] = reply.Header.Revision
+				return nil
+			}
+		},
 	}
 }
 
 func main() {
 	if len(os.Args) < 6 {
-		log.Fatal("usage: go_load fill|put|get IN_FLIGHT SECONDS KEYS HOST:PORT...")
+		log.Fatal("usage: go_load fill|put|get|cas IN_FLIGHT SECONDS KEYS HOST:PORT...")
 	}
 	debug.SetGCPercent(800)
 	verb, inFlight, keys := os.Args[1], must(strconv.Atoi(os.Args[2])), must(strconv.Atoi(os.Args[4]))
@@ -73,17 +96,21 @@ func main() {
 	request := peer.put
 	if verb == "get" {
 		request = peer.get
+	} else if verb == "cas" {
+		request = peer.prepareCas()
 	}
 
 	fmt.Println("ready")
 	begun := time.Now()
 	var next, done atomic.Int64
 	var workers sync.WaitGroup
-	for range inFlight {
+	for worker := range inFlight {
 		workers.Go(func() {
 			for verb == "fill" || time.Since(begun) < length {
 				number := rand.IntN(keys)
-				if verb == "fill" {
+				if verb == "cas" {
+					number = worker + inFlight*rand.IntN(keys/inFlight)
+				} else if verb == "fill" {
 					if number = int(next.Add(1)) - 1; number >= keys {
 						return
 					}

@@ -54,7 +54,7 @@ enum class RequestId : std::uint64_t {};
 /// Versions of the layout grow by one with each committed change; 0 is "no layout yet".
 enum class LayoutVersion : std::uint64_t {};
 
-inline constexpr int kSlotBits = 14;
+inline constexpr int kSlotBits = DYNAKV_SLOT_BITS;  // 14; see cmake/flags.cmake
 inline constexpr std::size_t kSlotCount = std::size_t{1} << kSlotBits;
 
 constexpr Slot slot_of(Token token) {

@@ -119,8 +119,9 @@ SharedBatch put(const SharedClient& client, const py::bytes& bucket, const py::s
 
 SharedBatch remove(const SharedClient& client, const py::bytes& bucket, const py::bytes& key,
                    const Choices& choices, double timeout, std::uint64_t flow, std::uint64_t tag,
-                   const ContextToken* context) {
+                   const ContextToken* context, int condition) {
   WriteOperation write;
+  write.precondition = static_cast<Precondition>(condition);
   write.kind = WriteKind::remove;
   write.bucket = Bytes(view_of(bucket));
   write.key = Bytes(view_of(key));
@@ -377,7 +378,8 @@ void bind_client(py::module_& module) {
            py::arg("context").none(true), py::arg("condition"), py::arg("ttl"),
            py::arg("expires_at_ms") = 0)
       .def("delete", &remove, py::arg("bucket"), py::arg("key"), py::arg("choices"),
-           py::arg("timeout"), py::arg("flow"), py::arg("tag"), py::arg("context").none(true))
+           py::arg("timeout"), py::arg("flow"), py::arg("tag"), py::arg("context").none(true),
+           py::arg("condition") = 0)
       .def("delete_many", &remove_many, py::arg("bucket"), py::arg("items"), py::arg("terms"))
       .def("item_range", &item_range, py::arg("name"), py::arg("bounds"), py::arg("terms"))
       .def("operate", &operate, py::arg("key"), py::arg("steps"), py::arg("terms"))

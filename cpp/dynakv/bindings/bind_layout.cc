@@ -20,6 +20,7 @@
 #include "dynakv/domain/layout/shares.h"
 #include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/domain/object/item_key.h"
+#include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/config/options.h"
 
 namespace dynakv {
@@ -98,6 +99,7 @@ py::dict fields_of(const BucketProperties& properties) {
   }
   fields["n"] = properties.n;
   fields["sloppy"] = properties.mode == QuorumMode::sloppy;
+  if (properties.is_single_partition) fields["single_partition"] = true;
   return fields;
 }
 
@@ -152,11 +154,26 @@ py::list slot_owners(LayoutView& view, const py::bytes& bucket) {
   });
 }
 
+strong::Location location_of(const LayoutView& view, const py::bytes& key,
+                             const py::bytes& bucket) {
+  const auto keyspace = bucket.cast<std::string_view>();
+  return strong::locate(view.layout().properties_of(keyspace), keyspace,
+                        key.cast<std::string_view>(), false);
+}
+
+py::bytes hashed_key(const LayoutView& view, const py::bytes& key, const py::bytes& bucket) {
+  const strong::PartitionName name = location_of(view, key, bucket).partition;
+  return {name.has_items() ? split_item_key(name.key).partition_key : BytesView(name.key)};
+}
+
+py::tuple stored_name(const LayoutView& view, const py::bytes& key, const py::bytes& bucket) {
+  const auto [partition, name] = location_of(view, key, bucket);
+  return py::make_tuple(py::bytes(partition.keyspace), py::bytes(partition.key + name));
+}
+
 auto owner_names(LayoutView& view, const py::bytes& key, const py::bytes& bucket) {
   const int n = view.layout().properties_of(bucket.cast<std::string_view>()).n;
-  const bool is_item = is_item_keyspace(bucket.cast<std::string_view>());
-  const BytesView partition = split_item_key(key.cast<std::string_view>()).partition_key;
-  return walk_of(view, is_item ? py::bytes(partition) : key, static_cast<std::size_t>(n));
+  return walk_of(view, hashed_key(view, key, bucket), static_cast<std::size_t>(n));
 }
 
 py::list other_slot_owners(LayoutView& view, const py::bytes& bucket) {
@@ -188,6 +205,15 @@ std::shared_ptr<LayoutView> clear_bucket(const LayoutView& view, const py::bytes
                              static_cast<LayoutVersion>(known_to_all)};
   return std::make_shared<LayoutView>(
       std::make_shared<const Layout>(unwrap(with_clear(view.layout(), request))));
+}
+
+std::shared_ptr<LayoutView> accept_loss(const LayoutView& view, const py::bytes& bucket) {
+  return std::make_shared<LayoutView>(std::make_shared<const Layout>(
+      unwrap(with_accepted_loss(view.layout(), bucket.cast<std::string>()))));
+}
+
+std::uint32_t loss_accepted_in(const LayoutView& view, const py::bytes& bucket) {
+  return view.layout().properties_of(bucket.cast<std::string_view>()).loss_accepted_at;
 }
 
 std::uint64_t cleared_in(const LayoutView& view, const py::bytes& bucket) {
@@ -370,6 +396,12 @@ void bind_changes(py::class_<LayoutView, std::shared_ptr<LayoutView>>& layout) {
            "The next layout, in which the bucket is cleared or dropped.")
       .def("cleared_in", &cleared_in, py::arg("bucket"),
            "The version that last cleared or dropped the bucket; 0 if none is recorded.")
+      .def("_with_accepted_loss", &accept_loss, py::arg("bucket"))
+      .def("_hashed_key", &hashed_key, py::arg("key"), py::arg("bucket"),
+           "What decides the key's slot; all keys of a single-partition bucket share it.")
+      .def("_stored_name", &stored_name, py::arg("key"), py::arg("bucket"),
+           "The keyspace and key of the key's record.")
+      .def("_loss_accepted_in", &loss_accepted_in, py::arg("bucket"))
       .def("users", &users_of, "Each user's rights, and the buckets they apply to.")
       .def("password_digests", &password_digests_of,
            "The password digests of the users that have a password.")

@@ -96,7 +96,12 @@ py::list typed_version(Got& got) {
     if (newest == nullptr || each.payload.written_at > newest->payload.written_at) newest = &each;
   }
   const Bytes value = shown.type == DataType::scalar ? shown.cells.begin()->second.text() : Bytes();
-  fields.append(py::make_tuple(py::bytes(value), as_tuple(newest->dot), token_of(got),
+  Dot dot = newest->dot;
+  // In a strong bucket, the version takes the place of the counter.
+  if (object.kind() == ObjectKind::strong) {
+    dot.counter = object.context().highest_counter_of(dot.actor);
+  }
+  fields.append(py::make_tuple(py::bytes(value), as_tuple(dot), token_of(got),
                                newest->payload.written_at.packed,
                                py::bytes(Bytes(shown.content_type)), 0, shown.expires_at_ms));
   return fields;

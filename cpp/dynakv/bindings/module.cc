@@ -14,6 +14,7 @@
 #include "dynakv/bindings/bind_sim.h"
 #include "dynakv/bindings/bind_sim_runs.h"
 #include "dynakv/bindings/bind_store.h"
+#include "dynakv/bindings/bind_strong.h"
 #include "dynakv/bindings/process_life.h"
 #include "dynakv/domain/bucket/bucket.h"
 
@@ -46,6 +47,7 @@ PYBIND11_MODULE(_core, module) {
   dynakv::bind_errors(module);
   dynakv::bind_layout(module);
   dynakv::bind_client(module);
+  dynakv::bind_strong(module);
   dynakv::bind_node(module);
   dynakv::bind_sim(module);
   dynakv::bind_sim_runs(module);

@@ -79,6 +79,8 @@ struct Wrote {
   const char* verb = "";
   std::uint64_t scope = 0;
   std::shared_ptr<const Layout> layout;
+  /// As for a Got.
+  std::optional<WallTime> wall;
 
   /// Nil unless the write was a put: a register's deletion has a dot too.
   Dot value_dot() const { return std::string_view(verb) == "put" ? reply.dot : Dot{}; }

@@ -60,6 +60,8 @@ Asked asked(const WriteOperation& write) {
   const bool is_put = write.kind == WriteKind::put;
   fields.verb = is_put ? "put" : write.kind == WriteKind::merge ? "merge" : "delete";
   if (write.kind == WriteKind::operate) fields.verb = "operate";
+  if (write.kind == WriteKind::transact) fields.verb = "transact";
+  if (write.kind == WriteKind::lock) fields.verb = "lock";
   fields.flow = write.options.flow;
   fields.bucket = py::bytes(write.bucket);
   fields.key = py::bytes(write.key);

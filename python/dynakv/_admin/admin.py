@@ -294,6 +294,7 @@ class Admin(BackupAdmin, BucketAdmin):
         limit = as_seconds("timeout", timeout)
         ids = [member.id for member in layout.members]
         keyspace, stored_key = stored_name(bucket, collection, encoded)
+        keyspace, stored_key = layout._stored_name(stored_key, keyspace)
         batch = self._connection.native.status(ids, keyspace, stored_key, limit, 0)
         batch.wait()
         said = zip(layout.members, batch.take_statuses(), strict=True)

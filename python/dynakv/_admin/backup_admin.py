@@ -24,6 +24,7 @@ from dynakv._backup.requests import Requests
 from dynakv._backup.source import Selection, Source, open_backup
 from dynakv._backup.store import BackupStore
 from dynakv._backup.stored import BackupInfo, OnProgress, no_progress
+from dynakv._backup.strong_reader import position_of
 from dynakv._backup.writer import claim_backup, write_backup
 from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
 from dynakv._common.clock import monotonic
@@ -145,10 +146,14 @@ class BackupAdmin(UserAdmin):
             ]
             with_items = [
                 item_keyspace(bucket)
-                for bucket in occupied
-                if may_have_items(self._connection, bucket, requests.timeout)
+                for bucket in names
+                if settings.properties(bucket)["conflict"] == "strong"
+                or (
+                    bucket in occupied
+                    and may_have_items(self._connection, bucket, requests.timeout)
+                )
             ]
-            names = sorted([*names, *with_items])
+            names = sorted([*names, *with_items], key=lambda name: position_of(settings, name))
             return Manifest(secrets.token_hex(16), started_at, settings, names, warnings)
 
         def finish() -> list[str]:

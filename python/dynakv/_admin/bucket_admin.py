@@ -5,10 +5,12 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
+from dynakv._admin.bucket_changes import accept_loss
 from dynakv._admin.bucket_clears import Clearing, ClearResult
 from dynakv._admin.bucket_stats import BucketStats, bucket_stats
 from dynakv._admin.user_admin import UserAdmin
 from dynakv._common.arguments import Seconds, as_seconds
+from dynakv._core import Layout
 
 
 class BucketAdmin(UserAdmin):
@@ -111,6 +113,21 @@ class BucketAdmin(UserAdmin):
         False
         """
         return self._clear(Clearing(self.layout, name, drop=False, force=force), timeout, progress)
+
+    def accept_loss(self, name: str, *, timeout: Seconds = 10.0) -> Layout:
+        """Let a strong bucket resume after a majority of some partitions' owners lost their data.
+
+        Those partitions refuse all requests until this call. They then continue with what their
+        owners have left, so acknowledged writes may be gone and transactions may be partial. Other
+        partitions, and later losses, are not affected. All owners must be running or have been
+        removed. Requires the admin right.
+
+        Raises
+        ------
+        ConfigError
+            If the bucket is not strong.
+        """
+        return self._run(accept_loss(self.layout, name), timeout)
 
     def _clear(
         self, clearing: Clearing, timeout: Seconds, progress: Callable[[int, int], None] | None

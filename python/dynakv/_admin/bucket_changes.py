@@ -7,11 +7,11 @@ ended, and returns the result. So blocking clients and asyncio share it.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Generator
-from typing import TypeVar
+from collections.abc import Callable, Generator, Mapping
+from typing import Any, TypeVar
 
 from dynakv import _core
-from dynakv._common.arguments import listed_bucket_name
+from dynakv._common.arguments import bucket_name, listed_bucket_name
 from dynakv._common.exceptions import ConfigError, DynakvError, RequestTimeout
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
@@ -40,6 +40,23 @@ def properties_of(layout: Layout) -> dict[str, BucketProperties]:
     return {name: BucketProperties(**layout.properties(name.encode())) for name in layout.buckets}
 
 
+def policy_of(properties: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the properties that can be chosen only while a bucket is empty."""
+    return {
+        name: properties[name] for name in ("conflict", "single_partition") if name in properties
+    }
+
+
+def accept_loss(latest: Callable[[], Layout], name: str) -> Steps[Layout]:
+    """Have a layout chosen in which a strong bucket goes on with the data that is left."""
+    bucket = bucket_name(name)
+    while True:
+        wish = (yield from newest_layout(latest))._with_accepted_loss(bucket)
+        chosen = (yield propose(wish)).take_layout()
+        if chosen._loss_accepted_in(bucket) >= wish.version:
+            return chosen
+
+
 def write_quorum(layout: Layout, bucket: bytes) -> int:
     """Return the number of nodes that acknowledge a write with the bucket's ``w``."""
     properties = layout.properties(bucket)
@@ -62,15 +79,15 @@ def change_bucket(
         if is_new and name in layout.buckets and not has_keys:
             raise ConfigError(f"bucket {name!r} already exists; use set_bucket to change it")
         if is_new and _needs_two_steps(layout, bucket, texts):
-            yield from change_bucket(latest, name, {"conflict": texts["conflict"]}, is_new=True)
+            yield from change_bucket(latest, name, policy_of(changes), is_new=True)
             return (yield from change_bucket(latest, name, changes, is_new=False))
         wish = layout.with_bucket(bucket, texts, has_keys)
         before, wanted = layout.properties(bucket), wish.coming_properties(bucket)
-        is_other = before["n"] != wanted["n"] or before["conflict"] != wanted["conflict"]
-        # Where more or fewer owners copy first, it may have keys.
-        if is_other and wish.stage != "moving":
+        has_other_policy = policy_of(before) != policy_of(wanted)
+        # A bucket may have keys only if its new owners copy them first.
+        if has_other_policy or wish.properties(bucket)["n"] != before["n"]:
             has_keys = yield from _has_keys(layout, bucket)
-            if has_keys and before["conflict"] != wanted["conflict"]:
+            if has_keys and has_other_policy:
                 raise ConfigError(
                     f"bucket {name!r} already has keys, so its conflict policy cannot change; "
                     "copy them into a new bucket"
@@ -96,7 +113,7 @@ def _needs_two_steps(layout: Layout, bucket: bytes, texts: dict[str, str]) -> bo
     n_max = max(layout.properties(each.encode())["n"] for each in ("", *layout.buckets))
     if not texts.get("n", "").isdecimal() or int(texts["n"]) <= n_max:
         return False
-    layout.with_bucket(bucket, {"conflict": texts["conflict"]}).with_bucket(bucket, texts)
+    layout.with_bucket(bucket, policy_of(texts)).with_bucket(bucket, texts)
     return True
 
 

@@ -34,11 +34,14 @@ class DataLoss:
     slots_at_risk : int
         The number of other slots that lose W or more replicas. Their keys survive, but an
         acknowledged write that had reached only those replicas is lost.
+    needs_acceptance : bool
+        The bucket is strong, so these slots refuse requests until `Admin.accept_loss`.
     """
 
     bucket: str | None
     slots_lost: int
     slots_at_risk: int
+    needs_acceptance: bool = False
 
     @property
     def fraction_lost(self) -> float:
@@ -62,7 +65,10 @@ class DataLoss:
                 "may lose recent writes that reached only dead nodes "
                 f"({self.slots_at_risk:,} slots)"
             )
-        return f"{subject} {' and '.join(effects)}"
+        text = f"{subject} {' and '.join(effects)}"
+        if self.needs_acceptance:
+            text += "; those slots refuse requests until you run dynakv bucket accept-loss"
+        return text
 
 
 def data_loss(
@@ -82,12 +88,15 @@ def data_loss(
         properties = layout.properties(bucket)
         n, w = properties["n"], properties["w"]
         quorum = {"quorum": n // 2 + 1, "all": n}.get(w) or int(w)
+        is_strong = properties["conflict"] == "strong"
+        if is_strong:
+            quorum = n - n // 2  # the loss of so many leaves no majority
         # While n changes, the bucket has other previous owners than the rest with the same n.
         kind = (n, quorum, name if layout.stage == "switched" else None)
         if kind not in counts:
             counts[kind] = _count_slots(layout, bucket, quorum, frozenset(dead), incomplete)
         if any(counts[kind]):
-            losses.append(DataLoss(name, *counts[kind]))
+            losses.append(DataLoss(name, *counts[kind], is_strong))
     return tuple(sorted(losses, key=lambda loss: -loss.slots_lost))
 
 

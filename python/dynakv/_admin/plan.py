@@ -100,7 +100,9 @@ class Plan:
 
     def __repr__(self) -> str:
         before, after = len(self.before.members), len(self.after.members)
-        losses = "".join(f"; {loss}" for loss in self.data_loss if loss.slots_lost)
+        losses = "".join(
+            f"; {loss}" for loss in self.data_loss if loss.slots_lost or loss.needs_acceptance
+        )
         moves = f"{self.moved:,} slot replicas to move"
         return f"<Plan from {before} to {after} members: {moves}{losses}>"
 

@@ -7,7 +7,14 @@ from functools import cached_property
 from typing import Any, Literal
 
 from dynakv import _core
-from dynakv._admin.bucket_changes import DEFAULTS, Steps, change_bucket, newest_layout, propose
+from dynakv._admin.bucket_changes import (
+    DEFAULTS,
+    Steps,
+    change_bucket,
+    newest_layout,
+    policy_of,
+    propose,
+)
 from dynakv._admin.snapshots import check_admin, probe
 from dynakv._backup.format import Properties, Settings
 from dynakv._backup.requests import Requests
@@ -26,6 +33,11 @@ _USUAL_N = 3
 
 def _title(bucket: bytes) -> str:
     return f"the properties of bucket {name_from(bucket)!r}" if bucket else "the cluster defaults"
+
+
+def _policy_text(properties: Properties) -> str:
+    partition = " with single_partition" if properties.get("single_partition") else ""
+    return f"{properties['conflict']!r}{partition}"
 
 
 def _differences(saved: Properties, present: Properties) -> str:
@@ -111,7 +123,7 @@ class SettingsRestore:
 
     def _has_other_conflict(self, name: bytes) -> bool:
         saved, present = self._saved.properties(name), self._present.properties(name)
-        return bool(saved["conflict"] != present["conflict"])
+        return policy_of(saved) != policy_of(present)
 
     def _check_conflict(self, name: bytes) -> None:
         if name not in self._saved_buckets or not self._has_other_conflict(name):
@@ -119,8 +131,8 @@ class SettingsRestore:
         if name in self._present.buckets or name in self._occupied:
             raise ConfigError(
                 f"bucket {name_from(name)!r} has conflict="
-                f"{self._saved.properties(name)['conflict']!r} in the backup and "
-                f"{self._present.properties(name)['conflict']!r} in this cluster. Nothing was "
+                f"{_policy_text(self._saved.properties(name))} in the backup and "
+                f"{_policy_text(self._present.properties(name))} in this cluster. Nothing was "
                 "restored; drop that bucket first, or select the others with --bucket"
             )
 
@@ -151,7 +163,7 @@ class SettingsRestore:
                     raise
                 # A cluster refuses to change quorums such that reads could miss earlier writes.
                 # From and to "all" that cannot happen, and here there are no earlier writes.
-                conflict = {"conflict": wanted["conflict"]}
+                conflict = policy_of(wanted)
                 for step in (conflict | {"r": "all", "w": "all"}, {"n": wanted["n"]}, wanted):
                     self._change(bucket, step)
         except ConfigError as error:

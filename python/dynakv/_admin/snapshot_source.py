@@ -14,6 +14,7 @@ from operator import itemgetter
 from pathlib import Path
 
 from dynakv import _core
+from dynakv._admin.strong_records import Replicas, client_name, with_effects
 from dynakv._admin.verify import newest_of, node_dirs
 from dynakv._backup.format import MANIFEST_FILE, STARTED_FILE, Record, Settings
 from dynakv._backup.quorums import replicas_of
@@ -144,17 +145,25 @@ def _joined(
             StoredCopies(os.fsencode(each.path), now_ms), lenient=each.damage is not None
         )
     ]
-    for _, group in groupby(heapq.merge(*streams, key=itemgetter(0)), key=itemgetter(0)):
-        (_, bucket, key, digest, first), *rest = group
-        if not selection.has_bucket(bucket) or not selection.has_key(bucket, key):
+
+    def grouped() -> Iterator[Replicas]:
+        for _, group in groupby(heapq.merge(*streams, key=itemgetter(0)), key=itemgetter(0)):
+            (_, bucket, key, digest, first), *rest = group
+            if not selection.has_bucket(bucket):
+                continue
+            others = {replica[4] for replica in rest if replica[4] != first}
+            if others or digest is not None or settings.properties(bucket)["conflict"] == "strong":
+                yield bucket, key, [first, *others]
+
+    for keyspace, stored_key, replicas in with_effects(grouped(), settings):
+        bucket, key = client_name(keyspace, stored_key, settings)
+        if not selection.has_key(bucket, key):
             continue
-        others = list({replica[4] for replica in rest if replica[4] != first})
-        if others:
-            conflict = settings.properties(bucket)["conflict"]
-            if joined := _core.join_stored(conflict, [first, *others], now_ms):
-                yield bucket, key, joined
-        elif digest is not None:
-            yield bucket, key, first
+        conflict = settings.properties(bucket)["conflict"]
+        if len(replicas) == 1 and conflict != "strong":
+            yield bucket, key, replicas[0]
+        elif joined := _core.join_stored(conflict, replicas, now_ms):
+            yield bucket, key, joined
 
 
 def open_snapshots(
@@ -189,6 +198,12 @@ def open_snapshots(
     members = settings.member_count
     shares = {name: settings.properties(name)["n"] * len(used) / members for name in buckets}
     total = sum(replicas[name] / max(1, shares[name]) for name in buckets)
+    notes = [] if gaps else [f"{each}; the other snapshots hold its keys" for each in damage]
+    if any(settings.properties(name)["conflict"] == "strong" for name in buckets):
+        notes.append(
+            "snapshots that were taken during writes may hold parts of a transaction; a cluster "
+            "backup does not"
+        )
     return Source(
         [str(each.path) for each in used],
         settings,
@@ -196,5 +211,5 @@ def open_snapshots(
         _joined(used, settings, selection, now_ms),
         None if selection.prefix else round(total),
         [*damage, *gaps] if gaps else [],
-        [] if gaps else [f"{each}; the other snapshots hold its keys" for each in damage],
+        notes,
     )

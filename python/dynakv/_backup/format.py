@@ -17,7 +17,7 @@ from dynakv._common.exceptions import CorruptionError, VersionMismatch
 from dynakv._common.item_keys import bucket_of, is_item_keyspace
 
 FORMAT = "dynakv-backup"
-VERSION = 2  # 1 is still written for a backup without items of collections
+VERSION = 3  # a backup without strong buckets has 2, or 1 if it has no items of collections either
 STARTED_FILE = "started.json"
 MANIFEST_FILE = "manifest.json"
 CHUNK_FOLDER = "chunks"
@@ -135,7 +135,10 @@ def encode_manifest(manifest: Manifest) -> bytes:
             for each in manifest.chunks
         ],
     }
-    version = VERSION if any(map(is_item_keyspace, manifest.bucket_names)) else 1
+    version = 2 if any(map(is_item_keyspace, manifest.bucket_names)) else 1
+    properties = manifest.settings.defaults, *manifest.settings.buckets.values()
+    if any(each["conflict"] == "strong" for each in properties):
+        version = VERSION
     document = {"format": FORMAT, "version": version, "sha256": _checksum(body), "backup": body}
     return json.dumps(document).encode() + b"\n"
 

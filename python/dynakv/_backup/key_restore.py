@@ -206,10 +206,17 @@ class KeyRestore:
             plan["skipped"].append(plan["restored"].pop())
             plan["sibling_counts"].pop()
 
-    def _finish_merge(self, written: _Written, merge: Pending[Record, _core.Wrote] | None) -> None:
-        if merge is not None:
-            merge.wait()
-        if written.bucket.conflict == "lww":  # a concurrent write wins by its timestamp
+    def _finish_merge(
+        self, written: _Written, merge: Pending[Record, _core.Wrote | DynakvError] | None
+    ) -> None:
+        outcomes = merge.wait() if merge is not None else []
+        if written.bucket.conflict == "strong":  # its merges are conditional
+            asked = merge.items if merge is not None else ()
+            pairs = zip(asked, outcomes, strict=True)
+            lost = [key for (_, key, _), it in pairs if isinstance(it, DynakvError)]
+            self.counts.skip(written.bucket.name, lost)
+            self.counts.restored += len(written.keys) - len(lost)
+        elif written.bucket.conflict == "lww":  # a concurrent write wins by its timestamp
             self.counts.restored += len(written.keys)
         else:
             self._settling.append((monotonic() + SETTLE_S, written))

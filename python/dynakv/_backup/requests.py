@@ -8,7 +8,7 @@ from typing import Any, Generic, TypeVar
 from dynakv import _core
 from dynakv._backup.format import Record
 from dynakv._common.clock import monotonic
-from dynakv._common.exceptions import DynakvError
+from dynakv._common.exceptions import ConditionFailed, DynakvError, StaleError
 from dynakv._common.options import Quorum, RequestOptions
 from dynakv._data.requests import PART, Connection
 
@@ -29,27 +29,39 @@ class Pending(Generic[Item, Outcome]):
         start: Callable[[Sequence[Item]], _core.Batch],
         take: Callable[[_core.Batch], list[Any]],
     ) -> None:
-        self._requests, self._items, self._start, self._take = requests, items, start, take
+        self._requests, self.items, self._start, self._take = requests, items, start, take
         self._batch = start(items)
 
     def wait(self) -> list[Outcome]:
-        """Return the outcomes, or raise an error that is permanent or outlasts the timeout."""
+        """Return the outcomes, or raise an error that is permanent or outlasts the timeout.
+
+        A failed condition is an outcome.
+        """
         self._batch.wait()
         outcomes = self._take(self._batch)
         if not any(issubclass(kind, DynakvError) for kind in set(map(type, outcomes))):
             return outcomes
         deadline, backoff = monotonic() + self._requests.timeout, _BACKOFF_S
-        while failed := [at for at, each in enumerate(outcomes) if isinstance(each, DynakvError)]:
+        while failed := [at for at, each in enumerate(outcomes) if _is_failure(each)]:
             for at in failed:
-                if not outcomes[at].retryable or monotonic() >= deadline:
+                if not _may_pass(outcomes[at]) or monotonic() >= deadline:
                     raise outcomes[at]
             self._requests.connection.pause(backoff)
             backoff = min(2 * backoff, _BACKOFF_MAX_S)
-            batch = self._start([self._items[at] for at in failed])
+            batch = self._start([self.items[at] for at in failed])
             batch.wait()
             for at, outcome in zip(failed, self._take(batch), strict=True):
                 outcomes[at] = outcome
         return outcomes
+
+
+def _is_failure(outcome: object) -> bool:
+    return isinstance(outcome, DynakvError) and not isinstance(outcome, ConditionFailed)
+
+
+def _may_pass(error: DynakvError) -> bool:
+    """Outside a session, only a snapshot that has ended is stale."""
+    return error.retryable and not isinstance(error, StaleError)
 
 
 def _take_page(batch: _core.Batch) -> list[Any]:
@@ -80,7 +92,7 @@ class Requests:
             _core.Batch.take_gets,
         )
 
-    def merge(self, records: Sequence[Record]) -> Pending[Record, _core.Wrote]:
+    def merge(self, records: Sequence[Record]) -> Pending[Record, _core.Wrote | DynakvError]:
         return Pending(
             self,
             records,
@@ -88,20 +100,21 @@ class Requests:
             _core.Batch.take_writes,
         )
 
+    def scan(self, bucket: bytes, place: bytes) -> Pending[bytes, tuple[list[bytes], bytes]]:
+        """Ask for one page of keys, and the place of the next."""
+
+        def start(places: Sequence[bytes]) -> _core.Batch:
+            return self._native.scan((bucket, b"", places[0], self.batch_size), self.timeout, 0)
+
+        return Pending(self, [place], start, _take_page)
+
     def pages(self, bucket: bytes, place: bytes = b"") -> Iterator[list[bytes]]:
         """Yield the keys of a bucket; the next page is fetched while the caller has one."""
-
-        def start(place: bytes) -> Pending[bytes, tuple[list[bytes], bytes]]:
-            def scan(places: Sequence[bytes]) -> _core.Batch:
-                return self._native.scan((bucket, b"", places[0], self.batch_size), self.timeout, 0)
-
-            return Pending(self, [place], scan, _take_page)
-
-        page = start(place)
+        page = self.scan(bucket, place)
         while True:
             ((names, place),) = page.wait()
             if place:
-                page = start(place)
+                page = self.scan(bucket, place)
             yield names
             if not place:
                 return

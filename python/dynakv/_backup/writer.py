@@ -17,6 +17,7 @@ from dynakv._backup.format import (
     Chunk,
     ChunkHeader,
     Manifest,
+    Settings,
     encode_chunk,
     encode_manifest,
 )
@@ -26,6 +27,12 @@ from dynakv._backup.s3 import LEASE_FILE
 from dynakv._backup.storage import PARTIAL_SUFFIX
 from dynakv._backup.store import BackupStore, check_backup_name
 from dynakv._backup.stored import BackupInfo, OnProgress, StoredBackup, some_of
+from dynakv._backup.strong_reader import (
+    WITHIN_PARTITION,
+    SavedPage,
+    StrongReader,
+    is_read_by_partition,
+)
 from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError
 from dynakv._common.item_keys import bucket_of
 from dynakv._common.names import name_from
@@ -144,17 +151,29 @@ def _read_bucket(
         ahead = 0 if len(page) > _LARGE_PAGE_BYTES else min(ahead + 1, _PAGES_AHEAD)
         return page, count, keys[-1]
 
-    try:
-        for keys in requests.pages(bucket, _core.place_behind(bucket, after) if after else b""):
-            if keys:
-                reads.append((keys, requests.read(bucket, keys, r)))
-            while len(reads) > ahead:
-                yield finish_oldest()
-        while reads:
+    for keys in requests.pages(bucket, _core.place_behind(bucket, after) if after else b""):
+        if keys:
+            reads.append((keys, requests.read(bucket, keys, r)))
+        while len(reads) > ahead:
             yield finish_oldest()
+    while reads:
+        yield finish_oldest()
+
+
+def _read_keyspace(
+    requests: Requests, strong: StrongReader, settings: Settings, name: bytes, after: bytes | None
+) -> Iterator[SavedPage]:
+    properties = settings.properties(name)
+    try:
+        if not is_read_by_partition(settings, name):
+            yield from _read_bucket(requests, name, after, raised_r(properties))
+        elif not properties.get("single_partition"):
+            yield from strong.collections(name, after)
+        elif after is None:
+            yield from strong.single_partition(name)
     except DynakvError as error:
-        name = name_from(bucket_of(bucket))
-        raise reworded(error, f"cannot read bucket {name!r}: {error.message}") from None
+        bucket = name_from(bucket_of(name))
+        raise reworded(error, f"cannot read bucket {bucket!r}: {error.message}") from None
 
 
 def write_backup(
@@ -194,15 +213,20 @@ def _save_keys(
     requests: Requests, backup: StoredBackup, started: Manifest, on_progress: OnProgress
 ) -> list[Chunk]:
     chunks, last_key = backup.unbroken_chain(on_progress)
-    last_bucket = chunks[-1].bucket if chunks else b""
+    while chunks and last_key == WITHIN_PARTITION:
+        backup.chunk_folder.delete(chunks.pop().file)
+        last_key = backup.read(chunks[-1].file)[0].last_key if chunks else b""
+    names = list(started.bucket_names)
+    last_bucket = chunks[-1].bucket if chunks else None
     done = sum(chunk.keys for chunk in chunks)
-    writer = _ChunkWriter(backup, started.id, chunks)
+    writer, strong = _ChunkWriter(backup, started.id, chunks), StrongReader(requests)
     try:
-        for bucket in (name for name in started.bucket_names if name >= last_bucket):
+        for bucket in names[0 if last_bucket is None else names.index(last_bucket) :]:
             on_progress("backing up", done, None)
             after = last_key if bucket == last_bucket else None
-            r = raised_r(started.settings.properties(bucket))
-            for page, count, key in _read_bucket(requests, bucket, after, r):
+            for page, count, key in _read_keyspace(
+                requests, strong, started.settings, bucket, after
+            ):
                 if count:
                     writer.add(bucket, page, count, key)
                 done += count

@@ -15,6 +15,7 @@ from dynakv._admin.admin import Admin
 from dynakv._admin.backup_admin import Backups, Location
 from dynakv._admin.bucket_changes import (
     Steps,
+    accept_loss,
     change_bucket,
     check_patience,
     newest_layout,
@@ -236,6 +237,10 @@ class AsyncAdmin:
     ) -> ClearResult:
         """Permanently remove all keys of a bucket; see `Admin.clear_bucket`."""
         return await self._clear(Clearing(self.layout, name, drop=False, force=force), timeout)
+
+    async def accept_loss(self, name: str, *, timeout: Seconds = 10.0) -> Layout:
+        """Let a strong bucket resume with the data that is left; see `Admin.accept_loss`."""
+        return await self._run(accept_loss(self.layout, name), timeout)
 
     async def set_defaults(self, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
         """Change the default bucket properties; see `Admin.set_defaults`."""

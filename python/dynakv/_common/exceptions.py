@@ -13,6 +13,8 @@
      ├ NotFound(KeyError)
      ├ SiblingsError: result
      ├ ConditionFailed: result
+     ├ LockTimeout(TimeoutError)
+     ├ LockLost
      ├ TooManySiblings
      ├ KeyTooLarge(ValueError)
      ├ ValueTooLarge(ValueError)
@@ -275,11 +277,11 @@ class SiblingsError(_WithResult):
 
 
 class ConditionFailed(_WithResult):
-    """The condition of a put, ``if_absent`` or ``if_context``, was not met.
+    """The condition of a put or delete, ``if_absent`` or ``if_context``, was not met.
 
-    `Bucket.update` also raises it if every attempt conflicted with another writer, and
-    `Bucket.delete` if its context does not record how much of a counter to remove. Nothing was
-    written. Read the current value and decide whether to write again.
+    `Bucket.update` and `Collection.transact` also raise it if every attempt conflicted with another
+    writer, and `Bucket.delete` if its context does not record how much of a counter to remove.
+    Nothing was written. Read the current value and decide whether to write again.
 
     Attributes
     ----------
@@ -288,6 +290,26 @@ class ConditionFailed(_WithResult):
     """
 
     code = "condition_failed"
+
+
+class LockTimeout(DynakvError, TimeoutError):
+    """Another holder still had the lock after ``wait``.
+
+    The lock was not acquired. Try again later, or wait longer.
+    """
+
+    code = "lock_timeout"
+    retryable = True
+
+
+class LockLost(DynakvError):
+    """The lock has expired or was released, so it can no longer be extended or released.
+
+    Another holder may have had it since. Stop the work that it protects, and check what that work
+    did after the expiry; fencing tokens let the protected resource refuse it.
+    """
+
+    code = "lock_lost"
 
 
 class TooManySiblings(DynakvError):

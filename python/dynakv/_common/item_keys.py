@@ -9,6 +9,7 @@ from dynakv._common.exceptions import ConfigError, KeyTooLarge
 
 PARTITION_KEY_BYTES_MAX = 1024
 SORT_KEY_BYTES_MAX = 2048
+LAST_SORT_KEY = b"\xff" * SORT_KEY_BYTES_MAX
 _SUFFIX = b"\xff"  # never part of a bucket's name, which is UTF-8
 
 
@@ -40,6 +41,11 @@ def _checked(what: str, key: object, bytes_max: int) -> bytes:
 def encode_partition_key(key: object) -> bytes:
     """Return a partition key's bytes, or raise `ConfigError` or a subclass."""
     return _checked("partition key", key, PARTITION_KEY_BYTES_MAX)
+
+
+def encode_lock_name(name: object) -> bytes:
+    """Return a lock name's bytes, or raise `ConfigError` or a subclass."""
+    return _checked("lock name", name, PARTITION_KEY_BYTES_MAX)
 
 
 def encode_sort_key(key: object) -> bytes:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Self, TypeVar, Unpack, overload
 
@@ -16,25 +17,31 @@ from dynakv._common.options import OptionArguments
 from dynakv._core import Context
 from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.flows import of_caller
+from dynakv._data.locks import AsyncLock
 from dynakv._data.loop import Wakeup
 from dynakv._data.many import Items, Keys
 from dynakv._data.ranges import CollectionBase, Range, partition_keys
 from dynakv._data.requests import (
+    ATTEMPTS,
     PART,
+    STRONG_ATTEMPTS,
     BucketBase,
     Item,
     Scan,
     UpdateTtl,
     backoff,
+    context_and_condition,
     expiry_arguments,
     new_expiry,
     precondition,
     version_of,
 )
+from dynakv._data.transactions import AsyncTransaction, transact_async
 from dynakv._values.results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
 D = TypeVar("D")
+R = TypeVar("R")
 
 
 class AsyncKeyOperations(BucketBase[V]):
@@ -107,14 +114,14 @@ class AsyncKeyOperations(BucketBase[V]):
         context: Context | None = None,
         overwrite: bool = False,
         if_absent: bool = False,
-        if_context: bool = False,
+        if_context: bool | Context = False,
         ttl: Seconds | None = None,
         expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> PutResult:
         """Write a value; see `Bucket.put`."""
-        condition = precondition(
-            context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
+        context, condition = context_and_condition(
+            context, if_context, overwrite=overwrite, if_absent=if_absent
         )
         encoded = encode_key(key)
         items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
@@ -125,14 +132,20 @@ class AsyncKeyOperations(BucketBase[V]):
 
     @of_caller
     async def delete(
-        self, key: Key, *, context: Context | None = None, **options: Unpack[OptionArguments]
+        self,
+        key: Key,
+        *,
+        context: Context | None = None,
+        if_context: bool | Context = False,
+        **options: Unpack[OptionArguments],
     ) -> PutResult:
         """Delete a key; see `Bucket.delete`."""
+        context, condition = context_and_condition(context, if_context)
         encoded = encode_key(key)
         tag = self._wakeup.next_tag()
-        batch = self._start_delete(encoded, self._merged(options), tag, context)
+        batch = self._start_delete(encoded, self._merged(options), tag, context, condition)
         await self._wakeup.finished(batch)
-        return PutResult(encoded, batch.take_write())
+        return self._deleted(encoded, batch)
 
     @of_caller
     async def update(
@@ -141,14 +154,14 @@ class AsyncKeyOperations(BucketBase[V]):
         fn: Callable[[V | None], V],
         *,
         resolver: Resolver[V] | None = None,
-        attempts: int = 5,
+        attempts: int = ATTEMPTS,
         ttl: UpdateTtl = "keep",
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
         """Read a key, apply `fn` to its value and write the result; see `Bucket.update`."""
         check_number("attempts", attempts, 1, 1_000_000)
         expiry = new_expiry(ttl)
-        for attempt in range(1, attempts + 1):
+        for attempt in itertools.count(1):
             found = await self.get(key, **options)
             value = fn(self._current(found, resolver))
             ends = expiry_arguments(found, expiry)
@@ -157,10 +170,11 @@ class AsyncKeyOperations(BucketBase[V]):
                     key, value, context=found.context, if_context=True, **ends, **options
                 )
             except DynakvError as error:
-                if attempt < attempts and isinstance(error, ConditionFailed):
+                is_last = attempt >= self._attempts(attempts)
+                if not is_last and isinstance(error, ConditionFailed):
                     await asyncio.sleep(backoff(attempt))
                     continue
-                if attempt < attempts or not self._may_add_sibling(found, resolver, error):
+                if not is_last or not self._may_add_sibling(found, resolver, error):
                     raise
                 wrote = await self.put(key, value, context=found.context, **ends, **options)
             return self._updated(found, value, wrote, expiry)
@@ -291,14 +305,6 @@ class AsyncKeyOperations(BucketBase[V]):
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r}>"
 
-    async def _awaited(self, steps: Iterator[_core.Batch | D]) -> AsyncIterator[D]:
-        """Wait for each batch among the steps, and yield the results."""
-        for step in steps:
-            if isinstance(step, _core.Batch):
-                await self._wakeup.finished(step)
-            else:
-                yield step
-
 
 class AsyncBucket(AsyncKeyOperations[V]):
     """An asyncio handle on a bucket, a namespace of keys; returned by `AsyncClient.bucket`.
@@ -314,9 +320,34 @@ class AsyncBucket(AsyncKeyOperations[V]):
         collection._wakeup = self._wakeup
         return collection
 
+    def lock(
+        self,
+        name: Key,
+        *,
+        ttl: Seconds = 30.0,
+        wait: Seconds | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncLock:
+        """Return a handle on a lock, for ``async with``; see `Bucket.lock`."""
+        lock = AsyncLock(self, name, (ttl, wait), self._merged(options))
+        lock._wakeup = self._wakeup
+        return lock
+
+    async def transact(
+        self,
+        fn: Callable[[AsyncTransaction[V]], Awaitable[R]],
+        *,
+        attempts: int = STRONG_ATTEMPTS,
+        **options: Unpack[OptionArguments],
+    ) -> R:
+        """Run a transaction on the keys of a single-partition bucket; see `Collection.transact`."""
+        return await transact_async(self, fn, attempts, self._merged(options), self._wakeup)
+
     def collections(self, **options: Unpack[OptionArguments]) -> AsyncIterator[bytes]:
         """Iterate over the partition keys, with ``async for``; see `Bucket.collections`."""
-        return self._awaited(partition_keys(self, self._merged(options), self._wakeup.next_tag))
+        return self._wakeup.results_of(
+            partition_keys(self, self._merged(options), self._wakeup.next_tag)
+        )
 
 
 class AsyncCollection(CollectionBase[V], AsyncKeyOperations[V]):
@@ -338,7 +369,17 @@ class AsyncCollection(CollectionBase[V], AsyncKeyOperations[V]):
         wanted = Range(reverse=reverse, limit=limit, page_size=page_size)
         wanted = wanted.within(start, stop, prefix, after)
         merged, next_tag = self._merged(options), self._wakeup.next_tag
-        return self._awaited(self._in_current_flow()._items(wanted, merged, next_tag))
+        return self._wakeup.results_of(self._in_current_flow()._items(wanted, merged, next_tag))
+
+    async def transact(
+        self,
+        fn: Callable[[AsyncTransaction[V]], Awaitable[R]],
+        *,
+        attempts: int = STRONG_ATTEMPTS,
+        **options: Unpack[OptionArguments],
+    ) -> R:
+        """Run an async function as a transaction; see `Collection.transact`."""
+        return await transact_async(self, fn, attempts, self._merged(options), self._wakeup)
 
     @of_caller
     async def delete_range(
@@ -352,7 +393,7 @@ class AsyncCollection(CollectionBase[V], AsyncKeyOperations[V]):
         """Delete the items of a range, and return their number; see `Collection.delete_range`."""
         wanted = Range().within(start, stop, prefix)
         steps = self._deletions(wanted, self._merged(options), self._wakeup.next_tag)
-        return max([count async for count in self._awaited(steps)], default=0)
+        return max([count async for count in self._wakeup.results_of(steps)], default=0)
 
     def scan(
         self,
@@ -367,4 +408,4 @@ class AsyncCollection(CollectionBase[V], AsyncKeyOperations[V]):
         wanted = Range(page_size=page_size).within(prefix=prefix, after=after)
         merged, next_tag = self._merged(options), self._wakeup.next_tag
         steps = self._in_current_flow()._items(wanted, merged, next_tag, siblings=siblings)
-        return self._awaited(steps)
+        return self._wakeup.results_of(steps)

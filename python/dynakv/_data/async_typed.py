@@ -1,4 +1,4 @@
-"""Asyncio handles on the counters, sets and maps of a ``crdt`` bucket."""
+"""Asyncio handles on the counters, sets and maps of a ``crdt`` or ``strong`` bucket."""
 
 from __future__ import annotations
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable, Iterator
 from datetime import datetime
 from typing import Self, TypeVar, Unpack, cast, overload
@@ -9,25 +10,30 @@ from typing import Self, TypeVar, Unpack, cast, overload
 from dynakv._common.arguments import Key, Seconds, as_seconds, check_number, encode_key
 from dynakv._common.exceptions import ConditionFailed, DynakvError
 from dynakv._common.expiry import expiry_of
-from dynakv._common.item_keys import item_keyspace
+from dynakv._common.item_keys import KeyName, item_keyspace
 from dynakv._common.options import OptionArguments
-from dynakv._core import Batch, Context
+from dynakv._core import Batch, Context, Got
 from dynakv._data.bucket_many import BucketMany
+from dynakv._data.locks import Lock
 from dynakv._data.ranges import CollectionBase, Range, may_have_items, partition_keys
 from dynakv._data.requests import (
+    ATTEMPTS,
     PART,
+    STRONG_ATTEMPTS,
     UpdateTtl,
     backoff,
+    context_and_condition,
     expiry_arguments,
     new_expiry,
-    precondition,
     version_of,
 )
+from dynakv._data.transactions import Transaction, transact
 from dynakv._data.typed import Counter, Map, Set
 from dynakv._values.results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
 D = TypeVar("D")
+R = TypeVar("R")
 
 
 class KeyOperations(BucketMany[V]):
@@ -119,7 +125,7 @@ class KeyOperations(BucketMany[V]):
         context: Context | None = None,
         overwrite: bool = False,
         if_absent: bool = False,
-        if_context: bool = False,
+        if_context: bool | Context = False,
         ttl: Seconds | None = None,
         expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
@@ -129,7 +135,8 @@ class KeyOperations(BucketMany[V]):
         The write replaces only the versions that `context` covers. Without a context, it replaces
         the versions that the current session (by default, this thread) has read or written. Any
         other version is kept as a sibling. In a ``crdt`` bucket, the write replaces whatever a
-        quorum read finds, of any type, and never creates a sibling.
+        quorum read finds, of any type, and never creates a sibling. In a ``strong`` bucket, it
+        replaces the value whatever `context` says; use `if_context` for a compare-and-set.
 
         Parameters
         ----------
@@ -137,11 +144,12 @@ class KeyOperations(BucketMany[V]):
             The causal context of the result that the new value is based on.
         overwrite : bool
             Replace all versions that a quorum read finds.
-        if_absent, if_context : bool
-            Write only if a quorum read finds no value (`if_absent`), or finds that no value was
-            written or deleted since `context` was read (`if_context`). This is not an atomic
-            compare-and-set: two concurrent writers can both succeed, and their values become
-            siblings.
+        if_absent : bool
+            Write only if the key has no value.
+        if_context : Context or bool
+            Write only if no value was written or deleted since this context was read; True stands
+            for `context`. Both conditions are atomic only in a ``strong`` bucket. Elsewhere a
+            quorum read checks them, and two concurrent writers can both succeed.
         ttl : float, seconds, or timedelta, optional
             The time until the value expires, at most 100 years. Without `ttl` or `expires_at` the
             value is permanent, even if it replaces one that had a TTL; `update` keeps the expiry.
@@ -170,8 +178,8 @@ class KeyOperations(BucketMany[V]):
         >>> kv.put("list", b"milk,eggs", context=got.context)
         PutResult(...)
         """
-        condition = precondition(
-            context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
+        context, condition = context_and_condition(
+            context, if_context, overwrite=overwrite, if_absent=if_absent
         )
         encoded = encode_key(key)
         items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
@@ -180,24 +188,32 @@ class KeyOperations(BucketMany[V]):
         return self._wrote(encoded, batch)
 
     def delete(
-        self, key: Key, *, context: Context | None = None, **options: Unpack[OptionArguments]
+        self,
+        key: Key,
+        *,
+        context: Context | None = None,
+        if_context: bool | Context = False,
+        **options: Unpack[OptionArguments],
     ) -> PutResult:
         """Delete a key.
 
         The delete removes only the versions that `context` covers or, without a context, those that
         the current session has read or written. If the session has not accessed the key, or in a
         ``crdt`` bucket, it then removes all that a quorum read finds. Of a counter, a delete with
-        `context` removes the increments that were read together with it.
+        `context` removes the increments that were read together with it. In a ``strong`` bucket, a
+        delete without `context` removes any value. `if_context` is as in `put`.
 
         Raises
         ------
         ConditionFailed
-            If `context` is that of a write, and the counter has been incremented since.
+            If `if_context` was not met. Also if `context` is that of a write in a ``crdt`` bucket,
+            and the counter has been incremented since.
         """
+        context, condition = context_and_condition(context, if_context)
         encoded = encode_key(key)
-        batch = self._start_delete(encoded, self._merged(options), 0, context)
+        batch = self._start_delete(encoded, self._merged(options), 0, context, condition)
         batch.wait()
-        return PutResult(encoded, batch.take_write())
+        return self._deleted(encoded, batch)
 
     def update(
         self,
@@ -205,7 +221,7 @@ class KeyOperations(BucketMany[V]):
         fn: Callable[[V | None], V],
         *,
         resolver: Resolver[V] | None = None,
-        attempts: int = 5,
+        attempts: int = ATTEMPTS,
         ttl: UpdateTtl = "keep",
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
@@ -214,14 +230,15 @@ class KeyOperations(BucketMany[V]):
         If a concurrent write or delete is detected, the whole cycle is retried, so `fn` may be
         called several times. With a resolver, in a bucket that keeps siblings, the last attempt
         stores its value beside a concurrent write, so no write is lost. It also writes without a
-        condition if too few owners answer to check one.
+        condition if too few owners answer to check one. In a ``strong`` bucket the update is
+        atomic, and is applied exactly once.
 
         Parameters
         ----------
         fn : callable
             Takes the current value, or None if there is none, and returns the new value.
         attempts : int
-            The maximum number of attempts.
+            The maximum number of attempts. In a ``strong`` bucket, the default is 100.
         ttl : float, seconds, timedelta, None or "keep"
             A new TTL, counted from this write; None makes the value permanent. By default the value
             keeps its expiry time. If there are siblings, it gets their latest expiry time. It is
@@ -247,7 +264,7 @@ class KeyOperations(BucketMany[V]):
         """
         check_number("attempts", attempts, 1, 1_000_000)
         expiry = new_expiry(ttl)
-        for attempt in range(1, attempts + 1):
+        for attempt in itertools.count(1):
             found = self.get(key, **options)
             value = fn(self._current(found, resolver))
             ends = expiry_arguments(found, expiry)
@@ -256,10 +273,11 @@ class KeyOperations(BucketMany[V]):
                     key, value, context=found.context, if_context=True, **ends, **options
                 )
             except DynakvError as error:
-                if attempt < attempts and isinstance(error, ConditionFailed):
+                is_last = attempt >= self._attempts(attempts)
+                if not is_last and isinstance(error, ConditionFailed):
                     self._connection.pause(backoff(attempt))
                     continue
-                if attempt < attempts or not self._may_add_sibling(found, resolver, error):
+                if not is_last or not self._may_add_sibling(found, resolver, error):
                     raise
                 wrote = self.put(key, value, context=found.context, **ends, **options)
             return self._updated(found, value, wrote, expiry)
@@ -297,15 +315,15 @@ class KeyOperations(BucketMany[V]):
             self._connection.pause(pause)
 
     def counter(self, key: Key) -> Counter:
-        """Return a handle on the counter under a key. The bucket must have ``conflict="crdt"``."""
+        """Return a handle on the counter under a key. The bucket must be ``crdt`` or ``strong``."""
         return Counter(self, key)
 
     def set(self, key: Key) -> Set:
-        """Return a handle on the set under a key. The bucket must have ``conflict="crdt"``."""
+        """Return a handle on the set under a key. The bucket must be ``crdt`` or ``strong``."""
         return Set(self, key)
 
     def map(self, key: Key) -> Map:
-        """Return a handle on the map under a key. The bucket must have ``conflict="crdt"``."""
+        """Return a handle on the map under a key. The bucket must be ``crdt`` or ``strong``."""
         return Map(self, key)
 
     def __getitem__(self, key: Key) -> V:
@@ -360,13 +378,65 @@ class Bucket(KeyOperations[V]):
         """
         return _waited(partition_keys(self, self._merged(options), _no_tag))
 
+    def lock(
+        self,
+        name: Key,
+        *,
+        ttl: Seconds = 30.0,
+        wait: Seconds | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> Lock:
+        """Return a handle on a lock of a ``strong`` bucket; a ``with`` statement acquires it.
+
+        A lock expires without notice to its holder. Pass `Lock.token` to whatever the lock
+        protects, and have that refuse tokens lower than one it has seen.
+
+        Parameters
+        ----------
+        name : str or bytes
+            1 to 1024 bytes. Locks are separate from the bucket's keys and collections.
+        ttl : float, seconds, or timedelta
+            The time after which the lock expires unless it is extended.
+        wait : float, seconds, or timedelta, optional
+            How long an acquisition waits before it raises `LockTimeout`. Default: no limit.
+
+        Examples
+        --------
+        >>> _ = kv.admin.create_bucket("jobs", conflict="strong")
+        >>> with kv.bucket("jobs").lock("report", ttl=30, wait=10) as lock:
+        ...     lock.extend(60)
+        ...     lock.token > 0
+        True
+        """
+        return Lock(self, name, (ttl, wait), self._merged(options))
+
+    def transact(
+        self,
+        fn: Callable[[Transaction[V]], R],
+        *,
+        attempts: int = STRONG_ATTEMPTS,
+        **options: Unpack[OptionArguments],
+    ) -> R:
+        """Run a transaction on the keys of a single-partition bucket; see `Collection.transact`."""
+        return transact(self, fn, attempts, self._merged(options))
+
     def _scan_items(self, after: bytes | None = None) -> Iterator[GetResult[V]]:
         """Scan the items of all collections; `after` and the results have stored keys."""
-        if may_have_items(self._connection, self._name, self._time(self._options)):
+        if not may_have_items(self._connection, self._name, self._time(self._options)):
+            return
+        if self.properties.conflict != "strong":
             items: KeyOperations[V] = KeyOperations.__new__(KeyOperations)
             items._become(self, self._codec)
             items._name = item_keyspace(self._name)
             yield from items.scan(after=after)
+            return
+        # Only the proposer of a strong collection is sure to have all its items.
+        _, first, sort_key = KeyName.from_stored(item_keyspace(self._name), after or b"")
+        others = _waited(partition_keys(self, self._options, _no_tag, first or None))
+        for name in itertools.chain([first] if first else [], others):
+            collection = self.collection(name)
+            for found in collection.range(after=sort_key if name == first else None):
+                yield self._got(collection._stored_key(found.key), cast(Got, found._got))
 
 
 class Collection(CollectionBase[V], KeyOperations[V]):
@@ -425,6 +495,46 @@ class Collection(CollectionBase[V], KeyOperations[V]):
         wanted = Range(reverse=reverse, limit=limit, page_size=page_size)
         wanted = wanted.within(start, stop, prefix, after)
         return _waited(self._items(wanted, self._merged(options), _no_tag))
+
+    def transact(
+        self,
+        fn: Callable[[Transaction[V]], R],
+        *,
+        attempts: int = STRONG_ATTEMPTS,
+        **options: Unpack[OptionArguments],
+    ) -> R:
+        """Call `fn` with a `Transaction`, apply its writes atomically, and return its result.
+
+        The bucket must be ``strong``. Transactions are strictly serializable. If another writer
+        changes what `fn` has read, `fn` is stopped and called again, so it should have no other
+        effects. It never sees an inconsistent state. If it raises, nothing is written.
+
+        Parameters
+        ----------
+        fn : callable
+        attempts : int
+            The maximum number of calls of `fn`.
+
+        Raises
+        ------
+        ConditionFailed
+            If every attempt conflicted. Nothing was written.
+        ValueTooLarge
+            If it reads or writes more than 10,000 items, writes more than 16 MiB, or touches more
+            than 64 MiB of stored values. Nothing was written.
+
+        Examples
+        --------
+        >>> _ = kv.admin.create_bucket("money", conflict="strong")
+        >>> bank = kv.bucket("money", codec=dynakv.json_codec).collection("bank")
+        >>> def transfer(tx):
+        ...     tx.put("ann", tx.get_value("ann", 0) - 10)
+        ...     tx.put("bob", tx.get_value("bob", 0) + 10)
+        >>> bank.transact(transfer)
+        >>> [item.value for item in bank.range()]
+        [-10, 10]
+        """
+        return transact(self, fn, attempts, self._merged(options))
 
     def delete_range(
         self,

@@ -7,9 +7,14 @@ drains the completion queue and wakes the task that waits for each batch.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import AsyncIterator, Iterator
+from typing import TypeVar
 
 from dynakv import _core
 from dynakv._common.exceptions import ClosedError, ConfigError, RequestTimeout
+from dynakv._data.strong_requests import Waits
+
+R = TypeVar("R")
 
 # C++ ends each request at its deadline. Should a wake-up ever be lost, the loop ends it between one
 # and two times this much later, so that no task waits for ever.
@@ -74,6 +79,23 @@ class Wakeup:
             raise
         finally:
             self._waiting.pop(tag, None)
+
+    async def results_of(self, steps: Iterator[_core.Batch | R]) -> AsyncIterator[R]:
+        """Wait for each batch among the steps, and yield the results."""
+        for step in steps:
+            if isinstance(step, _core.Batch):
+                await self.finished(step)
+            else:
+                yield step
+
+    async def result_of(self, waits: Waits[R]) -> R:
+        """Wait for each batch, and return the result."""
+        try:
+            while True:
+                await self.finished(next(waits))
+        except StopIteration as end:
+            result: R = end.value
+            return result
 
     def close(self) -> None:
         """Stop watching and wake everybody. REQUIRES: the native client is closed."""

@@ -21,6 +21,7 @@ from dynakv._common.exceptions import (
 )
 from dynakv._common.expiry import PERMANENT, Expiry
 from dynakv._common.item_keys import (
+    LAST_SORT_KEY,
     SORT_KEY_BYTES_MAX,
     KeyName,
     bucket_of,
@@ -39,15 +40,12 @@ V = TypeVar("V")
 NextTag = Callable[[], int]
 
 PAGE_SIZE_MAX = 1024  # ScanOptions::range_record_count
-_LAST_SORT_KEY = b"\xff" * SORT_KEY_BYTES_MAX
 
 
-def _bound(name: str, key: Key) -> bytes:
+def _bound(name: str, key: Key, bytes_max: int) -> bytes:
     encoded = key_bytes(key)
-    if len(encoded) > SORT_KEY_BYTES_MAX:
-        raise KeyTooLarge(
-            f"{name} has {len(encoded)} bytes; a sort key has at most {SORT_KEY_BYTES_MAX}"
-        )
+    if len(encoded) > bytes_max:
+        raise KeyTooLarge(f"{name} has {len(encoded)} bytes; a sort key has at most {bytes_max}")
     return encoded
 
 
@@ -60,6 +58,7 @@ class Range:
     reverse: bool = False
     limit: int | None = None
     page_size: int = PART
+    key_bytes_max: int = SORT_KEY_BYTES_MAX
 
     def __post_init__(self) -> None:
         if not isinstance(self.reverse, bool):
@@ -82,18 +81,18 @@ class Range:
         >>> Range().within(start="a5", prefix="a")
         Range(start=b'a5', stop=b'b', ...)
         """
-        first = _bound("prefix", prefix)
+        first = _bound("prefix", prefix, self.key_bytes_max)
         starts, stops = [self.start, first], [self.stop]
         if stem := first.rstrip(b"\xff"):
             stops.append(stem[:-1] + bytes([stem[-1] + 1]))
         if start is not None:
-            starts.append(_bound("start", start))
+            starts.append(_bound("start", start, self.key_bytes_max))
         if stop is not None:
-            stops.append(_bound("stop", stop))
+            stops.append(_bound("stop", stop, self.key_bytes_max))
         if after is not None and self.reverse:
-            stops.append(_bound("after", after))
+            stops.append(_bound("after", after, self.key_bytes_max))
         elif after is not None:
-            starts.append(_bound("after", after) + b"\0")
+            starts.append(_bound("after", after, self.key_bytes_max) + b"\0")
         end = min((each for each in stops if each is not None), default=None)
         return replace(self, start=max(starts), stop=end)
 
@@ -160,9 +159,14 @@ class CollectionBase(BucketBase[V]):
         return super()._start_put(stored, options, tag, context, condition, expiry, timeout)
 
     def _start_delete(
-        self, key: bytes, options: RequestOptions, tag: int, context: Context | None
+        self,
+        key: bytes,
+        options: RequestOptions,
+        tag: int,
+        context: Context | None,
+        condition: int = PLAIN,
     ) -> _core.Batch:
-        return super()._start_delete(self._prefix + key, options, tag, context)
+        return super()._start_delete(self._prefix + key, options, tag, context, condition)
 
     def _pages(
         self, wanted: Range, options: RequestOptions, next_tag: NextTag
@@ -255,22 +259,28 @@ def may_have_items(connection: Connection, bucket: bytes, timeout: float) -> boo
 
 
 def partition_keys(
-    bucket: BucketBase[Any], options: RequestOptions, next_tag: NextTag
+    bucket: BucketBase[Any], options: RequestOptions, next_tag: NextTag, after: bytes | None = None
 ) -> Iterator[_core.Batch | bytes]:
     """Yield the partition key of each collection that has an item."""
-    native, keyspace, place = bucket._connection.native, item_keyspace(bucket._name), b""
+    native, keyspace = bucket._connection.native, item_keyspace(bucket._name)
+    place = b"" if after is None else _core.place_behind(keyspace, item_key(after, LAST_SORT_KEY))
     while True:
         batch = native.scan((keyspace, b"", place, PART), bucket._time(options), next_tag())
         yield batch
         keys, place = batch.take_scan()
         samples = {KeyName.from_stored(keyspace, key).collection or b"": key for key in keys}
         if samples:
-            # A scan also lists what only a stale replica has, so one item of each is read.
-            choices, timeout = options.read_choices, bucket._time(options)
-            batch = native.get(keyspace, list(samples.values()), choices, timeout, 0, next_tag())
-            yield batch
-            for partition_key, got in zip(samples, batch.take_gets(), strict=True):
-                if isinstance(got, DynakvError):
+            # A scan also lists what only a stale replica has, so one item of each is read. Of a
+            # strong collection it may list only the head, which is no item.
+            asked = [key for name, key in samples.items() if key != item_key(name)]
+            found: dict[bytes, _core.Got | DynakvError] = {}
+            if asked:
+                choices, timeout = options.read_choices, bucket._time(options)
+                batch = native.get(keyspace, asked, choices, timeout, 0, next_tag())
+                yield batch
+                found = dict(zip(asked, batch.take_gets(), strict=True))
+            for partition_key, key in samples.items():
+                if isinstance(got := found.get(key), DynakvError):
                     raise got
                 if GetResult(b"", got, bucket._codec).exists:
                     yield partition_key
@@ -284,5 +294,5 @@ def partition_keys(
         if not place:
             return
         if samples:  # the rest of the last collection, which may be most of the bucket
-            end = item_key(next(reversed(samples)), _LAST_SORT_KEY)
+            end = item_key(next(reversed(samples)), LAST_SORT_KEY)
             place = max(place, _core.place_behind(keyspace, end))

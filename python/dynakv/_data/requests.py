@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import inspect
-import random
 import time
 import warnings
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
+from random import Random, SystemRandom, uniform
 from typing import Any, Generic, Literal, NoReturn, TypedDict, TypeVar, cast
 
 from dynakv import _core
@@ -43,6 +43,14 @@ PART = 256
 
 PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # see protocol/messages/write_kind.h
 
+
+class _Default(int):
+    """A default argument, which can be told from the same number that a caller has passed."""
+
+
+# In a strong bucket each conflict means that a rival has succeeded, so it is worth going on.
+ATTEMPTS, STRONG_ATTEMPTS = _Default(5), 100
+
 _SIBLING_REMEDIES = (
     "a put replaces only what its thread, task or session has read, so use update(), put with the "
     "context of a get, put(..., overwrite=True), one client.session() for all writers, or a bucket "
@@ -63,11 +71,14 @@ class BucketProperties:
     conflict : str
         "siblings" keeps all concurrent values. "lww" (last write wins) keeps the value with the
         latest timestamp and discards the others. "crdt" holds counters, sets, maps and plain
-        values, which the nodes merge.
+        values, which the nodes merge. "strong" holds the same types and makes every operation
+        linearizable, by strict majorities whatever `r`, `w` and `sloppy` say.
     sloppy : bool
         Whether fallback nodes count towards R and W in place of owners that are down.
     read_repair : "off", "background" or "blocking"
         When a read updates stale replicas: never, after it replies, or before it replies.
+    single_partition : bool
+        Whether a strong bucket is one partition, so that a transaction can span all its keys.
     """
 
     n: int
@@ -76,6 +87,7 @@ class BucketProperties:
     conflict: str
     sloppy: bool
     read_repair: ReadRepair
+    single_partition: bool = False
 
 
 @dataclass(frozen=True)
@@ -89,6 +101,9 @@ class Connection:
     pause: Callable[[float], None] = time.sleep
     """Lets time pass between two attempts of an update."""
     wall_clock: Callable[[], float] = time.time
+    steady_clock: Callable[[], float] = time.monotonic
+    random: Random = field(default_factory=SystemRandom)
+    """Draws the IDs of lock holders."""
 
     def __reduce__(self) -> NoReturn:
         raise ArgumentTypeError(
@@ -146,6 +161,28 @@ def precondition(
     return IF_ABSENT if if_absent else PLAIN
 
 
+def context_and_condition(
+    context: Context | None,
+    if_context: bool | Context,  # noqa: FBT001
+    *,
+    overwrite: bool = False,
+    if_absent: bool = False,
+) -> tuple[Context | None, int]:
+    """Return what a single write is based on, and its `precondition`."""
+    if isinstance(if_context, Context):
+        if context is not None:
+            raise ConfigError("if_context is a context itself; omit context")
+        context, if_context = if_context, True
+    elif not isinstance(if_context, int):
+        raise ArgumentTypeError(
+            f"if_context must be a Context or a bool, not {type(if_context).__name__}; pass "
+            "result.context"
+        )
+    return context, precondition(
+        context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
+    )
+
+
 UpdateTtl = Seconds | Literal["keep"] | None
 
 
@@ -191,7 +228,7 @@ def _warn(message: str) -> None:
 
 def backoff(attempt: int) -> float:
     """Seconds to wait before another attempt of an update; random, so that rivals part."""
-    return random.uniform(0, min(0.2, 0.005 * 2**attempt))
+    return uniform(0, min(0.2, 0.005 * 2 ** min(attempt, 6)))
 
 
 class BucketBase(Generic[V]):
@@ -295,9 +332,13 @@ class BucketBase(Generic[V]):
         )
 
     def _start_delete(
-        self, key: bytes, options: RequestOptions, tag: int, context: Context | None
+        self,
+        key: bytes,
+        options: RequestOptions,
+        tag: int,
+        context: Context | None,
+        condition: int = PLAIN,
     ) -> _core.Batch:
-        precondition(context, overwrite=False, if_absent=False, if_context=False)
         return self._connection.native.delete(
             self._name,
             key,
@@ -306,6 +347,7 @@ class BucketBase(Generic[V]):
             self._flow().number,
             tag,
             context,
+            condition,
         )
 
     def _start_operate(
@@ -365,6 +407,13 @@ class BucketBase(Generic[V]):
             self._warn_near_limit(key, wrote)
         return PutResult(key, wrote)
 
+    def _deleted(self, key: bytes, batch: _core.Batch) -> PutResult:
+        try:
+            return PutResult(key, batch.take_write())
+        except DynakvError as error:
+            self._explain(key, error)
+            raise
+
     def _wrote_many(
         self, items: Sequence[tuple[bytes, bytes]], batch: _core.Batch
     ) -> Iterable[PutResult | DynakvError]:
@@ -406,6 +455,11 @@ class BucketBase(Generic[V]):
             error.result = GetResult(key, error.result, self._codec, self._resolver)
         elif isinstance(error, TooManySiblings):
             reworded(error, f"{error.message.partition(';')[0]}; {_SIBLING_REMEDIES}")
+
+    def _attempts(self, given: int) -> int:
+        """Return the most attempts of an update, once a reply has brought the layout."""
+        is_raised = given is ATTEMPTS and self.properties.conflict == "strong"
+        return STRONG_ATTEMPTS if is_raised else given
 
     def _current(self, found: GetResult[V], resolver: Resolver[V] | None) -> V | None:
         return found.resolve(resolver).value if found.exists else None

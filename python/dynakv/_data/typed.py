@@ -1,4 +1,4 @@
-"""Blocking handles on the counters, sets and maps of a ``crdt`` bucket."""
+"""Blocking handles on the counters, sets and maps of a ``crdt`` or ``strong`` bucket."""
 
 from __future__ import annotations
 
@@ -54,10 +54,13 @@ class TypedKey(Generic[B]):
 
     def _found(self, batch: _core.Batch) -> GetResult[Any]:
         found = self._bucket._got(self._key, batch.take_get())
-        if found._typed is None and (conflict := self._bucket.properties.conflict) != "crdt":
+        if found._typed is None and (conflict := self._bucket.properties.conflict) not in (
+            "crdt",
+            "strong",
+        ):
             raise ConfigError(
                 f"bucket {self._bucket.name!r} has conflict={conflict!r}; counters, sets and maps "
-                "need a bucket that was created with conflict='crdt'"
+                "need a bucket that was created with conflict='crdt' or 'strong'"
             )
         return found
 
@@ -146,7 +149,8 @@ class Counter(_Blocking):
 
         In a healthy cluster, concurrent calls are applied one at a time and return distinct values.
         The client never retries an increment that may have been applied: it raises an error with
-        ``in_doubt`` set, and repeating the call may then count the increment twice.
+        ``in_doubt`` set, and repeating the call may then count the increment twice. In a
+        ``strong`` bucket the client retries until the timeout, and the increment counts once.
 
         Raises
         ------

@@ -104,7 +104,8 @@ class _Convergence:
     def __init__(self, client: Client, bucket: str, keys: Sequence[bytes]) -> None:
         self._client = client
         self._bucket = bucket
-        self._has_keys = bool(keys)
+        # A strong read does not hear all owners.
+        self._has_keys = bool(keys) and client.bucket(bucket).properties.conflict != "strong"
         self._pending = list(keys)
         self._settled_at: float | None = None
 
@@ -146,7 +147,8 @@ class ClusterWaits(ClusterFaults):
             All running nodes are connected, none holds a hint, is recovering or suspects another,
             and anti-entropy has since found every pair in sync. This takes a few seconds. With
             `keys`, only those keys are compared, without waiting for anti-entropy: each is read
-            from all its owners, which triggers read repair, until they agree.
+            from all its owners, which triggers read repair, until they agree. In a strong bucket,
+            `keys` has no effect.
         "rebalanced"
             No slots are moving, and no running node holds data that it does not own.
 

@@ -30,7 +30,7 @@ BucketChanges = Mapping[str, str | int]
 _CHOICES = {
     "durability": ("group", "os"),
     "storage": ("rocksdb", "memory"),
-    "conflict": ("siblings", "lww", "crdt"),
+    "conflict": ("siblings", "lww", "crdt", "strong"),
     "log_level": ("debug", "info", "warning", "error", "off"),
     "log_format": ("text", "json"),
 }
@@ -62,6 +62,10 @@ def property_texts(properties: BucketChanges) -> dict[str, str]:
     if "sloppy" in properties:
         check_sloppy(properties["sloppy"])
         texts["quorum"] = "sloppy" if properties["sloppy"] else "strict"
+    if "single_partition" in properties:
+        if not isinstance(given := properties["single_partition"], bool):
+            raise ArgumentTypeError(f"single_partition is {given!r}; use True or False")
+        texts["single_partition"] = str(given).lower()
     return texts
 
 
@@ -156,10 +160,11 @@ class NodeConfig:
     r, w : int, "quorum" or "all"
         The default read quorum (`r`) and write quorum (`w`): the number of replicas that must
         respond, from 1 to `n`. "quorum" means a majority of `n`.
-    conflict : "siblings", "lww" or "crdt"
+    conflict : "siblings", "lww", "crdt" or "strong"
         The default policy for concurrent writes. "siblings" keeps all concurrent values for the
         application to resolve. "lww" (last write wins) keeps the value with the latest timestamp
         and discards the others. "crdt" holds counters, sets and maps, which the nodes merge.
+        "strong" makes every operation linearizable.
     sloppy : bool
         Use sloppy quorums by default: fallback nodes count towards R and W in place of owners that
         are down. If False, only owners count.
@@ -171,7 +176,8 @@ class NodeConfig:
         tombstones that no member needs. Disable it only in tests and demonstrations of read repair,
         and then on every node of the cluster.
     buckets : mapping of str to mapping
-        Per-bucket overrides of n, r, w, conflict, sloppy and read_repair, by bucket name.
+        Per-bucket overrides of n, r, w, conflict, sloppy and read_repair, by bucket name. A strong
+        bucket also takes single_partition.
     capacity : float
         The node's weight, from 0.01 to 16. Its share of the data is proportional to its weight.
     zone : str
@@ -248,7 +254,7 @@ class NodeConfig:
     n: int = 3
     r: Quorum = 2
     w: Quorum = 2
-    conflict: Literal["siblings", "lww", "crdt"] = "siblings"
+    conflict: Literal["siblings", "lww", "crdt", "strong"] = "siblings"
     sloppy: bool = True
     read_repair: ReadRepair = "background"
     anti_entropy: bool = True

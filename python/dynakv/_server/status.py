@@ -175,7 +175,10 @@ def _slots_in(bits: bytes) -> frozenset[int]:
 
 def members_near(layout: Layout, key: bytes, bucket: str) -> list[_core.Member]:
     """Return the members that own a key, come to own it, or stand in for those."""
-    names = {*layout.walk(key), *_other_owners(layout, key, bucket)}
+    names = {
+        *layout.walk(layout._hashed_key(key, bucket_name(bucket))),
+        *_other_owners(layout, key, bucket),
+    }
     return [member for member in layout.members if member.name in names]
 
 
@@ -184,20 +187,22 @@ def placement(layout: Layout, key: bytes, bucket: str, statuses: Iterable[NodeSt
     by_name = {status.name: status for status in statuses}
     owners = layout.owners(key, bucket_name(bucket))
     others = [name for name in _other_owners(layout, key, bucket) if name not in owners]
-    fallbacks = [name for name in layout.walk(key) if name not in (*owners, *others)]
+    hashed = layout._hashed_key(key, bucket_name(bucket))
+    fallbacks = [name for name in layout.walk(hashed) if name not in (*owners, *others)]
 
     def known(names: Iterable[str]) -> tuple[NodeStatus, ...]:
         return tuple(by_name[name] for name in names if name in by_name)
 
     return Placement(
-        key, bucket, layout.slot(key), known(owners), known(fallbacks), others=known(others)
+        key, bucket, layout.slot(hashed), known(owners), known(fallbacks), others=known(others)
     )
 
 
 def _other_owners(layout: Layout, key: bytes, bucket: str) -> tuple[str, ...]:
     if layout.stage not in ("moving", "switched"):
         return ()
-    return layout.other_slot_owners(bucket_name(bucket))[layout.slot(key)]
+    name = bucket_name(bucket)
+    return layout.other_slot_owners(name)[layout.slot(layout._hashed_key(key, name))]
 
 
 def copies_left(

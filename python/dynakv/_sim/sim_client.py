@@ -14,7 +14,7 @@ from dynakv._common.exceptions import ConfigError, DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Context
-from dynakv._data.requests import precondition
+from dynakv._data.requests import context_and_condition
 from dynakv._values.results import GetResult, PutResult
 
 T = TypeVar("T")
@@ -116,14 +116,14 @@ class SimClient(Client):
         context: Context | None = None,
         overwrite: bool = False,
         if_absent: bool = False,
-        if_context: bool = False,
+        if_context: bool | Context = False,
         ttl: Seconds | None = None,
         expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
     ) -> Pending[PutResult]:
         """Start a write without advancing virtual time; see `Bucket.put`."""
-        condition = precondition(
-            context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
+        context, condition = context_and_condition(
+            context, if_context, overwrite=overwrite, if_absent=if_absent
         )
         encoded = encode_key(key)
         items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)

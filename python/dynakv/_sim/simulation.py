@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import weakref
 from collections.abc import Callable, Mapping, Sequence
+from random import Random
 from typing import Literal, NamedTuple
 
 from dynakv import _core
@@ -259,7 +260,13 @@ class Simulation(SimFaults):
     def _made_client(self, name: str, native: _core.Client) -> SimClient:
         client = SimClient()
         client._connection = Connection(
-            native, self._timeout, 4096, lambda _: self.run_for(_PAUSE), lambda: self.now
+            native,
+            self._timeout,
+            4096,
+            lambda _: self.run_for(_PAUSE),
+            lambda: self.now,
+            lambda: self.now,
+            Random(f"{name} {self.now}"),  # a fork makes its clients anew
         )
         client._name = b"default"
         client._codec = bytes_codec
@@ -354,7 +361,8 @@ class Simulation(SimFaults):
 
     def where(self, key: Key, *, bucket: str = "default") -> tuple[int, ...]:
         """Return the indices of the key's owners, in preference order."""
-        return tuple(self._native.where(encode_key(key), bucket_name(bucket)))
+        name = bucket_name(bucket)
+        return tuple(self._native.where(self.layout._hashed_key(encode_key(key), name), name))
 
     @property
     def nodes(self) -> tuple[SimNode, ...]:

@@ -59,7 +59,8 @@ class GetResult(Generic[V]):
     value : V
         The single or resolved value. For a counter, its decimal digits as decoded by the codec.
     type : "value", "counter", "set", "map" or None
-        The key's data type; None if it has no value. Only ``crdt`` buckets have the other types.
+        The key's data type; None if it has no value. Only ``crdt`` and ``strong`` buckets have
+        the other types.
     data : V, int, frozenset, dict or None
         The content of a key of any type: `value`, or what the ``get`` of a `Counter`, `Set` or
         `Map` returns. None if the key has no value.
@@ -160,7 +161,7 @@ class GetResult(Generic[V]):
 
     @property
     def _typed(self) -> tuple[str | None, object, int] | None:
-        """The type, content and expiry; None unless a ``crdt`` bucket has stored the key."""
+        """The type, content and expiry; None unless a ``crdt`` or ``strong`` bucket has the key."""
         if self._content is None and isinstance(self._got, _core.Got):
             self._content = self._got.typed()
         return self._content

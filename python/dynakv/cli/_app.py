@@ -22,6 +22,7 @@ from dynakv.cli import (
     _export,
     _import,
     _keep,
+    _lock,
     _merkle,
     _plan,
     _repair,
@@ -112,6 +113,7 @@ app.add_typer(_typed.counter_app, name="counter", rich_help_panel=_USE)
 app.add_typer(_typed.set_app, name="set", rich_help_panel=_USE)
 app.add_typer(_typed.map_app, name="map", rich_help_panel=_USE)
 app.command(rich_help_panel=_USE)(_typed.expire)
+app.command(rich_help_panel=_USE)(_lock.lock)
 app.command(rich_help_panel=_USE)(_resolve.resolve)
 app.command(rich_help_panel=_USE)(_scan.scan)
 app.command("range", rich_help_panel=_USE)(_collections.read_range)

@@ -50,7 +50,7 @@ _Conflict = Annotated[
         "--conflict",
         help="Conflict handling: siblings keeps all concurrent values; lww (last write wins) keeps "
         "the one with the latest timestamp; crdt holds counters, sets and maps, which the nodes "
-        "merge.",
+        "merge; strong is linearizable, and adds locks and transactions.",
     ),
 ]
 _Sloppy = Annotated[
@@ -122,6 +122,13 @@ def create(
     sloppy: _Sloppy = None,
     read_repair: _Repair = None,
     *,
+    single_partition: Annotated[
+        bool,
+        typer.Option(
+            "--single-partition",
+            help="Keep a strong bucket in one partition, so that transactions can span its keys.",
+        ),
+    ] = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
     as_json: Json = False,
@@ -132,6 +139,7 @@ def create(
     the bucket has no keys.
     """
     changes = _given(n=n, r=r, w=w, conflict=conflict, sloppy=sloppy, read_repair=read_repair)
+    changes |= _given(single_partition=single_partition or None)
     with connect(at, timeout) as client:
         layout = client.admin.create_bucket(bucket, timeout=timeout, **changes)
         _report(client, layout, timeout, as_json=as_json)
@@ -234,6 +242,30 @@ def drop(
     _report_removal("dropped", bucket, result, as_json=as_json)
 
 
+@app.command("accept-loss")
+@reports_errors
+def accept_loss(
+    bucket: _Name,
+    *,
+    yes: _Yes = False,
+    at: At = "127.0.0.1:7400",
+    timeout: Timeout = 10.0,
+    as_json: Json = False,
+) -> None:
+    """Let a strong bucket resume after a majority of some partitions' owners lost their data.
+
+    Those partitions continue with what their owners have left. Start or remove all nodes first.
+    """
+    _require_terminal(yes=yes)
+    with connect(at, timeout) as client:
+        if not yes:
+            say(f"Acknowledged writes to bucket '{printable(bucket)}' may be lost.", stderr=True)
+            if not typer.confirm("Accept the loss?", err=True):
+                say("Nothing was changed.", stderr=True)
+                raise typer.Exit(FAILED)
+        _report(client, client.admin.accept_loss(bucket, timeout=timeout), timeout, as_json=as_json)
+
+
 def _require_terminal(*, yes: bool) -> None:
     if not yes and not sys.stdin.isatty():
         raise typer.BadParameter("cannot ask for confirmation without a terminal; add --yes")
@@ -281,7 +313,7 @@ def _property_cells(layout: dynakv.Layout, bucket: bytes) -> list[str]:
         _now_and_then(has["n"], layout.coming_properties(bucket)["n"]),
         has["r"],
         has["w"],
-        has["conflict"],
+        has["conflict"] + (", single partition" if has.get("single_partition") else ""),
         "sloppy" if has["sloppy"] else "strict",
         has["read_repair"],
     ]

@@ -83,10 +83,10 @@ class ImportCheck:
             raise outcome
 
     def _check_value(self, record: Record) -> None:
-        is_crdt = self._conflict(record.bucket) == "crdt"
+        has_types = self._conflict(record.bucket) in ("crdt", "strong")
         if record.is_typed:
             steps_for(record.content_type, record.value, record.expiry)
-            if not is_crdt:
+            if not has_types:
                 raise ConfigError(
                     f"a counter, set or map needs a crdt bucket; create {record.bucket!r} with "
                     "dynakv bucket create NAME --conflict crdt"
@@ -96,5 +96,5 @@ class ImportCheck:
                 f"the value has {len(record.value)} bytes, and value_bytes_max is "
                 f"{self._limits['value_bytes_max']}; split the value, or raise that on all nodes"
             )
-        if record.expiry.at_ms and not is_crdt:  # Redis clients set later ones in crdt buckets
+        if record.expiry.at_ms and not has_types:  # Redis clients set later ones in crdt buckets
             as_milliseconds(as_datetime(record.expiry.at_ms))

@@ -73,7 +73,7 @@ def merkle(
     chosen = list(diff or [])
     with connect(at, max(timeout, 5.0)) as client:
         if key is not None:
-            slot = client.layout.slot(text_as_bytes(key))
+            slot = client.admin.where(text_as_bytes(key), bucket=bucket, timeout=timeout).slot
         if slot is None:
             _show_slots(client, chosen, timeout, as_json=as_json)
             return

@@ -211,7 +211,7 @@ def unheard_is_fine() -> Iterator[None]:
 
 def exit_code_of(error: DynakvError) -> int:
     """Return what a command ends with that met `error`."""
-    if isinstance(error, (SiblingsError, ConditionFailed)):
+    if isinstance(error, (SiblingsError, ConditionFailed, dynakv.LockTimeout, dynakv.LockLost)):
         return CONFLICT
     if isinstance(error, QuorumError):
         return QUORUM

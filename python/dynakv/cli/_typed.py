@@ -1,4 +1,4 @@
-"""counter, set, map and expire: the data types of crdt buckets."""
+"""counter, set, map and expire: the data types of crdt and strong buckets."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ from dynakv.cli._typed_json import typed_json
 
 __all__ = ["counter_app", "expire", "map_app", "set_app"]
 
-counter_app = typer.Typer(help="Use a counter in a crdt bucket.", no_args_is_help=True)
-set_app = typer.Typer(help="Use a set in a crdt bucket.", no_args_is_help=True)
-map_app = typer.Typer(help="Use a map in a crdt bucket.", no_args_is_help=True)
+counter_app = typer.Typer(help="Use a counter in a crdt or strong bucket.", no_args_is_help=True)
+set_app = typer.Typer(help="Use a set in a crdt or strong bucket.", no_args_is_help=True)
+map_app = typer.Typer(help="Use a map in a crdt or strong bucket.", no_args_is_help=True)
 
 _ADDRESS = "127.0.0.1:7400"
 _NEGATIVE_NUMBERS = {"ignore_unknown_options": True}
 
 _Bucket = Annotated[
-    str, typer.Option("--bucket", metavar="NAME", help="Bucket with --conflict crdt.")
+    str, typer.Option("--bucket", metavar="NAME", help="Bucket with --conflict crdt or strong.")
 ]
 _Amount = Annotated[int, typer.Argument(metavar="AMOUNT", help="The integer to add.")]
 _Members = Annotated[list[str], typer.Argument(metavar="MEMBER...", help="The members.")]
@@ -225,7 +225,7 @@ def expire(
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """Set the expiry of a key of any type in a crdt bucket.
+    """Set the expiry of a key of any type in a crdt or strong bucket.
 
     Prints 1 if the key exists. Otherwise prints 0, and the exit code is 1.
     """

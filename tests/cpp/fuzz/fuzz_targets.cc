@@ -25,6 +25,7 @@
 #include "tests/cpp/fuzz/http_connection_target.h"
 #include "tests/cpp/fuzz/resp_connection_target.h"
 #include "tests/cpp/fuzz/shared_rings.h"
+#include "tests/cpp/fuzz/strong_target.h"
 #include "tests/cpp/support/certificates.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/temp_directory.h"
@@ -395,6 +396,8 @@ constexpr std::array kTargets = {
     Target{"http_connection", run_http_connection, sample_http_connections, 300},
     Target{"resp", read_resp, sample_resp},
     Target{"resp_connection", run_resp_connection, sample_resp_connections, 50},
+    Target{"strong_record", read_strong_record, sample_strong_records},
+    Target{"strong_writes", write_to_strong_buckets, sample_strong_writes, 300},
     Target{"tls", begin_tls, sample_handshakes, 5000},
 };
 

@@ -148,6 +148,13 @@ std::vector<Bytes> sample_http_connections() {
           "\x0a" + http_request("PUT" + items + "/s", "", chunked) +
               "2;a=b\r\nab\r\n0\r\nA: b\r\n\r\n" +
               http_request("GET" + items + "?reverse=1&limit=1&after=z&cursor=eg"),
+          "\x13" +
+              http_request("POST /v1/buckets/single/transaction",
+                           R"({"conditions":[{"key":"a","etag":null}],)"
+                           R"("writes":[{"op":"put","key":"a","value":"1","ttl":5}]})") +
+              http_request("PUT /v1/buckets/single/keys/a", "2", "If-Match: \"1\", W/\"2\"\r\n") +
+              http_request("POST /v1/buckets/strong/locks/l?ttl=5&wait=0.1") +
+              http_request("DELETE /v1/buckets/strong/locks/l?token=7"),
           "\x13" + http_request("POST /v1/buckets/t/maps/m", R"({"put":{"a":"b"},"add":{"n":1}})") +
               http_request("POST /v1/buckets/t/sets/s", R"({"add":[{"base64":"/w=="}],"ttl":5})") +
               http_request("POST /v1/buckets/t/counters/c", R"({"add":-1})") +

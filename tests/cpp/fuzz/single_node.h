@@ -6,7 +6,8 @@
 
 namespace dynakv::fuzz {
 
-/// One node. `typed_bucket`, unless it is empty, is a `crdt` bucket.
+/// One node, with the strong buckets "strong" and "single". `typed_bucket`, unless it is empty, is
+/// a `crdt` bucket.
 inline testing::CoreCluster single_node(BytesView typed_bucket,
                                         const Interpreter* interpreter = nullptr) {
   BucketProperties alone;
@@ -14,6 +15,8 @@ inline testing::CoreCluster single_node(BytesView typed_bucket,
   alone.r = alone.w = QuorumSize::count(1);
   BucketMap buckets;
   if (!typed_bucket.empty()) (buckets[Bytes(typed_bucket)] = alone).kind = ObjectKind::crdt;
+  buckets["strong"] = apply_properties(alone, {{"conflict", "strong"}}).value();
+  buckets["single"] = apply_properties(buckets["strong"], {{"single_partition", "true"}}).value();
   ProtocolOptions options;
   // It would search all slots for a peer to compare with.
   options.anti_entropy.is_on = false;

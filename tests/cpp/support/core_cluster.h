@@ -316,6 +316,7 @@ class CoreCluster {
   void end_step(int i, Outbox& out) {
     // As StepRunner does: nobody hears of the last step of a node that ends by itself.
     if (core(i).failure()) return;
+    core(i).end_input(now, out);
     core(i).end_step();
     if (node(i).store->has_pending()) {
       ASSERT_TRUE(node(i).store->write_step().has_value());

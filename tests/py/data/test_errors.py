@@ -63,7 +63,7 @@ def test_bad_arguments(
         ({"w": 5, "n": 3}, "w"),
         ({"nodes": 3, "n": 10}, "use a number from 1 to 9"),
         ({"buckets": {"b": {"replicas": 3}}}, "unknown bucket property 'replicas'"),
-        ({"buckets": {"b": {"conflict": "newest"}}}, "'siblings', 'lww' or 'crdt'"),
+        ({"buckets": {"b": {"conflict": "newest"}}}, "'siblings', 'lww', 'crdt' or 'strong'"),
         ({"buckets": {"b": {"sloppy": "no"}}}, "sloppy is 'no'"),
         ({"buckets": {"b": {"read_repair": "no"}}}, "'off', 'background' or 'blocking'"),
         ({"sloppy": "yes"}, "True or False"),

@@ -58,6 +58,25 @@ def test_a_bucket_in_a_shared_cluster_is_empty(inner: pytest.Pytester) -> None:
     result.assert_outcomes(passed=2)
 
 
+def test_strong_buckets_are_new_for_each_test(inner: pytest.Pytester) -> None:
+    result = run(
+        inner,
+        """
+        import pytest
+
+        @pytest.mark.parametrize("turn", [1, 2])
+        def test_lock(dynakv_strong_bucket, turn):
+            assert dynakv_strong_bucket.lock("l", wait=0).acquire().token > 0
+
+        @pytest.mark.dynakv(single_partition=True)
+        def test_transaction(dynakv_strong_bucket):
+            dynakv_strong_bucket.transact(lambda tx: tx.put("k", b"v"))
+            assert dynakv_strong_bucket["k"] == b"v"
+        """,
+    )
+    result.assert_outcomes(passed=3)
+
+
 def test_simulation_takes_the_marker_of_class_and_function(inner: pytest.Pytester) -> None:
     result = run(
         inner,

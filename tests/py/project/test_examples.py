@@ -102,3 +102,10 @@ def test_the_tests_of_an_application_run() -> None:
     )
     assert ran.returncode == 0, ran.stdout
     assert "2 passed" in ran.stdout
+
+
+@pytest.mark.slow
+def test_no_seat_is_sold_twice_while_nodes_are_killed(capsys) -> None:
+    load("seat_reservations").main()
+    sold, rest = capsys.readouterr().out.splitlines()[-1].split(maxsplit=1)
+    assert (int(sold) > 0, rest) == (True, "seats sold, 0 twice, 0 lost")

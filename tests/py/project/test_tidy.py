@@ -104,9 +104,9 @@ LAYERS = {
 # The feature folders of a layer, in order: a file may include its own folder, the folders before
 # it, and the files at the top of the layer.
 FEATURES = {
-    "dynakv/domain": "object bucket layout membership",
+    "dynakv/domain": "object bucket strong layout membership",
     "dynakv/protocol": "config messages operations routing machine storage identity membership "
-    "requests repair client core",
+    "requests strong repair client core",
     "dynakv/adapters": "system memory wire asio openssl beast rocksdb",
     "dynakv/sim": "linearizability cluster plan oracle faults workloads run",
     "dynakv/node": "support net disk observe frontend api http resp server client",

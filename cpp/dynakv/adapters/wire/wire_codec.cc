@@ -100,6 +100,17 @@ bool has_items(const Records& records) {
   return std::ranges::any_of(records, [](const auto& one) { return is_item_keyspace(one.bucket); });
 }
 
+template <typename M>
+bool needs_strong_buckets(const M& message) {
+  if constexpr (std::is_same_v<M, WriteRequest>) {
+    return message.is_strong || needs_strong_bucket(message.kind);
+  } else {
+    return std::is_same_v<M, StrongRequest> || std::is_same_v<M, StrongReply> ||
+           std::is_same_v<M, PartitionPageRequest> || std::is_same_v<M, SlotPageRequest> ||
+           std::is_same_v<M, StrongPage>;
+  }
+}
+
 /// An older release would take an item for a plain key and place it in the wrong slot.
 template <typename M>
 bool needs_collections(const M& message) {
@@ -214,6 +225,7 @@ std::uint8_t first_version_of(const Body& body) {
   return visit_message(
       [](const auto& message) -> std::uint8_t {
         using M = std::decay_t<decltype(message)>;
+        if (needs_strong_buckets(message)) return kStrongBucketsSince;
         if (needs_collections(message)) return kCollectionsSince;
         if constexpr (std::is_same_v<M, WriteRequest>) {
           if (message.kind == WriteKind::execute) return 9;

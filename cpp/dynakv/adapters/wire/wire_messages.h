@@ -24,7 +24,15 @@ struct WireEnum<Role> {
 };
 template <>
 struct WireEnum<WriteKind> {
-  static bool is_known(WriteKind v) { return v <= WriteKind::execute; }
+  static bool is_known(WriteKind v) { return v <= WriteKind::lock; }
+};
+template <>
+struct WireEnum<AskKind> {
+  static bool is_known(AskKind kind) { return kind <= AskKind::decided; }
+};
+template <>
+struct WireEnum<AskVerdict> {
+  static bool is_known(AskVerdict verdict) { return verdict <= AskVerdict::fenced; }
 };
 template <>
 struct WireEnum<Dependence> {
@@ -135,6 +143,14 @@ template <>
 struct WireCountMax<SingleGet> : std::integral_constant<std::size_t, kMultiGetMax> {};
 template <>
 struct WireCountMax<SingleGetReply> : std::integral_constant<std::size_t, kMultiGetMax> {};
+template <>
+struct WireBytesMin<StrongAsk> : std::integral_constant<std::size_t, 30> {};
+template <>
+struct WireBytesMin<StrongAnswer> : std::integral_constant<std::size_t, 19> {};
+template <>
+struct WireBytesMin<SlotBallot> : std::integral_constant<std::size_t, 10> {};
+template <>
+struct WireBytesMin<AppliedMark> : std::integral_constant<std::size_t, 9> {};
 template <>
 struct WireBytesMin<BatchedPut> : std::integral_constant<std::size_t, 19> {};
 template <>

@@ -85,11 +85,23 @@ Result<BucketProperties> apply_properties(BucketProperties base, const PropertyL
       const Result<ReadRepair> mode = parse_read_repair(value);
       if (!mode) return fail(mode.error());
       base.read_repair = *mode;
+    } else if (name == "single_partition") {
+      if (value != "true" && value != "false") {
+        return fail(ErrorCode::invalid_argument,
+                    "single_partition is '" + value + "'; use true or false");
+      }
+      base.is_single_partition = value == "true";
     } else {
-      return fail(
-          ErrorCode::invalid_argument,
-          "unknown bucket property '" + name + "'; use n, r, w, conflict, quorum or read_repair");
+      return fail(ErrorCode::invalid_argument,
+                  "unknown bucket property '" + name +
+                      "'; use n, r, w, conflict, quorum, read_repair or single_partition");
     }
+  }
+  if (base.is_strong()) {
+    base.r = base.w = QuorumSize::majority();
+    base.mode = QuorumMode::strict;
+  } else {
+    base.loss_accepted_at = 0;
   }
   return base;
 }
@@ -104,6 +116,9 @@ Status validate(const BucketProperties& properties, std::size_t member_count) {
                                                  " requires that many nodes, but the cluster has " +
                                                  std::to_string(member_count) +
                                                  "; add nodes or lower n");
+  }
+  if (properties.is_single_partition && !properties.is_strong()) {
+    return fail(ErrorCode::invalid_argument, "single_partition requires conflict='strong'");
   }
   if (properties.r.is_default() || properties.w.is_default()) {
     return fail(ErrorCode::invalid_argument,
@@ -121,12 +136,14 @@ Status validate(const BucketProperties& properties, std::size_t member_count) {
 }
 
 PropertyList to_property_list(const BucketProperties& properties) {
-  return {{"n", std::to_string(properties.n)},
-          {"r", properties.r.text()},
-          {"w", properties.w.text()},
-          {"conflict", std::string(traits_of(properties.kind).name)},
-          {"quorum", properties.mode == QuorumMode::strict ? "strict" : "sloppy"},
-          {"read_repair", text_of(properties.read_repair)}};
+  PropertyList list{{"n", std::to_string(properties.n)},
+                    {"r", properties.r.text()},
+                    {"w", properties.w.text()},
+                    {"conflict", std::string(traits_of(properties.kind).name)},
+                    {"quorum", properties.mode == QuorumMode::strict ? "strict" : "sloppy"},
+                    {"read_repair", text_of(properties.read_repair)}};
+  if (properties.is_single_partition) list.emplace_back("single_partition", "true");
+  return list;
 }
 
 Status validate_bucket_name(BytesView name) {

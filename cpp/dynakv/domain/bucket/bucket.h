@@ -37,7 +37,16 @@ struct BucketProperties {
   ObjectKind kind = ObjectKind::siblings;
   QuorumMode mode = QuorumMode::sloppy;
   ReadRepair read_repair = ReadRepair::background;
+  /// Of a strong bucket: all its keys and items form one partition.
+  bool is_single_partition = false;
+  /// Of a strong bucket: the layout version in which an operator last accepted a loss of data.
+  std::uint32_t loss_accepted_at = 0;
 
+  bool is_strong() const { return kind == ObjectKind::strong; }
+  /// Objects that are stored under one set of properties mean the same under the other.
+  bool has_same_policy(const BucketProperties& other) const {
+    return kind == other.kind && is_single_partition == other.is_single_partition;
+  }
   bool operator==(const BucketProperties&) const = default;
 };
 
@@ -53,8 +62,9 @@ inline constexpr BytesView kDefaultBucket = "default";
 /// Under this name a layout keeps the defaults: the properties of all buckets without their own.
 inline constexpr BytesView kOtherBuckets = "";
 
-/// `base` with the named properties changed: n, r, w, conflict ("siblings", "lww" or "crdt"),
-/// quorum ("sloppy" or "strict"), read_repair ("off", "background" or "blocking").
+/// `base` with the named properties changed: n, r, w, conflict (see object_kind_named()),
+/// quorum ("sloppy" or "strict"), read_repair ("off", "background" or "blocking"), single_partition
+/// ("true" or "false"). A strong bucket gets strict majorities, whatever r, w and quorum say.
 /// Errors: invalid_argument for an unknown name or a value that does not fit.
 Result<BucketProperties> apply_properties(BucketProperties base, const PropertyList& changes);
 

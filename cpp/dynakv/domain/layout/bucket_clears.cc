@@ -68,6 +68,18 @@ Status check_clear(const Layout& parent, const Layout& next, const Ring* ring) {
               "a layout that clears a bucket must clear exactly one and change nothing else");
 }
 
+std::vector<Bytes> emptied_between(const Layout& before, const Layout& after) {
+  std::vector<Bytes> buckets = cleared_after(after, before.version);
+  for (const auto& [name, now] : after.buckets) {
+    const BucketProperties& was = before.properties_of(name);
+    const bool has_other_owners = !before.buckets.contains(name) && was.n != now.n;
+    if ((was.is_strong() || now.is_strong()) && (!was.has_same_policy(now) || has_other_owners)) {
+      buckets.push_back(name);
+    }
+  }
+  return buckets;
+}
+
 std::vector<Bytes> cleared_after(const Layout& layout, LayoutVersion known) {
   std::vector<Bytes> buckets;
   for (const auto& [bucket, version] : layout.clears.versions) {

@@ -36,4 +36,9 @@ Status check_clear(const Layout& parent, const Layout& next, const Ring* ring);
 /// `known` < BucketClears::pruned_until.
 std::vector<Bytes> cleared_after(const Layout& layout, LayoutVersion known);
 
+/// The buckets of which a node that goes from one layout to the other keeps nothing: those that
+/// were cleared, and those that were created as or from a strong bucket. Only an empty bucket can
+/// be created, but that check misses writes in flight, which would bypass consensus.
+std::vector<Bytes> emptied_between(const Layout& before, const Layout& after);
+
 }  // namespace dynakv

@@ -125,7 +125,7 @@ Status check_wish(const Layout& parent, const Bytes& bucket, const BucketPropert
   if (const Status valid = validate(wanted, parent.members.size()); !valid) {
     return refuse(bucket, valid.error().message);
   }
-  if (wanted.kind != now.kind) {
+  if (!wanted.has_same_policy(now)) {
     return refuse(bucket,
                   "the conflict policy can no longer be changed; copy the data into a new bucket");
   }

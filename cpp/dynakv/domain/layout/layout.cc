@@ -53,6 +53,9 @@ void write_properties(const BucketProperties& properties, ByteWriter& out) {
   out.fixed(static_cast<std::uint8_t>(properties.kind));
   out.fixed(static_cast<std::uint8_t>(properties.mode));
   out.fixed(static_cast<std::uint8_t>(properties.read_repair));
+  if (!properties.is_strong()) return;
+  out.fixed(static_cast<std::uint8_t>(properties.is_single_partition));
+  out.fixed(properties.loss_accepted_at);
 }
 
 BucketProperties read_properties(ByteReader& in, std::uint8_t format) {
@@ -69,6 +72,11 @@ BucketProperties read_properties(ByteReader& in, std::uint8_t format) {
   if (mode < 1 || mode > 2 || read_repair < 1 || read_repair > 3) in.refuse();
   properties.mode = static_cast<QuorumMode>(mode);
   properties.read_repair = static_cast<ReadRepair>(read_repair);
+  if (!properties.is_strong()) return properties;
+  const auto is_single_partition = in.fixed<std::uint8_t>();
+  if (is_single_partition > 1) in.refuse();
+  properties.is_single_partition = is_single_partition == 1;
+  properties.loss_accepted_at = in.fixed<std::uint32_t>();
   return properties;
 }
 
@@ -308,8 +316,7 @@ const BucketProperties& Layout::look_up(BytesView bucket) const {
 }
 
 const BucketProperties* Layout::look_up_resized(BytesView bucket) const {
-  const BytesView name = bucket_of_keyspace(bucket);
-  const auto at = move.buckets.find(buckets.contains(name) ? name : kOtherBuckets);
+  const auto at = move.buckets.find(listed_name_of(bucket));
   return at != move.buckets.end() ? &at->second : nullptr;
 }
 

@@ -19,6 +19,7 @@
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/bucket/users.h"
 #include "dynakv/domain/layout/assignment.h"
+#include "dynakv/domain/object/item_key.h"
 
 namespace dynakv {
 
@@ -126,7 +127,16 @@ struct Layout {
     const BucketProperties* resized = find_resized(bucket);
     return resized != nullptr ? std::max(n, resized->n) : n;
   }
-  /// The same of all buckets, each number once.
+  bool has_bucket_of_kind(ObjectKind kind) const {
+    return std::ranges::any_of(buckets,
+                               [kind](const auto& each) { return each.second.kind == kind; });
+  }
+  /// The name under which `buckets` lists the keyspace's properties.
+  BytesView listed_name_of(BytesView keyspace) const {
+    const BytesView name = bucket_of_keyspace(keyspace);
+    return buckets.contains(name) ? name : kOtherBuckets;
+  }
+  /// copies_of() all buckets, each number once.
   std::set<int> copy_counts() const;
   /// The largest of them.
   int copies_max() const { return *copy_counts().rbegin(); }
@@ -191,6 +201,7 @@ bool have_same_digest(const Layout& a, const Layout& b);
 /// and format 4 once anything has moved. Format 5 is for the time while some N changes.
 /// bucket     := name:string properties
 /// properties := n:u8 r:u16 w:u16 kind:u8 mode:u8 read_repair:u8
+///               (single_partition:u8 loss_accepted_at:u32)?       if the kind is strong
 /// string     := length:varint byte*
 Bytes encode_layout(const Layout& layout);
 /// Whether there are users in it, and whether any has a password: releases from before them cannot

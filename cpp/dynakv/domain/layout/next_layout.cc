@@ -47,7 +47,14 @@ Status check_bucket(const Layout& parent, const Bytes& bucket, const BucketPrope
   };
   if (const Status valid = validate_listed_name(bucket); !valid) return valid;
   const BucketProperties& before = parent.properties_of(bucket);
-  const bool is_alike = before.n == after.n && before.kind == after.kind;
+  const bool is_alike = before.n == after.n && before.has_same_policy(after);
+  BucketProperties accepted = before;
+  accepted.loss_accepted_at = static_cast<std::uint32_t>(to_number(parent.version) + 1);
+  // A change of N may be waiting for just this.
+  if (before.is_strong() && after == accepted && parent.buckets.contains(bucket)) return {};
+  if (after.loss_accepted_at > to_number(parent.version)) {
+    return refuse("a loss of data cannot be accepted together with other changes");
+  }
   if (parent.is_resizing(bucket)) {
     return refuse("a change of n is in progress; wait for it to finish");
   }
@@ -154,6 +161,17 @@ Result<Layout> with_password(const Layout& parent, const Bytes& user, Bytes dige
   next.users[user].password_digest = std::move(digest);
   if (const Status valid = check_next(parent, next); !valid) return fail(valid.error());
   return next;
+}
+
+Result<Layout> with_accepted_loss(const Layout& parent, const Bytes& bucket) {
+  if (const Status valid = validate_bucket_name(bucket); !valid) return fail(valid.error());
+  BucketProperties properties = parent.properties_of(bucket);
+  if (!properties.is_strong()) {
+    return fail(ErrorCode::invalid_argument,
+                title_of_bucket(bucket) + " is not strong, so it never waits for lost replicas");
+  }
+  properties.loss_accepted_at = static_cast<std::uint32_t>(to_number(parent.version) + 1);
+  return with_bucket(parent, Bytes(parent.listed_name_of(bucket)), properties);
 }
 
 Layout with_life(const Layout& parent, const NodeId& member, std::uint64_t life) {

@@ -45,6 +45,10 @@ Result<Layout> with_user(const Layout& parent, const Bytes& user, std::vector<Gr
 /// Gives a user another password (users.h). Errors: invalid_argument: there is no such user.
 Result<Layout> with_password(const Layout& parent, const Bytes& user, Bytes digest);
 
+/// Lets the owners of a strong bucket resume with the data that they have left.
+/// Errors: invalid_argument.
+Result<Layout> with_accepted_loss(const Layout& parent, const Bytes& bucket);
+
 /// The same, but it means this life of a member. REQUIRES: the member is in the layout.
 Layout with_life(const Layout& parent, const NodeId& member, std::uint64_t life);
 

@@ -45,6 +45,7 @@ Bytes encode_entry(const Entry& entry) {
   if (has_field) out.string(entry.name);
   switch (entry.kind) {
     case EntryKind::value:
+    case EntryKind::head:
       out.raw(entry.value);
       break;
     case EntryKind::member:
@@ -69,11 +70,12 @@ std::optional<Entry> decode_entry(BytesView bytes) {
   if (entry.kind == EntryKind::value || entry.kind == EntryKind::subtotal) {
     entry.type = has_field ? DataType::map : DataType::scalar;
     if (has_field) entry.name = in.string();
-  } else if (has_field || entry.kind > EntryKind::deadline) {
+  } else if (has_field || entry.kind > EntryKind::head) {
     return std::nullopt;
   }
   switch (entry.kind) {
     case EntryKind::value:
+    case EntryKind::head:
       entry.value = in.raw(in.left());
       break;
     case EntryKind::member:
@@ -104,6 +106,8 @@ std::string to_string(const Entry& entry) {
       return field + "subtotal " + std::to_string(saturated(entry.total));
     case EntryKind::mark:
       return "reset of " + std::to_string(saturated(entry.total));
+    case EntryKind::head:
+      return "head of the partition";
     case EntryKind::deadline:
       break;
   }

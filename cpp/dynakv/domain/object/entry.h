@@ -9,6 +9,7 @@
 //   subtotal := run total                       tag 2
 //   mark     := run seen:varint total           tag 3
 //   deadline := unix_ms:u64                     tag 4; 0 = never
+//   head     := byte*                           tag 5; domain/strong/head.h
 //   run      := actor:u64 counter:varint
 //   total    := low:u64 high:u64                two's complement
 #pragma once
@@ -35,6 +36,8 @@ enum class EntryKind : std::uint8_t {
   /// The part of a run that a reset removed. It applies if the run continued concurrently.
   mark = 3,
   deadline = 4,
+  /// Only in a `strong` object.
+  head = 5,
 };
 
 /// A scalar is a plain value, a counter, or both: increments add to a value that is an integer.

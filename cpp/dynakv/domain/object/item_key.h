@@ -53,4 +53,9 @@ inline ItemKeyParts split_item_key(BytesView key) {
   return {key.substr(2, length), key.substr(2 + length)};
 }
 
+/// Whether this is the item with the empty sort key: the head of a collection in a strong bucket.
+inline bool is_collection_head(BytesView keyspace, BytesView key) {
+  return is_item_keyspace(keyspace) && split_item_key(key).sort_key.empty();
+}
+
 }  // namespace dynakv

@@ -46,7 +46,10 @@ void Object::put(const Context& seen, const Dot& dot, Payload payload) {
       return put_sibling(seen, std::move(fresh));
     case JoinRule::latest_timestamp:
       return put_register(std::move(fresh));
+    case JoinRule::highest_stamp:
+      break;
   }
+  DYNAKV_CHECK(kind_ != ObjectKind::strong);  // only its proposer writes such an object
 }
 
 void Object::put_register(Sibling&& fresh) {
@@ -109,6 +112,9 @@ void Object::join(const Object& other) {
       return join_siblings(other);
     case JoinRule::latest_timestamp:
       return join_register(other);
+    case JoinRule::highest_stamp:
+      if (stamp_in(other.context_) > stamp_in(context_)) *this = other;
+      return;
   }
 }
 
@@ -151,12 +157,13 @@ void Object::shorten_context() {
 }
 
 std::size_t Object::expire(WallTime wall) {
-  if (traits_of(kind_).has_entries) return expire_entries(wall);
   switch (traits_of(kind_).join_rule) {
     case JoinRule::causal:
-      return expire_siblings(wall);
+      return traits_of(kind_).has_entries ? expire_entries(wall) : expire_siblings(wall);
     case JoinRule::latest_timestamp:
       return expire_register(wall);
+    case JoinRule::highest_stamp:
+      break;  // only a proposal expires its value
   }
   return 0;
 }
@@ -212,6 +219,11 @@ void ObjectOutline::add_entry(BytesView encoded) {
     has_malformed_entry = true;
     return;
   }
+  if (entry->kind == EntryKind::head) {
+    has_malformed_entry = has_malformed_entry || kind != ObjectKind::strong;
+    has_lasting = (has_data && !has_lifetime) || entry->value.starts_with('\1');
+    return;
+  }
   has_data = has_data || entry->type != DataType::none;
   has_lifetime = has_lifetime || entry->deadline_ms != 0;
   // A deadline applies to all entries.
@@ -229,6 +241,7 @@ bool ObjectOutline::is_well_formed() const {
   }
   switch (traits_of(kind).join_rule) {
     case JoinRule::causal:
+    case JoinRule::highest_stamp:
       return !has_deletion && !has_malformed_entry;
     case JoinRule::latest_timestamp: {
       Context own;

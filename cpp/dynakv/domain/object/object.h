@@ -2,7 +2,7 @@
 //
 // A `siblings` object keeps every concurrent value, each under the explicit dot of the put that
 // wrote it. A `register` object (bucket policy `lww`) keeps one value or one deletion: the one with
-// the highest (timestamp, dot). In a `crdt` object each sibling is an entry (entry.h).
+// the highest (timestamp, dot). In a `crdt` or `strong` object each sibling is an entry (entry.h).
 //
 // Invariants: 1. siblings are sorted by dot, each dot once; 2. every sibling's dot is covered by
 // the context; 3. join is commutative, associative, idempotent, and equal objects have equal bytes
@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "dynakv/base/bytes.h"
@@ -49,7 +50,13 @@ struct Sibling {
 };
 
 /// The values are stored. domain/object/object_kinds.h defines the behaviour of each kind.
-enum class ObjectKind : std::uint8_t { siblings = 0, last_write_wins = 1, crdt = 2 };
+enum class ObjectKind : std::uint8_t { siblings = 0, last_write_wins = 1, crdt = 2, strong = 3 };
+
+/// In the context of a `strong` object, this actor's counter is the stamp that orders its versions.
+inline constexpr ActorId kStampActor{2};
+inline std::uint64_t stamp_in(const Context& context) {
+  return context.highest_counter_of(kStampActor);
+}
 
 class Object {
  public:
@@ -93,6 +100,7 @@ class Object {
   const Context& context() const { return context_; }
   /// Includes a register's deletion; see `live_count`.
   const std::vector<Sibling>& siblings() const { return siblings_; }
+  std::vector<Sibling> take_siblings() && { return std::move(siblings_); }
   /// How many values a reader would be shown; of a `crdt` object, the entries that hold data.
   std::size_t live_count() const;
   /// True when the key was never written: there is no context and no sibling.
@@ -130,7 +138,7 @@ struct ObjectOutline {
   bool has_deletion = false;
   /// Some value has a lifetime.
   bool has_lifetime = false;
-  /// Some value stays until it is replaced or deleted.
+  /// Some value stays until it is replaced or deleted, or the object is a final head.
   bool has_lasting = false;
   /// Of a `crdt` object: some entry holds data; some entry is malformed; marks less subtotals.
   bool has_data = false;

@@ -169,14 +169,22 @@ ObjectShape shape_of(BytesView encoded) {
 }
 
 Bytes encode_object(const Object& object) {
-  std::size_t room = room_for_head(object.context());
-  for (const Sibling& sibling : object.siblings()) room += room_for_sibling(sibling.payload.value);
+  return encode_object(object.kind(), object.context(), object.siblings(), nullptr);
+}
+
+Bytes encode_object(ObjectKind kind, const Context& context, const std::vector<Sibling>& siblings,
+                    const Sibling* last) {
+  std::size_t room = room_for_head(context);
+  for (const Sibling& sibling : siblings) room += room_for_sibling(sibling.payload.value);
+  if (last != nullptr) room += room_for_sibling(last->payload.value);
   Bytes encoded;
   encoded.reserve(room);
   BufferedWriter out(&encoded);
-  write_head(object.kind(), object.context(), out);
-  out.varint(object.siblings().size());
-  for (const auto& [dot, payload, deleted] : object.siblings()) {
+  write_head(kind, context, out);
+  const std::size_t count = siblings.size() + (last != nullptr ? 1 : 0);
+  out.varint(count);
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto& [dot, payload, deleted] = i < siblings.size() ? siblings[i] : *last;
     write_sibling({dot, deleted, payload.written_at, payload.expires_at_ms, payload.write_id,
                    payload.content_type, payload.value},
                   out);
@@ -221,7 +229,7 @@ Result<Object> decode_object(BytesView bytes) {
   ByteReader in(encoded);
   Context context;
   const ObjectKind kind = read_head(in, context);
-  if (!in.ok() || !traits_of(kind).has_entries) return std::nullopt;
+  if (!in.ok() || kind != ObjectKind::crdt) return std::nullopt;
   std::vector<SiblingView> kept;
   std::optional<SiblingView> newest;
   for (std::size_t left = in.count(kSiblingBytesMin); left > 0; --left) {

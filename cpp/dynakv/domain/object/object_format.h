@@ -35,6 +35,9 @@ Context decode_context(ByteReader& in);
 void decode_context(ByteReader& in, Context& context);
 
 Bytes encode_object(const Object& object);
+/// The same from parts, followed by `last` unless that is null. REQUIRES: they form a valid object.
+Bytes encode_object(ObjectKind kind, const Context& context, const std::vector<Sibling>& siblings,
+                    const Sibling* last);
 /// Errors: corruption.
 Result<Object> decode_object(BytesView bytes);
 

@@ -40,6 +40,15 @@ Object as_entries(const Object& object) {
   return assemble(ObjectKind::crdt, object.context(), std::move(values));
 }
 
+/// Between two kinds that have entries.
+Object relabelled(ObjectKind kind, const Object& object) {
+  std::vector<Sibling> entries = object.siblings();
+  std::erase_if(entries, [](const Sibling& sibling) {
+    return sibling.payload.value.starts_with(static_cast<char>(EntryKind::head));
+  });
+  return assemble(kind, object.context(), std::move(entries));
+}
+
 Object as_siblings(const Object& object) {
   std::vector<Sibling> values = object.siblings();
   std::erase_if(values, [](const Sibling& sibling) { return sibling.deleted; });
@@ -77,8 +86,13 @@ std::string object_kind_names() {
 
 Object as_kind(ObjectKind kind, Object object) {
   if (object.kind() == kind) return object;
-  if (traits_of(object.kind()).has_entries) object = without_entries(object);
+  if (traits_of(object.kind()).has_entries) {
+    if (traits_of(kind).has_entries) return relabelled(kind, object);
+    object = without_entries(object);
+  }
   switch (kind) {
+    case ObjectKind::strong:
+      return relabelled(kind, as_entries(object));
     case ObjectKind::crdt:
       return as_entries(object);
     case ObjectKind::siblings:

@@ -28,6 +28,8 @@ enum class JoinRule : std::uint8_t {
   /// The write with the highest (timestamp, dot) survives, and a delete is such a write. The
   /// context holds only that write's dot.
   latest_timestamp,
+  /// The whole object with the highest stamp survives (domain/strong/record.h).
+  highest_stamp,
 };
 
 struct KindTraits {
@@ -41,10 +43,10 @@ struct KindTraits {
   bool has_sessions = false;
   /// A write is refused if it would exceed the limits on the number and size of siblings.
   bool limits_siblings = false;
-  /// Reaping removes tombstones and shortens long contexts. REQUIRES: the join rule is causal.
+  /// Reaping removes tombstones and shortens long contexts. REQUIRES: the join rule uses no clock.
   bool is_reaped = false;
   /// Siblings are entries of a counter, set or map (entry.h), and writes are operations on them. A
-  /// write that may have been applied is never retried.
+  /// write that may have been applied is retried only under a receipt.
   bool has_entries = false;
 };
 
@@ -73,6 +75,14 @@ constexpr KindTraits traits_of(ObjectKind kind) {
               .limits_siblings = false,
               .is_reaped = true,
               .has_entries = true};
+    case ObjectKind::strong:
+      return {.name = "strong",
+              .join_rule = JoinRule::highest_stamp,
+              .writes_by_context = false,
+              .has_sessions = false,
+              .limits_siblings = false,
+              .is_reaped = true,
+              .has_entries = true};
   }
   return {};
 }
@@ -83,6 +93,7 @@ constexpr bool is_causal(ObjectKind kind) {
     case JoinRule::causal:
       return true;
     case JoinRule::latest_timestamp:
+    case JoinRule::highest_stamp:
       return false;
   }
   return false;
@@ -94,11 +105,12 @@ constexpr bool is_object_kind(std::uint8_t number) {
 }
 
 std::optional<ObjectKind> object_kind_named(std::string_view name);
-/// All names for an error message: "'siblings', 'lww' or 'crdt'".
+/// All names for an error message: "'siblings', 'lww', 'crdt' or 'strong'".
 std::string object_kind_names();
 
 /// The object's values in an object of `kind`. Of several siblings, a register keeps the latest.
-/// Values become plain values in a `crdt` object; its entries become values one by one.
+/// Values become plain values in a `crdt` object; its entries become values one by one. A `strong`
+/// object loses its head. No replica is ever converted to or from that kind.
 Object as_kind(ObjectKind kind, Object object);
 
 /// Joins `other` into `object`, both of a bucket of `kind`. They are converted only if their kinds

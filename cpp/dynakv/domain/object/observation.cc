@@ -27,6 +27,7 @@ Observation observe_entries(const Object& object, WallTime wall, std::size_t sub
 }  // namespace
 
 Observation observe_read(const Object& object, WallTime wall, std::size_t subtotals_max) {
+  if (object.kind() == ObjectKind::strong) return {};  // its context is its version
   if (traits_of(object.kind()).has_entries) return observe_entries(object, wall, subtotals_max);
   Observation seen;
   for (const Sibling& sibling : object.siblings()) {

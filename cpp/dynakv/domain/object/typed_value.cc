@@ -28,7 +28,7 @@ Bytes Cell::text() const {
   return sum ? std::to_string(saturated(*sum)) : Bytes(value.value_or(BytesView()));
 }
 
-EntryTable::EntryTable(const Object& object) {
+EntryTable::EntryTable(const Object& object) : is_strong_(object.kind() == ObjectKind::strong) {
   constexpr std::size_t kUsualAdditions = 2;
   rows.reserve(object.siblings().size() + kUsualAdditions);
   for (const Sibling& sibling : object.siblings()) {
@@ -86,7 +86,7 @@ std::int64_t EntryTable::deadline_ms() const {
 
 bool EntryTable::is_expired(WallTime wall) const {
   const std::int64_t deadline = deadline_ms();
-  return deadline != 0 && deadline <= wall.milliseconds;
+  return deadline != 0 && deadline <= wall.milliseconds && !is_strong_;
 }
 
 const EntryRow* EntryTable::newest_mark(const Dot& run) const {

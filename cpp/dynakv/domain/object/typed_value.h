@@ -58,13 +58,14 @@ struct Cell {
 /// The decoded entries of one object.
 class EntryTable {
  public:
-  /// REQUIRES: the object is absent or of the kind crdt.
+  /// REQUIRES: the object is absent or has entries.
   explicit EntryTable(const Object& object);
 
   /// The type of the newest entry; entries of other types are hidden.
   DataType type() const;
   /// The latest of the concurrent deadlines; 0 = never.
   std::int64_t deadline_ms() const;
+  /// Never for a `strong` object: only its proposer decides that it has expired.
   bool is_expired(WallTime wall) const;
   /// The run's mark that has seen the most; null if it has none.
   const EntryRow* newest_mark(const Dot& run) const;
@@ -82,6 +83,8 @@ class EntryTable {
   /// A writer that did not know of the deadline may have added entries after it passed. They start
   /// the key anew, so the deadline and the entries before it lapse.
   void mark_lapsed();
+
+  bool is_strong_;
 };
 
 /// What a reader sees of an object.
@@ -100,7 +103,7 @@ struct TypedValue {
   std::string_view type_name() const;
 };
 
-/// REQUIRES: the object is absent or of the kind crdt.
+/// REQUIRES: the object is absent or has entries.
 TypedValue read_typed(const Object& object, WallTime wall);
 TypedValue read_typed(const Object&&, WallTime) = delete;
 

@@ -11,6 +11,8 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/reader_view.h"
+#include "dynakv/domain/strong/record.h"
+#include "dynakv/node/api/entity_tags.h"
 #include "dynakv/node/api/problem.h"
 
 namespace dynakv::api {
@@ -107,7 +109,7 @@ int status_of(ErrorCode code) {
 
 Json ttl_json(std::int64_t expires_at_ms, WallTime wall) {
   if (expires_at_ms == 0) return nullptr;
-  return static_cast<double>(expires_at_ms - wall.milliseconds) / 1000;
+  return static_cast<double>(std::max<std::int64_t>(expires_at_ms - wall.milliseconds, 0)) / 1000;
 }
 
 Json cell_json(const Cell& cell) {
@@ -275,6 +277,9 @@ Json content_json(const Object& object, WallTime wall) {
     if (value.type == DataType::none) return Json::object();
     Json document = typed_json(value, wall);
     document["type"] = value.type_name();
+    if (object.kind() == ObjectKind::strong) {
+      document["etag"] = entity_tag(strong::version_in(object.context()));
+    }
     if (!value.content_type.empty()) document["content_type"] = bytes_json(value.content_type);
     return document;
   }

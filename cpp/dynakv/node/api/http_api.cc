@@ -41,6 +41,12 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "buckets/B/collections/P/T/K", api::get_typed, kReadTerms},
     {"POST", "buckets/B/collections/P/T/K", api::operate, kWriteTerms},
     {"DELETE", "buckets/B/collections/P/T/K", api::write_key, kWriteTerms},
+    {"POST", "buckets/B/transaction", api::run_transaction, " timeout "},
+    {"POST", "buckets/B/collections/P/transaction", api::run_transaction, " timeout "},
+    {"GET", "buckets/B/locks/K", api::use_lock, " timeout "},
+    {"POST", "buckets/B/locks/K", api::use_lock, " ttl wait timeout "},
+    {"PUT", "buckets/B/locks/K", api::use_lock, " token ttl timeout "},
+    {"DELETE", "buckets/B/locks/K", api::use_lock, " token timeout "},
     {"GET", "buckets", api::list_buckets, " limit after cursor "},
     {"GET", "buckets/B/keys", api::list_keys, " prefix limit after cursor "},
     {"GET", "buckets/B/collections/P/items", api::list_items,
@@ -115,7 +121,13 @@ HttpAnswer problem_of_field(const FieldRefusal& refused) {
 Task<HttpAnswer> run_route(const ApiRoute& route, api::RoutedCall& call) {
   const HttpRequest& request = call.request;
   std::optional<FieldRefusal> refused;
-  if (!request.is_read()) refused = check_write_fields(request);
+  if (!request.is_read()) {
+    const WriteConditionSupport support =
+        route.handler != api::write_key ? WriteConditionSupport::none
+        : call.is_in_strong_bucket()    ? WriteConditionSupport::entity_tags
+                                        : WriteConditionSupport::contexts;
+    refused = check_write_fields(request, support);
+  }
   if (refused) co_return problem_of_field(*refused);
   HttpAnswer answer = co_await route.handler(call);
   if (request.is_read()) refused = evaluate_read_conditions(request, answer);

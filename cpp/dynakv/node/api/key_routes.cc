@@ -8,6 +8,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/node/api/documents.h"
+#include "dynakv/node/api/entity_tags.h"
 #include "dynakv/node/api/routes.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/request_parameters.h"
@@ -231,6 +232,7 @@ Task<HttpAnswer> get_key(RoutedCall& call) {
   const Object object = object_or_throw(outcome);
   HttpAnswer answer = content_answer(object, call.caller.wall());
   call.share.spend(answer.text.size());
+  add_entity_tag(object, answer);
   answer.fields.emplace_back(kContextField,
                              context_text(object, call.keyspace, call.key, call.caller.wall()));
   co_return answer;
@@ -249,11 +251,23 @@ Task<HttpAnswer> write_key(RoutedCall& call) {
   if (const auto ttl = call.query.number("ttl")) write.ttl = ttl_from(*ttl);
   const BytesView seen = request.field("dynakv-context").value_or("");
   if (!seen.empty()) set_context(write, seen);
-  set_conditions(write, {call.query.flag("overwrite"), request.field("if-none-match").has_value(),
+  const auto unwanted = request.field("if-none-match");
+  const bool has_tags = call.is_in_strong_bucket() &&
+                        (request.field("if-match") ||
+                         (unwanted && (*unwanted != "*" || write.kind == WriteKind::remove)));
+  set_conditions(write, {call.query.flag("overwrite"), unwanted && !has_tags,
                          call.query.flag("if_unchanged")});
-  Outcome outcome = co_await call.caller.run(std::move(write));
+  Outcome outcome;
+  if (has_tags) {
+    outcome = co_await run_under_tags(call, std::move(write));
+  } else {
+    outcome = co_await call.caller.run(std::move(write));
+  }
   const WriteReply& written = reply_or_throw<WriteReply>(outcome);
   HttpAnswer answer{.status = 204};
+  if (request.method == "PUT" && call.is_in_strong_bucket()) {
+    answer.fields.emplace_back("ETag", entity_tag(written.dot.counter));
+  }
   answer.fields.emplace_back(kContextField,
                              context_text(written.context, call.keyspace, call.key,
                                           request.method == "DELETE" ? Dot{} : written.dot));

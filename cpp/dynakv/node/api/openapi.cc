@@ -42,23 +42,25 @@ constexpr std::string_view kDocument = R"json({
         "properties": {"items": {"type": "array", "items": "#Entry"}, "next": "#Next"}}}}}},
   "/v1/buckets/{bucket}/keys/{key}": {"parameters": ["@bucket", "@key"],
     "get": {"operationId": "get", "summary": "Read a value.",
-        "parameters": ["@r", "@sloppy", "@timeout"],
-      "responses": {
+        "parameters": ["@ifMatch", "@ifNoneMatch", "@r", "@sloppy", "@timeout"],
+      "responses": {"304": {"description": "If-None-Match names the value."}, "412": "!Problem",
         "200": {"description": "The value, with the content type that was stored.", "context": true,
-          "headers": {"DynaKV-TTL": {"description": "Seconds until it expires.",
+          "headers": {"ETag": {"schema": "#Tag"}, "DynaKV-TTL":
+              {"description": "Seconds until it expires.",
               "schema": {"type": "integer"}}},
           "content": {"*/*": {}}},
         "404": "!Problem", "409": "!Problem"}},
     "put": {"operationId": "put",
       "summary": "Replace the versions that the context covers; others remain as siblings.",
-      "parameters": ["@context", "@ifNoneMatch", "@w", "@ttl", "@overwrite", "@if_unchanged",
-          "@sloppy", "@timeout"],
+      "parameters": ["@context", "@ifMatch", "@ifNoneMatch", "@w", "@ttl", "@overwrite",
+          "@if_unchanged", "@sloppy", "@timeout"],
       "requestBody": {"content": {"application/octet-stream": {"schema": {"type": "string",
           "format": "binary"}}}},
       "responses": {"204": "!Written", "412": "!Problem"}},
     "delete": {"operationId": "delete",
         "summary": "Delete what the context covers, or else what a quorum holds.",
-      "parameters": ["@context", "@w", "@overwrite", "@if_unchanged", "@sloppy", "@timeout"],
+      "parameters": ["@context", "@ifMatch", "@ifNoneMatch", "@w", "@overwrite", "@if_unchanged",
+          "@sloppy", "@timeout"],
       "responses": {"204": "!Written", "412": "!Problem"}}},
   "/v1/buckets/{bucket}/counters/{key}": {"name": "Counter",
     "value": {"type": "integer"},
@@ -72,6 +74,26 @@ constexpr std::string_view kDocument = R"json({
     "operation": {"put": {"type": "object", "additionalProperties": "#Bytes"},
       "add": {"type": "object", "additionalProperties": "#Integer"},
           "remove": {"type": "array", "items": "#Bytes"}}},
+  "/v1/buckets/{bucket}/transaction": {"parameters": ["@bucket"],
+    "post": {"operationId": "transact",
+      "summary": "Apply all writes to one strong partition if all conditions hold, or else none.",
+      "parameters": ["@timeout"],
+      "requestBody": {"required": true, "json": "#Transaction"},
+      "responses": {"200": {"description": "The tag of the items that were put.",
+          "json": {"type": "object", "required": ["etag"],
+        "properties": {"etag": {"anyOf": ["#Tag", {"type": "null"}]}}}}, "412": "!Problem"}}},
+  "/v1/buckets/{bucket}/locks/{lock}": {"parameters": ["@bucket", "@lock"],
+    "get": {"operationId": "getLock", "summary": "Read a lock of a strong bucket.",
+      "parameters": ["@timeout"], "responses": {"200": "!Lock", "404": "!Problem"}},
+    "post": {"operationId": "acquireLock", "summary": "Acquire it, for 30 seconds by default.",
+      "parameters": ["@ttl", "@wait", "@timeout"],
+      "responses": {"200": "!Lock", "409": "!Problem"}},
+    "put": {"operationId": "extendLock", "summary": "Set its TTL anew.",
+      "parameters": ["@token", "@ttl", "@timeout"],
+      "responses": {"200": "!Lock", "409": "!Problem"}},
+    "delete": {"operationId": "releaseLock", "summary": "Release it.",
+      "parameters": ["@token", "@timeout"],
+      "responses": {"204": {"description": "The lock is free."}, "409": "!Problem"}}},
   "/v1/batch": {"post": {"operationId": "batch",
     "summary": "Run many operations. It is not atomic; operations on one key keep their order.",
     "parameters": ["@r", "@w", "@sloppy", "@timeout"],
@@ -96,8 +118,16 @@ constexpr std::string_view kDocument = R"json({
         "description": "From a read or write of this key.",
       "schema": {"type": "string"}},
     "ifNoneMatch": {"name": "If-None-Match", "in": "header",
-        "description": "Write only if the key has no value.",
-      "schema": {"type": "string", "enum": ["*"]}},
+        "description": "* for no value; in a strong bucket also tags that it must not have.",
+      "schema": {"type": "string"}},
+    "ifMatch": {"name": "If-Match", "in": "header",
+        "description": "In a strong bucket: tags of which the value must have one, or * for any.",
+      "schema": {"type": "string"}},
+    "lock": {"in": "path", "required": true,
+        "schema": {"type": "string", "minLength": 1, "maxLength": 1024}},
+    "token": {"required": true, "schema": "#Token"},
+    "wait": {"description": "Seconds to wait for the lock.",
+        "schema": {"type": "number", "minimum": 0, "maximum": 20, "default": 0}},
     "r": {"description": "The read quorum.", "schema": "#Quorum"},
     "w": {"description": "The write quorum.", "schema": "#Quorum"},
     "sloppy": {"description": "Whether fallback nodes count towards the quorum.",
@@ -118,7 +148,10 @@ constexpr std::string_view kDocument = R"json({
     "stop": {"description": "The first sort key beyond the range.", "schema": {"type": "string"}},
     "reverse": {"schema": {"type": "boolean"}}},
   "responses": {
-    "Written": {"description": "W replicas hold the write.", "context": true},
+    "Written": {"description": "W replicas hold the write.", "context": true,
+      "headers": {"ETag": {"schema": "#Tag"}}},
+    "Lock": {"description": "The lock is held.", "json": {"type": "object",
+      "required": ["token", "ttl"], "properties": {"token": "#Token", "ttl": {"type": "number"}}}},
     "Problem": {"description": "An error. A read of a key has DynaKV-Context with 404 and 409 too.",
       "content": {"application/problem+json": {"schema": "#Problem"}}}},
   "schemas": {
@@ -130,11 +163,23 @@ constexpr std::string_view kDocument = R"json({
         "exclusiveMinimum": 0, "maximum": 3153600000},
     "TimeLeft": {"description": "Seconds until the key expires.", "type": ["number", "null"]},
     "Quorum": {"type": "string", "pattern": "^([1-9]|quorum|all|local_quorum|each_quorum)$"},
+    "Tag": {"description": "The version of a value in a strong bucket, within quotes.",
+        "type": "string"},
+    "Token": {"description": "A fencing token of 63 bits.", "type": "string",
+        "pattern": "^[0-9]{1,19}$"},
+    "Transaction": {"type": "object", "additionalProperties": false, "properties": {
+      "conditions": {"type": "array", "maxItems": 10000, "items": {"type": "object",
+        "required": ["key", "etag"], "additionalProperties": false,
+        "properties": {"key": "#Bytes", "etag": {"anyOf": ["#Tag", {"type": "null"}]}}}},
+      "writes": {"type": "array", "maxItems": 10000, "items": {"type": "object",
+        "required": ["op", "key"], "additionalProperties": false,
+        "properties": {"op": {"enum": ["put", "delete"]}, "key": "#Bytes", "value": "#Bytes",
+          "content_type": "#Bytes", "ttl": "#Ttl"}}}}},
     "Next": {"description": "The path of the next page.", "type": ["string", "null"]},
     "Siblings": {"type": "array", "items": {"type": "object", "required": ["value"],
       "properties": {"value": "#Bytes", "content_type": "#Bytes", "ttl": "#TimeLeft"}}},
     "Entry": {"type": "object", "required": ["context"], "properties": {
-      "key": "#Bytes", "status": {"type": "integer"}, "context": {"type": "string"},
+      "key": "#Bytes", "status": {"type": "integer"}, "context": {"type": "string"}, "etag": "#Tag",
       "type": {"enum": ["value", "siblings", "counter", "set", "map"]},
       "value": {"description": "Bytes, or the content of a counter, set or map."},
       "content_type": "#Bytes", "ttl": "#TimeLeft", "siblings": "#Siblings"}},
@@ -185,12 +230,12 @@ Json typed_path(const Json& type) {
   return path;
 }
 
-/// Every route of a key also exists for the items of a collection.
+/// Every route of a key, and that of a transaction, also exists for the items of a collection.
 void add_item_paths(Json& paths) {
   constexpr std::string_view kBucket = "/v1/buckets/{bucket}/";
   const Json of_keys = paths;
   for (const auto& entry : of_keys.items()) {
-    if (!entry.key().ends_with("{key}")) continue;
+    if (!entry.key().ends_with("{key}") && !entry.key().ends_with("/transaction")) continue;
     std::string rest = entry.key().substr(kBucket.size());
     if (rest == "keys/{key}") rest = "items/{key}";
     Json& path = paths[std::string(kBucket) + "collections/{partition}/" + rest] = entry.value();

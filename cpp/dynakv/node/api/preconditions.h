@@ -1,7 +1,8 @@
 // Header fields that change the meaning of a request (RFC 9110, sections 8, 13 and 14). Each is
-// honoured or refused. No response has an entity tag or a modification date.
+// honoured or refused. No response has a modification date; see entity_tags.h for the tags.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -18,8 +19,20 @@ struct FieldRefusal {
 std::optional<FieldRefusal> evaluate_read_conditions(const HttpRequest& request,
                                                      HttpAnswer& answer);
 
-/// Refuses what a write cannot honour. Its handler honours `If-None-Match: *` and DynaKV-Context,
-/// which pass unless it is a POST.
-std::optional<FieldRefusal> check_write_fields(const HttpRequest& request);
+/// Whether If-Match and If-None-Match allow a write. `tag` is empty if the key has no value.
+bool do_tags_hold(const HttpRequest& request, BytesView tag);
+
+/// What a route's handler honours.
+enum class WriteConditionSupport : std::uint8_t {
+  none,
+  /// DynaKV-Context and `If-None-Match: *`.
+  contexts,
+  /// Also any If-Match and If-None-Match.
+  entity_tags,
+};
+
+/// Refuses what a write cannot honour.
+std::optional<FieldRefusal> check_write_fields(const HttpRequest& request,
+                                               WriteConditionSupport support);
 
 }  // namespace dynakv

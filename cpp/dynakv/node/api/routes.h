@@ -29,6 +29,10 @@ struct RoutedCall {
   std::string resource;
 
   Duration time_left() const { return deadline - caller.service().now().steady; }
+  bool is_in_strong_bucket() const {
+    const auto layout = caller.service().layout();
+    return !keyspace.empty() && layout && layout->properties_of(keyspace).is_strong();
+  }
 };
 
 // key_routes.cc
@@ -44,6 +48,10 @@ Task<HttpAnswer> list_items(RoutedCall& call);
 // typed_routes.cc
 Task<HttpAnswer> get_typed(RoutedCall& call);
 Task<HttpAnswer> operate(RoutedCall& call);
+
+// strong_routes.cc
+Task<HttpAnswer> run_transaction(RoutedCall& call);
+Task<HttpAnswer> use_lock(RoutedCall& call);
 
 // openapi.cc
 Task<HttpAnswer> describe_api(RoutedCall& call);

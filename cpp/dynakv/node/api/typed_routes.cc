@@ -4,6 +4,7 @@
 
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/node/api/documents.h"
+#include "dynakv/node/api/entity_tags.h"
 #include "dynakv/node/api/routes.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/requests/typed_write.h"
@@ -110,13 +111,15 @@ Json typed_content(const std::string& resource, const TypedValue& value, WallTim
 Task<HttpAnswer> get_typed(RoutedCall& call) {
   GetOperation get{call.keyspace, call.key, call.query.options("r")};
   Outcome outcome = co_await call.caller.run(std::move(get));
-  const Object object = as_kind(ObjectKind::crdt, object_or_throw(outcome));
+  Object object = object_or_throw(outcome);
+  if (object.kind() != ObjectKind::strong) object = as_kind(ObjectKind::crdt, std::move(object));
   const ObjectKind kind = call.caller.service().layout()->properties_of(call.keyspace).kind;
-  if (kind != ObjectKind::crdt) {
+  if (!traits_of(kind).has_entries) {
     throw RequestFailed(not_typed_error(bucket_of_keyspace(call.keyspace), kind));
   }
   const WallTime wall = call.caller.wall();
   HttpAnswer answer = json_answer(typed_content(call.resource, read_typed(object, wall), wall));
+  add_entity_tag(object, answer);
   answer.fields.emplace_back(kContextField, context_text(object, call.keyspace, call.key, wall));
   co_return answer;
 }

@@ -120,7 +120,10 @@ RestorePlan RestoreWrites::plan_typed(Slot slot, const Object& saved, Object cur
 RestorePlan RestoreWrites::plan(Slot slot, const Object& saved, const Object& current,
                                 WallTime wall) {
   if (traits_of(saved.kind()).has_entries) {
-    return plan_typed(slot, saved, as_kind(saved.kind(), current), wall);
+    // The proposer of a strong bucket takes the same object, and compares the version in its
+    // context.
+    return plan_typed(slot, as_kind(ObjectKind::crdt, saved), as_kind(ObjectKind::crdt, current),
+                      wall);
   }
   const std::vector<ShownSibling> wanted = shown_siblings(saved, wall);
   if (wanted.empty()) return {RestoreOutcome::expired, {}, 0};
@@ -135,6 +138,7 @@ RestorePlan RestoreWrites::plan(Slot slot, const Object& saved, const Object& cu
       return plan;
     case ObjectKind::siblings:
     case ObjectKind::crdt:
+    case ObjectKind::strong:
       break;
   }
   for (auto next = wanted.begin(); next != wanted.end();) {

@@ -66,6 +66,12 @@ Task<> Caller::create_typed_bucket(Bytes bucket) const {
     const Layout parent = *service_->layout();
     BucketProperties properties = parent.properties_of(bucket);
     if (properties.kind == ObjectKind::crdt) co_return;
+    if (properties.is_strong()) {
+      throw RequestFailed(
+          Error{ErrorCode::invalid_argument,
+                title_of_bucket(bucket) +
+                    " is strong; the Redis protocol can write only to crdt buckets"});
+    }
     bool is_taken = parent.buckets.contains(bucket);
     if (!is_taken) is_taken = co_await has_any_key(*service_, bucket);
     if (!is_taken) is_taken = co_await has_any_key(*service_, item_keyspace_of(bucket));

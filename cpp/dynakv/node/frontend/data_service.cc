@@ -32,7 +32,7 @@ struct RightOfOperation {
   }
   NeededRight operator()(const WriteOperation& write) const {
     if (write.kind == WriteKind::merge) return {Right::admin, {}};
-    return {Right::write, write.bucket};
+    return {write.is_read_only ? Right::read : Right::write, write.bucket};
   }
   NeededRight operator()(const StatusOperation&) const { return {Right::admin, {}}; }
 };

@@ -6,11 +6,11 @@
 
 #include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/node/net/node_certificate.h"
-#include "dynakv/node/net/older_peers.h"
 #include "dynakv/protocol/machine/effect_queue.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/strong_messages.h"
 
 namespace dynakv {
 
@@ -220,7 +220,8 @@ void Links::handle_filter_failed(ConnectionId connection, const std::string& add
 bool Links::is_allowed(const Link& link, const Message& message) {
   if (!link.is_client) return true;
   Status allowed = handler_.check_client(link.proof, message.body);
-  if (allowed && link.is_older) allowed = handler_.check_older_request(message.body);
+  if (allowed && link.is_older)
+    allowed = handler_.check_older_request(message.body, version_with(link.peer()));
   if (allowed) return true;
   const auto deny = [&](RequestId id) {
     Bytes* out = transport_.output(link.connection);
@@ -280,7 +281,7 @@ void Links::handle_ready(Link& link, const Hello& hello) {
   peers_[link.peer()].is_client = link.is_client;
   peers_[link.peer()].wire_version =
       std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
-  link.is_older = peers_[link.peer()].wire_version < kTypedBucketsSince;
+  link.is_older = peers_[link.peer()].wire_version < kStrongBucketsSince;
   handshakes_.cancel(link.connection);
   transport_.set_authenticated(link.connection, true);
   if (link.handshake.is_dialled()) {

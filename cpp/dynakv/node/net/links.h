@@ -81,7 +81,7 @@ class LinksHandler : public ConnectionProblems {
   virtual Status check_client(const ClientProof&) { return {}; }
   virtual Status check_client(const ClientProof&, const Body&) { return {}; }
   /// Called in addition if the client is of an older release (node/net/older_peers.h).
-  virtual Status check_older_request(const Body&) { return {}; }
+  virtual Status check_older_request(const Body&, std::uint8_t /*wire_version*/) { return {}; }
   /// Whether more may be kept of what clients send.
   virtual bool has_room() { return true; }
   /// A client's message was not kept, because there was no room.
@@ -140,7 +140,7 @@ class Links final : private TransportHandler {
   }
   /// The version of the protocol that is spoken with the peer.
   std::uint8_t version_with(const NodeId& peer) const;
-  /// Whether the peer is a client of a release without `crdt` buckets.
+  /// Whether the peer is a client of a release that lacks some kind of bucket.
   bool is_older_client(const NodeId& peer) const;
   /// The lowest that any node speaks to which this side is connected.
   std::uint8_t lowest_version() const;

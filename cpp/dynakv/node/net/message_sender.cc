@@ -52,7 +52,7 @@ bool MessageSender::finds_no_room(const NodeId& to, const Message& message) {
 }
 
 void MessageSender::adapt_layout(LayoutReply& reply, const NodeId& to) const {
-  if (links_.is_older_client(to)) disguise_typed_buckets(reply);
+  if (links_.is_older_client(to)) disguise_newer_buckets(reply, links_.version_with(to));
   // Never for an older node: it would adopt the layout and keep the data of cleared buckets.
   if (has_clears(reply.layout) && links_.is_client_before(kClearsSince, to)) {
     reply.layout = without_clears(reply.layout);

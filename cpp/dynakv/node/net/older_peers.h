@@ -1,4 +1,4 @@
-// Keeps `crdt` buckets away from nodes and clients of releases that cannot decode them.
+// Keeps `crdt` and strong buckets away from nodes and clients of releases that cannot decode them.
 //
 // An older node could not adopt a layout with such a bucket, so none is created while one remains.
 // An older client is shown these buckets as `lww` buckets and refused access to them, so it keeps
@@ -21,10 +21,10 @@ inline constexpr std::uint8_t kTypedBucketsSince = 7;
 /// Errors: version_mismatch, if a member may be unable to decode the proposed layout.
 Status check_members_support(const LayoutChange& change, const Layout& present, const Links& links);
 
-/// For a request from a client older than kTypedBucketsSince. Errors: version_mismatch.
-Status check_older_client(const Body& request, const Layout& layout);
+/// For a request from a client of this wire version. Errors: version_mismatch.
+Status check_older_client(const Body& request, const Layout& layout, std::uint8_t wire_version);
 
 /// Rewrites the layout for such a client.
-void disguise_typed_buckets(LayoutReply& reply);
+void disguise_newer_buckets(LayoutReply& reply, std::uint8_t wire_version);
 
 }  // namespace dynakv

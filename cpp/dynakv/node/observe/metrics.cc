@@ -25,6 +25,17 @@ constexpr MetricRow kRows[] = {
     {"in_flight", "dynakv_in_flight_requests", "Requests in flight."},
     {"in_flight_bytes", "dynakv_in_flight_bytes",
      "Memory held by in-flight requests and replies, in bytes."},
+    // Strong buckets.
+    {"strong_proposals", "dynakv_strong_proposals_total",
+     "Proposals for strong partitions made by this node; each holds one or more operations."},
+    {"strong_opens", "dynakv_strong_opens_total",
+     "Strong partitions that this node opened under a new ballot."},
+    {"strong_ballots_lost", "dynakv_strong_ballots_lost_total",
+     "Rounds that this node gave up, mostly to another proposer."},
+    {"strong_catch_ups", "dynakv_strong_catch_ups_total",
+     "Strong partitions that this node copied because it had missed effects."},
+    {"strong_slots_to_copy", "dynakv_strong_slots_to_copy",
+     "Slots of strong buckets that this node has yet to copy from their other owners."},
     // What brings copies together.
     {"hints_made", "dynakv_hints_made_total",
      "Hints created for writes that this node coordinated."},

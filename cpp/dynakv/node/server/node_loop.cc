@@ -319,9 +319,9 @@ void NodeLoop::form_cluster(const FirstCluster& first, std::function<void(const 
   runner_->form_cluster(link_now(), first, std::move(done));
 }
 
-Status NodeLoop::check_older_request(const Body& body) {
+Status NodeLoop::check_older_request(const Body& body, std::uint8_t wire_version) {
   const Layout* layout = core().layout();
-  return layout == nullptr ? Status() : check_older_client(body, *layout);
+  return layout == nullptr ? Status() : check_older_client(body, *layout, wire_version);
 }
 
 void NodeLoop::handle_peer_up(const Hello& hello) {

@@ -77,7 +77,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   Status check_client(const ClientProof& proof, const Body& body) override {
     return access_.authorize(core().layout(), proof, body, links_);
   }
-  Status check_older_request(const Body& body) override;
+  Status check_older_request(const Body& body, std::uint8_t wire_version) override;
   bool has_room() override { return backpressure_.has_capacity(*runner_); }
   void handle_message_skipped(const NodeId& from, RequestId id) override;
   void handle_dial_failed(const std::string& address, const std::string& reason) override;

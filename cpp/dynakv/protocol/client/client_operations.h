@@ -69,6 +69,8 @@ struct WriteOperation {
   /// Of the explicit context; see WriteRequest::observation.
   Bytes observation;
   Dependence dependence = Dependence::majority;
+  /// See WriteRequest::is_read_only.
+  bool is_read_only = false;
 };
 
 /// Asks one member, or any member (nil), for its status, and what it has of a key (empty: of none).

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "dynakv/domain/object/merkle_tree.h"
+#include "dynakv/domain/strong/ticket.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/item_range_messages.h"
@@ -232,7 +233,9 @@ Status ClientSession::check_new(const PendingOperation& pending, Duration timeou
   }
   if (pending.has_key()) {
     const KeyRef key = pending.key();
-    if (Status valid = validate_key(key.bucket, key.key); !valid) return valid;
+    const auto* write = std::get_if<WriteOperation>(&pending.what);
+    const WriteKind kind = write != nullptr ? write->kind : WriteKind::put;
+    if (Status valid = validate_target(kind, key.bucket, key.key); !valid) return valid;
   } else if (const auto* read = std::get_if<RangeOperation>(&pending.what)) {
     if (Status valid = validate_item_range(read->bucket, read->key, read->range); !valid) {
       return valid;
@@ -261,6 +264,12 @@ void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {
 
 void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
   pending.defer_overwrite(view_);
+  strong_.prepare(view_, pending);
+  if (pending.sequence != 0 && pending.deadline - now.steady > strong::kRetryTimeMax) {
+    deadlines_.remove(pending.deadline, as_request(pending.operation));
+    pending.deadline = now.steady + strong::kRetryTimeMax;
+    deadlines_.add(pending.deadline, as_request(pending.operation), out);
+  }
   if (options_.prefer.empty() && direct_reads_.try_start(now, pending, out)) return;
   pending.target = selector_.choose(now, pending);
   sometimes(Sometimes::client_found_nobody, pending.target.is_nil());
@@ -270,7 +279,10 @@ void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
   }
   // A question after a node's status is small, and may be about its load. Nor has the pacer a place
   // for scans, which come one after the other.
-  if (!pending.has_key() || pacer_.has_room(pending.target)) return send_request(now, pending, out);
+  if (!pending.has_key() || pacer_.has_room(pending.target) ||
+      StrongRequests::may_wait_for_lock(pending)) {
+    return send_request(now, pending, out);
+  }
   pacer_.line_up(std::exchange(pending.target, NodeId{}),
                  {pending.operation, now.steady, pending.deadline});
   pending.waits_in_line = true;
@@ -281,16 +293,22 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   ++pending.attempts;
   pending.sent_at = now.steady;
   pending.layout = view_.version();
-  silence_.note_asked(now.steady, pending.target);
+  const bool may_wait = pending.is_strong && StrongRequests::may_wait_for_lock(pending);
+  if (!may_wait) silence_.note_asked(now.steady, pending.target);
   sometimes(Sometimes::client_tried_second_owner, !pending.failed_targets.empty());
   pending.request = request_ids_.next();
   requests_.add(pending.request, pending.operation);
-  if (const auto* write = std::get_if<WriteOperation>(&pending.what)) {
+  if (const auto* write = std::get_if<WriteOperation>(&pending.what);
+      write != nullptr && !may_wait) {
     pacer_.note_write_sent(pending.target, pending.request, {now.steady, pending.deadline},
                            write->value.size(),
                            pending.is_interpreted() && write->dependence == Dependence::majority);
   } else if (std::holds_alternative<GetOperation>(pending.what)) {
     pacer_.note_read_sent(pending.target, pending.request, {now.steady, pending.deadline});
+  }
+  if (pending.is_strong && !std::holds_alternative<GetOperation>(pending.what)) {
+    return out.send(pending.target, pending.request,
+                    strong_.make_request(now.steady, view_, clocks_, pending));
   }
   out.send(pending.target, pending.request, pending.make_request(now.steady, view_, clocks_));
 }
@@ -364,7 +382,9 @@ void ClientSession::look_for_silence(Now now, Outbox& out) {
     PendingOperation& pending = operations_.at(operation);
     const DirectReads::Read* read = direct_reads_.find_open(pending.request);
     if (read != nullptr && is_overdue(read->asked_at)) fall_back_to_coordinator(now, pending, out);
-    if (!pending.is_read() || pending.target.is_nil() || !is_overdue(pending.sent_at)) continue;
+    if (pending.target.is_nil() || !is_overdue(pending.sent_at)) continue;
+    if (pending.is_strong) watch_strong(now, pending, out);
+    if (!pending.is_read() || pending.is_strong) continue;
     if (!may_try_again(pending) || view_.up().size() < 2) continue;
     // A node that speaks, and owes much, is busy with this client's own burst (B48).
     if (pacer_.is_busy(pending.target) && !silence_.is_silent(now.steady, pending.target)) continue;
@@ -381,6 +401,22 @@ void ClientSession::look_for_silence(Now now, Outbox& out) {
   arm_silence_timer(now, out);
 }
 
+// A node that answers keeps the request: another would only forward it to the same proposer.
+void ClientSession::watch_strong(Now now, PendingOperation& pending, Outbox& out) {
+  if (view_.up().size() < 2) return;
+  if (!silence_.is_awaited(pending.target)) {
+    silence_.note_asked(now.steady, pending.target);
+    return out.send(pending.target, RequestId{}, StatusRequest{});
+  }
+  if (!silence_.is_silent(now.steady, pending.target) ||
+      now.steady - pending.sent_at < StrongRequests::reply_time(pending, options_.silent_after)) {
+    return;
+  }
+  requests_.erase(pending.request);
+  strong_.supersede(pending);
+  retry_strong(now, pending, {pending.target, ErrorCode::timeout}, out);
+}
+
 PendingOperation* ClientSession::take_asker(Now now, const Origin& answer) {
   const auto at = requests_.find(answer.request);
   sometimes(Sometimes::reply_after_deadline, at == requests_.end());
@@ -395,8 +431,19 @@ PendingOperation* ClientSession::take_asker(Now now, const Origin& answer) {
 
 void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message, Outbox& out) {
   PendingOperation* pending = take_asker(now, {from, message.id});
-  if (pending == nullptr) return;
   Body& body = message.body;
+  if (pending == nullptr) {
+    if (const auto* clock = get_if<ClockReading>(&body);
+        clock != nullptr && view_.has_strong_buckets()) {
+      clocks_.note(from, *clock, now.steady);
+    }
+    const auto operation = strong_.concluded_by({from, message.id}, body);
+    if (!operation) return;
+    pending = &operations_.at(*operation);
+    // Nothing here may lead to another attempt, since one is in progress.
+    if (auto* error = get_if<ErrorReply>(&body)) return finish(*pending, std::move(*error), out);
+    if (auto* got = get_if<GetReply>(&body)) return finish(*pending, std::move(*got), out);
+  }
   if (auto* got = get_if<GetReply>(&body);
       got != nullptr && std::holds_alternative<GetOperation>(pending->what)) {
     handle_get_reply(now, *pending, std::move(*got), out);
@@ -404,6 +451,9 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
              written != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
     sessions_.note_write(*pending, *written);
     finish(*pending, std::move(*written), out);
+  } else if (written != nullptr && pending->is_strong &&
+             !std::holds_alternative<GetOperation>(pending->what)) {
+    finish(*pending, StrongRequests::page_of(*pending, *written), out);
   } else if (const auto* clock = get_if<ClockReading>(&body);
              clock != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
     handle_expired(now, *pending, *clock, out);
@@ -507,6 +557,13 @@ void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorRepl
     // It costs no try, however often: nothing is wrong at the node, and it has done no work.
     --pending.attempts;
   }
+  if (pending.is_strong && !pending.changes_data()) error.in_doubt = false;
+  const bool is_unknown = error.in_doubt || code == ErrorCode::quorum_timeout;
+  if (pending.is_strong && !error.is_decided && error_is_retryable(code) &&
+      (is_unknown || pending.maybe_applied || pending.superseded_count != 0)) {
+    pending.last_error = std::make_unique<ErrorReply>(std::move(error));
+    return retry_strong(now, pending, {target, code}, out);
+  }
   if (pending.ask_all &&
       (code == ErrorCode::quorum_unavailable || code == ErrorCode::quorum_timeout)) {
     return finish(pending, behind_its_flow(), out);
@@ -515,7 +572,8 @@ void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorRepl
   // with its first owner, so their sender falls back to steps.
   const bool is_temporary = error_is_retryable(code) ||
                             (code == ErrorCode::version_mismatch && !pending.is_interpreted());
-  const bool may_repeat = !error.in_doubt && is_temporary && code != ErrorCode::timeout;
+  const bool may_repeat =
+      !error.in_doubt && !error.is_decided && is_temporary && code != ErrorCode::timeout;
   if (may_repeat && (pending.waits_for_layout || may_try_again(pending))) {
     sometimes(Sometimes::client_retried_refusal);
     pending.node_errors.push_back({target, code});
@@ -532,8 +590,33 @@ void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorRepl
   finish(pending, std::move(error), out);
 }
 
+void ClientSession::retry_strong(Now now, PendingOperation& pending, const NodeError& failure,
+                                 Outbox& out) {
+  constexpr std::size_t kFailuresKept = 8;
+  constexpr int kDoublingsMax = 3;
+  // Only a refusal with `in_doubt` unset says that the attempt was not applied.
+  const bool is_refusal =
+      pending.target.is_nil() && pending.last_error && !pending.last_error->in_doubt;
+  pending.maybe_applied = pending.maybe_applied || (pending.changes_data() && !is_refusal);
+  if (pending.node_errors.size() < kFailuresKept) pending.node_errors.push_back(failure);
+  if (pending.failed_targets.size() >= view_.up().size()) pending.failed_targets.clear();
+  if (!pending.waits_for_layout) pending.failed_targets.push_back(failure.node);
+  // An unanswered attempt has waited long enough.
+  const int doublings =
+      pending.target.is_nil() || failure.code != ErrorCode::timeout
+          ? std::clamp(pending.attempts - pending.superseded_count - 1, 0, kDoublingsMax)
+          : 0;
+  const std::int64_t factor = (std::int64_t{1} << doublings) - 1;
+  wait_and_retry(now, pending,
+                 pending.waits_for_layout ? options_.silent_after : options_.retry_pause * factor,
+                 out);
+}
+
 void ClientSession::handle_lost_target(Now now, PendingOperation& pending, Outbox& out) {
   requests_.erase(pending.request);
+  if (pending.is_strong) {
+    return retry_strong(now, pending, {pending.target, ErrorCode::no_nodes_available}, out);
+  }
   const NodeId target = std::exchange(pending.target, NodeId{});
   pending.failed_targets.push_back(target);
   pending.node_errors.push_back({target, ErrorCode::no_nodes_available});
@@ -563,6 +646,7 @@ void ClientSession::finish(PendingOperation& pending, Reply::Outcome&& outcome, 
   if (direct_reads_.find_open(pending.request) != nullptr) direct_reads_.abandon(pending.request);
   deadlines_.remove(pending.deadline, as_request(pending.operation));
   if (pending.retry_at) retries_.remove(*pending.retry_at, as_request(pending.operation));
+  strong_.release(pending);
   out.reply(pending.operation, std::move(outcome));
   operations_.erase(pending.operation);
 }

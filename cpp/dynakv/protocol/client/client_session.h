@@ -13,7 +13,7 @@
 // context; other writes that depend on the stored state carry a deadline in their receiver's clock.
 //
 // This class schedules attempts and retries. LayoutTracker, ReplicaSelector, ClientPacer,
-// DirectReads and SessionGuarantees make the other decisions.
+// DirectReads, SessionGuarantees and StrongRequests make the other decisions.
 //
 // Threads: one strand. The driver's contract is NodeCore's, without a store.
 #pragma once
@@ -36,6 +36,7 @@
 #include "dynakv/protocol/client/replica_selector.h"
 #include "dynakv/protocol/client/retry_budget.h"
 #include "dynakv/protocol/client/session_guarantees.h"
+#include "dynakv/protocol/client/strong_requests.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/outbox.h"
@@ -131,6 +132,11 @@ class ClientSession final : public Greeter {
   /// The node did not apply a write because its deadline had passed by the node's clock.
   void handle_expired(Now now, PendingOperation& pending, const ClockReading& clock, Outbox& out);
   void handle_failure(Now now, PendingOperation& pending, ErrorReply error, Outbox& out);
+  /// An attempt in a strong bucket is overdue.
+  void watch_strong(Now now, PendingOperation& pending, Outbox& out);
+  /// An attempt in a strong bucket has no known outcome. The ticket makes a retry safe, so it is
+  /// retried until the deadline.
+  void retry_strong(Now now, PendingOperation& pending, const NodeError& failure, Outbox& out);
   void handle_lost_target(Now now, PendingOperation& pending, Outbox& out);
   void finish(PendingOperation& pending, Reply::Outcome&& outcome, Outbox& out);
   void finish_at_deadline(PendingOperation& pending, Outbox& out);
@@ -145,6 +151,7 @@ class ClientSession final : public Greeter {
   ClientPacer pacer_{options_.window_bytes};
   RetryBudget budget_{options_.retry_percent, options_.retry_burst};
   PeerClocks clocks_;
+  StrongRequests strong_{random_.stream("tickets").next()};
   ReplicaSelector selector_{layouts_, silence_, pacer_};
   ClientRequestIds request_ids_;
   DirectReads direct_reads_{{view_, selector_, silence_, pacer_, request_ids_}};

@@ -19,8 +19,9 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   const auto* get = std::get_if<GetOperation>(&pending.what);
   const bool is_quiet =
       selector_.concurrency() <= kDirectConcurrencyMax && pacer_.expects_small_answers();
-  if (get == nullptr || !is_quiet || pending.has_asked_owners || pending.attempts > 0 ||
-      get->options.explain || !get->operation.empty() || !view_.has_layout()) {
+  if (get == nullptr || pending.is_strong || !is_quiet || pending.has_asked_owners ||
+      pending.attempts > 0 || get->options.explain || !get->operation.empty() ||
+      !view_.has_layout()) {
     return false;
   }
   GetRequest request = pending.make_get_request(now.steady, view_.version());

@@ -26,6 +26,11 @@ class NodeSilence {
   }
   void forget(const NodeId& node) { nodes_.erase(node); }
 
+  /// It has sent nothing since it was last asked.
+  bool is_awaited(const NodeId& node) const {
+    const Asked* asked = nodes_.find(node);
+    return asked != nullptr && asked->is_waited_for;
+  }
   bool is_silent(Instant now, const NodeId& node) const {
     const Asked* asked = nodes_.find(node);
     return asked != nullptr && is_silent(now, *asked);

@@ -95,6 +95,9 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         write->expires_at_ms,
                         needs_deadline && std::ranges::any_of(node_errors, is_node_failure),
                         write->dependence,
+                        false,
+                        write->is_read_only,
+                        {},
                         uses_observation ? write->observation : Bytes()};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {
@@ -145,7 +148,7 @@ void PendingOperation::resume_overwrite(const Context& read) {
 }
 
 void PendingOperation::admit_doubt(ErrorReply& error) const {
-  if (!maybe_applied || error.in_doubt) return;
+  if (!maybe_applied || error.in_doubt || error.is_decided) return;
   const std::string reason(error_name(error.error.code));
   error.error = {ErrorCode::quorum_timeout,
                  "an earlier attempt lost its connection, so the write may have been applied; the "
@@ -155,7 +158,6 @@ void PendingOperation::admit_doubt(ErrorReply& error) const {
 }
 
 ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_owners) const {
-  const bool is_write = std::holds_alternative<WriteOperation>(what);
   const bool is_out = !target.is_nil() || awaited_owners != nullptr;
   sometimes(Sometimes::client_timed_out, is_out);
   ErrorReply error;
@@ -172,7 +174,7 @@ ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_o
   } else {
     error = refused(ErrorCode::timeout, "no reply before the deadline");
   }
-  error.in_doubt = is_write && (error.in_doubt || is_out || maybe_applied);
+  error.in_doubt = changes_data() && (error.in_doubt || is_out || maybe_applied);
   if (error.in_doubt && error.error.code == ErrorCode::timeout) {
     error.error.message += "; the write may have been applied";
   }

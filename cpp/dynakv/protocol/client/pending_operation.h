@@ -59,17 +59,23 @@ struct PendingOperation {
   bool waits_for_layout = false;
   /// It is queued in the ClientPacer; no attempt is in flight.
   bool waits_in_line = false;
+  /// It goes to the proposer of a strong partition in this slot (StrongRequests).
+  bool is_strong = false;
+  /// Attempts that were followed by another because their node was unresponsive.
+  std::uint8_t superseded_count = 0;
+  Slot slot{};
+  /// Of a strong write: its number, and the hash of its partition.
+  std::uint64_t sequence = 0;
+  std::uint64_t partition = 0;
 
+  bool changes_data() const {
+    const auto* write = std::get_if<WriteOperation>(&what);
+    return write != nullptr && !write->is_read_only;
+  }
   /// The operation is a write that may be applied although it has no reply.
-  bool is_in_doubt() const {
-    return std::holds_alternative<WriteOperation>(what) && (maybe_applied || !target.is_nil());
-  }
+  bool is_in_doubt() const { return changes_data() && (maybe_applied || !target.is_nil()); }
   /// It changes nothing, and any node may be asked.
-  bool is_read() const {
-    return std::holds_alternative<GetOperation>(what) ||
-           std::holds_alternative<ScanOperation>(what) ||
-           std::holds_alternative<RangeOperation>(what);
-  }
+  bool is_read() const { return !changes_data() && !std::holds_alternative<StatusOperation>(what); }
   /// The operation is a get or a write.
   bool has_key() const {
     return std::holds_alternative<GetOperation>(what) ||

@@ -35,7 +35,12 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
     return !has_failed(node) && is_answering(now.steady, node);
   };
   if (is_good(preferred)) return preferred;
-  if (!std::holds_alternative<ScanOperation>(pending.what)) {
+  if (pending.is_strong) {
+    // Any other node would forward the request to the first owner that it can reach.
+    for (const std::uint16_t member : view_.ring().walk(pending.slot)) {
+      if (is_good(view_.ring().node(member))) return view_.ring().node(member);
+    }
+  } else if (!std::holds_alternative<ScanOperation>(pending.what)) {
     const ShortList<NodeId> near = view_.near_owners(pending.key());
     if (pending.is_typed_write(view_)) {
       // Any other owner would forward the write to this one.

@@ -13,6 +13,8 @@ namespace dynakv {
 
 /// Longest key, bytes. Dynamo's keys are 128-bit digests; ours are the user's own (DESIGN §4).
 inline constexpr std::size_t kKeyBytesMax = 4096;
+/// A single-partition bucket stores its keys behind a prefix (domain/strong/partition_name.h).
+inline constexpr std::size_t kStoredKeyBytesMax = kKeyBytesMax + 16;
 /// Largest value that any configuration allows, bytes.
 inline constexpr std::size_t kValueBytesHardMax = 16u << 20;
 inline constexpr std::size_t kContentTypeBytesMax = 255;
@@ -292,6 +294,19 @@ struct ElectionOptions {
   Duration step_pause = milliseconds(500);
 };
 
+/// Consensus in strong buckets (protocol/strong/).
+struct StrongOptions {
+  /// Operations that share one proposal.
+  std::size_t batch_size_max = 512;
+  /// Records that an owner examines for one page of a copy, and the bytes that it sends.
+  std::size_t page_record_count = 1024;
+  std::size_t page_bytes = 256u << 10;
+  /// A proposer that has been catching up for this long delegates its requests.
+  Duration delegate_after = milliseconds(100);
+  /// The earlier values that all open snapshots may hold together.
+  std::size_t snapshot_bytes_max = std::size_t{256} << 20;
+};
+
 /// Each machine's options under its name.
 struct ProtocolOptions {
   AdmissionOptions admission;
@@ -308,6 +323,7 @@ struct ProtocolOptions {
   ElectionOptions elections;
   ErasureOptions erasure;
   SummaryOptions summaries;
+  StrongOptions strong;
 };
 
 /// Errors: invalid_argument.

@@ -13,6 +13,7 @@
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/storage/store_scan.h"
+#include "dynakv/protocol/strong/canary.h"
 
 namespace dynakv {
 namespace {
@@ -22,7 +23,12 @@ bool is_part_of_request(const Body& body) {
   return holds_alternative<ReplicaPut>(body) || holds_alternative<RelayedPut>(body) ||
          holds_alternative<ReplicaGet>(body) || holds_alternative<MultiGet>(body) ||
          holds_alternative<ReplicaMultiGet>(body) || holds_alternative<ReplicaMultiPut>(body) ||
-         holds_alternative<ReplicaItemRange>(body);
+         holds_alternative<ReplicaItemRange>(body) || holds_alternative<StrongRequest>(body);
+}
+
+bool ignores_layout(const Body& body) {
+  return canary(strong::StrongCanary::other_layouts_count) &&
+         holds_alternative<StrongRequest>(body);
 }
 
 }  // namespace
@@ -74,6 +80,7 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
   gossip.note_agreed(election.agreed());
   for (const Origin& client : election.take_waiting()) layouts.tell(client, {}, out);
   if (const auto life = rejoin.take_life_elsewhere()) rollbacks.note_lost_incarnation(*life);
+  voter.follow();
   if (rollbacks.take_amnesia()) recovery.begin(now, out);
   if (rejoin.take_takeover()) {
     // The layout comes from the cluster: what the first members were is long past.
@@ -109,6 +116,7 @@ void NodeCore::Parts::follow_layout(Now now, const LayoutNews& news, Outbox& out
   // Before anybody compares trees under this layout.
   if (news.has_new_copies) trees.read_all_anew();
   eraser.apply(now, news, out);
+  voter.follow_layout(news);
   for (const auto& machine : machines) machine->handle_new_layout(now, news, out);
   for (auto& [from, message] : early.take()) {
     sometimes(Sometimes::early_request_waited);
@@ -301,7 +309,8 @@ void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, O
 
 void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Outbox& out) {
   const LayoutStamp* stamp = stamp_of(message.body);
-  if (!may_send(from, message.body) || (stamp != nullptr && !view.check(*stamp))) {
+  if (!may_send(from, message.body) ||
+      (stamp != nullptr && !view.check(*stamp) && !ignores_layout(message.body))) {
     return turn_away(now, from, message, out);
   }
   Machine* machine = machine_for(message);
@@ -309,8 +318,9 @@ void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Ou
   const bool may_tell_of_this_node = holds_alternative<GossipDelta>(message.body);
   machine->handle_message(now, from, std::move(message), out);
   if (may_tell_of_this_node) follow_own_state(from);
-  const bool serves_requests =
-      machine == &replica || machine == &writes || machine == &gets || machine == &multi_gets;
+  const bool serves_requests = machine == &replica || machine == &writes || machine == &gets ||
+                               machine == &multi_gets || machine == &acceptor ||
+                               machine == &proposer;
   serves_requests ? follow_request(now, out) : follow(now, out);
 }
 
@@ -336,6 +346,9 @@ void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& mess
   so_far.at = now.steady;
   auto admitted = admission.admit(from, message, so_far, out);
   if (!admitted) return;
+  if (admitted->verdict == Verdict::propose) {
+    return proposer.handle_request(now, {from, message, admitted->route}, out);
+  }
   const bool is_ours = admitted->verdict == Verdict::coordinate;
   Machine& machine = is_ours ? *by_request[message.body.index()] : forwarder;
   machine.handle_request(now, {from, message, admitted->route}, out);
@@ -345,10 +358,29 @@ void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
   const auto machine = parts_->by_timer.find(timer.kind);
   DYNAKV_CHECK(machine != parts_->by_timer.end());
   machine->second->handle_timer(now, timer, out);
+  if (machine->second == &parts_->gossip) parts_->forwarder.fail_strong_at_suspects(out);
   parts_->follow(now, out);
 }
 
+void NodeCore::end_input(Now now, Outbox& out) {
+  if (parts_->view.has_strong_buckets()) parts_->flush_strong(now, out);
+}
+
+void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
+  proposer.flush(now, out);
+  for (auto& [origin, request, to] : proposer.take_delegated()) {
+    Route route{.bucket = view.layout().properties_of(data_head_of(request)->bucket),
+                .forward_to = to};
+    Message message{origin.request, std::move(request)};
+    forwarder.handle_request(now, {origin.node, message, route}, out);
+  }
+  partition_copier.flush(now, out);
+  slot_copier.flush(now, out);
+  follow_request(now, out);
+}
+
 void NodeCore::end_step() {
+  parts_->voter.end_step();
   parts_->actors.end_step();
   parts_->operations.end_step();
   parts_->store.end_step();
@@ -430,7 +462,7 @@ bool NodeCore::is_ready() const {
   return parts_->view.has_layout() && parts_->identity.may_make_events();
 }
 
-bool NodeCore::is_recovering() const { return parts_->identity.is_amnesic(); }
+bool NodeCore::is_recovering() const { return parts_->identity.is_recovering(); }
 
 bool NodeCore::is_busy(Now now) const { return parts_->foreground.is_busy(now.steady); }
 

@@ -2,8 +2,9 @@
 // algorithm itself (DESIGN §3).
 //
 // A driver (a real node, or the simulator) calls start() once, then for each step: any number of
-// handle_* calls with one Outbox, then end_step(), then writes the store's pending batch, makes it
-// durable, and only then does the effects. Same state, inputs and random seed give equal effects.
+// handle_* calls with one Outbox, then end_input() and end_step(), then writes the store's pending
+// batch, makes it durable, and only then does the effects. Same state, inputs and random seed give
+// equal effects.
 //
 // Threads: one strand.
 #pragma once
@@ -109,6 +110,8 @@ class NodeCore {
   std::vector<Message> take_deferred();
   void handle_timer(Now now, TimerId timer, Outbox& out);
 
+  /// After the step's last input: begins the proposals for strong buckets.
+  void end_input(Now now, Outbox& out);
   /// Adds the step's own records (progress, counters) to the pending batch. Every step ends with
   /// it.
   void end_step();

@@ -48,6 +48,9 @@
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/storage/summary_keeper.h"
 #include "dynakv/protocol/storage/tombstone_slots.h"
+#include "dynakv/protocol/strong/page_source.h"
+#include "dynakv/protocol/strong/proposer.h"
+#include "dynakv/protocol/strong/slot_copier.h"
 
 namespace dynakv {
 
@@ -92,6 +95,8 @@ struct NodeCore::Parts {
   void follow_request(Now now, Outbox& out);
   /// Gets that came together, and cannot be answered so, begin one by one.
   [[gnu::noinline]] void begin_left_alone(Now now, Outbox& out);
+  /// Lets the machines of strong buckets act on all input of the step together.
+  void flush_strong(Now now, Outbox& out);
   /// What gossip heard of this very node, from a peer.
   void follow_own_state(const NodeId& from);
   /// Where the members are said to be now, tried while nobody is connected: all may have moved
@@ -113,7 +118,7 @@ struct NodeCore::Parts {
   // What machines share.
   NodeCoreOptions options;
   DurableStore& disk;
-  ClearingStore store{disk, BucketEraser::callbacks(&hints, &fence)};
+  ClearingStore store{disk, BucketEraser::callbacks(&disk, &hints, &fence)};
   Random random;
   Identity identity{store};
   ActorTable actors{store, random.stream("actors")};
@@ -139,6 +144,9 @@ struct NodeCore::Parts {
   Foreground foreground;
   EarlyMessages early;
   OperationRunner operations{options.interpreter, options.protocol.admission.value_bytes_max};
+  strong::Promises promises{store};
+  strong::AppliedTable applied{store};
+  strong::Chores chores;
 
   // Every machine, one line each, in the order in which they hear what concerns all: first what
   // this node is, then who is there, then what is done with that.
@@ -152,6 +160,11 @@ struct NodeCore::Parts {
       .view = view,
       .membership = membership,
   });
+  strong::VoterState& voter = add<strong::VoterState>(
+      strong::VoterState::Dependencies{identity, view, store, promises, applied});
+  strong::PartitionStore partitions{{store, objects, applied, voter}};
+  const strong::Shared consensus{
+      identity, view, fence, promises, voter, partitions, options.protocol.strong};
   LayoutElection& election = add<LayoutElection>(LayoutElection::Needs{
       .identity = identity,
       .view = view,
@@ -223,6 +236,15 @@ struct NodeCore::Parts {
       .hints = hints,
       .fence = fence,
   });
+  strong::Acceptor& acceptor = add<strong::Acceptor>(consensus);
+  strong::PageSource& page_source = add<strong::PageSource>(
+      strong::PageSource::Dependencies{consensus, store, objects, trees, applied});
+  strong::PartitionCopier& partition_copier = add<strong::PartitionCopier>(consensus);
+  strong::SlotCopier& slot_copier = add<strong::SlotCopier>(consensus, trees);
+  strong::Proposer& proposer = add<strong::Proposer>(
+      strong::Proposer::Dependencies{consensus, partition_copier, chores,
+                                     options.protocol.admission.value_bytes_max},
+      random.stream("proposer"));
   HintedHandoff& handoff = add<HintedHandoff>(HintedHandoff::Needs{
       .identity = identity,
       .view = view,
@@ -285,6 +307,8 @@ struct NodeCore::Parts {
       .leftovers = leftovers,
       .accepts_backup = options.accept_backup,
       .options = options.protocol.reaping,
+      .partitions = partitions,
+      .chores = chores,
   });
   BucketEraser& eraser = add<BucketEraser>(BucketEraser::Dependencies{
       .store = store,
@@ -301,6 +325,7 @@ struct NodeCore::Parts {
       .recovery = recovery_source,
       .scans = scan_replica,
       .ranges = range_replica,
+      .pages = page_source,
   }};
 
   std::vector<const Machine*> with_requests;

@@ -16,6 +16,7 @@
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
+#include "dynakv/protocol/strong/page_source.h"
 
 namespace dynakv {
 namespace {
@@ -106,6 +107,7 @@ std::optional<ReadAhead> ReadPrefetcher::reads_of(Now now, const NodeId& from,
                                                   const Message& message) const {
   const auto* request = get_if<RecoveryRequest>(&message.body);
   if (request != nullptr) return recovery_.reads_of(now, from, *request);
+  if (const auto* page = get_if<PartitionPageRequest>(&message.body)) return pages_.reads_of(*page);
   const auto* status = get_if<StatusRequest>(&message.body);
   if (status != nullptr && !status->wants_report && status->key.empty() &&
       !status->bucket.empty()) {

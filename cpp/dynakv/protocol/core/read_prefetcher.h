@@ -20,6 +20,10 @@ class RangeReplica;
 class RecoverySource;
 class ScanReplica;
 
+namespace strong {
+class PageSource;
+}
+
 class ReadPrefetcher {
  public:
   struct Needs {
@@ -28,13 +32,15 @@ class ReadPrefetcher {
     const RecoverySource& recovery;
     const ScanReplica& scans;
     const RangeReplica& ranges;
+    const strong::PageSource& pages;
   };
   explicit ReadPrefetcher(const Needs& needs)
       : view_(needs.view),
         objects_(needs.objects),
         recovery_(needs.recovery),
         scans_(needs.scans),
-        ranges_(needs.ranges) {}
+        ranges_(needs.ranges),
+        pages_(needs.pages) {}
 
   /// Looks up the objects of messages that will be handled next, as one batch.
   void prefetch(std::span<const Message> messages);
@@ -57,6 +63,7 @@ class ReadPrefetcher {
   const RecoverySource& recovery_;
   const ScanReplica& scans_;
   const RangeReplica& ranges_;
+  const strong::PageSource& pages_;
 };
 
 }  // namespace dynakv

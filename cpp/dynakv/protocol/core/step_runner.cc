@@ -67,6 +67,7 @@ Status StepRunner::end_step(Now now) {
   step_is_open_ = false;
   ++counters_.steps;
   if (const auto& failure = core_.failure()) return fail(*failure);
+  core_.end_input(now, out_);
   core_.end_step();
   const bool has_batch = store_.has_pending();
   Status written = store_.write_step();

@@ -66,7 +66,11 @@ Result<PastLoss> Identity::start(const NodeCoreOptions& options, const StartEvid
       loss = PastLoss::unsynced_effects;
     }
     const bool lost_power = evidence.boot_id != evidence_.boot_id && !stopped_cleanly_;
-    if (lost_power && unsynced_ == Unsynced::everything) become_amnesic();
+    was_moved_ = loss == PastLoss::moved_or_copied;
+    if (lost_power && unsynced_ == Unsynced::everything) {
+      become_amnesic();
+      may_have_lost_unsynced_ = !was_moved_;
+    }
     sometimes(Sometimes::past_lost_by_move, loss == PastLoss::moved_or_copied);
     sometimes(Sometimes::past_lost_by_reboot, loss == PastLoss::unclean_reboot);
     sometimes(Sometimes::past_lost_unsynced, loss == PastLoss::unsynced_effects);
@@ -185,6 +189,7 @@ bool Identity::was_rolled_back(const std::vector<Progress>& seen_by_peer) {
   sometimes(Sometimes::witness_heard_new_life, seen_by_peer.back().is_of_run(progress()));
   remember_run(own);
   for (const Progress& seen : forgotten) {
+    may_have_lost_unsynced_ = may_have_lost_unsynced_ && seen.run == previous_run_;
     // Only a copy of this very run could have got further in it; B3's check is the net for that.
     if (seen.is_of_run(own)) continue;
     remember_run(seen);
@@ -193,6 +198,7 @@ bool Identity::was_rolled_back(const std::vector<Progress>& seen_by_peer) {
     step_ = std::max(step_, seen.step);
   }
   votes_since_ = incarnation_;
+  has_lost_only_unsynced_ = may_have_lost_unsynced_;
   save();
   return true;
 }
@@ -209,6 +215,7 @@ void Identity::go_beyond(std::uint64_t incarnation) {
   remember_run(current_step());
   incarnation_ = std::max(incarnation_, incarnation + 1);
   votes_since_ = incarnation_;
+  has_lost_only_unsynced_ = may_have_lost_unsynced_ = false;
   save();
 }
 

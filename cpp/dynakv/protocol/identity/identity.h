@@ -83,6 +83,10 @@ class Identity {
   bool become_amnesic();
   /// Lacks something in some slot, or catches up there.
   bool is_amnesic() const { return !incomplete_.is_empty(); }
+  /// Amnesic, or copying the slots of a strong bucket.
+  bool is_recovering() const { return is_amnesic() || has_strong_backlog_; }
+  bool has_strong_backlog() const { return has_strong_backlog_; }
+  void set_strong_backlog(bool has_any) { has_strong_backlog_ = has_any; }
   IncompleteSlots& incomplete() { return incomplete_; }
   const IncompleteSlots& incomplete() const { return incomplete_; }
   /// Every member that could be heard has said how far it has seen this node get.
@@ -132,6 +136,11 @@ class Identity {
   std::uint64_t incarnation() const { return incarnation_; }
   /// What it said in earlier incarnations when layouts were chosen may be forgotten.
   std::uint64_t votes_since() const { return votes_since_; }
+  /// votes_since() rose in this run only because steps that did not wait for a sync were lost with
+  /// the power. Votes are always synced.
+  bool has_lost_only_unsynced() const { return has_lost_only_unsynced_; }
+  /// The directory is not where it was at the last start, so it may be a restored copy.
+  bool was_moved() const { return was_moved_; }
   /// The store had no layout at this start, and so no data: it is new, or reached no peer before.
   bool is_new() const { return is_new_; }
 
@@ -175,6 +184,11 @@ class Identity {
   IncompleteSlots incomplete_;
   std::optional<Error> failure_;
   bool is_outdated_ = false;
+  bool has_strong_backlog_ = false;
+  bool was_moved_ = false;
+  /// The last run may have told peers of steps that it then lost with the power.
+  bool may_have_lost_unsynced_ = false;
+  bool has_lost_only_unsynced_ = false;
 };
 
 }  // namespace dynakv

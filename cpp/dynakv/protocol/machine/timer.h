@@ -46,6 +46,12 @@ enum class TimerKind : std::uint8_t {
   progress_notice = 18,
   /// The earliest deadline of the range reads in flight at this coordinator.
   range_deadline = 20,
+  /// A proposer's own votes are durable, or its retries and deadlines are due.
+  proposer = 21,
+  /// When overdue pages of partitions are requested again.
+  partition_copier = 22,
+  /// When the next slots of strong buckets are copied.
+  slot_copier = 23,
 };
 
 /// Setting a timer that is set already replaces it.

@@ -154,7 +154,7 @@ void Gossip::beat() {
   next.ready = identity_.may_make_events() && condition != StoreCondition::failed;
   next.disk_full = condition == StoreCondition::disk_full;
   next.layout = view_.version();
-  next.recovering = identity_.is_amnesic();
+  next.recovering = identity_.is_recovering();
   next.has_leftovers = leftovers_.may_exist;
   next.directory = identity_.directory();
   MemberState unchanged = self_;

@@ -69,7 +69,7 @@ void LayoutKeeper::keep(Layout layout) {
       identity_.incomplete().catch_up_all();
       begins_catch_up_ = true;
     }
-    for (const Bytes& bucket : cleared_after(layout, view_.version())) {
+    for (const Bytes& bucket : emptied_between(view_.layout(), layout)) {
       cleared_.insert({bucket, item_keyspace_of(bucket)});
     }
     for (const Member& member : view_.layout().members) {

@@ -5,6 +5,7 @@
 
 #include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/strong_messages.h"
 
 namespace dynakv {
 
@@ -47,6 +48,11 @@ Status NodeGreeter::check(const Hello& hello) const {
     return fail(ErrorCode::version_mismatch,
                 "this cluster has dropped or cleared buckets, which the release of '" +
                     printable(hello.name) + "' does not support; upgrade that node");
+  }
+  if (wire_version != 0 && wire_version < kStrongBucketsSince && view.has_strong_buckets()) {
+    return fail(ErrorCode::version_mismatch,
+                "this cluster has strong buckets, which the release of '" + printable(hello.name) +
+                    "' does not support; upgrade that node");
   }
   if (const Status life = check_life(hello); !life) return life;
   return check_name(hello);

@@ -24,6 +24,8 @@ struct ErrorReply {
   /// Owners that could be reached when the request was refused or given up.
   std::uint16_t alive = 0;
   ExplainRecord explain;
+  /// In a strong bucket: this is the outcome of the write, and no other attempt will be applied.
+  bool is_decided = false;
 };
 
 }  // namespace dynakv

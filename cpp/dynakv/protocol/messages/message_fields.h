@@ -107,6 +107,7 @@ template <class Archive>
 void serialize(Archive& ar, RequestHead& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.layout, v.time_left,
      v.forwarded, v.mode, v.explain);
+  if (v.forwarded && has_version(ar, kStrongBucketsSince)) ar(v.is_delegated);
 }
 template <class Archive>
 void serialize(Archive& ar, GetRequest& v) {
@@ -155,6 +156,11 @@ void serialize(Archive& ar, WriteRequest& v) {
   if (v.has_deadline && has_version(ar, 7)) ar(v.is_failover);
   if (v.has_deadline && has_version(ar, 8)) ar(bounded(v.observation, kObservationBytesMax));
   if (v.kind == WriteKind::execute && has_version(ar, 9)) ar(v.dependence);
+  if (has_version(ar, kStrongBucketsSince)) ar(v.is_strong);
+  if (!v.is_strong || !has_version(ar, kStrongBucketsSince)) return;
+  strong::Ticket& ticket = v.ticket;
+  ar(v.is_read_only, ticket.client, ticket.sequence, ticket.finished_below, ticket.lifetime_ms,
+     ticket.is_retry);
 }
 template <class Archive>
 void serialize(Archive& ar, WriteReply& v) {
@@ -167,6 +173,7 @@ template <class Archive>
 void serialize(Archive& ar, ErrorReply& v) {
   ar(v.error, v.in_doubt, v.required, v.received, v.acked, v.node_errors,
      bounded(v.object, kMessageBytesMax), v.alive, v.explain);
+  if (has_version(ar, kStrongBucketsSince)) ar(v.is_decided);
 }
 template <class Archive>
 void serialize(Archive& ar, LayoutStamp& v) {
@@ -174,7 +181,7 @@ void serialize(Archive& ar, LayoutStamp& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, Envelope& v) {
-  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.layout);
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kStoredKeyBytesMax), v.layout);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaGet& v) {
@@ -208,7 +215,7 @@ void serialize(Archive& ar, ReplicaPutReply& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ObjectCursor& v) {
-  ar(v.slot, bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax));
+  ar(v.slot, bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kStoredKeyBytesMax));
 }
 template <typename Archive>
 void serialize(Archive& ar, SlotRange& v) {
@@ -225,7 +232,7 @@ void serialize(Archive& ar, RecoveryRequest& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, RecoveryRecord& v) {
-  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax),
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kStoredKeyBytesMax),
      bounded(v.object, kMessageBytesMax));
 }
 template <class Archive>
@@ -281,7 +288,7 @@ void serialize(Archive& ar, RangeRequest& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, HeldObject& v) {
-  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.digest);
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kStoredKeyBytesMax), v.digest);
 }
 template <class Archive>
 void serialize(Archive& ar, RangeReply& v) {
@@ -294,7 +301,7 @@ void serialize(Archive& ar, ScanQuestion& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ListedName& v) {
-  ar(bounded(v.name, kKeyBytesMax));
+  ar(bounded(v.name, kStoredKeyBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, ScanRequest& v) {
@@ -369,7 +376,7 @@ void serialize(Archive& ar, ReplicaMultiPutReply& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ReapItem& v) {
-  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.object, v.context,
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kStoredKeyBytesMax), v.object, v.context,
      v.lives_on);
 }
 template <class Archive>
@@ -379,6 +386,44 @@ void serialize(Archive& ar, ReapRequest& v) {
 template <class Archive>
 void serialize(Archive& ar, ReapReply& v) {
   ar(v.epoch, v.is_agreed, v.blocked);
+}
+template <class Archive>
+void serialize(Archive& ar, StrongAsk& v) {
+  ar(v.id, v.kind, v.slot, bounded(v.keyspace, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax),
+     v.stamp, v.known, bounded(v.record, kMessageBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, StrongRequest& v) {
+  ar(v.layout, v.progress, v.asks);
+}
+template <class Archive>
+void serialize(Archive& ar, StrongAnswer& v) {
+  ar(v.id, v.verdict, v.is_complete, v.stamp, bounded(v.record, kMessageBytesMax));
+}
+template <class Archive>
+void serialize(Archive& ar, StrongReply& v) {
+  ar(v.progress, v.reap_epoch, v.answers);
+}
+template <class Archive>
+void serialize(Archive& ar, PartitionPageRequest& v) {
+  ar(v.envelope, v.since, bounded(v.from, kPlaceBytesMax), v.follows_epoch);
+}
+template <class Archive>
+void serialize(Archive& ar, SlotBallot& v) {
+  ar(v.slot, v.ballot);
+}
+template <class Archive>
+void serialize(Archive& ar, SlotPageRequest& v) {
+  ar(v.layout, bounded(v.bucket, kBucketNameBytesMax), v.slots, bounded(v.from, kPlaceBytesMax),
+     v.known, v.fences, v.accepts_loss, v.follows_epoch);
+}
+template <class Archive>
+void serialize(Archive& ar, AppliedMark& v) {
+  ar(bounded(v.head, kPlaceBytesMax), v.applied);
+}
+template <class Archive>
+void serialize(Archive& ar, StrongPage& v) {
+  ar(v.reap_epoch, v.records, v.marks, bounded(v.next, kPlaceBytesMax), v.incomplete);
 }
 template <class Archive>
 void serialize(Archive& ar, SlotCopies& v) {

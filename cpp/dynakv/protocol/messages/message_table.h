@@ -101,6 +101,11 @@ enum class TooLarge : std::uint8_t {
   X(ProgressNotice,  84, members,           fits)                             \
   X(ReplicaMultiPut, 85, members,           fits)                             \
   X(ReplicaMultiPutReply, 86, nodes,        fits)                             \
+  X(StrongRequest,   87, members,           fits)                             \
+  X(StrongReply,     88, nodes,             fits)                             \
+  X(PartitionPageRequest, 89, members,      fails_replica_request)            \
+  X(SlotPageRequest, 90, members,           fails_replica_request)            \
+  X(StrongPage,      91, nodes,             becomes_replica_error)            \
   X(GossipDigest,    64, nodes,             fits)                             \
   X(GossipDelta,     65, nodes,             fits)
 // clang-format on

@@ -18,6 +18,8 @@ struct RequestHead {
   QuorumMode mode = QuorumMode::bucket_default;
   /// The reply carries a decision record.
   bool explain = false;
+  /// The first owner of a strong partition cannot propose yet, and has forwarded it a last time.
+  bool is_delegated = false;
 };
 
 }  // namespace dynakv

@@ -34,6 +34,9 @@ enum class Waiter : std::uint8_t {
   scan_coordinator = 10,
   multi_get_coordinator = 11,
   range_coordinator = 20,
+  proposer = 21,
+  partition_copier = 22,
+  slot_copier = 23,
 };
 
 class RequestIds {

@@ -27,7 +27,7 @@ struct RightsByMessage {
   NeededRight operator()(const WriteRequest& request) const {
     // A merge may contain anything, and undo what others have written.
     if (request.kind == WriteKind::merge) return {Right::admin, {}};
-    return {Right::write, request.head.bucket};
+    return {request.is_read_only ? Right::read : Right::write, request.head.bucket};
   }
   NeededRight operator()(const ItemRangeRequest& request) const {
     return {Right::read, request.head.bucket};

@@ -16,7 +16,8 @@
 namespace dynakv {
 
 /// Of a record's key in the store, or of a place behind one.
-inline constexpr std::size_t kPlaceBytesMax = 2 + 1 + kKeyspaceBytesMax + 8 + kKeyBytesMax + 1;
+inline constexpr std::size_t kPlaceBytesMax =
+    2 + 1 + kKeyspaceBytesMax + 8 + kStoredKeyBytesMax + 1;
 
 /// A key, or the name of a bucket.
 struct ListedName {

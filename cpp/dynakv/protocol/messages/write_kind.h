@@ -14,9 +14,17 @@ enum class WriteKind : std::uint8_t {
   operate = 3,
   /// Has an Interpreter run an operation on such a key (protocol/operations/partition.h).
   execute = 4,
+  /// Runs a strong::Transaction on a collection, or with an empty key on a whole bucket.
+  transact = 5,
+  /// Applies a strong::LockRequest. A lock is named like a collection.
+  lock = 6,
 };
 
-/// Only a `crdt` bucket takes it, and its effect depends on where and when it runs.
+inline bool needs_strong_bucket(WriteKind kind) {
+  return kind == WriteKind::transact || kind == WriteKind::lock;
+}
+
+/// Only a bucket with entries takes it, and its effect depends on where and when it runs.
 inline bool is_operation(WriteKind kind) {
   return kind == WriteKind::operate || kind == WriteKind::execute;
 }
@@ -31,8 +39,8 @@ enum class Dependence : std::uint8_t {
   majority = 2,
 };
 
-/// A condition that a quorum read must meet before the write. Not a compare-and-set: two writers
-/// can both pass (DESIGN §1); the loser's value stays as a sibling.
+/// A condition that a quorum read must meet before the write. It is a compare-and-set only in a
+/// strong bucket. Elsewhere two writers can both pass, and the loser's value stays as a sibling.
 enum class Precondition : std::uint8_t {
   none = 0,
   /// No condition: the write supersedes whatever a quorum read sees. For siblings, ClientSession

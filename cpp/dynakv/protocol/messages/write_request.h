@@ -6,6 +6,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/domain/bucket/quorum.h"
 #include "dynakv/domain/object/context.h"
+#include "dynakv/domain/strong/ticket.h"
 #include "dynakv/protocol/messages/clock_reading.h"
 #include "dynakv/protocol/messages/request_head.h"
 #include "dynakv/protocol/messages/write_kind.h"
@@ -37,6 +38,11 @@ struct WriteRequest {
   bool is_failover = false;
   /// Of the kind `execute`.
   Dependence dependence = Dependence::majority;
+  /// The request is for a strong bucket; only then are the next two fields sent.
+  bool is_strong = false;
+  /// It needs only the right to read, and fails if it would write.
+  bool is_read_only = false;
+  strong::Ticket ticket;
   /// encode_observation() of the read that `context` is from. Sent only with a deadline.
   Bytes observation;
 };

@@ -4,6 +4,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/strong/applied_table.h"
 
 namespace dynakv {
 namespace {
@@ -24,14 +25,14 @@ void record_as_reaped(ReapFence& fence, const ObjectKeyParts& parts, BytesView o
 
 }  // namespace
 
-ClearingStore::Callbacks BucketEraser::callbacks(HintTable* hints, ReapFence* fence) {
+ClearingStore::Callbacks BucketEraser::callbacks(Store* disk, HintTable* hints, ReapFence* fence) {
   const auto hint_owners = [hints] {
     std::vector<NodeId> owners;
     owners.reserve(hints->totals().size());
     for (const auto& [owner, totals] : hints->totals()) owners.push_back(owner);
     return owners;
   };
-  const auto erased = [hints, fence](Space space, const ScanLimit::Record& record) {
+  const auto erased = [disk, hints, fence](Space space, const ScanLimit::Record& record) {
     BytesView object = record.second;
     if (space == Space::hints) {
       hints->note_erased(record);
@@ -39,6 +40,9 @@ ClearingStore::Callbacks BucketEraser::callbacks(HintTable* hints, ReapFence* fe
     }
     if (const auto parts = parse_stored_key(space, record.first)) {
       record_as_reaped(*fence, *parts, object);
+      if (is_collection_head(parts->bucket, parts->key)) {
+        strong::AppliedTable::forget_cleared(*disk, record.first, object);
+      }
     }
   };
   return {hint_owners, erased};

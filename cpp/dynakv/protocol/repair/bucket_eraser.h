@@ -35,7 +35,7 @@ class BucketEraser final : public Machine {
         options_(dependencies.options) {}
 
   /// What the ClearingStore needs. Both arguments may be constructed later, and must outlive it.
-  static ClearingStore::Callbacks callbacks(HintTable* hints, ReapFence* fence);
+  static ClearingStore::Callbacks callbacks(Store* disk, HintTable* hints, ReapFence* fence);
 
   /// Call before any other machine hears of the layout.
   void apply(Now now, const LayoutNews& news, Outbox& out);

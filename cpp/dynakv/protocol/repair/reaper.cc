@@ -123,7 +123,9 @@ void Reaper::handle_timer(Now now, TimerId timer, Outbox& out) {
 void Reaper::go_on(Now now, Outbox& out) {
   const bool is_under_way = !found_.empty() || !std::exchange(pass_is_over_, false);
   if (is_under_way) return arm_in(now, options_.scan_pause, out);
-  looks_at_its_own_ = std::exchange(pass_was_fruitful_, false);
+  const bool did_chores =
+      std::exchange(chore_proposal_count_, chores_.proposal_count) != chores_.proposal_count;
+  looks_at_its_own_ = std::exchange(pass_was_fruitful_, false) || did_chores;
   pause_ = looks_at_its_own_ ? options_.pause : std::min(pause_ * 2, options_.pause_max);
   // Many values that end some day, and tombstones that are needed, are not looked at all the time.
   // Where much went, as after a mass delete, the next look is worth its work at once.
@@ -140,7 +142,7 @@ void Reaper::look(Now now) {
     gone_before_ = gone_count();
   }
   std::size_t looked_at = 0;
-  while (looked_at < options_.scan_count && found_.size() < options_.key_count) {
+  while (looked_at < options_.scan_count && may_find_more()) {
     const auto slot = slots_.next(cursor_.empty() ? 0 : slot_of_place(cursor_));
     if (!slot) {
       cursor_.clear();
@@ -180,7 +182,7 @@ void Reaper::look_ahead() const {
 bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
   const Bytes end = begin_of_slot(to_number(slot) + 1u);
   const bool is_led = leads(slot);
-  while (looked_at < options_.scan_count && found_.size() < options_.key_count) {
+  while (looked_at < options_.scan_count && may_find_more()) {
     const auto records = store_.scan(Space::objects, cursor_, end, kReapScan);
     // What cannot be read may be a tombstone too.
     if (!records) {
@@ -196,6 +198,12 @@ bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
       const auto object = decode_object(encoded);
       if (!parts || !object || !slots_.needs_reaping(*object)) continue;
       slot_is_needed_ = true;
+      if (object->kind() == ObjectKind::strong && !object->siblings().empty()) {
+        if (is_led && shows_nothing(as_kind(ObjectKind::crdt, *object), now)) {
+          chores_.found.push_back(strong::locate_record(parts->bucket, parts->key));
+        }
+        continue;
+      }
       const bool is_gone = shows_nothing(*object, now);
       slot_tombstones_ += is_gone ? 1 : 0;
       const bool is_wanted = is_gone || slots_.has_long_context(*object);
@@ -248,6 +256,7 @@ void Reaper::handle_message(Now now, const Origin& from, ReapRequest request, Ou
     return;
   }
   ReapReply reply{fence_.epoch(), fence_.confirmed(from.node, request.round) != nullptr, {}};
+  if (request.stage == ReapStage::seal && identity_.is_recovering()) reply.is_agreed = false;
   reply.is_agreed = reply.is_agreed || canary(Canary::reaped_without_seal);
   if (request.stage == ReapStage::seal) {
     if (reply.is_agreed) fence_.seal(request.round);
@@ -309,8 +318,17 @@ bool Reaper::has_only(Now now, const ReapItem& item, const KeySet& in_flight) {
     const bool is_same = digest_of_object(*own) == item.object;
     if (!is_same || !object || (!item.lives_on && !shows_nothing(*object, now))) return false;
   }
-  if (canary(Canary::reaped_under_hints)) return true;
   const std::vector<NodeId> owners = owners_of(key);
+  const bool is_strong_item = view_.strong_properties_of(key.bucket) != nullptr &&
+                              is_item_keyspace(key.bucket) &&
+                              !is_collection_head(key.bucket, key.key);
+  if (is_strong_item && std::ranges::count(owners, identity_.id()) != 0 &&
+      !partitions_.may_reap(key, stamp_in(item.context))) {
+    // The tombstone may have outlived its head; a proposal makes a new one.
+    if (leads(key.slot())) chores_.found.push_back(strong::locate_record(key.bucket, key.key));
+    return false;
+  }
+  if (canary(Canary::reaped_under_hints)) return true;
   return std::none_of(owners.begin(), owners.end(),
                       [&](const NodeId& owner) { return hints_.has_hint(owner, key); });
 }
@@ -421,7 +439,7 @@ void Reaper::drop(const std::vector<ReapItem>& items) {
       // Nobody else has anything of the key any more, so nothing would ever take its place.
       objects_.erase_damaged(key);
     }
-    fence_.note_forgotten(key, item.context);
+    if (view_.strong_properties_of(key.bucket) == nullptr) fence_.note_forgotten(key, item.context);
   }
 }
 

@@ -22,6 +22,9 @@
 // While slots move, and until every member has given away what it does not own any more, nothing is
 // reaped: nobody asks such copies and hints.
 //
+// In a strong bucket only a proposal may expire a value or drop a receipt, so these become chores
+// of the proposer. The tombstones that it leaves are reaped here.
+//
 // Tombstones of registers stay: their order is that of clocks, and a write whose clock is behind
 // could lose to a tombstone that one owner still has.
 //
@@ -48,6 +51,8 @@
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/storage/tombstone_slots.h"
+#include "dynakv/protocol/strong/chores.h"
+#include "dynakv/protocol/strong/partition_store.h"
 
 namespace dynakv {
 
@@ -65,6 +70,8 @@ class Reaper final : public Machine {
     /// See NodeCoreOptions::accept_backup.
     bool accepts_backup = false;
     const ReapOptions& options;
+    strong::PartitionStore& partitions;
+    strong::Chores& chores;
   };
   explicit Reaper(const Needs& needs)
       : identity_(needs.identity),
@@ -76,7 +83,9 @@ class Reaper final : public Machine {
         fence_(needs.fence),
         leftovers_(needs.leftovers),
         accepts_backup_(needs.accepts_backup),
-        options_(needs.options) {}
+        options_(needs.options),
+        partitions_(needs.partitions),
+        chores_(needs.chores) {}
 
   /// Makes sure that tombstones are looked for while there may be any.
   void arm(Now now, Outbox& out);
@@ -115,9 +124,10 @@ class Reaper final : public Machine {
     Instant begun;
   };
 
-  /// This node knows all that it holds, and holds nothing that it does not own.
+  /// This node knows all that it holds, and holds nothing that it does not own. It awaits no
+  /// recovery page either, which the fence would not stop.
   bool is_in_order() const {
-    return identity_.all_copies_count() && !leftovers_.may_exist &&
+    return identity_.all_copies_count() && !identity_.is_recovering() && !leftovers_.may_exist &&
            view_.layout().move.stage == MoveStage::settled;
   }
   /// The first owner of a slot leads its rounds.
@@ -130,6 +140,7 @@ class Reaper final : public Machine {
   void look_ahead() const;
   /// Looks at some objects of the slot, from the cursor on. False when the rest must wait.
   bool look_at(Now now, Slot slot, std::size_t& looked_at);
+  bool may_find_more() const { return found_.size() < options_.key_count && !chores_.is_full(); }
   /// Tombstones and contexts that are gone.
   std::int64_t gone_count() const {
     return static_cast<std::int64_t>(reaped_count_ + shortened_count_);
@@ -163,6 +174,10 @@ class Reaper final : public Machine {
   const Leftovers& leftovers_;
   const bool accepts_backup_;
   const ReapOptions& options_;
+  strong::PartitionStore& partitions_;
+  strong::Chores& chores_;
+  /// Chores::proposal_count at the end of the last pass.
+  std::uint64_t chore_proposal_count_ = 0;
   RequestIds ids_{Waiter::reaper};
   std::deque<Question> questions_;
   std::optional<Round> round_;

@@ -6,6 +6,7 @@
 #include "dynakv/domain/object/context_token.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/observation.h"
+#include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
@@ -78,12 +79,22 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
                          std::optional<Admitted>& admitted) {
   const auto* write = get_if<WriteRequest>(&message.body);
   RequestHead& head = *data_head_of(message.body);
-  if (Status valid = validate_key(head.bucket, head.key); !valid) return valid;
+  const WriteKind kind = write != nullptr ? write->kind : WriteKind::put;
+  if (Status valid = validate_target(kind, head.bucket, head.key); !valid) return valid;
   const KeyRef key(head.bucket, head.key);
   if (write) {
     if (Status valid = validate_write(*write, key, options_); !valid) return valid;
   }
   if (Status good = check_head(head, in_flight); !good) return good;
+  if (const BucketProperties* bucket = view_.strong_properties_of(head.bucket)) {
+    return route_strong(head, write, *bucket, admitted);
+  }
+  if (write != nullptr && (needs_strong_bucket(kind) || write->is_read_only)) {
+    return fail(ErrorCode::invalid_argument,
+                title_of_bucket(head.bucket) +
+                    " is not strong; locks and transactions need a bucket that was created with "
+                    "conflict='strong'");
+  }
   admitted.emplace(view_, key, head.mode);
   Route& route = admitted->route;
   if (write != nullptr && is_typed_write(*write, route.bucket.kind) && !head.forwarded &&
@@ -96,6 +107,36 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
   admitted->verdict = *verdict;
   load_.note_admitted();
   if (*verdict == Verdict::forward) ++forwarded_count_;
+  return {};
+}
+
+Status Admission::route_strong(const RequestHead& head, const WriteRequest* write,
+                               const BucketProperties& bucket, std::optional<Admitted>& admitted) {
+  if (head.key.empty() && !bucket.is_single_partition) {
+    return fail(ErrorCode::invalid_argument,
+                title_of_bucket(head.bucket) +
+                    " has a partition for each key; use a transaction on a collection, or create "
+                    "the bucket with single_partition");
+  }
+  const strong::Location location = strong::locate(
+      bucket, head.bucket, head.key, write != nullptr && write->kind == WriteKind::lock);
+  Route& route = admitted.emplace(view_, location.partition.head(), QuorumMode::strict).route;
+  const NodeId& self = identity_.id();
+  // In the order of the ring, so that all datacenters choose the same proposer.
+  for (const std::uint16_t member : view_.ring().owners(route.slot(), bucket.n)) {
+    const NodeId& owner = view_.ring().node(member);
+    if (owner != self && !view_.is_usable(owner)) continue;
+    route.forward_to = owner;
+    break;
+  }
+  if (head.forwarded && !route.is_holder(self)) {
+    return fail(ErrorCode::stale_layout, "forwarded to a node that does not own the key");
+  }
+  const bool is_ours = head.forwarded || route.forward_to == self;
+  admitted->verdict = is_ours ? Verdict::propose : Verdict::forward;
+  load_.note_admitted();
+  const bool is_write = write != nullptr && !write->is_read_only;
+  ++(!is_ours ? forwarded_count_ : is_write ? write_count_ : get_count_);
   return {};
 }
 
@@ -177,6 +218,9 @@ Status Admission::check_collections(BytesView keyspace) const {
 Status Admission::admit(ItemRangeRequest& request, const InFlight& in_flight) {
   Status good = validate_item_range(request.head.bucket, request.head.key, request.range);
   if (good) good = check_head(request.head, in_flight);
+  if (good && view_.strong_properties_of(request.head.bucket) != nullptr) {
+    good = fail(ErrorCode::invalid_argument, "a strong collection is read by a transaction");
+  }
   if (good) {
     load_.note_admitted();
   } else {

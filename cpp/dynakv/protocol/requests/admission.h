@@ -34,7 +34,7 @@ Status validate_write(const WriteRequest& request, const KeyRef& key,
 Error no_room_error();
 
 /// What becomes of a request.
-enum class Verdict : std::uint8_t { coordinate, forward };
+enum class Verdict : std::uint8_t { coordinate, forward, propose };
 
 struct Admitted {
   Admitted(const ClusterView& view, const KeyRef& key, QuorumMode mode)
@@ -90,6 +90,9 @@ class Admission final : public Machine {
   /// Errors: why the request is refused; `admitted` means nothing then.
   Status decide(Message& message, const InFlight& in_flight, std::optional<Admitted>& admitted);
   Result<Verdict> judge(const RequestHead& head, const Route& route, bool is_write);
+  /// Routes a request to the proposer of its partition. `write` is null for a get.
+  Status route_strong(const RequestHead& head, const WriteRequest* write,
+                      const BucketProperties& bucket, std::optional<Admitted>& admitted);
   Status check_head(RequestHead& head, const InFlight& in_flight);
   /// Whether the bucket and all members support collections.
   [[gnu::noinline]] Status check_collections(BytesView keyspace) const;

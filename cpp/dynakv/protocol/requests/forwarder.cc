@@ -44,7 +44,8 @@ void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
   if (write != nullptr && write->has_deadline) {
     write->deadline = clocks_.deadline_at(owner, local_deadline(write->deadline, now));
   }
-  const Flight flight{request.origin(), owner, now.steady + head.time_left, write != nullptr};
+  const Flight flight{request.origin(), owner, now.steady + head.time_left,
+                      write != nullptr && !write->is_read_only, request.route.bucket.is_strong()};
   const RequestId flight_id = ids_.next(identity_.progress());
   in_flight_.emplace(flight_id, flight);
   deadlines_.add(flight.deadline, flight_id, out);
@@ -87,6 +88,15 @@ void Forwarder::handle_peer_down(Now, const NodeId& peer, Outbox& out) {
     if (current->second.owner != peer) continue;
     sometimes(Sometimes::forward_lost_owner);
     fail_flight(current, ErrorCode::quorum_timeout, "the connection to the owner was lost", out);
+  }
+}
+
+void Forwarder::fail_strong_at_suspects(Outbox& out) {
+  if (peers_.suspects().empty()) return;
+  for (auto at = in_flight_.begin(); at != in_flight_.end();) {
+    const auto current = at++;
+    if (!current->second.is_strong || !peers_.is_suspect(current->second.owner)) continue;
+    fail_flight(current, ErrorCode::quorum_timeout, "the owner is unresponsive", out);
   }
 }
 

@@ -2,7 +2,8 @@
 // back (DESIGN §6). The owner coordinates; this node adds nothing.
 //
 // Invariant 1: each request gets exactly one reply, at its deadline at the latest. Invariant 2: a
-// request that was forwarded is never forwarded again (B10), nor sent to a second owner after the
+// request that was forwarded is never forwarded again (B10), unless a proposer delegates it,
+// nor sent to a second owner after the
 // first may have applied it (B11).
 #pragma once
 
@@ -31,6 +32,9 @@ class Forwarder final : public Machine {
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   MachineLoad in_flight() const override { return {in_flight_.size()}; }
 
+  /// Fails the requests for strong buckets that wait for a suspect, so that their clients retry.
+  void fail_strong_at_suspects(Outbox& out);
+
   /// Replies of the owner.
   void handle_message(Now now, const Origin& from, GetReply reply, Outbox& out);
   void handle_message(Now now, const Origin& from, WriteReply reply, Outbox& out);
@@ -43,6 +47,7 @@ class Forwarder final : public Machine {
     NodeId owner;
     Instant deadline;
     bool is_write = false;
+    bool is_strong = false;
   };
 
   /// The owner, or in a sloppy quorum the fallback, to send to; nil when none can be reached.

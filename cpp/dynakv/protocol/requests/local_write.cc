@@ -229,6 +229,8 @@ bool LocalWrite::is_contained_in(BytesView encoded) const {
     case JoinRule::latest_timestamp:
       // A newer write may have replaced this one without recording its dot.
       return newest_stamp(decode_object(encoded).value()) >= stamp_;
+    case JoinRule::highest_stamp:
+      break;
   }
   return false;
 }

@@ -27,6 +27,7 @@ void MultiGetCoordinator::add_to(Counters& counters) const { counters["gets"] +=
 
 bool MultiGetCoordinator::begin(Now now, const GetRequest& terms, Flight& flight) const {
   const BucketProperties& bucket = view_.layout().properties_of(terms.head.bucket);
+  if (bucket.is_strong()) return false;
   const QuorumSize r = r_of(terms, bucket);
   const ReadRepair repair = repair_of(terms, bucket);
   const auto required = r.resolve(bucket.n);

@@ -37,6 +37,10 @@ Status ScanCoordinator::check(const ScanQuestion& question) const {
   if (!question.bucket.empty()) {
     const BytesView bucket = bucket_of_keyspace(question.bucket);
     if (const Status valid = validate_bucket_name(bucket); !valid) return valid;
+    // A client that knows of the bucket asks its proposer instead.
+    if (view_.layout().properties_of(bucket).is_single_partition) {
+      return fail(ErrorCode::stale_layout, "the client does not know that the bucket is strong");
+    }
   }
   if (question.prefix.size() > kKeyBytesMax || question.count_max == 0) {
     return fail(ErrorCode::invalid_argument,

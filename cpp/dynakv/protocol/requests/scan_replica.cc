@@ -36,7 +36,8 @@ class WantedSlots {
     auto at = all.lower_bound(is_one ? question.bucket : question.prefix);
     for (; at != all.end(); ++at) {
       if (is_one ? at->first != question.bucket : !at->first.starts_with(question.prefix)) break;
-      if (at->second.counts.keys == 0) continue;
+      // The head of a strong collection is no key, but may hold its only items.
+      if (at->second.counts.keys == 0 && (!is_one || !is_item_keyspace(at->first))) continue;
       if (buckets_.size() == kBucketsMax) {
         buckets_.clear();
         uncounted_.set();
@@ -169,7 +170,8 @@ class Lister {
     const auto shown = look_at(record);
     if (!shown) return fail(shown.error());
     limit_.take(record);
-    if (shown->is_shown && shown->parts.key.starts_with(question_.prefix)) {
+    const bool is_head = is_collection_head(shown->parts.bucket, shown->parts.key);
+    if ((shown->is_shown || is_head) && shown->parts.key.starts_with(question_.prefix)) {
       names_.push_back({Bytes(shown->parts.key)});
     }
     return {};

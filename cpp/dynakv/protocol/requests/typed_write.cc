@@ -71,9 +71,10 @@ Status validate_operation(const WriteRequest& request, const AdmissionOptions& o
 }
 
 Error not_typed_error(BytesView bucket, ObjectKind kind) {
-  return {ErrorCode::invalid_argument,
-          title_of_bucket(bucket) + " has conflict='" + std::string(traits_of(kind).name) +
-              "'; counters, sets and maps need a bucket that was created with conflict='crdt'"};
+  return {ErrorCode::invalid_argument, title_of_bucket(bucket) + " has conflict='" +
+                                           std::string(traits_of(kind).name) +
+                                           "'; counters, sets and maps need a bucket that was "
+                                           "created with conflict='crdt' or 'strong'"};
 }
 
 NodeId first_owner_for(const WriteRequest& request, const Route& route, const ClusterView& view,

@@ -38,6 +38,7 @@ bool was_removed(const Dot& dot, const Object& found, WallTime wall, const Conte
 HybridTime stamp_for(Now now, const Object& object) {
   switch (traits_of(object.kind()).join_rule) {
     case JoinRule::causal:
+    case JoinRule::highest_stamp:
       break;  // The timestamp is only informational.
     case JoinRule::latest_timestamp:
       if (object.siblings().empty()) break;

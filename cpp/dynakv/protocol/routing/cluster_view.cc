@@ -15,6 +15,7 @@ bool ClusterView::adopt(Layout layout, const RingSource& rings) {
     ring_ = rings ? rings(layout) : std::make_shared<const Ring>(Ring::build(layout, ring_.get()));
   }
   digest_ = digest_of(layout);
+  has_strong_buckets_ = layout.has_bucket_of_kind(ObjectKind::strong);
   layout_ = std::move(layout);
   is_near_.clear();
   if (!home_.empty() && ring_->has_datacenters()) {

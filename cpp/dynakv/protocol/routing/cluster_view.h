@@ -30,6 +30,13 @@ class ClusterView : public Reachability {
   /// Null without a layout.
   const std::shared_ptr<const Ring>& shared_ring() const { return ring_; }
   const Hash128& digest() const { return digest_; }
+  bool has_strong_buckets() const { return has_strong_buckets_; }
+  /// The keyspace's properties if its bucket is strong; otherwise null.
+  const BucketProperties* strong_properties_of(BytesView keyspace) const {
+    if (!has_strong_buckets_) return nullptr;
+    const BucketProperties& bucket = layout().properties_of(keyspace);
+    return bucket.is_strong() ? &bucket : nullptr;
+  }
   bool has_member(const NodeId& node) const { return layout_ && layout_->find(node) != nullptr; }
   LayoutVersion version() const { return layout_ ? layout_->version : LayoutVersion{}; }
 
@@ -78,6 +85,7 @@ class ClusterView : public Reachability {
   std::shared_ptr<const Ring> ring_;
   Hash128 digest_;
   std::uint64_t reap_epoch_ = 0;
+  bool has_strong_buckets_ = false;
   std::string home_;
   /// By member index; empty when all nodes are alike to this one.
   std::vector<bool> is_near_;

@@ -57,6 +57,19 @@ Status validate_key(BytesView bucket, BytesView key) {
   return {};
 }
 
+Status validate_target(WriteKind kind, BytesView keyspace, BytesView key) {
+  if (!needs_strong_bucket(kind)) return validate_key(keyspace, key);
+  if (kind == WriteKind::transact && key.empty()) {
+    return validate_bucket_name(bucket_of_keyspace(keyspace));
+  }
+  if (!is_collection_head(keyspace, key)) {
+    return fail(ErrorCode::invalid_argument, "a transaction or lock must name a collection");
+  }
+  if (kind != WriteKind::lock) return validate_partition(keyspace, key);
+  if (Status valid = validate_bucket_name(bucket_of_keyspace(keyspace)); !valid) return valid;
+  return check_length("lock's name", split_item_key(key).partition_key, kPartitionKeyBytesMax);
+}
+
 QuorumSize r_of(const GetRequest& request, const BucketProperties& bucket) {
   return request.r.is_default() ? bucket.r : request.r;
 }

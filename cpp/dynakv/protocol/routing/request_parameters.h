@@ -6,11 +6,14 @@
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/protocol/messages/item_range.h"
 #include "dynakv/protocol/messages/message_table.h"
+#include "dynakv/protocol/messages/write_kind.h"
 
 namespace dynakv {
 
 /// Errors: invalid_argument (empty key, invalid bucket name), key_too_large.
 Status validate_key(BytesView bucket, BytesView key);
+/// The same for what a write of this kind names: a key, a collection or a whole bucket.
+Status validate_target(WriteKind kind, BytesView keyspace, BytesView key);
 /// `collection` is an item_key() without a sort key. Errors: as above.
 Status validate_item_range(BytesView keyspace, BytesView collection, const ItemRange& range);
 

@@ -13,6 +13,7 @@ namespace {
 
 BucketCounts counts_of_object(const KeyRef& key, const ObjectShape& shape) {
   if (shape.bytes == 0) return {};
+  if (is_collection_head(key.bucket, key.key)) return {.bytes = key.key.size() + shape.bytes};
   return {.keys = shape.has_value ? 1u : 0u,
           .bytes = key.key.size() + shape.bytes,
           .tombstones = shape.has_value ? 0u : 1u,
@@ -219,7 +220,7 @@ void BucketCensus::add_to_cell(Slot slot, std::size_t index, const BucketCounts&
   cell.keys_with_siblings += static_cast<std::uint32_t>(difference.keys_with_siblings);
   cell.bucket->counts += difference;
   total_ += difference;
-  if (cell.keys == 0 && cell.tombstones == 0) remove_cell(slot, index);
+  if (cell.keys == 0 && cell.tombstones == 0 && cell.bytes == 0) remove_cell(slot, index);
 }
 
 BucketCounts BucketCensus::counts_in(const Bucket& bucket, Slot slot) const {

@@ -276,6 +276,9 @@ void ObjectTable::erase(const KeyRef& key) {
   count_change(place, {});
   note_change(place, {});
   store_.erase(Space::objects, place.store_key);
+  if (is_collection_head(key.bucket, key.key)) {
+    store_.erase(Space::node_state, Bytes(kAppliedPrefix).append(place.store_key));
+  }
   versions_.forget(key);
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
   if (place.recent != nullptr) recent_.erase(place.recent);
@@ -305,6 +308,13 @@ Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView
                                    Demand demand) {
   auto incoming = decode_outline(encoded);
   if (!incoming) return fail(incoming.error());
+  if (kind == ObjectKind::strong || incoming->kind == ObjectKind::strong) [[unlikely]] {
+    if (kind != incoming->kind || !strong_merge_) {
+      return fail(ErrorCode::corruption, "an object does not match its bucket's conflict policy");
+    }
+    if (const Status merged = strong_merge_(key, encoded); !merged) return fail(merged.error());
+    return std::move(incoming->context);
+  }
   actors_.check_against(key.slot(), incoming->context);
 
   // A delete of an absent key by a writer that had seen nothing leaves no state.

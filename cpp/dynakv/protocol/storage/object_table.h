@@ -16,6 +16,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "dynakv/base/hash.h"
@@ -117,6 +118,10 @@ class ObjectTable {
     return merge(key, kind, encoded, Demand::rare);
   }
 
+  /// Receives what is merged into strong buckets, whose records have rules of their own.
+  using StrongMerge = std::function<Status(const KeyRef& key, BytesView encoded)>;
+  void set_strong_merge(StrongMerge merge) { strong_merge_ = std::move(merge); }
+
   /// The object, if it is in memory: null says nothing. Valid until another one is read or saved.
   RecentObject* recent(const KeyRef& key) { return recent_.find(key); }
   /// The same, and if the store need not wait for the disk, it is read into memory first.
@@ -189,6 +194,7 @@ class ObjectTable {
   RecentObjects recent_;
   VersionMap versions_;
   BucketCensus census_;
+  StrongMerge strong_merge_;
   Bytes store_key_;
   /// Slots that a scan made incomplete, and those that it could not read after a recovery either.
   SlotSet damaged_;

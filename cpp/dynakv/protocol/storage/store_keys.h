@@ -17,6 +17,7 @@
 //               | "forgotten/" cell:u32
 //               | "clearing/" bucket
 //               | "kept/" slot:u16 bucket_length:u8 bucket space:u8 store_key
+//               | "voter" | "backlog/" bucket | "promise/" slot:u32 | "applied/" object_key
 //               | ("trees/" | "census/") ("run" | "page/" number:u32 | "log/" sequence:u64)
 //
 //   object_key := slot:u16 bucket_length:u8 bucket token:u64 key
@@ -49,6 +50,10 @@ inline constexpr BytesView kTombstonePrefix = "tombstones/";
 inline constexpr BytesView kForgottenPrefix = "forgotten/";
 inline constexpr BytesView kClearingPrefix = "clearing/";
 inline constexpr BytesView kKeptPrefix = "kept/";
+inline constexpr BytesView kVoterKey = "voter";
+inline constexpr BytesView kBacklogPrefix = "backlog/";
+inline constexpr BytesView kPromisePrefix = "promise/";
+inline constexpr BytesView kAppliedPrefix = "applied/";
 inline constexpr BytesView kTreesPrefix = "trees/";
 inline constexpr BytesView kCensusPrefix = "census/";
 

@@ -18,7 +18,8 @@ class HostClock {
 
   Now read(Instant now) const {
     const Instant steady = steady_at(now);
-    return {steady, {kWallOriginMs + steady.nanoseconds / 1'000'000 + wall_offset_ms_}};
+    const std::int64_t elapsed_ms = (steady - uptime_).nanoseconds / 1'000'000;
+    return {steady, {kWallOriginMs + elapsed_ms + wall_offset_ms_}};
   }
 
   /// The first virtual time at which the steady clock says `steady` or more, if it goes on as it
@@ -38,6 +39,11 @@ class HostClock {
     since_ = now;
     drift_ppm_ = ppm;
   }
+  /// The machine has been up this much longer. REQUIRES: no process runs on it.
+  void add_uptime(Duration span) {
+    uptime_ = uptime_ + span;
+    steady_since_ = steady_since_ + span;
+  }
   void set_wall_offset(std::int64_t milliseconds) { wall_offset_ms_ = milliseconds; }
 
  private:
@@ -54,6 +60,7 @@ class HostClock {
   /// The current drift began at `since_`, when the steady clock said `steady_since_`.
   Instant since_;
   Instant steady_since_;
+  Duration uptime_;
   std::int64_t drift_ppm_ = 0;
   std::int64_t wall_offset_ms_ = 0;
 };

@@ -32,6 +32,10 @@ Simulation::Simulation(SimulationOptions options)
       connections_({*this, *this, network_}, random_.stream("connections"), options_.node_count) {
   DYNAKV_CHECK(options_.node_count >= 1);
   clocks_.resize(static_cast<std::size_t>(options_.node_count));
+  Random uptimes = random_.stream("uptimes");
+  for (HostClock& each : clocks_) {
+    each.add_uptime(Duration{uptimes.between(0, options_.uptime_max.nanoseconds)});
+  }
   std::vector<Member> members;
   for (int i = 0; i < options_.node_count; ++i) {
     SimNodeOptions node_options;

@@ -49,6 +49,8 @@ struct SimulationOptions {
   std::vector<const Interpreter*> interpreters;
   /// How long a host takes to notice that a silent peer is gone.
   Duration silence_noticed_mean = seconds(3);
+  /// The steady clocks of nodes differ by up to this much, as those of real machines do.
+  Duration uptime_max;
   Disturbances disturbances;
   bool tracing = false;
 };

@@ -196,6 +196,8 @@ void FaultInjector::restore_backup(int node, Duration age) {
   if (may_restore) {
     SimDisk& disk = simulation_.node(node).disk();
     disk.restore(chosen->image);
+    // Strong buckets need a restored directory to be a copy, and not a rollback in place.
+    if (plan_.strong_operation_count > 0) simulation_.node(node).change_place();
     // One from before the node had an identity is a wipe, after which the others are refused.
     if (disk.durable_record(Space::node_state, kIdentityKey) == nullptr) kept.clear();
   }

@@ -59,6 +59,11 @@ std::optional<Layout> LayoutChanger::other_copies(const Layout& present,
   Random random(planned.seed);
   std::vector<Bytes> names{Bytes(kOtherBuckets), Bytes(kDefaultBucket)};
   for (const auto& [name, bucket] : plan_.simulation.buckets) names.push_back(name);
+  if (plan_.strong_operation_count > 0) {
+    for (const BytesView name : {kStrongBucket, kSinglePartitionBucket}) {
+      names.insert(names.end(), 3, Bytes(name));
+    }
+  }
   const Bytes& bucket = names[random.below(names.size())];
   BucketProperties properties = present.properties_of(bucket);
   // The promises that depend on datacenters need as many copies in each.

@@ -162,8 +162,9 @@ void RunHistory::note_reaped(const ReapRequest& request) {
   if (request.stage != ReapStage::drop) return;
   for (const ReapItem& item : request.items) {
     if (item.bucket == kRetypedBucket || item.bucket == kClearedBucket ||
-        item.bucket == kTypedBucket)
+        item.bucket == kTypedBucket || is_strong_bucket(item.bucket)) {
       continue;
+    }
     KeyHistory& history = keys_[{item.key, item.bucket}];
     history.forgotten.join(item.context);
     if (item.lives_on) continue;

@@ -1,4 +1,5 @@
 // I18: the Merkle trees and the census of a node match its objects, also when it has loaded them.
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/oracle/checker.h"
 
 namespace dynakv::checks {
@@ -26,7 +27,13 @@ class SummaryChecker final : public Checker {
 
  private:
   void check_census(const SimNode& node) {
-    const std::size_t stored = node.disk().written().written(Space::objects).size();
+    // The head of a strong collection is neither a key nor a tombstone.
+    const auto is_counted = [](const auto& record) {
+      const auto parts = parse_object_key(record.first);
+      return !parts || !is_collection_head(parts->bucket, parts->key);
+    };
+    const auto stored = static_cast<std::size_t>(
+        std::ranges::count_if(node.disk().written().written(Space::objects), is_counted));
     std::size_t counted = 0;
     for (const CountedBucket& bucket : node.core().top_buckets(kAllBuckets)) {
       counted += bucket.counts.keys + bucket.counts.tombstones;

@@ -12,6 +12,7 @@
 #include "dynakv/sim/plan/perturbations.h"
 #include "dynakv/sim/plan/plan_buckets.h"
 #include "dynakv/sim/plan/plan_faults.h"
+#include "dynakv/sim/plan/plan_strong.h"
 
 namespace dynakv {
 namespace {
@@ -36,10 +37,11 @@ constexpr std::array<std::string_view, 10> kOperationNames = {"get",
                                                               "delete after an earlier get",
                                                               "blind delete"};
 
-void draw_cluster(Plan& plan, Random random) {
+void draw_cluster(Plan& plan, const PlanLimits& limits, Random random) {
   SimulationOptions& options = plan.simulation;
   options.seed = plan.seed;
   options.node_count = static_cast<int>(random.between(1, 100) <= 60 ? 5 : random.between(3, 9));
+  if (options.node_count > limits.node_count_max) options.node_count = 3;
   const int n = random.chance(7, 10) ? 3 : static_cast<int>(random.between(1, 5));
   options.defaults.n = std::min(n, options.node_count);
   const auto draw_size = [&] {
@@ -407,7 +409,7 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
     plan.key_count = static_cast<int>(many_keys.between(100, 1000));
     plan.keys_share_slot = false;
   }
-  draw_cluster(plan, random.stream("cluster"));
+  draw_cluster(plan, limits, random.stream("cluster"));
   draw_availability(plan, random.stream("availability"));
   draw_limits(plan, random.stream("limits"));
   draw_operations(plan, limits, random.stream("operations"));
@@ -451,6 +453,7 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
       random.stream("front ends").chance(limits.frontends_percent, 100)) {
     plan.frontend_connection_count = limits.operation_count / 30;
   }
+  draw_strong_buckets(plan, limits, random.stream("strong buckets"));
   plan.simulation.clients_are_told =
       !random.stream("told").chance(limits.untold_clients_percent, 100);
   plan.simulation.protocol.anti_entropy.is_on =
@@ -507,6 +510,7 @@ std::string describe_setup(const Plan& plan) {
          (plan.kind_change_at ? " conflict policy changes" : "") +
          (plan.clears.empty() ? "" : " clears=" + std::to_string(plan.clears.size())) +
          (plan.typed_operation_count > 0 ? " data types" : "") +
+         (plan.strong_operation_count > 0 ? " strong buckets" : "") +
          (plan.has_frontends() ? " front ends" : "") +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
          (plan.collection_count == 0 ? "" : " ranges=" + std::to_string(plan.ranges.size())) +

@@ -141,6 +141,14 @@ inline constexpr BytesView kClearedBucket = "cleared";
 inline constexpr BytesView kTypedBucket = "typed";
 /// The `crdt` bucket of sim/workloads/frontend_workload.h, which is Redis's first database.
 inline constexpr BytesView kFrontendBucket = "db0";
+/// The buckets of sim/workloads/strong_workload.h.
+inline constexpr BytesView kStrongBucket = "strong";
+inline constexpr BytesView kSinglePartitionBucket = "single";
+
+inline bool is_strong_bucket(BytesView keyspace) {
+  const BytesView bucket = bucket_of_keyspace(keyspace);
+  return bucket == kStrongBucket || bucket == kSinglePartitionBucket;
+}
 
 class FrontendWorkload;
 class Oracle;
@@ -182,6 +190,11 @@ struct Plan {
   std::vector<Instant> clears;
   /// Operations on counters, sets and maps in kTypedBucket.
   int typed_operation_count = 0;
+  /// Operations on strong buckets, some of several requests, and the first N of those buckets.
+  int strong_operation_count = 0;
+  int strong_copies = 0;
+  /// No other bucket is used, so the run skips the long waits for their repair.
+  bool is_strong_only = false;
   /// Connections of Redis and HTTP clients. They are made only if `frontends` is set.
   int frontend_connection_count = 0;
   FrontendWorkloadFactory frontends;
@@ -214,6 +227,7 @@ struct PlanLimits {
   int operation_count = 1500;
   Duration length = seconds(120);
   int client_count = 8;
+  int node_count_max = 9;
   int fault_count_mean = 25;
   /// Of the plans with faults: how many lose more than what acknowledged writes survive.
   std::uint32_t excess_loss_percent = 11;
@@ -277,6 +291,9 @@ struct PlanLimits {
   std::uint32_t typed_percent = 20;
   /// Of all plans without older releases: how many have Redis and HTTP clients.
   std::uint32_t frontends_percent = 20;
+  /// Of all plans without older releases: how many use strong buckets.
+  std::uint32_t strong_percent = 0;
+  bool is_strong_only = false;
   /// Of all plans: how many are perturbed.
   std::uint32_t perturbed_percent = 50;
 };

@@ -14,6 +14,7 @@
 #include "dynakv/sim/workloads/frontend_workload.h"
 #include "dynakv/sim/workloads/range_reader.h"
 #include "dynakv/sim/workloads/scan_checker.h"
+#include "dynakv/sim/workloads/strong_workload.h"
 #include "dynakv/sim/workloads/typed_workload.h"
 
 namespace dynakv {
@@ -36,6 +37,9 @@ constexpr Duration kSuspicionMax = seconds(30);
 constexpr Duration kSettleTime = seconds(20);
 /// Tombstones are looked for at least every 30 s, and may be needed once more.
 constexpr Duration kReapTime = seconds(90);
+constexpr Duration kStrongHealTime = seconds(3);
+/// Waiting for the reaper takes longer than the rest of such a run.
+constexpr std::uint64_t kStrongReapEvery = 8;
 
 Plan as_perturbed(Plan plan) {
   perturb(plan.perturbations, plan.simulation);
@@ -57,6 +61,15 @@ SimulationOptions with_typed_buckets(const Plan& plan) {
   typed.kind = ObjectKind::crdt;
   if (plan.typed_operation_count > 0) options.buckets[Bytes(kTypedBucket)] = typed;
   if (plan.has_frontends()) options.buckets[Bytes(kFrontendBucket)] = typed;
+  if (plan.strong_operation_count == 0) return options;
+  BucketProperties strong;
+  strong.n = plan.strong_copies;
+  strong.kind = ObjectKind::strong;
+  strong.r = strong.w = QuorumSize::majority();
+  strong.mode = QuorumMode::strict;
+  options.buckets[Bytes(kStrongBucket)] = strong;
+  strong.is_single_partition = true;
+  options.buckets[Bytes(kSinglePartitionBucket)] = strong;
   return options;
 }
 
@@ -73,6 +86,7 @@ class Run {
         kinds_(plan_, simulation_, oracle_),
         clears_(plan_, simulation_, oracle_),
         typed_(plan_, simulation_, oracle_),
+        strong_(plan_, simulation_, oracle_),
         scans_(plan_, simulation_, oracle_),
         ranges_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
@@ -83,6 +97,9 @@ class Run {
 
  private:
   void schedule();
+  /// One of these ends a run, after the faults have healed.
+  void check_all_buckets();
+  void check_strong_buckets();
   void perform(const PlannedOperation& operation);
   WriteOperation write_of(PlannedKind kind, FlowId flow, const SimKey& key) const;
   void let_moves_end();
@@ -107,6 +124,7 @@ class Run {
   KindChanger kinds_;
   BucketClearer clears_;
   TypedWorkload typed_;
+  StrongWorkload strong_;
   ScanChecker scans_;
   RangeReader ranges_;
   /// Null in most runs.
@@ -121,8 +139,8 @@ class Run {
 RunResult Run::run(const std::function<bool()>& goes_on) {
   simulation_.on_reply = [this](int, const Reply& reply) {
     const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || clears_.take(reply) ||
-                               typed_.take(reply) || scans_.take(reply) || ranges_.take(reply) ||
-                               questions_.erase(reply.operation) != 0;
+                               typed_.take(reply) || strong_.take(reply) || scans_.take(reply) ||
+                               ranges_.take(reply) || questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
   };
   simulation_.on_end = [this](int node, ProcessEnd how) {
@@ -134,7 +152,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
     if (bucket == kClearedBucket) return oracle_.cleared_message_sent(message);
     const bool is_judged_elsewhere = HostileClient::is_of_own_key(message) ||
                                      bucket == kRetypedBucket || bucket == kTypedBucket ||
-                                     bucket == kFrontendBucket;
+                                     bucket == kFrontendBucket || is_strong_bucket(bucket);
     if (!is_judged_elsewhere) oracle_.message_sent(from, to, message);
   };
   simulation_.on_stray = [this](int from, const NodeId& to, const Message& message) {
@@ -150,21 +168,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
     oracle_.check_disks();
   }
   faults_.heal();
-  simulation_.run_for(kHealTime);
-  if (frontends_ && frontends_->drain()) simulation_.run_for(kHealTime);
-  let_moves_end();
-  let_rounds_end();
-  oracle_.check_settled();
-  final_reads();
-  kinds_.check_end();
-  clears_.read_at_end();
-  typed_.check_end();
-  check_membership();
-  if (frontends_) frontends_->check_end();
-  simulation_.run_for(kReapTime);
-  oracle_.check_reaped();
-  typed_.check_reaped();
-  oracle_.check_end();
+  plan_.is_strong_only ? check_strong_buckets() : check_all_buckets();
 
   RunResult result;
   result.violations = oracle_.violations();
@@ -190,6 +194,33 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   return result;
 }
 
+void Run::check_all_buckets() {
+  simulation_.run_for(kHealTime);
+  if (frontends_ && frontends_->drain()) simulation_.run_for(kHealTime);
+  let_moves_end();
+  let_rounds_end();
+  oracle_.check_settled();
+  final_reads();
+  kinds_.check_end();
+  clears_.read_at_end();
+  typed_.check_end();
+  strong_.check_end();
+  check_membership();
+  if (frontends_) frontends_->check_end();
+  simulation_.run_for(kReapTime);
+  oracle_.check_reaped();
+  typed_.check_reaped();
+  strong_.check_reaped();
+  oracle_.check_end();
+}
+
+void Run::check_strong_buckets() {
+  simulation_.run_for(kStrongHealTime);
+  let_moves_end();
+  strong_.check_end();
+  if (plan_.seed % kStrongReapEvery == 0) strong_.check_reaped();
+}
+
 void Run::schedule() {
   for (const PlannedOperation& operation : plan_.operations) {
     simulation_.at(operation.at, [this, &operation] { perform(operation); });
@@ -200,6 +231,7 @@ void Run::schedule() {
   kinds_.schedule();
   clears_.schedule();
   typed_.schedule();
+  strong_.schedule();
   scans_.schedule();
   ranges_.schedule();
   if (frontends_) frontends_->schedule();

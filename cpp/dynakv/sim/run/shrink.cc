@@ -83,6 +83,7 @@ class Shrinker {
     std::erase_if(plan.clears, [&](Instant at) { return at > end; });
     try_plan(std::move(plan));
     halve(&Plan::typed_operation_count);
+    halve(&Plan::strong_operation_count);
     if (best_.plan.has_frontends()) halve(&Plan::frontend_connection_count);
   }
 

@@ -59,10 +59,11 @@ TEST(BucketProperties, EachRefusalSaysWhatToDo) {
     expect_advice(r.error(), "or \"all\"");
   }
   expect_advice(apply_properties({}, {{"conflict", "paxos"}}).error(),
-                "use 'siblings', 'lww' or 'crdt'");
+                "use 'siblings', 'lww', 'crdt' or 'strong'");
   expect_advice(apply_properties({}, {{"quorum", "lax"}}).error(), "use 'sloppy' or 'strict'");
   expect_advice(apply_properties({}, {{"read_repair", "on"}}).error(), "'blocking'");
-  expect_advice(apply_properties({}, {{"N", "3"}}).error(), "use n, r, w, conflict, quorum or");
+  expect_advice(apply_properties({}, {{"N", "3"}}).error(),
+                "use n, r, w, conflict, quorum, read_repair or");
 }
 
 TEST(BucketProperties, MustFitTheClusterAndEachOther) {

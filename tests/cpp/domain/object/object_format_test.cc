@@ -205,7 +205,7 @@ TEST(ObjectFormat, RefusesContextsThatAreNotCanonical) {
 }
 
 TEST(ObjectFormat, RefusesUnknownVersionsKindsAndFlagsI27) {
-  for (const auto& [at, byte] : {std::pair{0, 3}, {0, 0}, {1, 3}, {1, 255}}) {
+  for (const auto& [at, byte] : {std::pair{0, 3}, {0, 0}, {1, 4}, {1, 255}}) {
     Bytes bytes = encode_object(sample());
     bytes[static_cast<std::size_t>(at)] = static_cast<char>(byte);
     EXPECT_FALSE(decode_object(bytes)) << at << " " << byte;

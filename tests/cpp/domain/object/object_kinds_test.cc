@@ -21,8 +21,9 @@ TEST(ObjectKinds, NamesAndNumbersAreStable) {
   EXPECT_EQ(object_kind_named("siblings"), static_cast<ObjectKind>(0));
   EXPECT_EQ(object_kind_named("lww"), static_cast<ObjectKind>(1));
   EXPECT_EQ(object_kind_named("crdt"), static_cast<ObjectKind>(2));
+  EXPECT_EQ(object_kind_named("strong"), static_cast<ObjectKind>(3));
   EXPECT_EQ(object_kind_named(""), std::nullopt);
-  EXPECT_EQ(object_kind_names(), "'siblings', 'lww' or 'crdt'");
+  EXPECT_EQ(object_kind_names(), "'siblings', 'lww', 'crdt' or 'strong'");
 }
 
 TEST(ObjectKinds, EveryKindHasConsistentTraits) {
@@ -31,7 +32,10 @@ TEST(ObjectKinds, EveryKindHasConsistentTraits) {
     const auto kind = static_cast<ObjectKind>(number);
     const KindTraits traits = traits_of(kind);
     EXPECT_EQ(object_kind_named(traits.name), kind);
-    const bool needs_history = traits.is_reaped || traits.has_sessions || traits.writes_by_context;
+    // A stamp is never used twice, so the tombstones of strong buckets need no history.
+    const bool reaping_needs_history = traits.is_reaped && kind != ObjectKind::strong;
+    const bool needs_history =
+        reaping_needs_history || traits.has_sessions || traits.writes_by_context;
     EXPECT_TRUE(is_causal(kind) || !needs_history) << traits.name;
   }
 }

@@ -105,19 +105,28 @@ TEST(Upgrade, AnOlderOwnerGetsTheWritesOfABatchOneByOne) {
   }
 }
 
-TEST(Upgrade, ACrdtBucketIsRefusedUntilEveryNodeSupportsIt) {
+void expect_refusal_until_upgraded(const std::string& conflict, std::uint8_t older_version) {
   TestCluster cluster(3, StorageKind::rocksdb);
-  cluster.options[2].wire_version = 6;
+  cluster.options[2].wire_version = older_version;
   cluster.start();
   const auto client = cluster.client();
   const auto create = [&] {
-    const Layout next = with_bucket(*client->layout(), "stats", {.kind = ObjectKind::crdt}).value();
+    const BucketProperties properties = apply_properties({}, {{"conflict", conflict}}).value();
+    const Layout next = with_bucket(*client->layout(), "stats", properties).value();
     return run(*client, {StatusOperation{.next_layout = encode_layout(next)}}).front();
   };
   EXPECT_NE(text_of(create()).find("older release"), std::string::npos);
   cluster.options[2].wire_version = kWireVersion;
   cluster.restart(2);
   EXPECT_TRUE(wait_until([&] { return holds_alternative<LayoutReply>(create().outcome); }));
+}
+
+TEST(Upgrade, ACrdtBucketIsRefusedUntilEveryNodeSupportsIt) {
+  expect_refusal_until_upgraded("crdt", 6);
+}
+
+TEST(Upgrade, AStrongBucketIsRefusedUntilEveryNodeSupportsIt) {
+  expect_refusal_until_upgraded("strong", 7);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "tests/cpp/support/layout_changes.h"
 #include "tests/cpp/support/reaping.h"
 
 namespace dynakv {
@@ -42,6 +43,23 @@ class ReaperTest : public ::testing::Test {
 
   CoreCluster cluster_;
 };
+
+// Recovery pages carry no reap epoch, so one that is in flight could bring a value back.
+TEST_F(ReaperTest, I2NothingIsReapedWhileAnOwnerCatchesUp) {
+  cluster_.put(0, "k", "v");
+  const NodeId late = cluster_.id(nodes_of("k")[1]);
+  cluster_.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
+    return to != late || !holds_alternative<RecoveryPage>(message.body);
+  };
+  const Layout next = with_bucket(cluster_.layout, "other", {.w = QuorumSize::count(3)}).value();
+  testing::begin_change(cluster_, 0, next);
+  for (int turn = 0; turn < 20; ++turn) cluster_.advance(milliseconds(100));
+  ASSERT_TRUE(cluster_.core(nodes_of("k")[1]).is_recovering());
+  testing::remove(cluster_, 0, "k");
+  EXPECT_FALSE(testing::is_reaped(cluster_, "k"));
+  cluster_.filter = nullptr;
+  EXPECT_TRUE(testing::is_reaped(cluster_, "k") || testing::is_reaped(cluster_, "k"));
+}
 
 TEST_F(ReaperTest, I2ADeletedKeyLeavesNothingBehind) {
   cluster_.put(0, "k", "v");

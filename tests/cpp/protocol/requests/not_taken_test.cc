@@ -129,7 +129,7 @@ TEST_F(NotTaken, WhatOnlyMembersMaySendIsRefusedOfOtherNodes) {
     EXPECT_TRUE(before == Knowledge(cluster_, 0));
     ++refused;
   }
-  EXPECT_EQ(refused, 16);
+  EXPECT_EQ(refused, 19);
 }
 
 TEST_F(NotTaken, AnAnswerToAQuestionThatNobodyAskedChangesNothing) {

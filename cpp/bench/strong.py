@@ -1,0 +1,187 @@
+"""Strong buckets against etcd and against themselves: ``./dev bench strong``.
+
+docs/benchmarks.md describes the method.
+"""
+
+from __future__ import annotations
+
+import argparse
+import random
+import re
+import statistics
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+import dynakv
+import peer_servers
+from peer_report import Row, print_head, print_row
+from peer_servers import Servers, wait_for
+from peers import BUILD, IN_FLIGHT, KEYS, VALUE, Load, wait_until_quiet
+
+ITEMS = 1_000_000
+TRANSACTION_ITEMS = 10_000
+CATCH_UP_SECONDS = 300
+
+
+class Bench:
+    """The parts of the benchmark, on one cluster."""
+
+    def __init__(self, cluster: dynakv.LocalCluster, rounds: int, seconds: float) -> None:
+        self._cluster, self._rounds, self._seconds = cluster, rounds, seconds
+        self._kv = cluster.client(options=dynakv.RequestOptions(timeout=60))
+        self._bucket = self._kv.bucket("strong")
+
+    def rates(self) -> None:
+        """Print the rates against etcd's, against plain puts, and on one hot counter."""
+        plain = partial(self._load, mode="--drive")
+        self._load("fill").run()
+        plain("fill").run()
+        print_head()
+        with tempfile.TemporaryDirectory() as home, peer_servers.etcd(Path(home)) as servers:
+
+            def etcd(verb: str, in_flight: int = IN_FLIGHT) -> Load:
+                sizes = map(str, (in_flight, self._seconds, KEYS))
+                return Load(
+                    servers, [str(BUILD / "bench/go_load"), verb, *sizes, *servers.addresses]
+                )
+
+            etcd("fill").run()
+            for verb, in_flight in (("cas", IN_FLIGHT), ("get", IN_FLIGHT), ("cas", 1)):
+                self._row(
+                    "etcd", verb, in_flight, self._load(verb, in_flight), etcd(verb, in_flight)
+                )
+        self._row("Default bucket", "put", IN_FLIGHT, self._load("put"), plain("put"))
+        self._row("Many counters", "add", IN_FLIGHT, self._load("add", keys=1), self._load("add"))
+
+    def failover(self) -> None:
+        """Print how long a write takes that follows the failure of its proposer."""
+        cluster = self._cluster
+        proposer = self._owners(b"failover", b"strong")[0]
+        for name, fail, mend in (
+            ("kill -9", cluster.kill, cluster.restart),
+            ("SIGSTOP", cluster.pause, cluster.resume),
+        ):
+            seconds = []
+            for _ in range(self._rounds):
+                wait_for("the proposer", lambda: f"n{proposer}" in self._write("failover").acked)
+                fail(proposer)
+                seconds.append(_timed(lambda: self._write("failover")))
+                mend(proposer)
+                cluster.wait_until("converged", timeout=120)
+            print(f"A write after {name} of its proposer: {_summary(seconds)} s", flush=True)
+
+    def large(self) -> None:
+        """Print how an owner catches up with a large partition, and what its size costs."""
+        large, small = self._bucket.collection("large"), self._bucket.collection("small")
+        late = self._owners(b"large", b"strong")[-1]
+        self._cluster.kill(late)
+        for first in range(0, ITEMS, TRANSACTION_ITEMS):
+            large.transact(partial(_fill, range(first, first + TRANSACTION_ITEMS)))
+        load = self._load("item", keys=ITEMS, seconds=CATCH_UP_SECONDS).command
+        with subprocess.Popen(load, stdout=subprocess.DEVNULL) as writer:
+            self._cluster.restart(late)
+            before = self._peak_mib(late)
+            seconds = _timed(
+                lambda: wait_for("the owner", lambda: f"n{late}" in large.put("probe", b"").acked)
+            )
+            if writer.poll() is not None:
+                raise SystemExit("the load ended before the owner had caught up")
+            writer.kill()
+        print(
+            f"An owner catches up with {ITEMS:,} items under load in {seconds:.0f} s; its peak "
+            f"memory grows from {before} to {self._peak_mib(late)} MiB",
+            flush=True,
+        )
+        small.transact(partial(_fill, range(100)))
+        self._cluster.wait_until("converged", timeout=300)
+        wait_until_quiet(self._servers().pids)
+        ratios = [
+            _timed(partial(_swaps, large, ITEMS, seed)) / _timed(partial(_swaps, small, 100, seed))
+            for seed in range(self._rounds)
+        ]
+        print(f"A transaction on {ITEMS:,} items against one on 100: {_summary(ratios)}")
+
+    def _write(self, key: str) -> dynakv.PutResult:
+        return self._bucket.put(key, b"")
+
+    def _owners(self, key: bytes, bucket: bytes) -> list[int]:
+        return [int(name[1:]) for name in self._kv.layout.owners(key, bucket)]
+
+    def _peak_mib(self, node: int) -> int:
+        status = Path(f"/proc/{self._cluster.nodes[node].pid}/status").read_text()
+        return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) // 1024
+
+    def _servers(self) -> Servers:
+        nodes = self._cluster.nodes
+        return Servers([n.pid for n in nodes if n.pid], [n.address for n in nodes])
+
+    def _load(
+        self,
+        verb: str,
+        in_flight: int = IN_FLIGHT,
+        *,
+        keys: int = KEYS,
+        seconds: float | None = None,
+        mode: str = "--drive-strong",
+    ) -> Load:
+        servers = self._servers()
+        sizes = map(str, (in_flight, seconds or self._seconds, keys))
+        program = str(BUILD / "release/bin/dynakv_bench")
+        return Load(servers, [program, mode, verb, *sizes, *servers.addresses])
+
+    def _row(self, peer: str, verb: str, in_flight: int, ours: Load, theirs: Load) -> None:
+        row = Row(peer, verb, in_flight, [], [])
+        for _ in range(self._rounds):
+            for load, rounds in ((ours, row.ours), (theirs, row.theirs)):
+                wait_until_quiet(ours.servers.pids + theirs.servers.pids)
+                rounds.append(load.run())
+        print_row(row)
+
+
+def _fill(numbers: range, tx: dynakv.Transaction[bytes]) -> None:
+    for number in numbers:
+        tx.put(f"key:{number}", VALUE.encode())
+
+
+def _swap(one: str, other: str, tx: dynakv.Transaction[bytes]) -> None:
+    values = tx.get(one).value, tx.get(other).value
+    tx.put(one, values[1])
+    tx.put(other, values[0])
+
+
+def _swaps(items: dynakv.Collection[bytes], size: int, seed: int) -> None:
+    chance = random.Random(seed)
+    for _ in range(300):
+        items.transact(partial(_swap, *(f"key:{each}" for each in chance.sample(range(size), 2))))
+
+
+def _timed(work: Callable[[], object]) -> float:
+    begun = time.perf_counter()
+    work()
+    return time.perf_counter() - begun
+
+
+def _summary(figures: list[float]) -> str:
+    return f"{statistics.median(figures):.2f} ({min(figures):.2f} to {max(figures):.2f})"
+
+
+def main() -> None:
+    """Run each part on a new cluster."""
+    parts = ["rates", "failover", "large"]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", choices=parts, action="append", help="may be repeated")
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--seconds", type=float, default=1, help="of each round")
+    arguments = parser.parse_args()
+    buckets = {"strong": {"conflict": "strong"}}
+    for part in arguments.only or parts:
+        with dynakv.LocalCluster(peer_servers.NODES, mode="process", buckets=buckets) as cluster:
+            getattr(Bench(cluster, arguments.rounds, arguments.seconds), part)()
+
+
+if __name__ == "__main__":
+    main()

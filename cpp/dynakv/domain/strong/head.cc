@@ -1,0 +1,47 @@
+#include "dynakv/domain/strong/head.h"
+
+#include "dynakv/base/byte_io.h"
+
+namespace dynakv::strong {
+
+Bytes encode_head(const Head& head) {
+  constexpr std::size_t kFixedBytesMax = 96;
+  const bool is_settled = head.effects_id == 0 && head.lock.token == 0 && head.receipts.empty();
+  Bytes bytes;
+  if (is_settled && head.base == 0) return bytes;
+  bytes.reserve(kFixedBytesMax + head.receipts.bytes() * 2 + head.effects.size());
+  ByteWriter out(bytes);
+  out.fixed(static_cast<std::uint8_t>(is_settled && head.item_count > 0));
+  out.varint(head.base);
+  out.varint(head.effects_id);
+  out.varint(head.item_count);
+  out.varint(head.lock.token);
+  if (head.lock.token != 0) {
+    out.fixed(head.lock.holder);
+    out.fixed(static_cast<std::uint64_t>(head.lock.expires_at_ms));
+  }
+  head.receipts.encode(out);
+  out.raw(head.effects);
+  return bytes;
+}
+
+Result<Head> decode_head(BytesView bytes) {
+  Head head;
+  if (bytes.empty()) return head;
+  ByteReader in(bytes);
+  in.fixed<std::uint8_t>();  // is_final follows from the rest
+  head.base = in.varint();
+  head.effects_id = in.varint();
+  head.item_count = in.varint();
+  head.lock.token = in.varint();
+  if (head.lock.token != 0) {
+    head.lock.holder = in.fixed<std::uint64_t>();
+    head.lock.expires_at_ms = static_cast<std::int64_t>(in.fixed<std::uint64_t>());
+  }
+  head.receipts = Receipts::decode(in);
+  head.effects = in.raw(in.left());
+  if (!in.ok()) return fail(ErrorCode::corruption, "the head of a partition is malformed");
+  return head;
+}
+
+}  // namespace dynakv::strong

@@ -1,0 +1,36 @@
+// An operation on a lock. Its results are the lock's token and the milliseconds until it expires,
+// both zero if the lock is free. It fails with condition_failed if another holder has the lock, or
+// if the token is not the lock's.
+#pragma once
+
+#include <cstdint>
+
+#include "dynakv/base/bytes.h"
+#include "dynakv/base/result.h"
+#include "dynakv/base/time.h"
+#include "dynakv/domain/strong/stamp.h"
+
+namespace dynakv::strong {
+
+/// One request waits at most this long at the proposer, so a lost wake-up only delays its client.
+inline constexpr Duration kWaitSlice = seconds(1);
+
+/// The values are on the wire.
+enum class LockAction : std::uint8_t { acquire = 0, extend = 1, release = 2, inspect = 3 };
+
+struct LockRequest {
+  LockAction action = LockAction::inspect;
+  /// To acquire: a random number that identifies the holder, or zero. To extend or release: the
+  /// token.
+  std::uint64_t claim = 0;
+  /// To acquire or extend; counted from the operation.
+  Duration ttl;
+  /// To acquire.
+  Duration wait;
+};
+
+Bytes encode_lock_request(const LockRequest& request);
+/// Errors: invalid_argument.
+Result<LockRequest> decode_lock_request(BytesView bytes);
+
+}  // namespace dynakv::strong

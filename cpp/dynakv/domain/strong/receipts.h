@@ -1,0 +1,61 @@
+// The outcomes of a partition's recent writes, so that a retry is answered and not applied again.
+//
+// A client reports which of its writes it has finished. Their receipts are replaced by one number,
+// below which late duplicates are refused. So the size depends on the writes in flight and not on
+// the rate. A client's entry is dropped when none of its attempts can start any more.
+//
+// Lifetimes count down by the proposer's steady clock. A new proposer cannot compare that clock
+// with its own, so it resumes from the lifetimes as they were last written.
+//
+//   receipts := clock_ms:varint count:varint client*
+//   client   := id:u64 finished_below:varint lifetime_ms:varint count:varint receipt*
+//   receipt  := sequence:varint outcome:string
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "dynakv/base/byte_io.h"
+#include "dynakv/base/bytes.h"
+#include "dynakv/domain/strong/ticket.h"
+
+namespace dynakv::strong {
+
+/// Beyond this size of a partition's receipts, its writes are refused as overloaded.
+inline constexpr std::size_t kReceiptBytesMax = std::size_t{32} << 20;
+
+class Receipts {
+ public:
+  /// Marks the reader bad if the input is malformed.
+  static Receipts decode(ByteReader& in);
+  void encode(ByteWriter& out) const;
+
+  bool empty() const { return clients_.empty(); }
+  /// About the size of the encoding.
+  std::size_t bytes() const { return bytes_; }
+
+  /// The client has finished this write, so the request is a late duplicate.
+  bool is_finished(const Ticket& ticket) const;
+  /// Null if the write has no receipt.
+  const Bytes* find(const Ticket& ticket) const;
+  /// Also drops the receipts that the ticket reports as finished.
+  void add(const Ticket& ticket, Bytes outcome);
+  /// Drops what has outlived its lifetime. `is_same_clock`: the last call read the same clock.
+  void advance(std::uint64_t clock_ms, bool is_same_clock);
+
+ private:
+  struct Client {
+    std::uint64_t finished_below = 0;
+    std::uint64_t lifetime_ms = 0;
+    std::map<std::uint64_t, Bytes> outcomes;
+  };
+
+  void erase_below(Client& client, std::uint64_t sequence);
+
+  std::uint64_t clock_ms_ = 0;
+  std::map<std::uint64_t, Client> clients_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace dynakv::strong

@@ -1,0 +1,46 @@
+// Bugs to inject into strong buckets (base/canary.h). Each removes one rule of
+// docs/internals/strong-buckets.md.
+#pragma once
+
+#include <cstddef>
+
+#include "dynakv/base/canary.h"
+
+namespace dynakv::strong {
+
+// clang-format off
+/// X(name, what it breaks)
+#define DYNAKV_STRONG_CANARY_TABLE(X)                                                             \
+  X(lower_ballot_is_granted,    "I36: an acceptor ignores its promise")                           \
+  X(promise_is_not_stored,      "I36: an acceptor forgets its promises when it restarts")         \
+  X(open_ignores_heads,         "I36: a proposer does not adopt the highest head")                \
+  X(lagging_proposer_executes,  "I36: a proposer executes although it lacks effects")             \
+  X(read_is_not_confirmed,      "I36: a read is answered without a quorum")                       \
+  X(first_read_is_no_barrier,   "I36: the first read under a ballot leaves the head as it is")    \
+  X(receipts_are_ignored,       "I36: a retried write is applied again")                          \
+  X(failed_retry_has_no_receipt, "I13: an earlier attempt is applied after a retry has failed")   \
+  X(other_layouts_count,        "I36: requests of another layout are granted")                    \
+  X(move_needs_one_majority,    "I36: during a move, the other group of owners is not waited for") \
+  X(incomplete_owner_counts,    "I36: an owner that has lost data counts in an open")             \
+  X(copy_needs_one_source,      "I36: a slot is complete after the first source")                 \
+  X(lagging_acceptor_votes,     "I36: an acceptor votes although it lacks the head's base")       \
+  X(replaced_head_is_dropped,   "I36: a head is replaced, and its decided effects are lost")      \
+  X(copy_proves_last_page,      "I36: a copy proves the mark of its last page, not the lowest")   \
+  X(lost_votes_need_no_layout,  "I36: a wiped owner votes before a layout names its generation")  \
+  X(copy_skips_heads,           "I36: a new owner copies items but no heads")                     \
+  X(copy_skips_marks,           "I36: a new owner does not learn which effects it has")           \
+  X(shrinking_copies_nothing,   "I36: the remaining owners do not copy when N shrinks")           \
+  X(reaping_ignores_lag,        "I2: an item's tombstone is reaped while an owner lags")          \
+  X(old_accepts_are_not_fenced, "I2: a proposal from before a reap round is accepted")            \
+  X(votes_are_not_synced,       "I36: with `os` durability, a vote leaves before its sync")       \
+  X(expiry_is_not_decided,      "I37: a lock or key expires without a proposal")
+// clang-format on
+
+DYNAKV_DEFINE_CANARIES(StrongCanary, kStrongCanaries, DYNAKV_STRONG_CANARY_TABLE)
+
+/// Random seeds reveal the first bugs of the table (`--inject all`); the others have directed
+/// tests.
+inline constexpr auto kSeededCanaryCount =
+    static_cast<std::size_t>(StrongCanary::lagging_acceptor_votes);
+
+}  // namespace dynakv::strong

@@ -1,0 +1,226 @@
+#include "dynakv/protocol/strong/executor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/typed_editor.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/routing/request_error.h"
+#include "dynakv/protocol/strong/canary.h"
+#include "dynakv/protocol/strong/transaction_runner.h"
+
+namespace dynakv::strong {
+namespace {
+
+/// At least one.
+std::int64_t whole_milliseconds(Duration span) {
+  return std::max<std::int64_t>(span.milliseconds(), 1);
+}
+
+tl::unexpected<Error> read_only_error() {
+  return fail(ErrorCode::invalid_argument, "a read-only request cannot write");
+}
+
+}  // namespace
+
+Duration wait_time_of(const Body& request) {
+  const auto* write = get_if<WriteRequest>(&request);
+  if (write == nullptr || write->kind != WriteKind::lock) return {};
+  const auto lock = decode_lock_request(write->value);
+  return lock && lock->action == LockAction::acquire ? lock->wait : Duration{};
+}
+
+std::optional<Body> Executor::execute(const Body& request, BytesView name, bool may_wait) {
+  draft_.begin_operation();
+  has_changed_lock_ = false;
+  if (const auto* asked = get_if<WriteRequest>(&request)) return write(*asked, name, may_wait);
+  return Body(GetReply{.object = shown_object(draft_.get(name)), .is_strict = true});
+}
+
+std::optional<Body> Executor::write(const WriteRequest& request, BytesView name, bool may_wait) {
+  const Ticket& ticket = request.ticket;
+  const bool has_ticket =
+      ticket.client != 0 && !request.is_read_only && !canary(StrongCanary::receipts_are_ignored);
+  if (has_ticket) {
+    const Receipts& receipts = draft_.head().receipts;
+    if (const Bytes* earlier = receipts.find(ticket)) {
+      return reply_to(request, name, decode_outcome(*earlier));
+    }
+    if (receipts.is_finished(ticket)) {
+      return refused(ErrorCode::timeout, "the client has already finished this write");
+    }
+    if (receipts.bytes() > kReceiptBytesMax) {
+      return refused(ErrorCode::overloaded,
+                     "too many clients have written to this partition within their timeouts; "
+                     "reuse clients, or shorten the timeouts");
+    }
+  }
+  WriteOutcome outcome = apply(request, name);
+  if (outcome && request.is_read_only && draft_.has_operation_written())
+    outcome = read_only_error();
+  if (!outcome) {
+    draft_.roll_back();
+    const ErrorCode code = outcome.error().code;
+    if (code == ErrorCode::condition_failed && may_wait) return std::nullopt;
+    if (code == ErrorCode::disk_full) return refused(outcome.error());
+  }
+  const bool is_retry = ticket.is_retry && !canary(StrongCanary::failed_retry_has_no_receipt);
+  if (has_ticket && (draft_.has_operation_written() || has_changed_lock_ || is_retry)) {
+    draft_.change_head().receipts.add(ticket, encode_outcome(outcome));
+  }
+  return reply_to(request, name, std::move(outcome));
+}
+
+Body Executor::reply_to(const WriteRequest& request, BytesView name, WriteOutcome outcome) {
+  if (!outcome) {
+    ErrorReply error = refused(std::move(outcome.error()));
+    error.is_decided = true;
+    if (error.error.code == ErrorCode::condition_failed && !needs_strong_bucket(request.kind)) {
+      error.object = shown_object(draft_.get(name));
+    }
+    return error;
+  }
+  return WriteReply{.context = context_of(outcome->version),
+                    .dot = outcome->version != 0 ? Dot{kValueActor, outcome->version} : Dot{},
+                    .is_strict = true,
+                    .results = std::move(outcome->results),
+                    .result = std::move(outcome->reply)};
+}
+
+WriteOutcome Executor::apply(const WriteRequest& request, BytesView name) {
+  switch (request.kind) {
+    case WriteKind::put:
+    case WriteKind::remove:
+      return put_or_delete(request, name);
+    case WriteKind::operate:
+      return operate(request, name);
+    case WriteKind::merge:
+      return restore(request, name);
+    case WriteKind::transact:
+      return transact(request, name);
+    case WriteKind::lock:
+      return lock(request);
+    case WriteKind::execute:
+      break;
+  }
+  return fail(ErrorCode::invalid_argument, "Redis commands need a bucket with conflict='crdt'");
+}
+
+Status Executor::check_version(const WriteRequest& request, const Value& value) const {
+  if (request.context == context_of(value.version)) return {};
+  return fail(ErrorCode::condition_failed,
+              value.exists() ? "the key has changed since it was read; read it and try again"
+                             : "the key was deleted or has expired since it was read");
+}
+
+Status Executor::check_space(bool adds_data) const {
+  if (!adds_data || !is_disk_full_) return {};
+  return fail(ErrorCode::disk_full,
+              "the disks of the partition's first owners are nearly full; nothing was stored; "
+              "free space on them");
+}
+
+WriteOutcome Executor::put_or_delete(const WriteRequest& request, BytesView name) {
+  const Value& value = draft_.get(name);
+  if (request.precondition == Precondition::if_absent && value.exists()) {
+    return fail(ErrorCode::condition_failed, "the key already has a value, and if_absent was set");
+  }
+  if (request.precondition == Precondition::if_context) {
+    if (const Status same = check_version(request, value); !same) return fail(same.error());
+  }
+  if (request.kind == WriteKind::remove) {
+    // As in other buckets, a delete with a context removes only what that context has seen.
+    const bool is_spared =
+        request.precondition == Precondition::none && request.context != context_of(value.version);
+    if (!is_spared) draft_.put(name, Object(ObjectKind::crdt));
+    return Applied{};
+  }
+  if (const Status space = check_space(true); !space) return fail(space.error());
+  const WallTime wall = draft_.now().wall;
+  std::int64_t expires_at_ms = std::max<std::int64_t>(request.expires_at_ms, 0);
+  if (expires_at_ms == 0 && request.ttl > Duration{}) {
+    expires_at_ms = wall.milliseconds + whole_milliseconds(request.ttl);
+  }
+  draft_.put(name, plain_entries(request.value, request.content_type, wall, expires_at_ms));
+  return Applied{draft_.stamp()};
+}
+
+WriteOutcome Executor::operate(const WriteRequest& request, BytesView name) {
+  auto operation = decode_operation(request.value);
+  if (!operation) return fail(operation.error());
+  if (const Status space = check_space(operation->adds_data()); !space) return fail(space.error());
+  const Value& value = draft_.get(name);
+  if (operation->condition == TypedCondition::if_unchanged) {
+    if (const Status same = check_version(request, value); !same) return fail(same.error());
+    operation->condition = TypedCondition::none;
+  }
+  draft_.note_read(value.bytes());
+  Object entries = value.entries;
+  Dot last{kValueActor, entries.context().highest_counter_of(kValueActor)};
+  const TypedWriter writer{draft_.now().wall, [&last] {
+                             ++last.counter;
+                             return last;
+                           }};
+  const auto results = apply_operation(*operation, writer, entries);
+  if (!results) return fail(results.error());
+  if (entries.siblings() != value.entries.siblings()) draft_.put(name, std::move(entries));
+  return Applied{draft_.get(name).version, {results->begin(), results->end()}};
+}
+
+// The object's context says what the restore has read. A write since then takes precedence.
+WriteOutcome Executor::restore(const WriteRequest& request, BytesView name) {
+  const auto object = decode_object(request.value);
+  if (!object) return fail(ErrorCode::invalid_argument, "the object to restore is malformed");
+  if (const Status space = check_space(true); !space) return fail(space.error());
+  if (draft_.get(name).version != version_in(object->context())) {
+    return fail(ErrorCode::condition_failed, "the key was written during its restore");
+  }
+  draft_.put(name, normalized_entries(*object, draft_.now().wall));
+  return Applied{draft_.get(name).version};
+}
+
+WriteOutcome Executor::transact(const WriteRequest& request, BytesView prefix) {
+  const auto transaction = decode_transaction(request.value);
+  if (!transaction) return fail(transaction.error());
+  // Otherwise its items would become part of a receipt.
+  if (transaction->has_reads() && !request.is_read_only) {
+    return fail(ErrorCode::invalid_argument, "the reads of a transaction must be read-only");
+  }
+  if (request.is_read_only && !transaction->writes.empty()) return read_only_error();
+  const bool adds_data = !std::ranges::all_of(transaction->writes, &ItemWrite::is_delete);
+  if (const Status space = check_space(adds_data); !space) return fail(space.error());
+  const bool is_of_all_items = is_item_keyspace(request.head.bucket) && request.head.key.empty();
+  if (is_of_all_items && !request.is_read_only) return read_only_error();
+  const std::size_t key_bytes_max = request.head.key.empty() ? kKeyBytesMax : kSortKeyBytesMax;
+  return run_transaction(*transaction, {prefix, key_bytes_max, value_bytes_max_}, draft_);
+}
+
+WriteOutcome Executor::lock(const WriteRequest& request) {
+  const auto asked = decode_lock_request(request.value);
+  if (!asked) return fail(asked.error());
+  const std::int64_t now_ms = draft_.now().wall.milliseconds;
+  Lock lock = draft_.head().lock;
+  if (asked->action != LockAction::inspect) {
+    if (request.is_read_only) return read_only_error();
+    if (asked->action == LockAction::acquire) {
+      if (lock.token != 0 && (asked->claim == 0 || lock.holder != asked->claim)) {
+        return fail(ErrorCode::condition_failed, "the lock is held");
+      }
+      if (lock.token == 0) lock = {draft_.stamp(), asked->claim};
+    } else if (lock.token == 0 || lock.token != asked->claim) {
+      return fail(ErrorCode::condition_failed,
+                  "the lock is not held under this token: it has expired or was released");
+    }
+    lock.expires_at_ms = now_ms + whole_milliseconds(asked->ttl);
+    if (asked->action == LockAction::release) lock = {};
+    draft_.change_head().lock = lock;
+    has_changed_lock_ = true;
+  }
+  const std::int64_t left_ms = lock.token != 0 ? lock.expires_at_ms - now_ms : 0;
+  return Applied{.results = {lock.token, static_cast<std::uint64_t>(left_ms)}};
+}
+
+}  // namespace dynakv::strong

@@ -1,0 +1,188 @@
+#include "dynakv/protocol/strong/operation_queue.h"
+
+#include <algorithm>
+
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv::strong {
+namespace {
+
+/// A proposal takes no further operation once it has reached one of these.
+constexpr std::size_t kBatchRecordCount = 4096;
+constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
+
+std::size_t reply_bytes(const Body& reply) {
+  if (const auto* got = get_if<GetReply>(&reply)) return got->object.size();
+  if (const auto* wrote = get_if<WriteReply>(&reply)) return wrote->result.size();
+  return get_as<ErrorReply>(reply).object.size();
+}
+
+}  // namespace
+
+bool OperationQueue::awaits_reply() const {
+  return !std::ranges::all_of(executed_, &Operation::is_chore);
+}
+
+Operation& OperationQueue::add(const Origin& origin, Body&& request, Bytes name) {
+  Operation& operation = queued_.emplace_back();
+  operation.origin = origin;
+  operation.request = std::move(request);
+  operation.name = std::move(name);
+  operation.is_waiter = wait_time_of(operation.request) > Duration{};
+  ++count_of(operation);
+  const auto* write = get_if<WriteRequest>(&operation.request);
+  operation.bytes = write != nullptr ? write->value.size() : 0;
+  replies_.load.bytes += operation.bytes;
+  return operation;
+}
+
+std::size_t& OperationQueue::count_of(const Operation& operation) {
+  if (operation.is_chore()) return replies_.chores.running_count;
+  return operation.is_waiter ? replies_.waiter_count : replies_.load.requests;
+}
+
+OperationQueue::List::iterator OperationQueue::remove(List& list, List::iterator operation) {
+  --count_of(*operation);
+  set_reply_bytes(*operation, 0);
+  replies_.load.bytes -= operation->bytes;
+  return list.erase(operation);
+}
+
+void OperationQueue::execute(Executor& executor, Draft& draft, std::size_t count_max) {
+  const Now now = draft.now();
+  std::size_t read_bytes = 0;
+  for (; count_max > 0 && draft.work() < kBatchRecordCount &&
+         draft.written_bytes() + read_bytes < kBatchBytes;
+       --count_max) {
+    const bool wakes = !waiting_.empty() && draft.head().lock.token == 0;
+    List& source = wakes ? waiting_ : queued_;
+    if (source.empty()) break;
+    Operation& operation = source.front();
+    List* target = &executed_;
+    if (now.steady >= operation.deadline) {
+      operation.reply = refused(ErrorCode::timeout, "the deadline passed while it was queued");
+      get_as<ErrorReply>(operation.reply).in_doubt = operation.may_be_applied;
+    } else if (operation.is_chore()) {
+      draft.begin_operation();
+      if (!operation.name.empty() || !draft.partition().has_items()) draft.get(operation.name);
+      draft.tidy();
+    } else if (auto reply = executor.execute(operation.request, operation.name,
+                                             now.steady < operation.wait_until)) {
+      operation.reply = std::move(*reply);
+      set_reply_bytes(operation, reply_bytes(operation.reply));
+      read_bytes += operation.reply_bytes;
+    } else {
+      target = &waiting_;
+    }
+    target->splice(target->end(), source, source.begin());
+  }
+  const Lock& lock = draft.head().lock;
+  const std::int64_t left_ms = lock.token != 0 ? lock.expires_at_ms - now.wall.milliseconds : 0;
+  lock_free_at_ = now.steady + milliseconds(std::min(left_ms, kWaitSlice.milliseconds()));
+}
+
+void OperationQueue::note_proposed() {
+  for (Operation& operation : executed_) {
+    const auto* write = get_if<WriteRequest>(&operation.request);
+    if (write != nullptr && !write->is_read_only &&
+        holds_alternative<WriteReply>(operation.reply)) {
+      operation.may_be_applied = true;
+    }
+  }
+}
+
+void OperationQueue::reply(Now now, const Voters& voters, const NodeId& self, Outbox& out) {
+  ShortList<NodeId> granted;
+  for (const Voters::Voter& voter : voters.all()) {
+    if (voter.has_granted) granted.push_back(voter.node);
+  }
+  for (auto at = executed_.begin(); at != executed_.end(); at = remove(executed_, at)) {
+    if (at->is_chore()) continue;
+    if (auto* got = get_if<GetReply>(&at->reply)) got->answered = granted;
+    if (auto* wrote = get_if<WriteReply>(&at->reply)) wrote->acked = granted;
+    if (at->explainer.is_on()) {
+      const bool is_get = holds_alternative<GetReply>(at->reply);
+      for (const NodeId& node : granted) {
+        at->explainer.note(now.steady, is_get ? ExplainKind::answered : ExplainKind::acked, node);
+      }
+      at->explainer.note(now.steady, ExplainKind::quorum_met, self);
+      at->explainer.note(now.steady, ExplainKind::replied, self);
+      *explain_record_of(at->reply) = at->explainer.record();
+    }
+    out.answer(at->origin, std::move(at->reply));
+    // It is decided, whatever becomes of this step.
+    out.allow_early();
+  }
+}
+
+void OperationQueue::requeue() {
+  for (Operation& operation : executed_) {
+    operation.reply = {};
+    set_reply_bytes(operation, 0);
+  }
+  queued_.splice(queued_.begin(), executed_);
+}
+
+void OperationQueue::set_reply_bytes(Operation& operation, std::size_t bytes) {
+  const std::size_t before = std::exchange(operation.reply_bytes, bytes);
+  replies_.held_bytes = replies_.held_bytes - before + bytes;
+  replies_.load.bytes = replies_.load.bytes - before + bytes;
+}
+
+OperationQueue::List::iterator OperationQueue::refuse(List& list, List::iterator operation,
+                                                      ErrorReply error, Outbox& out) {
+  if (operation->is_chore()) return remove(list, operation);
+  error.in_doubt = operation->may_be_applied;
+  if (error.in_doubt) error.error.message += "; the write may have been applied";
+  out.answer(operation->origin, std::move(error));
+  return remove(list, operation);
+}
+
+void OperationQueue::refuse_all(const ErrorReply& error, Outbox& out) {
+  for (List* list : {&executed_, &waiting_, &queued_}) {
+    while (!list->empty()) refuse(*list, list->begin(), error, out);
+  }
+}
+
+void OperationQueue::follow_time(Now now, Outbox& out) {
+  for (List* list : {&executed_, &waiting_, &queued_}) {
+    for (auto at = list->begin(); at != list->end();) {
+      at = now.steady < at->deadline
+               ? std::next(at)
+               : refuse(*list, at,
+                        refused(ErrorCode::quorum_timeout,
+                                "no majority of the partition's owners answered in time"),
+                        out);
+    }
+  }
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    const auto waiter = at++;
+    const bool may_be_free = waiter == waiting_.begin() && now.steady >= lock_free_at_;
+    if (may_be_free) lock_free_at_ = Instant::far_future();
+    if (may_be_free || now.steady >= waiter->wait_until)
+      queued_.splice(queued_.end(), waiting_, waiter);
+  }
+}
+
+void OperationQueue::delegate(Now now, const NodeId& to, Outbox& out) {
+  for (auto at = queued_.begin(); at != queued_.end();) {
+    // Its client must know that the next attempt is a retry.
+    if (at->is_chore() || at->may_be_applied) {
+      at = refuse(queued_, at, refused(ErrorCode::not_ready, "the partition's proposer changed"),
+                  out);
+    } else if (RequestHead& head = *data_head_of(at->request); head.is_delegated) {
+      ++at;
+    } else {
+      head.is_delegated = true;
+      head.time_left = at->deadline - now.steady;
+      replies_.delegated.push_back({at->origin, std::move(at->request), to});
+      at = remove(queued_, at);
+    }
+  }
+}
+
+}  // namespace dynakv::strong

@@ -1,0 +1,103 @@
+// The requests for one strong partition at its proposer: those that are queued, those whose replies
+// wait for a round, and those that wait for the partition's lock.
+#pragma once
+
+#include <cstddef>
+#include <list>
+#include <utility>
+#include <vector>
+
+#include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/strong/chores.h"
+#include "dynakv/protocol/strong/executor.h"
+#include "dynakv/protocol/strong/voters.h"
+
+namespace dynakv::strong {
+
+struct Operation {
+  /// Nil for a chore, which has no request and no reply.
+  Origin origin;
+  Body request;
+  /// Location::name.
+  Bytes name;
+  Instant deadline;
+  /// Until then, it waits for the lock instead of failing.
+  Instant wait_until;
+  Explainer explainer;
+  Body reply;
+  /// It was part of an accept.
+  bool may_be_applied = false;
+  bool is_waiter = false;
+  /// Of the request and of the reply.
+  std::size_t bytes = 0;
+  std::size_t reply_bytes = 0;
+
+  bool is_chore() const { return origin.node.is_nil(); }
+};
+
+struct Delegated {
+  Origin origin;
+  Body request;
+  NodeId to;
+};
+
+/// What the queues of all partitions share.
+struct Replies {
+  Chores& chores;
+  MachineLoad load;
+  /// Of the replies that wait for a round.
+  std::size_t held_bytes = 0;
+  /// Requests that may wait for a lock. They are not in `load`, where they would look like
+  /// overload.
+  std::size_t waiter_count = 0;
+  std::vector<Delegated> delegated;
+};
+
+class OperationQueue {
+ public:
+  explicit OperationQueue(Replies& replies) : replies_(replies) {}
+
+  bool has_queued() const { return !queued_.empty(); }
+  bool has_executed() const { return !executed_.empty(); }
+  bool empty() const { return queued_.empty() && executed_.empty() && waiting_.empty(); }
+  /// Some executed operation is a client's.
+  bool awaits_reply() const;
+
+  /// The caller fills in the rest of the operation.
+  Operation& add(const Origin& origin, Body&& request, Bytes name);
+
+  /// Executes queued operations, until the draft is large enough for one proposal.
+  void execute(Executor& executor, Draft& draft, std::size_t count_max);
+  /// The executed operations are being proposed.
+  void note_proposed();
+  /// Sends their replies. `voters` has granted the round, which `self` led.
+  void reply(Now now, const Voters& voters, const NodeId& self, Outbox& out);
+  /// Puts them back at the front of the queue.
+  void requeue();
+
+  /// Ends all operations with this error.
+  void refuse_all(const ErrorReply& error, Outbox& out);
+  /// Ends the operations whose deadline has passed, and queues those whose wait is over.
+  void follow_time(Now now, Outbox& out);
+  /// Passes the queued requests on, except those that were delegated to this node.
+  void delegate(Now now, const NodeId& to, Outbox& out);
+
+ private:
+  using List = std::list<Operation>;
+
+  std::size_t& count_of(const Operation& operation);
+  void set_reply_bytes(Operation& operation, std::size_t bytes);
+  List::iterator remove(List& list, List::iterator operation);
+  List::iterator refuse(List& list, List::iterator operation, ErrorReply error, Outbox& out);
+
+  Replies& replies_;
+  List queued_;
+  List executed_;
+  /// The longest waiting first.
+  List waiting_;
+  /// When the lock expires, as of the last execution.
+  Instant lock_free_at_;
+};
+
+}  // namespace dynakv::strong

@@ -1,0 +1,68 @@
+// Brings this node's replica of a partition up to date after it has missed effects.
+//
+// A copy reads, page by page and from one other owner, the records that changed after the replica's
+// applied stamp. It proves the lowest applied stamp that the source had at any page. The sources
+// are tried in turn until the replica has the base of its head.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "dynakv/protocol/strong/acceptor.h"
+
+namespace dynakv::strong {
+
+enum class PageMerge : std::uint8_t { merged, fenced, failed };
+/// Nothing is merged of a page that predates a reap round of one of its keys.
+PageMerge merge_page(const Shared& shared, const StrongPage& page);
+
+class PartitionCopier final : public Machine {
+ public:
+  explicit PartitionCopier(const Shared& shared) : shared_(shared) {}
+
+  /// Begins the copies that PartitionStore has asked for. Ends each step.
+  void flush(Now now, Outbox& out);
+  /// The source of the partition's copy, if that began before this time and has made progress;
+  /// otherwise nil.
+  NodeId source_since(const PartitionName& partition, Instant time) const;
+
+  MachineInputs inputs() const override {
+    return {.timers = {TimerKind::partition_copier}, .waiter = Waiter::partition_copier};
+  }
+  void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
+  void handle_timer(Now now, TimerId timer, Outbox& out) override;
+  void add_to(Counters& counters) const override { counters["strong_catch_ups"] += copy_count_; }
+
+ private:
+  struct Copy {
+    /// The last one is being read.
+    std::vector<NodeId> sources;
+    /// Every earlier source has answered, and had nothing more.
+    bool has_heard_all = true;
+    Instant begun_at;
+    Stamp since = 0;
+    Stamp lowest = 0;
+    Bytes from;
+    RequestId asked{};
+    Instant asked_at;
+    Duration timeout;
+  };
+  using Copies = std::map<PartitionName, Copy>;
+
+  void ask(Now now, Copies::iterator copy, bool follows_epoch, Outbox& out);
+  /// Ends the copy if no source is left.
+  void begin_source(Now now, Copies::iterator copy, Outbox& out);
+  void end_source(Now now, Copies::iterator copy, bool has_answered, Outbox& out);
+  void handle_page(Now now, Copies::iterator copy, const StrongPage& page, Outbox& out);
+  void follow_losses();
+
+  const Shared& shared_;
+  RequestIds ids_{Waiter::partition_copier};
+  Copies copies_;
+  std::uint64_t revision_ = 0;
+  bool is_armed_ = false;
+  std::uint64_t copy_count_ = 0;
+};
+
+}  // namespace dynakv::strong

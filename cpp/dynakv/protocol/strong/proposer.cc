@@ -1,0 +1,426 @@
+#include "dynakv/protocol/strong/proposer.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/routing/peer_clocks.h"
+#include "dynakv/protocol/routing/request_error.h"
+#include "dynakv/protocol/strong/canary.h"
+
+namespace dynakv::strong {
+namespace {
+
+constexpr TimerId kTickTimer{TimerKind::proposer, 0};
+constexpr Duration kTickInterval = milliseconds(20);
+/// Records that one step works on, about; the remaining partitions wait for the next step.
+constexpr std::size_t kStepRecordCount = 8192;
+/// Asks are repeated after this, doubled each time, and sooner if an owner has deferred its answer.
+constexpr Duration kFirstResendAfter = milliseconds(200);
+constexpr Duration kResendAfterMax = seconds(2);
+constexpr Duration kBackoffUnit = milliseconds(10);
+constexpr int kBackoffDoublingsMax = 6;
+/// While replies of this size wait for their rounds, further partitions wait for the next tick.
+constexpr std::size_t kHeldReplyBytes = std::size_t{64} << 20;
+constexpr std::size_t kLockWaiterCountMax = 16'384;
+constexpr Duration kChoreTimeout = seconds(5);
+
+ErrorReply data_loss_error(BytesView keyspace) {
+  const std::string bucket = printable(bucket_of_keyspace(keyspace), kBucketNameBytesMax);
+  return refused(ErrorCode::quorum_unavailable,
+                 "too many owners of this partition have lost their data or are still copying it; "
+                 "start the missing nodes; if they are lost permanently, resume with the remaining "
+                 "data by running: dynakv bucket accept-loss " +
+                     bucket);
+}
+
+}  // namespace
+
+Proposer::Proposer(const Dependencies& dependencies, Random random)
+    : shared_(dependencies.shared),
+      copier_(dependencies.copier),
+      chores_(dependencies.chores),
+      value_bytes_max_(dependencies.value_bytes_max),
+      random_(random) {}
+
+MachineInputs Proposer::inputs() const {
+  return {.timers = {TimerKind::proposer}, .waiter = Waiter::proposer, .keeps_requests = true};
+}
+
+void Proposer::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
+  Body& body = request.message.body;
+  if (replies_.waiter_count >= kLockWaiterCountMax && wait_time_of(body) > Duration{}) {
+    return out.answer(request.origin(),
+                      refused(ErrorCode::overloaded, "too many requests wait for locks here"));
+  }
+  const RequestHead& head = *data_head_of(body);
+  const auto* write = get_if<WriteRequest>(&body);
+  Location location = locate(request.route.bucket, head.bucket, head.key,
+                             write != nullptr && write->kind == WriteKind::lock);
+  Instant deadline = now.steady + head.time_left;
+  if (write != nullptr && write->has_deadline) {
+    deadline = std::min(deadline, local_deadline(write->deadline, now));
+  }
+  // The rest of its time is for the round that confirms that it has failed.
+  const Duration wait = std::min(wait_time_of(body), (deadline - now.steady) / 2);
+  const bool explains = head.explain;
+  Active& partition = activate(std::move(location.partition));
+  Operation& operation =
+      partition.operations.add(request.origin(), std::move(body), std::move(location.name));
+  operation.deadline = deadline;
+  operation.wait_until = now.steady + wait;
+  if (explains) {
+    operation.explainer =
+        begin_explain(now, self(), request.route, {partition.voters.majority(), true});
+  }
+}
+
+Proposer::Active& Proposer::activate(PartitionName name) {
+  auto at = active_.lower_bound(name);
+  if (at == active_.end() || at->first != name) {
+    at = active_.try_emplace(at, name, name, replies_);
+    at->second.voters = Voters(shared_.view, name.keyspace, at->second.head.slot());
+  }
+  mark_ready(at->second);
+  return at->second;
+}
+
+void Proposer::mark_ready(Active& partition) {
+  if (!std::exchange(partition.is_ready, true)) ready_.push_back(&partition);
+}
+
+void Proposer::flush(Now now, Outbox& out) {
+  for (Location& chore : std::exchange(chores_.found, {})) {
+    if (shared_.view.strong_properties_of(chore.partition.keyspace) == nullptr) continue;
+    Active& partition = activate(std::move(chore.partition));
+    partition.operations.add({}, {}, std::move(chore.name)).deadline = now.steady + kChoreTimeout;
+  }
+  for (std::size_t work = 0; !ready_.empty() && work < kStepRecordCount;) {
+    follow_losses();
+    Active& partition = *ready_.front();
+    ready_.pop_front();
+    partition.is_ready = false;
+    work += 1 + advance(now, partition, out);
+    if (partition.round || partition.is_ready) continue;
+    announce(partition);
+    if (partition.operations.empty()) active_.erase(active_.find(partition.name));
+  }
+  asks_.send(now, out);
+  if (active_.empty() && snapshots_.empty()) return;
+  const Instant due = now.steady + (!ready_.empty()   ? Duration{}
+                                    : active_.empty() ? seconds(1)
+                                                      : kTickInterval);
+  if (due < tick_at_) out.set_timer(kTickTimer, tick_at_ = due);
+}
+
+// A record with the present ballot may have been lost, and replaced by an older one.
+void Proposer::follow_losses() {
+  if (std::exchange(revision_, shared_.voter.revision()) == shared_.voter.revision()) return;
+  ballots_.lose_all();
+  snapshots_.close_all();
+}
+
+std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
+  if (partition.round || !partition.operations.has_queued() || !may_propose(now, partition, out)) {
+    return 0;
+  }
+  if (replies_.held_bytes >= kHeldReplyBytes) return 0;
+  const Slot slot = partition.head.slot();
+  auto current = shared_.partitions.load_head(partition.head);
+  if (!current) {
+    // A corrupt head has been erased, and the other owners have it.
+    if (current.error().code == ErrorCode::corruption) return 0;
+    partition.operations.refuse_all(refused(current.error()), out);
+    return 0;
+  }
+  const std::uint64_t stamp_count = shared_.options.batch_size_max + 1;
+  Ballots::Held* held = ballots_.take(slot, shared_.view.version(), stamp_count);
+  if (held != nullptr && ballot_of(current->stamp) > held->ballot()) {
+    ballots_.lose(slot, held->ballot(), current->stamp);
+    held = ballots_.take(slot, shared_.view.version(), stamp_count);
+  }
+  if (held == nullptr) {
+    partition.operations.refuse_all(
+        refused(ErrorCode::internal, "the slot has used up the ballots of this layout version"),
+        out);
+    return 0;
+  }
+  const Stamp ballot = held->ballot();
+  const bool is_own =
+      held->is_established(partition.voters.owner_count()) && ballot_of(current->stamp) == ballot;
+  if (!is_own && partition.opened != ballot) {
+    ++open_count_;
+    begin_round(now, partition,
+                {.kind = AskKind::open, .ballot = ballot, .proposed = current->stamp}, {}, out);
+    return 0;
+  }
+  const Head& head = current->head;
+  if (!shared_.partitions.is_whole(partition.head, head.last_effects()) &&
+      !canary(StrongCanary::lagging_proposer_executes)) {
+    if (!shared_.partitions.is_whole(partition.head, head.base)) {
+      shared_.partitions.note_lagging(partition.head);
+      return 0;
+    }
+    // The head's effects may have been decided, so they are proposed again before anything else.
+    follow_clock(*current, ballot, now);
+    const Stamp stamp = ++held->last_stamp;
+    begin_round(now, partition, {{}, AskKind::accept, ballot, stamp, head.effects_id},
+                encode_record(stamp, current->value, encode_head(head)), out);
+    return 0;
+  }
+  return execute(now, partition, std::move(*current), *held, out);
+}
+
+bool Proposer::may_propose(Now now, Active& partition, Outbox& out) {
+  if (!partition.voters.can_reach_quorum(shared_.view, self())) {
+    refuse_unavailable(partition, out);
+    return false;
+  }
+  const bool may_vote = shared_.voter.may_vote();
+  NodeId delegate =
+      copier_.source_since(partition.name, now.steady - shared_.options.delegate_after);
+  const bool is_fit = may_vote && shared_.partitions.condition() != StoreCondition::disk_full;
+  if (!is_fit || partition.lost_count > 0) {
+    for (const Voters::Voter& voter : partition.voters.all()) {
+      const bool is_self = voter.node == self();
+      if (is_self && is_fit) break;
+      if (is_self || !voter.is_owner || !shared_.view.is_usable(voter.node)) continue;
+      delegate = voter.node;
+      break;
+    }
+  }
+  if (!delegate.is_nil()) partition.operations.delegate(now, delegate, out);
+  return may_vote && partition.operations.has_queued() && now.steady >= partition.not_before;
+}
+
+void Proposer::refuse_unavailable(Active& partition, Outbox& out) {
+  const int reachable = partition.voters.reachable_owner_count(shared_.view, self());
+  const int required = partition.voters.majority();
+  ErrorReply error = refused(
+      ErrorCode::quorum_unavailable,
+      reachable >= required
+          ? "the partition is moving, and no majority of its other group of owners can be reached"
+          : "a strong bucket needs " + std::to_string(required) + " of the partition's " +
+                std::to_string(partition.voters.owner_count()) + " owners, but only " +
+                std::to_string(reachable) + " can be reached");
+  error.required = static_cast<std::uint16_t>(required);
+  error.alive = static_cast<std::uint16_t>(reachable);
+  partition.operations.refuse_all(error, out);
+}
+
+std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ballots::Held& held,
+                              Outbox& out) {
+  const Stamp ballot = held.ballot();
+  // A proposal of an earlier ballot could still be adopted after a read, unless a head displaces
+  // it.
+  const bool needs_barrier =
+      ballot_of(current.stamp) != ballot && !canary(StrongCanary::first_read_is_no_barrier);
+  Draft draft({shared_.partitions, snapshots_, partition.name, held.last_stamp}, std::move(current),
+              now);
+  Executor executor(draft, value_bytes_max_,
+                    shared_.partitions.condition() == StoreCondition::disk_full);
+  OperationQueue& operations = partition.operations;
+  operations.execute(executor, draft, shared_.options.batch_size_max);
+  if (draft.failure()) {
+    operations.refuse_all(refused(*draft.failure()), out);
+  } else if (draft.has_changes() || needs_barrier) {
+    ++proposal_count_;
+    if (!operations.awaits_reply()) ++chores_.proposal_count;
+    Bytes record = draft.finish();
+    operations.note_proposed();
+    begin_round(now, partition,
+                {{}, AskKind::accept, ballot, held.last_stamp, draft.head().effects_id},
+                std::move(record), out);
+  } else if (operations.awaits_reply() && !canary(StrongCanary::read_is_not_confirmed)) {
+    begin_round(now, partition, {.kind = AskKind::confirm, .ballot = ballot}, {}, out);
+  } else {
+    operations.reply(now, partition.voters, self(), out);
+    if (operations.has_queued()) mark_ready(partition);
+  }
+  return draft.work();
+}
+
+void Proposer::begin_round(Now now, Active& partition, Round round, Bytes record, Outbox& out) {
+  round.id = ids_.next(shared_.identity.progress());
+  round.resend_after = kFirstResendAfter;
+  partition.round = round;
+  partition.voters.begin_round();
+  rounds_.emplace_hint(rounds_.end(), round.id, &partition);
+  // The base of the next head announces them.
+  if (round.kind == AskKind::accept) partition.unannounced = 0;
+  ask(now, partition, std::move(record), out);
+}
+
+void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
+  Round& round = *partition.round;
+  round.resend_at = now.steady + round.resend_after;
+  StrongAsk ask{.id = round.id,
+                .kind = round.kind,
+                .slot = to_number(partition.head.slot()),
+                .stamp = round.ballot,
+                .known = round.proposed,
+                .record = std::move(record)};
+  if (round.kind != AskKind::confirm) {
+    ask.keyspace = partition.name.keyspace;
+    ask.key = partition.name.key;
+  }
+  bool asks_self = false;
+  for (const Voters::Voter& voter : partition.voters.all()) {
+    if (voter.is_complete) continue;
+    asks_self = asks_self || voter.node == self();
+    if (voter.node != self()) asks_.add(voter.node, ask);
+  }
+  if (!asks_self) return;
+  if (const auto answer = asks_.ask_self(ask)) handle_answer(now, self(), *answer, out);
+}
+
+void Proposer::resend(Now now, Active& partition, Outbox& out) {
+  Round& round = *partition.round;
+  round.resend_after = std::min(round.resend_after * 2, kResendAfterMax);
+  if (round.kind != AskKind::accept) return ask(now, partition, {}, out);
+  auto record = shared_.partitions.load(partition.head);
+  const Stamp stored = record ? decode_stamp(*record).value_or(0) : 0;
+  if (stored != round.proposed) return abandon_round(partition, stored);
+  ask(now, partition, std::move(*record), out);
+}
+
+void Proposer::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  // After an error, the asks are repeated.
+  const auto* reply = get_if<StrongReply>(&message.body);
+  if (reply == nullptr) return;
+  shared_.identity.peers().hear(from, reply->progress);
+  for (const StrongAnswer& answer : reply->answers) {
+    // The partition is in flight here, so that reap round did not concern it.
+    if (answer.verdict == AskVerdict::fenced) shared_.fence.follow(reply->reap_epoch);
+    handle_answer(now, from, answer, out);
+  }
+}
+
+void Proposer::handle_answer(Now now, const NodeId& from, const StrongAnswer& answer, Outbox& out) {
+  const auto found = rounds_.find(answer.id);
+  if (found == rounds_.end()) return;
+  Active& partition = *found->second;
+  Round& round = *partition.round;
+  if (answer.verdict == AskVerdict::refused) {
+    abandon_round(partition, answer.stamp);
+    return back_off(now, partition);
+  }
+  if (answer.verdict != AskVerdict::granted) {
+    round.resend_at = std::min(round.resend_at, now.steady + round.resend_after / 8);
+    return;
+  }
+  const bool is_open = round.kind == AskKind::open;
+  if (is_open && !canary(StrongCanary::open_ignores_heads)) {
+    PartitionStore& partitions = shared_.partitions;
+    if (!answer.record.empty() && !partitions.merge(partition.head, answer.record)) return;
+    if (answer.stamp != 0 && !partitions.learn(partition.head, answer.stamp)) return;
+  }
+  partition.voters.grant(from, !is_open || answer.is_complete);
+  if (partition.voters.has_quorum()) return finish_round(now, partition, out);
+  if (is_open && partition.voters.lacks_complete_owners(shared_.view, self())) {
+    abandon_round(partition, 0);
+    partition.operations.refuse_all(data_loss_error(partition.name.keyspace), out);
+  }
+}
+
+void Proposer::finish_round(Now now, Active& partition, Outbox& out) {
+  const Round round = *std::exchange(partition.round, std::nullopt);
+  rounds_.erase(round.id);
+  mark_ready(partition);
+  if (round.kind == AskKind::open) {
+    partition.opened = round.ballot;
+    return ballots_.establish(partition.head.slot(), round.ballot, partition.voters.owner_count());
+  }
+  partition.lost_count = 0;
+  partition.opened = 0;
+  if (round.effects_id != 0) {
+    // After an error the replica is not whole, which the next round notices.
+    (void)shared_.partitions.learn(partition.head, round.effects_id);
+    partition.unannounced = round.effects_id;
+  }
+  partition.operations.reply(now, partition.voters, self(), out);
+}
+
+void Proposer::abandon_round(Active& partition, Stamp rival) {
+  const Round round = *std::exchange(partition.round, std::nullopt);
+  rounds_.erase(round.id);
+  if (rival != 0 || round.kind == AskKind::accept) {
+    ++lost_ballot_count_;
+    ballots_.lose(partition.head.slot(), round.ballot, rival);
+  }
+  partition.operations.requeue();
+  mark_ready(partition);
+}
+
+// After a failover the first refusal is expected. Further ones come from a rival proposer.
+void Proposer::back_off(Now now, Active& partition) {
+  const int doublings = std::min(partition.lost_count++, kBackoffDoublingsMax);
+  const Duration longest = kBackoffUnit * ((std::int64_t{1} << doublings) - 1);
+  partition.not_before = now.steady + Duration{random_.between(0, longest.nanoseconds)};
+}
+
+void Proposer::announce(Active& partition) {
+  const Stamp decided = std::exchange(partition.unannounced, 0);
+  if (decided == 0) return;
+  for (const Voters::Voter& voter : partition.voters.all()) {
+    if (voter.node == self()) continue;
+    asks_.add(voter.node, {.kind = AskKind::decided,
+                           .keyspace = partition.name.keyspace,
+                           .key = partition.name.key,
+                           .stamp = decided});
+  }
+}
+
+void Proposer::handle_timer(Now now, TimerId timer, Outbox& out) {
+  if (timer == kTickTimer) return tick(now, out);
+  for (const StrongAnswer& answer : asks_.take_durable(timer))
+    handle_answer(now, self(), answer, out);
+}
+
+void Proposer::tick(Now now, Outbox& out) {
+  tick_at_ = Instant::far_future();
+  snapshots_.close_idle(now.steady);
+  for (auto& [name, partition] : active_) {
+    partition.operations.follow_time(now, out);
+    if (!partition.round) {
+      mark_ready(partition);
+    } else if (!partition.voters.can_reach_quorum(shared_.view, self())) {
+      abandon_round(partition, 0);
+    } else if (now.steady >= partition.round->resend_at) {
+      partition.operations.empty() ? abandon_round(partition, 0) : resend(now, partition, out);
+    }
+  }
+}
+
+void Proposer::handle_new_layout(Now, const LayoutNews&, Outbox& out) {
+  refuse_everything({ErrorCode::stale_layout, "the layout changed during the request"}, out);
+}
+
+void Proposer::stop(Now, Outbox& out) {
+  refuse_everything({ErrorCode::not_ready, "this node is stopping"}, out);
+}
+
+void Proposer::refuse_everything(const Error& error, Outbox& out) {
+  for (auto& [name, partition] : active_) partition.operations.refuse_all(refused(error), out);
+  ready_.clear();
+  rounds_.clear();
+  active_.clear();
+  chores_.found.clear();
+  asks_.discard();
+  ballots_.lose_all();
+}
+
+void Proposer::add_keys_in_flight(KeySet& keys) const {
+  for (const auto& [name, partition] : active_) keys.insert(context_scope(partition.head));
+}
+
+void Proposer::add_to(Counters& counters) const {
+  counters["strong_ballots_lost"] += lost_ballot_count_;
+  counters["strong_opens"] += open_count_;
+  counters["strong_proposals"] += proposal_count_;
+}
+
+}  // namespace dynakv::strong

@@ -1,0 +1,133 @@
+// Orders the operations on strong partitions (docs/internals/strong-buckets.md).
+//
+// A partition goes through rounds, one at a time. An *open* obtains the slot's ballot and the
+// highest head from a quorum. Then the queued operations are executed together on the local
+// replica, and their replies wait for one more round: an *accept* of the new head, or a *confirm*
+// of the ballot if nothing changed.
+//
+// An idle partition has no state here. It is open if its stored head has the present ballot.
+//
+// Invariant 1: a head of the present ballot is decided unless its accept is in progress. So giving
+// up an accept gives up the ballot. Invariant 2: each request gets one reply, or is delegated.
+// Invariant 3: an error says `in_doubt` if the request was part of any accept.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "dynakv/base/random.h"
+#include "dynakv/protocol/strong/ask_queue.h"
+#include "dynakv/protocol/strong/ballots.h"
+#include "dynakv/protocol/strong/chores.h"
+#include "dynakv/protocol/strong/operation_queue.h"
+#include "dynakv/protocol/strong/partition_copier.h"
+#include "dynakv/protocol/strong/snapshots.h"
+#include "dynakv/protocol/strong/voters.h"
+
+namespace dynakv::strong {
+
+class Proposer final : public Machine {
+ public:
+  struct Dependencies {
+    const Shared& shared;
+    const PartitionCopier& copier;
+    Chores& chores;
+    std::size_t value_bytes_max = 0;
+  };
+  Proposer(const Dependencies& dependencies, Random random);
+
+  /// Begins the rounds that the step's input allows, and sends their asks. Ends each step.
+  void flush(Now now, Outbox& out);
+  /// Requests that another owner should propose.
+  std::vector<Delegated> take_delegated() { return std::exchange(replies_.delegated, {}); }
+
+  MachineInputs inputs() const override;
+  void handle_request(Now now, RoutedRequest&& request, Outbox& out) override;
+  void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
+  void handle_timer(Now now, TimerId timer, Outbox& out) override;
+  void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
+  void stop(Now now, Outbox& out) override;
+  MachineLoad in_flight() const override { return replies_.load; }
+  void add_keys_in_flight(KeySet& keys) const override;
+  void add_to(Counters& counters) const override;
+
+ private:
+  struct Round {
+    RequestId id{};
+    AskKind kind = AskKind::open;
+    Stamp ballot = 0;
+    /// The stamp of the own head, and for an accept the ID of its effects.
+    Stamp proposed = 0;
+    Stamp effects_id = 0;
+    Instant resend_at;
+    Duration resend_after;
+  };
+  struct Active {
+    Active(PartitionName partition, Replies& replies)
+        : name(std::move(partition)), operations(replies) {}
+
+    PartitionName name;
+    KeyRef head = name.head();
+    Voters voters;
+    OperationQueue operations;
+    std::optional<Round> round;
+    /// The ballot under which an open has ended.
+    Stamp opened = 0;
+    /// Effects that the other owners do not know to be decided.
+    Stamp unannounced = 0;
+    /// It backs off after losing a ballot.
+    Instant not_before;
+    int lost_count = 0;
+    bool is_ready = false;
+  };
+
+  Active& activate(PartitionName name);
+  void mark_ready(Active& partition);
+  /// Begins the next round if there is reason to. Returns the work done, in records.
+  std::size_t advance(Now now, Active& partition, Outbox& out);
+  /// False if the operations were refused or delegated, or must wait.
+  bool may_propose(Now now, Active& partition, Outbox& out);
+  std::size_t execute(Now now, Active& partition, HeadRecord current, Ballots::Held& held,
+                      Outbox& out);
+  void begin_round(Now now, Active& partition, Round round, Bytes record, Outbox& out);
+  /// Asks the owners that have not granted the round.
+  void ask(Now now, Active& partition, Bytes record, Outbox& out);
+  void resend(Now now, Active& partition, Outbox& out);
+  void handle_answer(Now now, const NodeId& from, const StrongAnswer& answer, Outbox& out);
+  void finish_round(Now now, Active& partition, Outbox& out);
+  /// Its operations return to the queue.
+  void abandon_round(Active& partition, Stamp rival);
+  void back_off(Now now, Active& partition);
+  void announce(Active& partition);
+  void refuse_unavailable(Active& partition, Outbox& out);
+  void follow_losses();
+  void tick(Now now, Outbox& out);
+  void refuse_everything(const Error& error, Outbox& out);
+  const NodeId& self() const { return shared_.identity.id(); }
+
+  const Shared& shared_;
+  const PartitionCopier& copier_;
+  Chores& chores_;
+  const std::size_t value_bytes_max_;
+  Random random_;
+  Ballots ballots_{shared_.promises};
+  AskQueue asks_{shared_};
+  Snapshots snapshots_{shared_.options.snapshot_bytes_max};
+  Replies replies_{chores_};
+  RequestIds ids_{Waiter::proposer};
+  std::map<PartitionName, Active> active_;
+  std::map<RequestId, Active*> rounds_;
+  std::deque<Active*> ready_;
+  /// VoterState::revision() under which the ballots were taken.
+  std::uint64_t revision_ = 0;
+  Instant tick_at_ = Instant::far_future();
+  std::uint64_t proposal_count_ = 0;
+  std::uint64_t open_count_ = 0;
+  std::uint64_t lost_ballot_count_ = 0;
+};
+
+}  // namespace dynakv::strong

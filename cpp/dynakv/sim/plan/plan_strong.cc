@@ -1,0 +1,38 @@
+#include "dynakv/sim/plan/plan_strong.h"
+
+#include <algorithm>
+
+namespace dynakv {
+
+PlanLimits strong_plan_limits() {
+  PlanLimits limits;
+  limits.operation_count = 10;
+  limits.length = seconds(20);
+  limits.client_count = 3;
+  limits.node_count_max = 5;
+  limits.fault_count_mean = 13;
+  limits.many_keys_percent = limits.hostile_client_percent = limits.more_buckets_percent = 0;
+  limits.scans_percent = limits.collections_percent = limits.mixed_releases_percent = 0;
+  limits.kind_changes_percent = limits.clears_percent = limits.quorum_steps_percent = 0;
+  limits.typed_percent = limits.frontends_percent = 0;
+  limits.resizes_percent = 30;
+  limits.strong_percent = 100;
+  limits.is_strong_only = true;
+  return limits;
+}
+
+void draw_strong_buckets(Plan& plan, const PlanLimits& limits, Random random) {
+  SimulationOptions& simulation = plan.simulation;
+  if (!random.chance(limits.strong_percent, 100) || !simulation.wire_versions.empty()) return;
+  plan.strong_operation_count = 300;
+  plan.strong_copies = simulation.defaults.n;
+  plan.is_strong_only = limits.is_strong_only;
+  if (plan.is_strong_only) plan.operations.clear();
+  simulation.uptime_max = seconds(100'000);
+  StrongOptions& options = simulation.protocol.strong;
+  if (random.chance(2, 3)) options.page_record_count = 1 + random.below(4);
+  if (random.chance(1, 4)) options.batch_size_max = 1 + random.below(3);
+  if (random.chance(1, 4)) options.delegate_after = milliseconds(random.between(0, 2000));
+}
+
+}  // namespace dynakv

@@ -1,0 +1,196 @@
+#include "dynakv/sim/workloads/strong_workload.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <string>
+
+#include "dynakv/domain/layout/dead_members.h"
+#include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/protocol/storage/store_keys.h"
+
+namespace dynakv {
+namespace {
+
+constexpr Duration kStrongCheckTime = seconds(5);
+constexpr int kStrongCheckTries = 12;
+/// Receipts expire, heads are tidied, and tombstones are reaped, one after the other.
+constexpr Duration kStrongReapTimeMax = seconds(600);
+/// A fresh key now and then keeps histories short, and preserves what an error did to the old one.
+constexpr int kOperationsPerKey = 25;
+
+}  // namespace
+
+StrongWorkload::StrongWorkload(const Plan& plan, Simulation& simulation, Oracle& oracle)
+    : plan_(plan),
+      simulation_(simulation),
+      oracle_(oracle),
+      cluster_(simulation, plan),
+      caller_(plan, simulation, oracle) {
+  for (const char* name : {"bank1", "bank2"}) {
+    banks_.emplace_back(caller_, item_keyspace_of(kStrongBucket), item_key(name, {}), name);
+  }
+  banks_.emplace_back(caller_, Bytes(kSinglePartitionBucket), Bytes(),
+                      Bytes(kSinglePartitionBucket));
+}
+
+void StrongWorkload::schedule() {
+  // Two busy registers, idle ones, a counter, a lock, and the banks.
+  constexpr BytesView kUses = "qricl012";
+  Random random = Random(plan_.seed).stream("strong schedule");
+  std::array<int, kUses.size()> counts{};
+  std::size_t use = 0;
+  Instant at;
+  for (int i = 0; i < plan_.strong_operation_count; ++i) {
+    at = at + microseconds(random.between(0, random.chance(1, 2) ? 3'000 : 60'000));
+    if (i == 0 || random.chance(1, 4) || at >= Instant{} + plan_.length) {
+      use = random.below(kUses.size());
+      at = Instant{random.between(0, plan_.length.nanoseconds - 1)};
+      // What goes wrong mostly does so around a fault.
+      if (!plan_.faults.empty() && random.chance(1, 2)) {
+        const PlannedFault& fault = plan_.faults[random.below(plan_.faults.size())];
+        const Instant edge = fault.at + (random.chance(2, 3) ? Duration{} : fault.lasts);
+        const Instant near = edge + milliseconds(random.between(-150, 30));
+        if (near > Instant{} && near < Instant{} + plan_.length) at = near;
+      }
+    }
+    const char kind = kUses[use];
+    const int number =
+        kind == 'i' ? static_cast<int>(random.below(6)) : counts.at(use)++ / kOperationsPerKey;
+    const auto client = static_cast<int>(random.below(static_cast<unsigned>(plan_.client_count)));
+    simulation_.at(at, [this, kind, client, key = kind + std::to_string(number)] {
+      if (kind == 'c') return keys_.use_counter(client, key);
+      if (kind == 'l') return keys_.use_lock(client, key);
+      if (kind > '9') return keys_.use_register(client, key);
+      banks_.at(static_cast<std::size_t>(kind - '0')).use(client);
+    });
+  }
+}
+
+bool StrongWorkload::succeeds(const std::function<void(const Ended&)>& begin) {
+  while (true) {
+    const auto is_good = std::make_shared<bool>(false);
+    begin([is_good](bool has_succeeded) { *is_good = has_succeeded; });
+    simulation_.run_until([this] { return caller_.is_idle(); }, kStrongCheckTime * 20);
+    if (*is_good) return true;
+    if (retries_left_ == 0) return false;
+    --retries_left_;
+    simulation_.run_for(kStrongCheckTime);
+  }
+}
+
+std::string StrongWorkload::visit_all(KeyVisit of_key, BankVisit of_bank) {
+  retries_left_ = kStrongCheckTries;
+  std::string problem;
+  for (const Bytes& key : keys_.keys()) {
+    if (succeeds([&](const Ended& ended) { (keys_.*of_key)(key, ended); })) continue;
+    problem = key + ": " + caller_.last_error();
+  }
+  for (StrongBank& bank : banks_) {
+    if (succeeds([&](const Ended& ended) { (bank.*of_bank)(ended); })) continue;
+    problem = bank.name() + ": " + caller_.last_error();
+  }
+  return problem;
+}
+
+void StrongWorkload::accept_losses() {
+  retries_left_ = kStrongCheckTries;
+  for (const BytesView bucket : {kStrongBucket, kSinglePartitionBucket}) {
+    (void)succeeds([&](const Ended& ended) {
+      const Layout* present = simulation_.session(0).layout();
+      if (present == nullptr) return ended(false);
+      const auto next = with_accepted_loss(*present, Bytes(bucket));
+      if (!next) return ended(false);
+      caller_.start(0, StatusOperation{.next_layout = encode_layout(*next)},
+                    [ended](const checks::StrongCall& call, const Body&) {
+                      ended(call.end == checks::StrongCall::End::succeeded);
+                    });
+    });
+  }
+}
+
+bool StrongWorkload::may_have_lost_majority() const {
+  std::set<int> losers;
+  for (const PlannedFault& fault : plan_.faults) {
+    if (loses_data(fault.kind)) losers.insert(fault.a);
+  }
+  int n = plan_.strong_copies;
+  const Layout* before = nullptr;
+  bool has_dead = false;
+  for (const auto& [layout, ring] : simulation_.placements()) {
+    has_dead = has_dead || (before != nullptr && !missing_members(*before, layout).empty());
+    before = &layout;
+    n = std::min(
+        {n, layout.properties_of(kStrongBucket).n, layout.properties_of(kSinglePartitionBucket).n});
+  }
+  // A member that misses both a move and the removal of a dead one cannot vouch for its slots.
+  if (has_dead && !losers.empty() && to_number(before->move.begun_from) > 3) losers.insert(-1);
+  return std::ssize(losers) > (n - 1) / 2;
+}
+
+bool StrongWorkload::are_all_members_running() const {
+  return std::ranges::all_of(cluster_.placed().members, [this](const Member& member) {
+    return cluster_.whole_owner(member.id) >= 0;
+  });
+}
+
+void StrongWorkload::check_end() {
+  if (plan_.strong_operation_count == 0) return;
+  simulation_.run_until([this] { return caller_.is_idle(); }, kStrongCheckTime * 20);
+  if (!caller_.is_idle()) oracle_.report("liveness", "a request to a strong bucket never ended");
+  caller_.set_timeout(kStrongCheckTime);
+  const std::string unreadable = visit_all(&StrongKeys::read_key, &StrongBank::read_all);
+  const checks::WallRange walls = cluster_.walls_at(simulation_.now());
+  const Duration skew = milliseconds(walls.latest.milliseconds - walls.earliest.milliseconds + 2);
+  const checks::StrongHistory& history = caller_.history();
+  if (const std::string problem = history.check_order(skew); !problem.empty()) {
+    caller_.report(problem);
+  }
+  if (const std::string problem = history.check_tokens(); !problem.empty()) {
+    oracle_.report("I37", problem);
+  }
+  if (cluster_.has_lasting_damage()) return;
+  if (may_have_lost_majority()) {
+    if (!are_all_members_running()) return;
+    accept_losses();
+  } else if (!unreadable.empty()) {
+    return oracle_.report("liveness", "cannot read " + unreadable);
+  }
+  const std::string unwritable = visit_all(&StrongKeys::delete_key, &StrongBank::delete_all);
+  has_deleted_all_ = unwritable.empty();
+  if (!has_deleted_all_) oracle_.report("liveness", "cannot delete " + unwritable);
+}
+
+std::string StrongWorkload::leftover() const {
+  for (int node = 0; node < simulation_.node_count(); ++node) {
+    const SimNode& at = simulation_.node(node);
+    if (!at.is_running() || cluster_.placed().find(at.id()) == nullptr) continue;
+    const std::string subject = "node " + std::to_string(node) + " still stores ";
+    const MemoryStore& disk = at.disk().written();
+    for (const auto& [key, record] : disk.written(Space::objects)) {
+      const auto parts = parse_object_key(key);
+      if (!parts || !is_strong_bucket(parts->bucket) || at.disk().is_damaged(key)) continue;
+      return subject + SimKey{Bytes(parts->key), Bytes(parts->bucket)}.text();
+    }
+    for (const auto& [key, record] : disk.written(Space::node_state)) {
+      if (key.starts_with(kAppliedPrefix) || key.starts_with(kBacklogPrefix)) {
+        return subject + printable(key);
+      }
+    }
+  }
+  return {};
+}
+
+void StrongWorkload::check_reaped() {
+  // A lock from a clock that was hours ahead has not expired.
+  if (!has_deleted_all_ || !plan_.simulation.protocol.anti_entropy.is_on ||
+      plan_.has(FaultKind::clock_offset) || plan_.has(FaultKind::damage) ||
+      !are_all_members_running()) {
+    return;
+  }
+  const Instant end = simulation_.now() + kStrongReapTimeMax;
+  while (!leftover().empty() && simulation_.now() < end) simulation_.run_for(kStrongCheckTime);
+  if (const std::string found = leftover(); !found.empty()) oracle_.report("I2", found);
+}
+
+}  // namespace dynakv

@@ -1,0 +1,56 @@
+// Clients of strong buckets during a run: registers, counters, locks and banks.
+//
+// Their history must be linearizable whatever data the nodes lose (I36, I37). When all has healed,
+// each partition must be available, at the latest after an operator has accepted the loss of a
+// majority. When everything has then been deleted, no node may keep a record of it (I2).
+#pragma once
+
+#include <deque>
+#include <functional>
+
+#include "dynakv/sim/workloads/strong_bank.h"
+#include "dynakv/sim/workloads/strong_keys.h"
+
+namespace dynakv {
+
+class StrongWorkload {
+ public:
+  /// All must outlive it, and it must outlive the simulation's last step.
+  StrongWorkload(const Plan& plan, Simulation& simulation, Oracle& oracle);
+
+  /// Before the first step.
+  void schedule();
+  /// True when the reply is that of one of its operations.
+  bool take(const Reply& reply) { return caller_.take(reply); }
+  /// When everything has healed.
+  void check_end();
+  /// After that, when the cluster has had time to reap.
+  void check_reaped();
+
+ private:
+  using Ended = std::function<void(bool)>;
+  using KeyVisit = void (StrongKeys::*)(const Bytes&, const Ended&);
+  using BankVisit = void (StrongBank::*)(const Ended&);
+
+  /// Repeats `begin` until it succeeds, or no retries are left.
+  bool succeeds(const std::function<void(const Ended&)>& begin);
+  /// One partition after the other. Returns an error, unless all have succeeded.
+  std::string visit_all(KeyVisit of_key, BankVisit of_bank);
+  void accept_losses();
+  bool may_have_lost_majority() const;
+  bool are_all_members_running() const;
+  /// One record of a strong partition that some node has; empty if there is none.
+  std::string leftover() const;
+
+  const Plan& plan_;
+  Simulation& simulation_;
+  Oracle& oracle_;
+  checks::ClusterProbe cluster_;
+  StrongCaller caller_;
+  StrongKeys keys_{caller_};
+  std::deque<StrongBank> banks_;
+  int retries_left_ = 0;
+  bool has_deleted_all_ = false;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,268 @@
+"""Locks with fencing tokens in strong buckets, for the blocking and the asyncio client."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from types import TracebackType
+from typing import Any, Self
+
+from dynakv import _core
+from dynakv._common.arguments import LIFETIME_MAX_S, Key, Seconds, as_seconds
+from dynakv._common.exceptions import (
+    ConditionFailed,
+    ConfigError,
+    DynakvError,
+    LockLost,
+    LockTimeout,
+)
+from dynakv._common.item_keys import encode_lock_name, item_key, item_keyspace
+from dynakv._common.names import name_from
+from dynakv._common.options import RequestOptions, time_left
+from dynakv._data.loop import Wakeup
+from dynakv._data.requests import BucketBase
+from dynakv._data.strong_requests import Waits, waited
+
+# See domain/strong/lock_request.h.
+_ACQUIRE, _EXTEND, _RELEASE, _INSPECT = range(4)
+_WAIT_SLICE_S = 1.0
+# The event loop refers to its tasks only weakly.
+_cleanups: set[asyncio.Future[None]] = set()
+
+
+class LockBase:
+    """What the blocking and the asyncio handles share."""
+
+    def __init__(
+        self,
+        bucket: BucketBase[Any],
+        name: Key,
+        times: tuple[Seconds, Seconds | None],
+        options: RequestOptions,
+    ) -> None:
+        ttl, wait = times
+        self._bucket, self._options = bucket, options
+        self._name = encode_lock_name(name)
+        self._ttl = as_seconds("ttl", ttl, most=LIFETIME_MAX_S)
+        self._wait = math.inf
+        if wait is not None:
+            self._wait = as_seconds("wait", wait, most=LIFETIME_MAX_S, or_zero=True)
+        self._holder = 0
+        self._token = 0
+        self._is_held = False
+        #: An extension has failed, which the end of the with block reports again.
+        self._is_lost = False
+        self._is_acquiring = threading.Lock()
+
+    @property
+    def name(self) -> bytes:
+        """The lock's name."""
+        return self._name
+
+    @property
+    def token(self) -> int:
+        """The fencing token of this handle's last acquisition.
+
+        It is greater than that of every earlier acquisition of the lock, and fits 63 bits.
+
+        Raises
+        ------
+        ConfigError
+            If the handle has never acquired the lock.
+        """
+        if not self._token:
+            raise ConfigError(f"{self._title} has not been acquired; use a with statement")
+        return self._token
+
+    @property
+    def _title(self) -> str:
+        return f"lock {name_from(self._name)!r} of bucket {self._bucket.name!r}"
+
+    def _next_tag(self) -> int:
+        return 0
+
+    def _request(self, action: int, claim: int, ttl: float = 0, wait: float = 0) -> Waits[int]:
+        connection = self._bucket._connection
+        # A node waits for at most half of a request's time.
+        timeout = time_left((self._options.timeout_s or connection.timeout) + 2 * wait)
+        target = item_keyspace(self._bucket._name), item_key(self._name)
+        request = action, claim, ttl, wait
+        batch = _core.request_lock(connection.native, target, request, (timeout, self._next_tag()))
+        yield batch
+        return batch.take_write().results[0]
+
+    def _acquire(self, is_wanted: Callable[[], bool] = lambda: True) -> Waits[None]:
+        if not self._is_acquiring.acquire(blocking=False):
+            raise ConfigError(
+                f"this handle already waits for {self._title}; give each thread or task its own"
+            )
+        try:
+            if self._is_held:
+                raise ConfigError(
+                    f"this handle already holds {self._title}; locks are not reentrant, and each "
+                    "thread or task needs its own handle"
+                )
+            yield from self._wait_for_it(is_wanted)
+        finally:
+            self._is_acquiring.release()
+
+    def _wait_for_it(self, is_wanted: Callable[[], bool]) -> Waits[None]:
+        connection = self._bucket._connection
+        # After an acquisition in doubt, the same holder finds that it has the lock.
+        self._holder = self._holder or connection.random.getrandbits(64) | 1
+        end, left = connection.steady_clock() + self._wait, self._wait
+        while True:
+            with suppress(ConditionFailed):
+                wait = min(left, _WAIT_SLICE_S)
+                self._token = yield from self._request(_ACQUIRE, self._holder, self._ttl, wait)
+                self._holder, self._is_held, self._is_lost = 0, True, False
+                return
+            if (left := end - connection.steady_clock()) <= 0 or not is_wanted():
+                waited_for = f" after {self._wait:g} s" if self._wait else ""
+                raise LockTimeout(f"{self._title} has another holder{waited_for}")
+
+    def _as_holder(self, action: int, ttl: Seconds | None = None) -> Waits[None]:
+        seconds = self._ttl if ttl is None else as_seconds("ttl", ttl, most=LIFETIME_MAX_S)
+        token = self.token
+        # A failed release may be repeated, and must not prevent the next acquisition.
+        self._is_held = self._is_held and action != _RELEASE
+        try:
+            yield from self._request(action, token, seconds)
+        except ConditionFailed:
+            self._is_held, self._is_lost = False, self._is_held
+            raise LockLost(
+                f"{self._title} is no longer held under token {token}: it has expired or was "
+                "released, and another holder may have had it since"
+            ) from None
+
+    def _leave(self, error: BaseException | None) -> Waits[None]:
+        """End a with block. An error of the block takes precedence over one of the release."""
+        try:
+            if self._is_held or self._is_lost:
+                yield from self._as_holder(_RELEASE)
+        except DynakvError as failure:
+            if error is None:
+                raise
+            if not isinstance(error, LockLost):
+                error.add_note(f"Releasing the lock also failed: {failure}")
+
+    def __repr__(self) -> str:
+        token = f", token {self._token}" if self._is_held else ""
+        return f"<{type(self).__name__} {self._name!r} in {self._bucket.name!r}{token}>"
+
+
+class Lock(LockBase):
+    """One holder's handle on a lock; returned by `Bucket.lock`.
+
+    A ``with`` statement acquires the lock and releases it. Each thread needs its own handle.
+    """
+
+    def acquire(self) -> Self:
+        """Wait for the lock, and take it.
+
+        After an error with ``in_doubt`` set, the handle may hold the lock until its TTL ends.
+        Calling `acquire` again then succeeds at once.
+
+        Raises
+        ------
+        LockTimeout
+            If another holder still has the lock after the handle's ``wait``.
+        """
+        waited(self._acquire())
+        return self
+
+    def extend(self, ttl: Seconds | None = None) -> None:
+        """Let the lock expire `ttl` from now; by default, the handle's ``ttl``.
+
+        Raises
+        ------
+        LockLost
+            If the lock has expired or was released. It never returns to this token.
+        """
+        waited(self._as_holder(_EXTEND, ttl))
+
+    def release(self) -> None:
+        """Free the lock for the next holder.
+
+        Raises
+        ------
+        LockLost
+            If the lock has expired or was released.
+        """
+        waited(self._as_holder(_RELEASE))
+
+    def locked(self) -> bool:
+        """Return whether any holder has the lock."""
+        return waited(self._request(_INSPECT, 0)) != 0
+
+    def __enter__(self) -> Self:
+        return self.acquire()
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        waited(self._leave(error))
+
+
+class AsyncLock(LockBase):
+    """A `Lock` for asyncio, used with ``async with``; returned by `AsyncBucket.lock`.
+
+    Each task needs its own handle. A cancelled acquisition goes on in the background for up to a
+    second, and releases the lock if it gets it.
+    """
+
+    _wakeup: Wakeup
+    _cleanup: asyncio.Future[None] | None = None
+
+    def _next_tag(self) -> int:
+        return self._wakeup.next_tag()
+
+    async def acquire(self) -> Self:
+        """Wait for the lock, and take it; see `Lock.acquire`."""
+        if self._cleanup is not None:
+            await asyncio.wait([self._cleanup])
+        is_wanted = True
+        asking = asyncio.ensure_future(self._wakeup.result_of(self._acquire(lambda: is_wanted)))
+        try:
+            await asyncio.shield(asking)
+        except asyncio.CancelledError:
+            is_wanted = False
+            self._cleanup = asyncio.ensure_future(self._give_back(asking))
+            _cleanups.add(self._cleanup)
+            self._cleanup.add_done_callback(_cleanups.discard)
+            raise
+        return self
+
+    async def _give_back(self, asking: asyncio.Future[None]) -> None:
+        with suppress(DynakvError):
+            await asking
+            await self.release()
+
+    async def extend(self, ttl: Seconds | None = None) -> None:
+        """Let the lock expire `ttl` from now; see `Lock.extend`."""
+        await self._wakeup.result_of(self._as_holder(_EXTEND, ttl))
+
+    async def release(self) -> None:
+        """Free the lock for the next holder; see `Lock.release`."""
+        await self._wakeup.result_of(self._as_holder(_RELEASE))
+
+    async def locked(self) -> bool:
+        """Return whether any holder has the lock."""
+        return await self._wakeup.result_of(self._request(_INSPECT, 0)) != 0
+
+    async def __aenter__(self) -> Self:
+        return await self.acquire()
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        await self._wakeup.result_of(self._leave(error))

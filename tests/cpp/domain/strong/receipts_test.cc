@@ -1,0 +1,53 @@
+#include "dynakv/domain/strong/receipts.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+
+#include "dynakv/domain/strong/head.h"
+
+namespace dynakv::strong {
+namespace {
+
+Ticket ticket_of(std::uint64_t sequence, std::uint64_t finished_below = 0) {
+  return {.client = 7, .sequence = sequence, .finished_below = finished_below, .lifetime_ms = 8000};
+}
+
+TEST(Receipts, FinishedWritesAreReplacedByOneNumber) {
+  Receipts receipts;
+  receipts.add(ticket_of(1), "one");
+  const std::size_t bytes_of_one = receipts.bytes();
+  for (std::uint64_t sequence = 2; sequence < 100; ++sequence) {
+    receipts.add(ticket_of(sequence, sequence), "new");
+  }
+  EXPECT_EQ(receipts.bytes(), bytes_of_one);
+  EXPECT_TRUE(receipts.is_finished(ticket_of(98)));
+  EXPECT_FALSE(receipts.is_finished(ticket_of(99)));
+  EXPECT_EQ(receipts.find(ticket_of(1)), nullptr);
+  EXPECT_NE(receipts.find(ticket_of(99)), nullptr);
+}
+
+TEST(Receipts, OutlastTheirTicketUnderAFasterClock) {
+  Receipts receipts;
+  receipts.add(ticket_of(1), "one");
+  receipts.advance(9000, true);
+  EXPECT_NE(receipts.find(ticket_of(1)), nullptr);
+  receipts.advance(9200, true);
+  EXPECT_TRUE(receipts.empty());
+  EXPECT_EQ(receipts.bytes(), 0U);
+}
+
+TEST(Receipts, AnotherClockResumesFromTheStoredLifetime) {
+  Head head;
+  head.receipts.add(ticket_of(1), "one");
+  head.receipts.advance(5000, true);
+  Receipts inherited = decode_head(encode_head(head)).value().receipts;
+  inherited.advance(1'000'000, false);
+  inherited.advance(1'004'000, true);
+  EXPECT_NE(inherited.find(ticket_of(1)), nullptr);
+  inherited.advance(1'004'200, true);
+  EXPECT_TRUE(inherited.empty());
+}
+
+}  // namespace
+}  // namespace dynakv::strong
