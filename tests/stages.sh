@@ -127,7 +127,10 @@ stage_upgrade_build() {
 stage_upgrade() { ./dev upgrade "$LAST_RELEASE"; }
 
 stage_asan_build() { configure_and_build asan dynakv_node dynakv_sim_run; }
-stage_asan_seeds() { simulate_in_asan; }
+stage_asan_seeds() {
+  simulate_in_asan
+  build/asan/bin/dynakv_sim_run --strong --seeds "$SEEDS_IN_ASAN" --jobs "$JOBS"
+}
 stage_asan_build_core() { configure_and_build asan dynakv_{domain,protocol}_tests; }
 stage_asan_build_tests() { configure_and_build asan dynakv_ci; }
 

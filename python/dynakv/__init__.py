@@ -1,4 +1,4 @@
-"""DynaKV: a leaderless, eventually consistent key-value store in the style of Dynamo.
+"""DynaKV: a key-value store in the style of Dynamo, with strong buckets where data cannot merge.
 
 Read a key, then write it back with the causal context of that read::
 

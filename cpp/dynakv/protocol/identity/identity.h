@@ -85,7 +85,6 @@ class Identity {
   bool is_amnesic() const { return !incomplete_.is_empty(); }
   /// Amnesic, or copying the slots of a strong bucket.
   bool is_recovering() const { return is_amnesic() || has_strong_backlog_; }
-  bool has_strong_backlog() const { return has_strong_backlog_; }
   void set_strong_backlog(bool has_any) { has_strong_backlog_ = has_any; }
   IncompleteSlots& incomplete() { return incomplete_; }
   const IncompleteSlots& incomplete() const { return incomplete_; }

@@ -112,7 +112,10 @@ void StrongWorkload::accept_losses() {
 bool StrongWorkload::may_have_lost_majority() const {
   std::set<int> losers;
   for (const PlannedFault& fault : plan_.faults) {
-    if (loses_data(fault.kind)) losers.insert(fault.a);
+    // With `os` durability, a failed sync loses steps that peers know of, as a rollback does.
+    const bool rolls_back =
+        fault.kind == FaultKind::sync_failure && !plan_.simulation.sync_before_effects;
+    if (loses_data(fault.kind) || rolls_back) losers.insert(fault.a);
   }
   int n = plan_.strong_copies;
   const Layout* before = nullptr;
