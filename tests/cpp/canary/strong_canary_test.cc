@@ -32,8 +32,9 @@ class StrongOwners {
  public:
   using Rule = std::function<bool(int from, int to, const Body& body)>;
 
-  explicit StrongOwners(bool is_collection, int n = 3)
-      : is_collection_(is_collection), cluster_(n, {}, {{"s", properties(n)}}, options()) {
+  explicit StrongOwners(bool is_collection, int n = 3, int spare_count = 0)
+      : is_collection_(is_collection),
+        cluster_(n + spare_count, {}, {{"s", properties(n)}}, options()) {
     const Ring ring = Ring::build(cluster_.layout);
     for (const std::uint16_t owner : ring.owners(slot_of(token_of_key("p")), n)) {
       ids_.push_back(ring.node(owner));
@@ -65,9 +66,12 @@ class StrongOwners {
     testing::wipe(cluster_, node(owner), {node(0)});
     wait(seconds(10));
   }
-  void set_n(int n) {
+  void begin_to_set_n(int n) {
     const Layout present = *cluster_.core(node(0)).layout();
     testing::begin_change(cluster_, node(0), with_copies(present, "s", properties(n)).value());
+  }
+  void set_n(int n) {
+    begin_to_set_n(n);
     wait(seconds(30));
     ASSERT_EQ(cluster_.core(node(0)).layout()->properties_of("s").n, n);
   }
@@ -81,6 +85,7 @@ class StrongOwners {
                                 .ttl = ttl,
                                 .is_strong = true});
   }
+  bool is_write_acknowledged() const { return holds_alternative<WriteReply>(reply_); }
   /// The value, "absent" or "unavailable".
   Bytes read(int proposer, BytesView item) {
     send(proposer, GetRequest{head(proposer, item)});
@@ -268,6 +273,28 @@ Bytes n_that_shrinks_twice() {
   return owners.read(1, {});
 }
 
+// The new owners have copied the slot, and only two of the old ones vote before the switch.
+Bytes a_write_while_n_grows() {
+  StrongOwners owners(kSingleKey, 3, 2);
+  owners.empties_recovery = true;
+  owners.begin_to_set_n(5);
+  owners.wait(milliseconds(50));
+  owners.holds = [](int, int to, const Body& body) {
+    return holds_alternative<LayoutProposal>(body) ||
+           (to >= 2 && holds_alternative<StrongRequest>(body));
+  };
+  owners.wait(seconds(10));
+  owners.write(0, {}, "1");
+  const bool was_acknowledged = owners.is_write_acknowledged();
+  owners.wait(seconds(3));
+  owners.holds = nullptr;
+  owners.wait(seconds(60));
+  if (!was_acknowledged) owners.write(0, {}, "1");
+  owners.crash(0);
+  owners.crash(1);
+  return owners.read(2, {});
+}
+
 // Owner 2 holds a put in its head, and hears of its decision after the item was deleted.
 Bytes a_put_that_is_applied_late() {
   StrongOwners owners(kCollection);
@@ -356,6 +383,7 @@ constexpr StrongScenarios kStrongScenarios = {{
     {StrongCanary::copy_skips_heads, a_lost_vote, "1"},
     {StrongCanary::copy_skips_marks, disks_that_are_lost_in_turn, "1"},
     {StrongCanary::shrinking_copies_nothing, n_that_shrinks_twice, "1"},
+    {StrongCanary::move_needs_one_majority, a_write_while_n_grows, "1"},
     {StrongCanary::reaping_ignores_lag, a_put_that_is_applied_late, "absent"},
     {StrongCanary::old_accepts_are_not_fenced, a_proposal_that_outlives_the_tombstone, "absent"},
     {StrongCanary::votes_are_not_synced, a_power_loss_with_os_durability, "1"},

@@ -20,7 +20,6 @@ namespace dynakv::strong {
   X(receipts_are_ignored,       "I36: a retried write is applied again")                          \
   X(failed_retry_has_no_receipt, "I13: an earlier attempt is applied after a retry has failed")   \
   X(other_layouts_count,        "I36: requests of another layout are granted")                    \
-  X(move_needs_one_majority,    "I36: during a move, the other group of owners is not waited for") \
   X(incomplete_owner_counts,    "I36: an owner that has lost data counts in an open")             \
   X(copy_needs_one_source,      "I36: a slot is complete after the first source")                 \
   X(lagging_acceptor_votes,     "I36: an acceptor votes although it lacks the head's base")       \
@@ -30,6 +29,7 @@ namespace dynakv::strong {
   X(copy_skips_heads,           "I36: a new owner copies items but no heads")                     \
   X(copy_skips_marks,           "I36: a new owner does not learn which effects it has")           \
   X(shrinking_copies_nothing,   "I36: the remaining owners do not copy when N shrinks")           \
+  X(move_needs_one_majority,    "I36: during a move, the other group of owners is not waited for") \
   X(reaping_ignores_lag,        "I2: an item's tombstone is reaped while an owner lags")          \
   X(old_accepts_are_not_fenced, "I2: a proposal from before a reap round is accepted")            \
   X(votes_are_not_synced,       "I36: with `os` durability, a vote leaves before its sync")       \
