@@ -127,7 +127,7 @@ bool StrongWorkload::may_have_lost_majority() const {
         {n, layout.properties_of(kStrongBucket).n, layout.properties_of(kSinglePartitionBucket).n});
   }
   // A member that misses both a move and the removal of a dead one cannot vouch for its slots.
-  if (has_dead && !losers.empty() && to_number(before->move.begun_from) > 3) losers.insert(-1);
+  if (has_dead && !losers.empty() && to_number(before->move.begun_from) > 2) losers.insert(-1);
   return std::ssize(losers) > (n - 1) / 2;
 }
 
