@@ -90,7 +90,7 @@ def data_loss(
         quorum = {"quorum": n // 2 + 1, "all": n}.get(w) or int(w)
         is_strong = properties["conflict"] == "strong"
         if is_strong:
-            quorum = n - n // 2  # the loss of so many leaves no majority
+            quorum = n - n // 2  # losing this many leaves no majority
         # While n changes, the bucket has other previous owners than the rest with the same n.
         kind = (n, quorum, name if layout.stage == "switched" else None)
         if kind not in counts:

@@ -303,7 +303,7 @@ class LockTimeout(DynakvError, TimeoutError):
 
 
 class LockLost(DynakvError):
-    """The lock has expired or was released, so it can no longer be extended or released.
+    """The lock has expired or was released, so its token cannot extend or release it.
 
     Another holder may have had it since. Stop the work that it protects, and check what that work
     did after the expiry; fencing tokens let the protected resource refuse it.

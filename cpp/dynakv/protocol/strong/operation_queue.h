@@ -59,7 +59,6 @@ class OperationQueue {
   explicit OperationQueue(Replies& replies) : replies_(replies) {}
 
   bool has_queued() const { return !queued_.empty(); }
-  bool has_executed() const { return !executed_.empty(); }
   bool empty() const { return queued_.empty() && executed_.empty() && waiting_.empty(); }
   /// Some executed operation is a client's.
   bool awaits_reply() const;

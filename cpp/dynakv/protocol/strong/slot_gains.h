@@ -1,7 +1,7 @@
 // Which slots of a strong bucket a node must copy when it goes from one layout to another.
 //
 // Ordinary buckets copy everything if the node may have missed a move. That would make a strong
-// slot unavailable for good whenever two of its owners do it at once, so these rules are narrower.
+// slot permanently unavailable if two of its owners do it at once, so these rules are narrower.
 // They rely on the fact that a move ends only when every remaining owner has taken part.
 #pragma once
 
