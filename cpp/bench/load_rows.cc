@@ -24,7 +24,7 @@ constexpr std::size_t kLoadBatchKeys = 256;
 constexpr double kSlowdownGoal = 1 / 0.6;
 constexpr double kComparedGoal = 30;
 /// The default memtables for objects, block cache, object cache and version map, in MiB.
-constexpr double kCachesMib = 3 * 64 + 64 + 64 + 32;
+constexpr double kCachesMib = 4 * 64 + 64 + 64 + 32;
 
 void put(Client& client, std::uint64_t first, std::uint64_t last) {
   for (std::uint64_t next = first; next < last;) {

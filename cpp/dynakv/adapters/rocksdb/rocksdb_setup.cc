@@ -67,7 +67,8 @@ rocksdb::ColumnFamilyOptions family_options(const RocksDbOptions& store, std::si
   rocksdb::ColumnFamilyOptions options;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.write_buffer_size = std::max(memtable_bytes, kMemtableBytesMin);
-  options.max_write_buffer_number = 3;
+  // With more than three, RocksDB slows writes down before it stops them for a flush.
+  options.max_write_buffer_number = 4;
   if (store.has_slot_memtable) {
     options.memtable_factory = new_slot_memtable_factory(options.write_buffer_size);
   }
