@@ -168,11 +168,12 @@ TEXT = (*CODE, ".md", ".toml", ".json", ".cmake", ".txt", ".ipynb", ".yaml", ".y
 def files(root: Path, *under: str, suffixes: tuple[str, ...] = TEXT) -> Iterator[Path]:
     """All files below ``root/under`` with one of the suffixes, in a fixed order."""
     for start in under or (".",):
-        for path in sorted((root / start).rglob("*")):
-            parts = path.relative_to(root).parts
-            hidden = any(part.startswith(".") and part != ".ci" for part in parts)
-            skipped = hidden or not SKIPPED.isdisjoint(parts)
-            if path.suffix in suffixes and path.is_file() and not skipped:
+        for path in sorted((root / start).glob("*")):
+            if path.name in SKIPPED or (path.name.startswith(".") and path.name != ".ci"):
+                continue
+            if path.is_dir():
+                yield from files(root, str(path.relative_to(root)), suffixes=suffixes)
+            elif path.suffix in suffixes and path.is_file():
                 yield path
 
 

@@ -480,7 +480,7 @@ class Siblings(RuleBasedStateMachine):
         assert not lost, "an acknowledged value is lost"
 
 
-TestSiblings = Siblings.TestCase
+TestSiblings = pytest.mark.extended(Siblings.TestCase)
 TestSiblings.settings = settings(max_examples=150, stateful_step_count=40)
 
 
