@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <memory>
 #include <span>
 #include <utility>
 
@@ -9,6 +10,8 @@ namespace dynakv::frontend_sim {
 namespace {
 
 using Words = std::vector<Bytes>;
+
+constexpr const char* kAborted = "EXECABORT Transaction discarded because of previous errors.";
 
 struct RedisValue {
   /// The first byte in the protocol. Every null has '_'.
@@ -203,17 +206,30 @@ class RedisScript {
 
   void add_batch(std::span<const Command> queued) {
     add_expecting({"MULTI"}, '+', "OK");
-    for (const Command& command : queued) add_expecting(words_of(command), '+', "QUEUED");
+    // A node without a layout cannot check rights. It refuses the command, and so the whole batch.
+    const auto is_refused = std::make_shared<bool>(false);
+    for (const Command& command : queued) {
+      add(words_of(command), [is_refused](const RedisValue& reply) {
+        if (reply.type != '-' || !reply.text.starts_with("TRYAGAIN ")) {
+          return expect_text(reply, '+', "QUEUED");
+        }
+        *is_refused = true;
+      });
+    }
     // In the first two cases, the accesses remain failed.
     const std::uint64_t choice = random_.below(10);
     if (choice == 0) {
       add_expecting({"DISCARD"}, '+', "OK");
     } else if (choice == 1) {
       add({"GET"}, [](const RedisValue& reply) { expect_type(reply, "-"); });
-      add_expecting({"EXEC"}, '-', "EXECABORT Transaction discarded because of previous errors.");
+      add_expecting({"EXEC"}, '-', kAborted);
     } else {
-      Request& exec = add({"EXEC"}, [commands = std::vector(queued.begin(), queued.end())](
-                                        const RedisValue& reply) { take_batch(commands, reply); });
+      const std::vector commands(queued.begin(), queued.end());
+      Request& exec = add({"EXEC"}, [commands, is_refused](const RedisValue& reply) {
+        if (!*is_refused) return take_batch(commands, reply);
+        expect_text(reply, '-', kAborted);
+        for (const Command& command : commands) set_outcome(command, AccessOutcome::failed);
+      });
       for (const Command& command : queued) {
         exec.accesses.insert(exec.accesses.end(), command.accesses.begin(), command.accesses.end());
       }
