@@ -38,12 +38,10 @@ class CountingStore final : public DurableStore {
     bytes_ += key.size();
     store_.erase(space, key);
   }
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
-                                                    ScanLimit limit) override {
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
     return store_.scan(space, first, last, limit);
   }
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView first, BytesView last,
-                                                             ScanLimit limit) override {
+  Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override {
     return store_.scan_backward(first, last, limit);
   }
   bool read_ahead(ReadAhead wish) override { return store_.read_ahead(std::move(wish)); }

@@ -53,7 +53,7 @@ class StoreContract : public testing::Test {
                Space space = Space::objects) {
     const auto records = store().scan(space, first, last, limit);
     EXPECT_TRUE(records);
-    return *records;
+    return records->records;
   }
   void put(BytesView key, BytesView value) { store().put(Space::objects, key, value); }
   void erase(BytesView key) { store().erase(Space::objects, key); }
@@ -120,7 +120,7 @@ TYPED_TEST(StoreContract, ABackwardScanMirrorsAForwardOne) {
     std::ranges::reverse(expected);
     const std::size_t count = 1 + random.below(30);
     expected.resize(std::min(count, expected.size()));
-    ASSERT_EQ(this->store().scan_backward(first, last, count).value(), expected) << step;
+    ASSERT_EQ(this->store().scan_backward(first, last, count)->records, expected) << step;
   }
 }
 
@@ -144,6 +144,25 @@ TYPED_TEST(StoreContract, ScanMergesPendingAndWrittenInOrder) {
   EXPECT_EQ(this->scan("h", "b"), Records());
   this->write();
   EXPECT_EQ(this->scan("", ""), all);
+}
+
+TYPED_TEST(StoreContract, AScanSaysWhetherMoreFollowsWhateverBecomesOfItsRecords) {
+  for (const char* key : {"a", "b", "c"}) this->put(key, "1234");
+  for (int pass = 0; pass < 2; ++pass, this->write()) {
+    for (const bool is_reversed : {false, true}) {
+      const auto has_more = [&](ScanLimit limit) {
+        auto found = is_reversed ? this->store().scan_backward("a", "z", limit)
+                                 : this->store().scan(Space::objects, "a", "z", limit);
+        found->records.clear();
+        return found->has_more();
+      };
+      EXPECT_TRUE(has_more(2));
+      EXPECT_TRUE(has_more({9, 10}));
+      EXPECT_TRUE(has_more({9, 1}));
+      EXPECT_FALSE(has_more(4));
+      EXPECT_FALSE(has_more({9, 16}));
+    }
+  }
 }
 
 TYPED_TEST(StoreContract, ReopenSeesWrittenStepsAndNothingElse) {

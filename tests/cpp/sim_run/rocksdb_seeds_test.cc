@@ -163,8 +163,7 @@ class LyingStore final : public SimStore, public DurableStore {
     if (!forgets) store_->put(space, key, value);
   }
   void erase(Space space, BytesView key) override { store_->erase(space, key); }
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
-                                                    ScanLimit limit) override {
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
     return store_->scan(space, first, last, limit);
   }
   StoreCondition condition() const override { return store_->condition(); }

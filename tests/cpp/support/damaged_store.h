@@ -14,8 +14,7 @@ class DamagedStore final : public MemoryStore {
   DamagedStore() = default;
   explicit DamagedStore(const MemoryStore& sound) : MemoryStore(sound) {}
 
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
-                                                    ScanLimit limit) override {
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
     if (++scan_count == failing_scan) return fail(ErrorCode::storage, "only this time");
     auto records = MemoryStore::scan(space, first, last, limit);
     for (const auto& [key, value] : *records) {

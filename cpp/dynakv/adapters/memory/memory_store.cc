@@ -22,45 +22,43 @@ void MemoryStore::put(Space space, BytesView key, BytesView value) {
 
 void MemoryStore::erase(Space space, BytesView key) { pending_.erase(space, key); }
 
-Result<std::vector<std::pair<Bytes, Bytes>>> MemoryStore::scan(Space space, BytesView first,
-                                                               BytesView last, ScanLimit limit) {
+Result<ScanResult> MemoryStore::scan(Space space, BytesView first, BytesView last,
+                                     ScanLimit limit) {
   ChangeRange changes = pending_.range(space, first, last);
   const Records& records = written(space);
   auto record = records.lower_bound(first);
-  std::vector<std::pair<Bytes, Bytes>> found;
-  while (!limit.is_reached()) {
+  ScanResult found(limit);
+  while (!found.has_more()) {
     const bool has_record = record != records.end() && (last.empty() || record->first < last);
     if (changes.empty() && !has_record) break;
     if (!changes.empty() && (!has_record || changes.front().key <= record->first)) {
       const PendingChange& change = changes.front();
       if (has_record && change.key == record->first) ++record;  // hidden by the change
-      if (!change.is_erased) limit.take(found.emplace_back(change.key, change.value));
+      if (!change.is_erased) found.add(change.key, change.value);
       changes.pop_front();
     } else {
-      limit.take(found.emplace_back(record->first, record->second));
+      found.add(record->first, record->second);
       ++record;
     }
   }
   return found;
 }
 
-Result<std::vector<std::pair<Bytes, Bytes>>> MemoryStore::scan_backward(BytesView first,
-                                                                        BytesView last,
-                                                                        ScanLimit limit) {
+Result<ScanResult> MemoryStore::scan_backward(BytesView first, BytesView last, ScanLimit limit) {
   ChangeRange changes = pending_.range(Space::objects, first, last);
   const Records& records = written(Space::objects);
   auto record = std::make_reverse_iterator(records.lower_bound(last));
-  std::vector<std::pair<Bytes, Bytes>> found;
-  while (!limit.is_reached()) {
+  ScanResult found(limit);
+  while (!found.has_more()) {
     const bool has_record = record != records.rend() && record->first >= first;
     if (changes.empty() && !has_record) break;
     if (!changes.empty() && (!has_record || changes.back().key >= record->first)) {
       const PendingChange& change = changes.back();
       if (has_record && change.key == record->first) ++record;  // hidden by the change
-      if (!change.is_erased) limit.take(found.emplace_back(change.key, change.value));
+      if (!change.is_erased) found.add(change.key, change.value);
       changes.pop_back();
     } else {
-      limit.take(found.emplace_back(record->first, record->second));
+      found.add(record->first, record->second);
       ++record;
     }
   }

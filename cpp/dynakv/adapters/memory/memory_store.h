@@ -30,10 +30,8 @@ class MemoryStore : public DurableStore {
   Result<std::optional<Bytes>> get(Space space, BytesView key) override;
   void put(Space space, BytesView key, BytesView value) override;
   void erase(Space space, BytesView key) override;
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
-                                                    ScanLimit limit) override;
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView first, BytesView last,
-                                                             ScanLimit limit) override;
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override;
+  Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override;
   StoreCondition condition() const override { return condition_; }
 
   bool has_pending() const override;

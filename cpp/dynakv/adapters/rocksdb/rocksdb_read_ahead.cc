@@ -13,8 +13,6 @@ namespace {
 /// percentile of puts was half as long again while old copies were erased.
 constexpr std::size_t kBytesAtATime = 128u << 10;
 
-Bytes behind(BytesView key) { return Bytes(key) + '\0'; }
-
 /// Runs the scans of an interactive read for their effect on the block cache, or to learn whether
 /// they would wait for the disk. It keeps no records.
 class CachingScanner final : public Scanner {
@@ -32,20 +30,20 @@ class CachingScanner final : public Scanner {
     return condition_ == StoreCondition::healthy;
   }
 
-  Result<Records> scan(Space, BytesView first, BytesView last, ScanLimit limit) override {
-    Records found;
-    const Status scanned = cursor_.scan({first, last, limit}, {}, found);
+  Result<ScanResult> scan(Space, BytesView first, BytesView last, ScanLimit limit) override {
+    ScanResult found(limit);
+    const Status scanned = cursor_.scan({first, last}, {}, found);
     return outcome(scanned, std::move(found));
   }
-  Result<Records> scan_backward(BytesView first, BytesView last, ScanLimit limit) override {
-    Records found;
-    const Status scanned = cursor_.scan_backward({first, last, limit}, {}, found);
+  Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override {
+    ScanResult found(limit);
+    const Status scanned = cursor_.scan_backward({first, last}, {}, found);
     return outcome(scanned, std::move(found));
   }
   StoreCondition condition() const override { return condition_; }
 
  private:
-  Result<Records> outcome(const Status& scanned, Records found) {
+  Result<ScanResult> outcome(const Status& scanned, ScanResult found) {
     if (scanned) return found;
     condition_ = StoreCondition::failed;
     return fail(scanned.error());
@@ -65,16 +63,16 @@ class RocksDbReadAhead::Rehearsal final : public Scanner {
 
   void run() { job_.wish.rehearse(*this); }
 
-  Result<Records> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
     DYNAKV_CHECK(space == Space::objects && !last.empty());
-    Records found;
+    ScanResult found(limit);
     if (first >= last || limit.is_reached()) return found;
-    if (const Status scanned = cursor_.scan({first, last, limit}, {}, found); !scanned) {
+    if (const Status scanned = cursor_.scan({first, last}, {}, found); !scanned) {
       // Nobody need search for the damage here: the real scan meets it, and knows what to do.
       condition_ = StoreCondition::failed;
       return fail(scanned.error());
     }
-    keep(first, limit.is_reached_by(found) ? behind(found.back().first) : Bytes(last), found);
+    keep(first, found.has_more() ? found.next() : Bytes(last), found.records);
     return found;
   }
   StoreCondition condition() const override { return condition_; }
@@ -183,28 +181,27 @@ void RocksDbReadAhead::cut(Pieces& pieces, BytesView key) {
   piece.end = Bytes(key);
 }
 
-std::optional<Bytes> RocksDbReadAhead::take(BytesView first, BytesView last, ScanLimit& limit,
-                                            Records& found) {
+std::optional<Bytes> RocksDbReadAhead::take(BytesView first, BytesView last, ScanResult& found) {
   collect();
   Bytes next(first);
-  while (!pieces_.empty() && next < last && !limit.is_reached()) {
+  while (!pieces_.empty() && next < last && !found.has_more()) {
     const auto at = pieces_.upper_bound(next);
     if (at == pieces_.begin() || next >= std::prev(at)->second.end) return next;
     auto taken = pieces_.extract(std::prev(at));
     Piece& piece = taken.mapped();
     auto record = std::find_if(piece.records.begin(), piece.records.end(),
                                [&](const auto& each) { return each.first >= next; });
-    while (record != piece.records.end() && record->first < last && !limit.is_reached()) {
-      limit.take(found.emplace_back(std::move(*record++)));
+    while (record != piece.records.end() && record->first < last && !found.has_more()) {
+      found.add(std::move(record->first), std::move(record->second));
+      ++record;
     }
-    next = limit.is_reached() ? behind(found.back().first)
-                              : Bytes(std::min<BytesView>(piece.end, last));
+    next = found.has_more() ? found.next() : Bytes(std::min<BytesView>(piece.end, last));
     if (next >= piece.end) continue;
     piece.records.erase(piece.records.begin(), record);
     taken.key() = next;
     pieces_.insert(std::move(taken));
   }
-  if (next >= last || limit.is_reached()) return std::nullopt;
+  if (next >= last || found.has_more()) return std::nullopt;
   return next;
 }
 

@@ -48,7 +48,7 @@ class RocksDbReadAhead {
 
   /// Moves what is known of [first, last) to `found`, up to the limit. Returns where the scan must
   /// go on; nothing when it is complete.
-  std::optional<Bytes> take(BytesView first, BytesView last, ScanLimit& limit, Records& found);
+  std::optional<Bytes> take(BytesView first, BytesView last, ScanResult& found);
 
  private:
   static constexpr std::size_t kJobsMax = 8;

@@ -89,27 +89,26 @@ void RocksDbCursor::move_down(rocksdb::Iterator& stored, BytesView key, BytesVie
   empty_ranges_->add(stored.Valid() ? Bytes(view_of(stored.key())) + '\0' : Bytes(first), from);
 }
 
-Status RocksDbCursor::scan(RecordScan wanted, ChangeRange changes, Records& found) {
+Status RocksDbCursor::scan(RecordScan wanted, ChangeRange changes, ScanResult& found) {
   seek(wanted.first, wanted.last);
-  ScanLimit& limit = wanted.limit;
-  while (!limit.is_reached() && (stored_->Valid() || !changes.empty())) {
+  while (!found.has_more() && (stored_->Valid() || !changes.empty())) {
     // An iterator that met an error is not valid, which must not read as the end of the data.
     if (!stored_->Valid() && !stored_->status().ok()) break;
     if (!changes.empty() && (!stored_->Valid() || changes.front().key <= view_of(stored_->key()))) {
       const PendingChange& change = changes.front();
       if (stored_->Valid() && change.key == view_of(stored_->key())) next(wanted.last);
-      if (!change.is_erased) limit.take(found.emplace_back(change.key, change.value));
+      if (!change.is_erased) found.add(change.key, change.value);
       changes.pop_front();
     } else {
-      limit.take(found.emplace_back(stored_->key().ToString(), stored_->value().ToString()));
-      if (!limit.is_reached()) next(wanted.last);
+      found.add(stored_->key().ToString(), stored_->value().ToString());
+      if (!found.has_more()) next(wanted.last);
     }
   }
   if (stored_->status().ok()) return {};
   return fail(error_of(stored_->status(), "cannot scan from " + printable(wanted.first)));
 }
 
-Status RocksDbCursor::scan_backward(RecordScan wanted, ChangeRange changes, Records& found) {
+Status RocksDbCursor::scan_backward(RecordScan wanted, ChangeRange changes, ScanResult& found) {
   const rocksdb::Slice first = slice_of(wanted.first);
   const rocksdb::Slice last = slice_of(wanted.last);
   rocksdb::ReadOptions bounded = options();
@@ -118,16 +117,15 @@ Status RocksDbCursor::scan_backward(RecordScan wanted, ChangeRange changes, Reco
   const std::unique_ptr<rocksdb::Iterator> stored(db_.NewIterator(bounded, &family_));
   move_down(*stored, wanted.last, wanted.first, false);
   const auto previous = [&] { move_down(*stored, view_of(stored->key()), wanted.first, true); };
-  ScanLimit& limit = wanted.limit;
-  while (!limit.is_reached() && stored->status().ok() && (stored->Valid() || !changes.empty())) {
+  while (!found.has_more() && stored->status().ok() && (stored->Valid() || !changes.empty())) {
     if (!changes.empty() && (!stored->Valid() || changes.back().key >= view_of(stored->key()))) {
       const PendingChange& change = changes.back();
       if (stored->Valid() && change.key == view_of(stored->key())) previous();
-      if (!change.is_erased) limit.take(found.emplace_back(change.key, change.value));
+      if (!change.is_erased) found.add(change.key, change.value);
       changes.pop_back();
     } else {
-      limit.take(found.emplace_back(stored->key().ToString(), stored->value().ToString()));
-      if (!limit.is_reached()) previous();
+      found.add(stored->key().ToString(), stored->value().ToString());
+      if (!found.has_more()) previous();
     }
   }
   if (stored->status().ok()) return {};

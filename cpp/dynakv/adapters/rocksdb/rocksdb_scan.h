@@ -16,11 +16,10 @@ namespace dynakv {
 
 using Records = std::vector<std::pair<Bytes, Bytes>>;
 
-/// The records of [first, last), up to the limit. An empty `last` means "to the end".
+/// The records of [first, last). An empty `last` means "to the end".
 struct RecordScan {
   BytesView first;
   BytesView last;
-  ScanLimit limit;
 };
 
 /// How a scan uses RocksDB's block cache. With `only`, it fails on a block that is not cached.
@@ -44,11 +43,11 @@ class RocksDbCursor {
     learns_ = learns;
   }
 
-  /// Adds the records to `found` as they will be after `changes`, which are of the same range.
-  /// Errors: corruption, storage.
-  Status scan(RecordScan wanted, ChangeRange changes, Records& found);
+  /// Adds the records to `found`, up to its limit, as they will be after `changes`, which are of
+  /// the same range. Errors: corruption, storage.
+  Status scan(RecordScan wanted, ChangeRange changes, ScanResult& found);
   /// The same in descending order, with an iterator of its own. REQUIRES: first < last.
-  Status scan_backward(RecordScan wanted, ChangeRange changes, Records& found);
+  Status scan_backward(RecordScan wanted, ChangeRange changes, ScanResult& found);
 
  private:
   rocksdb::ReadOptions options() const;

@@ -214,30 +214,28 @@ void RocksDbStore::erase(Space space, BytesView key) {
   parts_->pending.erase(space, key);
 }
 
-Result<std::vector<std::pair<Bytes, Bytes>>> RocksDbStore::scan(Space space, BytesView first,
-                                                                BytesView last, ScanLimit limit) {
-  Records found;
+Result<ScanResult> RocksDbStore::scan(Space space, BytesView first, BytesView last,
+                                      ScanLimit limit) {
+  ScanResult found(limit);
   std::optional<Bytes> next(first);
   if (space == Space::objects && !last.empty()) {
-    next = parts_->ahead->take(first, last, limit, found);
+    next = parts_->ahead->take(first, last, found);
   }
   if (!next) return found;
   RocksDbCursor cursor(*parts_->db, parts_->family(space));
   if (space == Space::objects) cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned =
-      cursor.scan({*next, last, limit}, parts_->pending.range(space, *next, last), found);
+      cursor.scan({*next, last}, parts_->pending.range(space, *next, last), found);
   if (!scanned) return fail(scanned.error());
   return found;
 }
 
-Result<std::vector<std::pair<Bytes, Bytes>>> RocksDbStore::scan_backward(BytesView first,
-                                                                         BytesView last,
-                                                                         ScanLimit limit) {
-  Records found;
+Result<ScanResult> RocksDbStore::scan_backward(BytesView first, BytesView last, ScanLimit limit) {
+  ScanResult found(limit);
   RocksDbCursor cursor(*parts_->db, parts_->family(Space::objects));
   cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned = cursor.scan_backward(
-      {first, last, limit}, parts_->pending.range(Space::objects, first, last), found);
+      {first, last}, parts_->pending.range(Space::objects, first, last), found);
   if (!scanned) return fail(scanned.error());
   return found;
 }

@@ -87,7 +87,7 @@ class V1Migration {
         const auto batch = store_.scan(space, first, {}, kMigrationBatch);
         if (!batch) return fail(batch.error());
         if (batch->empty()) break;
-        if (Status handled = (this->*handle)(space, *batch); !handled) return handled;
+        if (Status handled = (this->*handle)(space, batch->records); !handled) return handled;
         first = batch->back().first + '\0';
       }
     }

@@ -211,7 +211,7 @@ bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
       found_.push_back({Bytes(parts->bucket), Bytes(parts->key), digest_of_object(encoded),
                         object->context(), !is_gone});
     }
-    if (!kReapScan.is_reached_by(*records)) return true;
+    if (!records->has_more()) return true;
   }
   return false;
 }

@@ -33,7 +33,6 @@ Result<ReplicaItemPage> read_page(Scanner& store, const ReplicaItemRange& reques
     auto records = range.is_reversed ? store.scan_backward(first, last, limit)
                                      : store.scan(Space::objects, first, last, limit);
     if (!records) return fail(records.error());
-    const bool has_more = limit.is_reached_by(*records);
     for (auto& record : *records) {
       const auto is_live = shows_value(record.second, wall);
       if (!is_live) return fail(is_live.error());
@@ -42,11 +41,11 @@ Result<ReplicaItemPage> read_page(Scanner& store, const ReplicaItemRange& reques
       page.items.push_back({record.first.substr(prefix.size()), std::move(record.second)});
       if ((*is_live && --wanted == 0) || budget.is_reached()) return page;
     }
-    if (!has_more) break;
+    if (!records->has_more()) break;
     if (range.is_reversed) {
       last = records->back().first;
     } else {
-      first = records->back().first + '\0';
+      first = records->next();
     }
     batch = std::min(batch, options.range_record_count);
   }

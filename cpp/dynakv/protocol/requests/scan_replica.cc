@@ -131,7 +131,8 @@ class Lister {
         if (Status listed = list_key(record); !listed) return listed;
       }
       has_keys = !records->empty();
-      place_ = limit_.is_reached() ? records->back().first + '\0' : last;
+      place_ = records->has_more() ? records->next() : last;
+      if (records->has_more()) return {};
     }
     if (limit_.is_reached()) return {};
     if (!has_met_other_buckets_) return list_across_slots();

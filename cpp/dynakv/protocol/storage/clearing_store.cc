@@ -117,8 +117,8 @@ Result<bool> ClearingStore::erase_page(Space space, Bytes& next, BytesView end, 
     erased_bytes_ += record.first.size() + record.second.size();
     if (!budget.is_reached()) budget.take(record);
   }
-  if (!kErasePage.is_reached_by(*records)) return false;
-  next = records->back().first + '\0';
+  if (!records->has_more()) return false;
+  next = records->next();
   return true;
 }
 
@@ -186,18 +186,16 @@ Bytes ClearingStore::skip_hidden(Space space, const Bytes& key) const {
   return key.substr(0, owner_bytes) + end_of_bucket(parts->bucket, parts->slot);
 }
 
-Result<std::vector<ScanLimit::Record>> ClearingStore::scan(Space space, BytesView first,
-                                                           BytesView last, ScanLimit limit) {
+Result<ScanResult> ClearingStore::scan(Space space, BytesView first, BytesView last,
+                                       ScanLimit limit) {
   if (clears_.empty() || space == Space::node_state) return store_.scan(space, first, last, limit);
-  std::vector<ScanLimit::Record> found;
+  ScanResult found(limit);
   Bytes next(first);
   // Few records are read at a time near hidden ones, which are skipped slot by slot.
   std::size_t stride = 8;
-  while (!limit.is_reached() && (last.empty() || next < last)) {
-    const ScanLimit asked = limit.at_most(stride);
-    auto records = store_.scan(space, next, last, asked);
+  while (!found.has_more() && (last.empty() || next < last)) {
+    auto records = store_.scan(space, next, last, found.left().at_most(stride));
     if (!records) return records;
-    const bool is_last = !asked.is_reached_by(*records);
     stride = std::min<std::size_t>(stride * 2, 1024);
     for (auto& record : *records) {
       const auto is_hidden = is_cleared(clears_, store_, space, record.first);
@@ -206,30 +204,27 @@ Result<std::vector<ScanLimit::Record>> ClearingStore::scan(Space space, BytesVie
       if (*is_hidden) {
         stride = 1;
       } else {
-        limit.take(found.emplace_back(std::move(record)));
+        found.add(std::move(record.first), std::move(record.second));
       }
     }
-    if (is_last) break;
+    if (!records->has_more()) break;
   }
   return found;
 }
 
-Result<std::vector<ScanLimit::Record>> ClearingStore::scan_backward(BytesView first, BytesView last,
-                                                                    ScanLimit limit) {
+Result<ScanResult> ClearingStore::scan_backward(BytesView first, BytesView last, ScanLimit limit) {
   if (clears_.empty()) return store_.scan_backward(first, last, limit);
-  std::vector<ScanLimit::Record> found;
-  for (Bytes end(last); !limit.is_reached() && first < end;) {
-    const ScanLimit asked = limit;
-    auto records = store_.scan_backward(first, end, asked);
+  ScanResult found(limit);
+  for (Bytes end(last); !found.has_more() && first < end;) {
+    auto records = store_.scan_backward(first, end, found.left());
     if (!records) return records;
-    const bool is_last = !asked.is_reached_by(*records);
     for (auto& record : *records) {
       const auto is_hidden = is_cleared(clears_, store_, Space::objects, record.first);
       if (!is_hidden) return fail(is_hidden.error());
       end = *is_hidden ? skip_hidden_backward(record.first) : record.first;
-      if (!*is_hidden) limit.take(found.emplace_back(std::move(record)));
+      if (!*is_hidden) found.add(std::move(record.first), std::move(record.second));
     }
-    if (is_last) break;
+    if (!records->has_more()) break;
   }
   return found;
 }

@@ -46,10 +46,8 @@ class ClearingStore final : public Store {
   Result<std::optional<Bytes>> get(Space space, BytesView key) override;
   void put(Space space, BytesView key, BytesView value) override;
   void erase(Space space, BytesView key) override { store_.erase(space, key); }
-  Result<std::vector<ScanLimit::Record>> scan(Space space, BytesView first, BytesView last,
-                                              ScanLimit limit) override;
-  Result<std::vector<ScanLimit::Record>> scan_backward(BytesView first, BytesView last,
-                                                       ScanLimit limit) override;
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override;
+  Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override;
   StoreCondition condition() const override { return store_.condition(); }
   bool read_ahead(ReadAhead wish) override { return store_.read_ahead(std::move(wish)); }
   bool is_slow(BytesView object_key) override { return store_.is_slow(object_key); }

@@ -106,8 +106,8 @@ Status HintTable::load(Now now, std::uint64_t run, bool past_is_proven) {
       bytes_ += key.size() + value.size();
     }
     sometimes(Sometimes::hint_survived_restart, !records->empty());
-    if (!kLoadPage.is_reached_by(*records)) break;
-    first = records->back().first + '\0';
+    if (!records->has_more()) break;
+    first = records->next();
   }
   clock_.start(now.steady, run_before);
   return {};
@@ -290,7 +290,7 @@ SlotSet HintTable::slots_of(BytesView bucket) {
   SlotSet slots;
   if (totals_.empty()) return slots;
   const auto records = store_.scan(Space::hints, {}, {}, kLoadPage);
-  if (!records || kLoadPage.is_reached_by(*records)) return slots.set();
+  if (!records || records->has_more()) return slots.set();
   for (const auto& [key, value] : *records) {
     const auto parts = parse_hint_key(key);
     if (parts && parts->bucket == bucket) slots.set(to_number(KeyRef(bucket, parts->key).slot()));

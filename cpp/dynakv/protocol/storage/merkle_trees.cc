@@ -185,8 +185,8 @@ std::optional<Slot> MerkleTrees::grow_some(ScanLimit limit) {
     SlotTree& tree = growth_->trees[view_.layout().copies_of(key.bucket)];
     tree.add(key.token, entry_of(tree_name_of(key), digest_of_object(object)));
   }
-  if (!limit.is_reached_by(*records)) return finish_growth() ? std::nullopt : std::optional(slot);
-  growth_->next = records->back().first + '\0';
+  if (!records->has_more()) return finish_growth() ? std::nullopt : std::optional(slot);
+  growth_->next = records->next();
   store_.read_ahead(reads_of_ranges({{growth_->next, end}}, limit));
   return std::nullopt;
 }
@@ -367,8 +367,8 @@ Status MerkleTrees::visit(TokenRange range, const SharedObjects& shared,
   while (!next.empty() && next < end) {
     const auto records = store_.scan(Space::objects, next, end, kVisitChunk);
     if (!records) return fail(records.error());
-    const bool has_more = kVisitChunk.is_reached_by(*records);
-    next = has_more ? records->back().first + '\0' : Bytes{};
+    const bool has_more = records->has_more();
+    next = has_more ? records->next() : Bytes{};
     for (const auto& [store_key, object] : *records) {
       const auto parts = parse_object_key(store_key);
       if (!parts) return fail(ErrorCode::corruption, "an object record has a malformed key");

@@ -190,8 +190,8 @@ bool ObjectTable::can_be_scanned(Slot slot) {
   while (true) {
     const auto records = store_.scan(Space::objects, next, end, kSlotScan);
     if (!records) return false;
-    if (!kSlotScan.is_reached_by(*records)) return true;
-    next = records->back().first + '\0';
+    if (!records->has_more()) return true;
+    next = records->next();
   }
 }
 

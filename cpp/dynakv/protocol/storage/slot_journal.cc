@@ -30,8 +30,8 @@ Status visit_journal_records(Store& store, const Bytes& prefix,
     if (!std::ranges::all_of(*records, visitor)) {
       return fail(ErrorCode::corruption, "a saved slot summary is malformed");
     }
-    if (!kJournalScan.is_reached_by(*records)) return {};
-    next = records->back().first + '\0';
+    if (!records->has_more()) return {};
+    next = records->next();
   }
 }
 

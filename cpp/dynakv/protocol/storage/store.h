@@ -52,16 +52,46 @@ class ScanLimit {
     bytes_ -= std::min(bytes_, record.first.size() + record.second.size());
   }
   ScanLimit at_most(std::size_t count) const { return {std::min(count, count_), bytes_}; }
-  /// Whether a scan that found these records may have left others behind them.
-  bool is_reached_by(const std::vector<Record>& records) const {
-    ScanLimit left = *this;
-    for (const Record& record : records) left.take(record);
-    return left.is_reached();
-  }
 
  private:
   std::size_t count_;
   std::size_t bytes_;
+};
+
+/// The records that one scan has found. Only has_more() tells whether the range is exhausted: it is
+/// settled as the store adds them, so a caller may change or remove records afterwards.
+class ScanResult {
+ public:
+  using Record = ScanLimit::Record;
+
+  explicit ScanResult(ScanLimit limit) : left_(limit) {}
+
+  /// REQUIRES: !has_more().
+  template <typename Key, typename Value>
+  void add(Key&& key, Value&& value) {
+    left_.take(records.emplace_back(std::forward<Key>(key), std::forward<Value>(value)));
+  }
+  /// What remains of the limit.
+  ScanLimit left() const { return left_; }
+
+  /// The scan ended before its range did, so further records may follow the last one.
+  bool has_more() const { return left_.is_reached(); }
+  /// Where an ascending scan continues. REQUIRES: has_more(), and a limit above zero.
+  Bytes next() const { return records.back().first + '\0'; }
+
+  auto begin() { return records.begin(); }
+  auto end() { return records.end(); }
+  auto begin() const { return records.begin(); }
+  auto end() const { return records.end(); }
+  bool empty() const { return records.empty(); }
+  std::size_t size() const { return records.size(); }
+  const Record& front() const { return records.front(); }
+  const Record& back() const { return records.back(); }
+
+  std::vector<Record> records;
+
+ private:
+  ScanLimit left_;
 };
 
 /// Whether client writes may be accepted. Reads, repair and deletes go on when the disk is full.
@@ -73,13 +103,13 @@ class Scanner {
   virtual ~Scanner() = default;
 
   /// The records of [first, last) in the order of their keys up to the limit, the pending batch in
-  /// view. An empty `last` means "to the end". Errors: corruption, storage.
-  virtual Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first,
-                                                            BytesView last, ScanLimit limit) = 0;
+  /// view. An empty `last` means "to the end". A scan of objects or hints may end after fewer
+  /// records, but at least one; the simulator's disks do. Errors: corruption, storage.
+  virtual Result<ScanResult> scan(Space space, BytesView first, BytesView last,
+                                  ScanLimit limit) = 0;
   /// As scan(), for objects in descending order. REQUIRES: first < last.
-  virtual Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView /*first*/,
-                                                                     BytesView /*last*/,
-                                                                     ScanLimit /*limit*/) {
+  virtual Result<ScanResult> scan_backward(BytesView /*first*/, BytesView /*last*/,
+                                           ScanLimit /*limit*/) {
     return fail(ErrorCode::internal, "this store cannot scan backward");
   }
 

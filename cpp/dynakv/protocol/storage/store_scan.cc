@@ -17,9 +17,9 @@ Result<ScannedPage> scan_round_damage(Scanner& store, const ScanStart& from, Sca
   ScannedPage page;
   auto records = scan_until(from.slot_end);
   if (records) {
-    page.is_last = !limit.is_reached_by(*records);
-    page.next = page.is_last ? begin_of(from.slot_end) : records->back().first + '\0';
-    page.records = std::move(*records);
+    page.is_last = !records->has_more();
+    page.next = page.is_last ? begin_of(from.slot_end) : records->next();
+    page.records = std::move(records->records);
     return page;
   }
   if (store.condition() == StoreCondition::failed) return fail(records.error());
@@ -28,15 +28,17 @@ Result<ScannedPage> scan_round_damage(Scanner& store, const ScanStart& from, Sca
   sometimes(Sometimes::scan_went_round_damage);
   std::uint32_t readable = slot_of_place(begin.substr(from.prefix.size()));
   std::uint32_t damaged = from.slot_end;
+  ScanResult before_damage(limit);
   const auto probe = [&](std::uint32_t slot) {
     auto before = scan_until(slot);
     (before ? readable : damaged) = slot;
-    if (before) page.records = std::move(*before);
+    if (before) before_damage = std::move(*before);
   };
   // It looks near first: a damaged file covers many slots in a row.
   for (std::uint32_t step = 1; damaged - readable > step; step *= 2) probe(readable + step);
   while (damaged - readable > 1) probe(readable + (damaged - readable) / 2);
-  if (limit.is_reached_by(page.records)) {
+  page.records = std::move(before_damage.records);
+  if (before_damage.has_more()) {
     // The error has passed, or the store had looked further than this page goes.
     page.next = page.records.back().first + '\0';
     return page;

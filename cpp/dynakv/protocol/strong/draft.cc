@@ -247,12 +247,11 @@ Bytes Draft::scan(NameRange range, std::size_t record_count, const Visitor& visi
   const std::size_t written_max = written_bytes_ + kExpiredBytes;
   const std::size_t read_max = read_bytes_ + kScanBytes;
   for (std::size_t stride = kFirstStride;; stride = std::min(stride * 4, kStrideMax)) {
-    const ScanLimit limit(stride, kStrideBytes);
-    auto records = source_.store.scan(partition().head(), range, limit);
+    auto records = source_.store.scan(partition().head(), range, {stride, kStrideBytes});
     if (!records) failure_ = records.error();
     if (failure_) return {};
     NameRange covered = range;
-    if (limit.is_reached_by(*records)) end_after(records->back().first, covered);
+    if (records->has_more()) end_after(records->back().first, covered);
     ValueMap page;
     for (auto& [name, encoded] : *records) {
       read_bytes_ += encoded.size();

@@ -73,7 +73,7 @@ Result<StrongPage> PageSource::make_page(const PartitionPageRequest& request) {
     if (records.error().code == ErrorCode::corruption) uses_.objects.note_damage(head.slot());
     return fail(records.error());
   }
-  if (has_news && limit.is_reached_by(*records)) page.next = records->back().first + '\0';
+  if (has_news && records->has_more()) page.next = records->next();
   for (auto& [store_key, object] : *records) {
     const auto parts = parse_object_key(store_key);
     const auto stamp = decode_stamp(object);
@@ -155,14 +155,13 @@ Status PageSource::add_records(BytesView bucket, Bytes first, const Bytes& last,
       return {};
     }
     --building.scans_left;
-    const ScanLimit limit = building.limit;
-    auto records = uses_.store.scan(Space::objects, first, last, limit);
+    auto records = uses_.store.scan(Space::objects, first, last, building.limit);
     if (!records) {
       const auto slot = static_cast<Slot>(slot_of_place(first));
       if (records.error().code == ErrorCode::corruption) uses_.objects.note_damage(slot);
       return fail(records.error());
     }
-    first = limit.is_reached_by(*records) ? records->back().first + '\0' : last;
+    first = records->has_more() ? records->next() : last;
     for (auto& record : *records) {
       building.limit.take(record);
       const auto parts = parse_object_key(record.first);

@@ -49,13 +49,12 @@ Result<HeadRecord> PartitionStore::load_head(const KeyRef& head) {
   return record;
 }
 
-Result<std::vector<std::pair<Bytes, Bytes>>> PartitionStore::scan(const KeyRef& head,
-                                                                  const NameRange& range,
-                                                                  ScanLimit limit) {
+Result<ScanResult> PartitionStore::scan(const KeyRef& head, const NameRange& range,
+                                        ScanLimit limit) {
   const Bytes prefix = object_key(head);
   const Bytes first = prefix + (range.first.empty() ? Bytes(1, '\0') : range.first);
   const Bytes last = range.last.empty() ? end_of_prefix(prefix) : prefix + range.last;
-  if (first >= last) return {};
+  if (first >= last) return ScanResult(limit);
   auto records = range.is_reversed ? uses_.store.scan_backward(first, last, limit)
                                    : uses_.store.scan(Space::objects, first, last, limit);
   if (!records) {

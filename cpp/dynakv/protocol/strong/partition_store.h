@@ -48,8 +48,7 @@ class PartitionStore {
   Result<Bytes> load(const KeyRef& key);
   Result<HeadRecord> load_head(const KeyRef& head);
   /// The records of items, tombstones included, by name. Errors: corruption, storage.
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(const KeyRef& head, const NameRange& range,
-                                                    ScanLimit limit);
+  Result<ScanResult> scan(const KeyRef& head, const NameRange& range, ScanLimit limit);
   StoreCondition condition() const { return uses_.store.condition(); }
 
   /// Errors: corruption, if `encoded` is malformed; storage.

@@ -10,6 +10,10 @@
 namespace dynakv {
 namespace {
 
+bool is_same_scan(const ScanResult& a, const ScanResult& b) {
+  return a.records == b.records && a.has_more() == b.has_more();
+}
+
 tl::unexpected<Error> failed_before() {
   return fail(ErrorCode::storage, "the simulated disk has already failed");
 }
@@ -72,13 +76,13 @@ void SimDisk::mend(BytesView key) {
   met_damage_.erase(Bytes(key));
 }
 
-Result<std::vector<std::pair<Bytes, Bytes>>> SimDisk::scan(Space space, BytesView first,
-                                                           BytesView last, ScanLimit limit) {
+Result<ScanResult> SimDisk::scan(Space space, BytesView first, BytesView last, ScanLimit limit) {
   if (call_fails()) return call_failed();
+  if (space != Space::node_state) limit = limit.at_most(scan_count_max);
   auto records = written_.scan(space, first, last, limit);
   if (opened_ != nullptr) {
     auto found = opened_->scan(space, first, last, limit);
-    const bool is_right = found ? *found == *records : has_damaged_files_;
+    const bool is_right = found ? is_same_scan(*found, *records) : has_damaged_files_;
     if (!is_right) note_broken("scanned wrongly from " + printable(first));
     return found;
   }
@@ -86,13 +90,13 @@ Result<std::vector<std::pair<Bytes, Bytes>>> SimDisk::scan(Space space, BytesVie
   return unless_damaged(std::move(records));
 }
 
-Result<std::vector<std::pair<Bytes, Bytes>>> SimDisk::scan_backward(BytesView first, BytesView last,
-                                                                    ScanLimit limit) {
+Result<ScanResult> SimDisk::scan_backward(BytesView first, BytesView last, ScanLimit limit) {
   if (call_fails()) return call_failed();
+  limit = limit.at_most(scan_count_max);
   auto records = written_.scan_backward(first, last, limit);
   if (opened_ == nullptr) return unless_damaged(std::move(records));
   auto found = opened_->scan_backward(first, last, limit);
-  const bool is_right = found ? *found == *records : has_damaged_files_;
+  const bool is_right = found ? is_same_scan(*found, *records) : has_damaged_files_;
   if (!is_right) note_broken("scanned wrongly back from " + printable(last));
   return found;
 }

@@ -63,6 +63,9 @@ class SimDisk final : public DurableStore {
   /// `store` may be null; then there is only the model.
   explicit SimDisk(std::unique_ptr<SimStore> store = nullptr) : store_(std::move(store)) {}
 
+  /// A scan of objects or hints ends after this many records, whatever its limit.
+  std::size_t scan_count_max = SIZE_MAX;
+
   bool has_store() const { return store_ != nullptr; }
 
   /// A process begins to use the disk. Errors: the store refuses its files.
@@ -73,10 +76,8 @@ class SimDisk final : public DurableStore {
   Result<std::optional<Bytes>> get(Space space, BytesView key) override;
   void put(Space space, BytesView key, BytesView value) override;
   void erase(Space space, BytesView key) override;
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
-                                                    ScanLimit limit) override;
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan_backward(BytesView first, BytesView last,
-                                                             ScanLimit limit) override;
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override;
+  Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override;
   bool read_ahead(ReadAhead wish) override;
   bool has_reads() const override;
   void finish_reads() override;
@@ -138,7 +139,7 @@ class SimDisk final : public DurableStore {
   const std::string& broken_promise() const { return broken_promise_; }
 
  private:
-  using Scanned = Result<std::vector<std::pair<Bytes, Bytes>>>;
+  using Scanned = Result<ScanResult>;
   /// The records, or corruption if one of them is damaged.
   Scanned unless_damaged(Scanned records);
   /// Errors: disk_full, when the pending batch must wait; storage, when the store fails over it.

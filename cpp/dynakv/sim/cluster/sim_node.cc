@@ -25,6 +25,7 @@ SimNode::SimNode(SimWorld& world, int index, SimNodeOptions options, Random rand
 
 Status SimNode::start() {
   ++run_;
+  disk_.scan_count_max = world_.disturbances().scan_count_max;
   const StartEvidence evidence{"boot " + std::to_string(boot_), "place " + std::to_string(place_)};
   if (Status opened = disk_.open(evidence.boot_id); !opened) {
     disk_.drop_pending();

@@ -35,6 +35,8 @@ struct Disturbances {
   std::uint32_t late_dial_permille = 0;
   /// A connection breaks behind a message that was just sent on it.
   std::uint32_t reset_permille = 0;
+  /// See SimDisk::scan_count_max.
+  std::size_t scan_count_max = SIZE_MAX;
 };
 
 class SimWorld {

@@ -29,8 +29,7 @@ class ScriptedStore final : public DurableStore {
   }
   void put(Space space, BytesView key, BytesView value) override { memory_.put(space, key, value); }
   void erase(Space space, BytesView key) override { memory_.erase(space, key); }
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
-                                                    ScanLimit limit) override {
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
     return memory_.scan(space, first, last, limit);
   }
   bool read_ahead(ReadAhead) override {

@@ -205,12 +205,10 @@ class WatchedStore final : public MemoryStore {
  public:
   explicit WatchedStore(const MemoryStore& store) : MemoryStore(store) {}
 
-  Result<std::vector<ScanLimit::Record>> scan(Space space, BytesView first, BytesView last,
-                                              ScanLimit limit) override {
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
     auto records = MemoryStore::scan(space, first, last, limit);
     for (const auto& [key, value] : *records) bytes += value.size();
-    ranges.emplace_back(first,
-                        limit.is_reached_by(*records) ? records->back().first + '\0' : Bytes(last));
+    ranges.emplace_back(first, records->has_more() ? records->next() : Bytes(last));
     return records;
   }
 

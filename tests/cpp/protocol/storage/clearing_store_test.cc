@@ -30,10 +30,10 @@ class Clearing : public ::testing::Test {
   static Records all_of(Store& from, Space space, std::size_t page_size) {
     Records all;
     for (Bytes next;;) {
-      const Records page = from.scan(space, next, {}, page_size).value();
+      const ScanResult page = from.scan(space, next, {}, page_size).value();
       all.insert(all.end(), page.begin(), page.end());
-      if (page.size() < page_size) return all;
-      next = page.back().first + '\0';
+      if (!page.has_more()) return all;
+      next = page.next();
     }
   }
   void finish() {
@@ -55,12 +55,12 @@ TEST_F(Clearing, ALargeCollectionIsErasedOverSeveralStepsBesideNewItems) {
   for (int number = 0; number < 5000; ++number)
     disk.put(Space::objects, key_of_item(number), "old");
   store->clear(keyspace, LayoutVersion{2}, SlotSet().set(slot_of_place(key_of_item(0))));
-  EXPECT_EQ(store->scan_backward(key_of_item(0), key_of_item(9999), 5).value(), Records());
+  EXPECT_EQ(store->scan_backward(key_of_item(0), key_of_item(9999), 5)->records, Records());
   store->erase_some(100);
   store->put(Space::objects, key_of_item(4000), "new");
   EXPECT_GT(all_of(disk, Space::objects, 1000).size(), 2000U);
   const Records expected{{key_of_item(4000), "new"}};
-  EXPECT_EQ(store->scan_backward(key_of_item(0), key_of_item(9999), 5).value(), expected);
+  EXPECT_EQ(store->scan_backward(key_of_item(0), key_of_item(9999), 5)->records, expected);
   restart();
   EXPECT_EQ(all_of(*store, Space::objects, 10), expected);
   finish();

@@ -28,8 +28,7 @@ class WatchedStore final : public Store {
   }
   void put(Space space, BytesView key, BytesView value) override { memory.put(space, key, value); }
   void erase(Space space, BytesView key) override { memory.erase(space, key); }
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space space, BytesView first, BytesView last,
-                                                    ScanLimit limit) override {
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
     if (scans_fail) return fail(ErrorCode::corruption, "planted");
     return memory.scan(space, first, last, limit);
   }
@@ -179,9 +178,8 @@ class NoStore final : public Store {
   Result<std::optional<Bytes>> get(Space, BytesView) override { return std::optional<Bytes>(); }
   void put(Space, BytesView, BytesView) override {}
   void erase(Space, BytesView) override {}
-  Result<std::vector<std::pair<Bytes, Bytes>>> scan(Space, BytesView, BytesView,
-                                                    ScanLimit) override {
-    return std::vector<std::pair<Bytes, Bytes>>();
+  Result<ScanResult> scan(Space, BytesView, BytesView, ScanLimit limit) override {
+    return ScanResult(limit);
   }
   StoreCondition condition() const override { return StoreCondition::healthy; }
 };
