@@ -11,8 +11,9 @@ namespace {
 constexpr std::size_t kClientBytes = 11;
 constexpr std::size_t kReceiptBytes = 2;
 constexpr std::size_t kFinishedRangeBytes = 2;
-/// Allows for a proposer's clock that runs an eighth faster than the client's, and for rounding.
-constexpr std::uint64_t kClockRateDivisor = 8;
+/// Allows for a proposer's clock that runs this many times as fast as the client's, and for
+/// rounding.
+constexpr std::uint64_t kClockRateMax = 2;
 constexpr std::uint64_t kLifetimeSlackMs = 100;
 
 }  // namespace
@@ -79,8 +80,7 @@ void Receipts::add(const Ticket& ticket, Bytes outcome) {
   acknowledge(ticket);
   const auto lifetime_ms = std::min<std::uint64_t>(
       ticket.lifetime_ms, static_cast<std::uint64_t>(kRetryTimeMax.milliseconds()));
-  client.lifetime_ms = std::max(client.lifetime_ms,
-                                lifetime_ms + lifetime_ms / kClockRateDivisor + kLifetimeSlackMs);
+  client.lifetime_ms = std::max(client.lifetime_ms, lifetime_ms * kClockRateMax + kLifetimeSlackMs);
   const std::size_t size = kReceiptBytes + outcome.size();
   if (client.outcomes.emplace(ticket.sequence, std::move(outcome)).second) bytes_ += size;
 }

@@ -263,6 +263,9 @@ void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {
 }
 
 void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
+  if (auto error = StrongRequests::why_not_retry(view_, pending)) {
+    return finish(pending, std::move(*error), out);
+  }
   pending.defer_overwrite(view_);
   strong_.prepare(view_, pending);
   if (pending.sequence != 0 && pending.deadline - now.steady > strong::kRetryTimeMax) {

@@ -49,6 +49,26 @@ void StrongRequests::prepare(const ClusterView& view, PendingOperation& pending)
   unfinished_.emplace(pending.partition, pending.sequence);
 }
 
+// An attempt is executed only under the layout with which it was sent.
+std::optional<ErrorReply> StrongRequests::check_receipt(const ClusterView& view,
+                                                        const PendingOperation& pending) {
+  const BytesView keyspace = pending.key().bucket;
+  const BucketProperties* bucket = view.strong_properties_of(keyspace);
+  const BucketClears& clears = view.layout().clears;
+  const LayoutVersion cleared_at =
+      std::max(clears.version_of(bucket_of_keyspace(keyspace)), clears.pruned_until);
+  if (bucket != nullptr && cleared_at <= pending.layout &&
+      bucket->loss_accepted_at <= to_number(pending.layout)) {
+    return std::nullopt;
+  }
+  ErrorReply error = refused(ErrorCode::quorum_timeout,
+                             "the bucket was cleared or lost data before the write was "
+                             "acknowledged; the write may have been applied before that");
+  error.in_doubt = true;
+  error.node_errors = pending.node_errors;
+  return error;
+}
+
 Body StrongRequests::make_request(Instant now, const ClusterView& view, const PeerClocks& clocks,
                                   const PendingOperation& pending) {
   const Duration time_left = pending.deadline - now;

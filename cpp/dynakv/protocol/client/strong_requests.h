@@ -24,6 +24,13 @@ class StrongRequests {
 
   /// Before each attempt: sets `is_strong` and `slot` as the layout says, and the ticket.
   void prepare(const ClusterView& view, PendingOperation& pending);
+  /// The error that ends a write whose earlier attempt may have been applied, if its receipt may be
+  /// gone.
+  static std::optional<ErrorReply> why_not_retry(const ClusterView& view,
+                                                 const PendingOperation& pending) {
+    return pending.maybe_applied && pending.sequence != 0 ? check_receipt(view, pending)
+                                                          : std::nullopt;
+  }
   /// REQUIRES: the operation is strong, and no get.
   Body make_request(Instant now, const ClusterView& view, const PeerClocks& clocks,
                     const PendingOperation& pending);
@@ -54,6 +61,8 @@ class StrongRequests {
   /// The hash of a write's partition, and its sequence number.
   using Write = std::pair<std::uint64_t, std::uint64_t>;
 
+  static std::optional<ErrorReply> check_receipt(const ClusterView& view,
+                                                 const PendingOperation& pending);
   void finish(const Write& write);
   /// Takes some of the unreported writes of the partition.
   std::vector<strong::SequenceRange> take_finished(std::uint64_t partition);
