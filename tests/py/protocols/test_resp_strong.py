@@ -1,5 +1,6 @@
 """Strong Redis databases: their creation, atomicity, large keys and bounds."""
 
+import collections
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -159,7 +160,13 @@ def test_a_scan_finds_every_key_that_stays_through_any_node(connect_strong):
 
     assert staying <= set(scan_all(clients, "SCAN", between=change))
     assert staying <= set(scan_all(clients, "SSCAN", "set", between=change))
-    assert len({clients[0].value("RANDOMKEY") for _ in range(50)}) > 10
+
+
+def test_randomkey_does_not_favour_a_key_that_is_alone_in_its_branch(strong):
+    strong.value("MSET", *(word for i in range(500) for word in (f"a:{i}", 1)), "y", 1, "z", 1)
+    drawn = collections.Counter(strong.value("RANDOMKEY") for _ in range(400))
+    # No key has a chance above 1/64, so one is drawn 50 times in fewer than 1 of 10**20 runs.
+    assert max(drawn.values()) < 50
 
 
 @pytest.mark.slow

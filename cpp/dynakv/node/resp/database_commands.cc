@@ -1,5 +1,6 @@
 // Commands on all keys of a strong database, and those that describe how a key is stored.
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,6 +16,8 @@ namespace {
 /// Up to this many keys, DBSIZE and RANDOMKEY look at all.
 constexpr std::size_t kFewKeyCount = 256;
 constexpr std::size_t kRandomKeyWindow = 16;
+/// RANDOMKEY draws from this many consecutive keys, which bounds the chance of any one key.
+constexpr std::size_t kRandomKeyCandidates = 64;
 /// Redis's defaults for its compact encodings.
 constexpr std::size_t kListpackCountMax = 128;
 constexpr std::size_t kIntsetCountMax = 512;
@@ -87,6 +90,20 @@ std::vector<Bytes> random_neighbours(strong::KeyTable& table, Random& random) {
   }
 }
 
+/// A branch with one key is taken as often as one with thousands, so its neighbours are added.
+std::vector<Bytes> random_candidates(strong::KeyTable& table, Random& random) {
+  std::vector<Bytes> keys = random_neighbours(table, random);
+  if (keys.empty() ||
+      keys.size() >= std::min<std::uint64_t>(kRandomKeyCandidates, table.key_count()))
+    return keys;
+  const Bytes start = keys[random.below(keys.size())];
+  keys = first_keys(table, {start, {}}, kRandomKeyCandidates);
+  if (keys.size() == kRandomKeyCandidates) return keys;
+  std::ranges::move(first_keys(table, {{}, start}, kRandomKeyCandidates - keys.size()),
+                    std::back_inserter(keys));
+  return keys;
+}
+
 /// The one that Redis would choose for the key's present content.
 BytesView encoding_of(const Key& key) {
   const DataType type = key.type();
@@ -141,7 +158,7 @@ void list_keys(DataCall& call) {
 void random_key(DataCall& call) {
   Random random(call.seed);
   std::vector<Bytes> keys;
-  if (call.table().key_count() > 0) keys = random_neighbours(call.table(), random);
+  if (call.table().key_count() > 0) keys = random_candidates(call.table(), random);
   keys.empty() ? call.reply.null() : call.reply.bulk(keys[random.below(keys.size())]);
 }
 
