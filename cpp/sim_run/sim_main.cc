@@ -236,12 +236,12 @@ int conclude(const Report& report, const Arguments& arguments, double seconds) {
               static_cast<double>(report.events()) / seconds, virtual_seconds / seconds,
               report.totals().c_str());
   const bool must_meet_all =
-      report.runs() >= dynakv::kRunsToMeetAll && !arguments.strong && !arguments.small_ring;
+      report.runs() >= dynakv::kRunsToMeetAll && (arguments.strong || !arguments.small_ring);
   if (arguments.points || must_meet_all) {
     std::printf("seeds, share and situation:\n%s", report.points().c_str());
   }
   if (report.failed() > 0) return static_cast<int>(report.kind());
-  const std::vector<std::string> unmet = report.unmet_points();
+  const std::vector<std::string> unmet = report.unmet_points(arguments.strong);
   if (!must_meet_all || unmet.empty()) return 0;
   for (const std::string& name : unmet) std::printf("never met: %s\n", name.c_str());
   return kUnmetStatus;

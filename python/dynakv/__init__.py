@@ -26,6 +26,7 @@ from dynakv._admin.bucket_stats import BucketStats
 from dynakv._admin.data_loss import DataLoss, DataLossWarning
 from dynakv._admin.merkle import SlotComparison, SlotTree, UnevenLeaf
 from dynakv._admin.plan import Loss, Plan, plan
+from dynakv._admin.recount import MiscountedKey, RecountReport
 from dynakv._admin.restore_report import RestoreReport
 from dynakv._admin.tombstones import TombstoneReport
 from dynakv._admin.verify import UnevenKey, Verification, verify
@@ -149,6 +150,7 @@ __all__ = [
     "Loss",
     "Map",
     "Member",
+    "MiscountedKey",
     "NoNodesAvailable",
     "Node",
     "NodeConfig",
@@ -165,6 +167,7 @@ __all__ = [
     "QuorumTimeout",
     "QuorumUnavailable",
     "ReadRepair",
+    "RecountReport",
     "RequestOptions",
     "RequestTimeout",
     "Resolver",

@@ -122,6 +122,17 @@ def unpack_records(chunk: bytes, offset: int, count_max: int) -> tuple[list[_Rec
 def transact(
     client: Client, requests: Sequence[tuple[tuple[bytes, bytes], object]], terms: tuple[float, int]
 ) -> Batch: ...
+def recount(
+    client: Client,
+    snapshot: tuple[bytes, int],
+    step: tuple[int, bytes, bytes, bytes, int],
+    terms: tuple[float, int],
+) -> Batch: ...
+def recount_result(
+    wrote: Wrote,
+) -> tuple[
+    int, int, int, list[tuple[bytes, bytes, str, int, int, int]], list[bytes], list[bytes], bytes
+]: ...
 def transaction_result(
     wrote: Wrote, target: tuple[bytes, bytes]
 ) -> tuple[int, int, list[tuple[bytes, int, Got]], bytes, int, bytes]: ...

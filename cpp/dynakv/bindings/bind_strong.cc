@@ -68,19 +68,23 @@ strong::Transaction transaction_from(const py::handle& request) {
   return transaction;
 }
 
+Operation operation_of(const Target& target, const strong::Transaction& transaction,
+                       const StrongTerms& terms) {
+  return WriteOperation{.bucket = target.first,
+                        .key = target.second,
+                        .kind = WriteKind::transact,
+                        .value = unwrap(strong::encode_transaction(transaction)),
+                        .options = {.timeout = duration_from(terms.first)},
+                        .is_read_only = transaction.has_reads()};
+}
+
 SharedBatch transact(const std::shared_ptr<ClientHandle>& client,
                      const std::vector<std::pair<Target, py::object>>& requests,
                      const StrongTerms& terms) {
   std::vector<Operation> operations;
   operations.reserve(requests.size());
   for (const auto& [target, request] : requests) {
-    const strong::Transaction transaction = transaction_from(request);
-    operations.emplace_back(WriteOperation{.bucket = target.first,
-                                           .key = target.second,
-                                           .kind = WriteKind::transact,
-                                           .value = unwrap(strong::encode_transaction(transaction)),
-                                           .options = {.timeout = duration_from(terms.first)},
-                                           .is_read_only = transaction.has_reads()});
+    operations.push_back(operation_of(target, transaction_from(request), terms));
   }
   return client->submit(std::move(operations), {"transact", {}, terms.first, terms.second});
 }
@@ -97,6 +101,38 @@ py::tuple transaction_result(const Wrote& wrote, const Target& target) {
   }
   return py::make_tuple(result.state, result.snapshot, items, py::bytes(result.next), result.digest,
                         py::bytes(result.part_cursor));
+}
+
+/// `step` has the fields of RecountStep.
+SharedBatch recount(const std::shared_ptr<ClientHandle>& client,
+                    const std::pair<Bytes, strong::Stamp>& snapshot,
+                    const std::tuple<std::uint8_t, Bytes, Bytes, Bytes, std::int64_t>& step,
+                    const StrongTerms& terms) {
+  const auto& [action, key, id, cursor, change] = step;
+  const strong::Transaction transaction{
+      .snapshot = snapshot.second,
+      .recount = {{static_cast<strong::RecountAction>(action), key, id, cursor, change}}};
+  std::vector<Operation> operations;
+  operations.push_back(operation_of({snapshot.first, {}}, transaction, terms));
+  return client->submit(std::move(operations), {"recount", {}, terms.first, terms.second});
+}
+
+/// The fields of RecountResult.
+py::tuple recount_result(const Wrote& wrote) {
+  const strong::RecountResult result = unwrap(strong::decode_recount_result(wrote.reply.result));
+  py::list miscounts;
+  for (const auto& [key, id, type, recorded, found, unindexed] : result.miscounts) {
+    miscounts.append(py::make_tuple(py::bytes(key), py::bytes(id),
+                                    strong::container_type_name(type), recorded, found, unindexed));
+  }
+  const auto list_of = [](const std::vector<Bytes>& ids) {
+    py::list listed;
+    for (const Bytes& id : ids) listed.append(py::bytes(id));
+    return listed;
+  };
+  return py::make_tuple(result.snapshot, result.recorded_keys, result.found_keys, miscounts,
+                        list_of(result.stored_ids), list_of(result.used_ids),
+                        py::bytes(result.next));
 }
 
 /// `request` has the fields of LockRequest, with times in seconds.
@@ -215,6 +251,9 @@ void bind_strong(py::module_& module) {
       py::arg("replicas"));
   module.def("transact", &transact, py::arg("client"), py::arg("requests"), py::arg("terms"));
   module.def("transaction_result", &transaction_result, py::arg("wrote"), py::arg("target"));
+  module.def("recount", &recount, py::arg("client"), py::arg("snapshot"), py::arg("step"),
+             py::arg("terms"));
+  module.def("recount_result", &recount_result, py::arg("wrote"));
   module.def("request_lock", &request_lock, py::arg("client"), py::arg("target"),
              py::arg("request"), py::arg("terms"));
   module.def("newest_effects", &newest_effects, py::arg("replicas"));

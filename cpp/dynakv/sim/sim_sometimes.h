@@ -1,11 +1,12 @@
 // The rare situations of the simulated world and of what its clients see (base/sometimes.h), and
-// all points that a run counts: the protocol's, then these.
+// all points that a run counts: the protocol's, these, and those of strong buckets.
 #pragma once
 
 #include <algorithm>
 
 #include "dynakv/base/sometimes.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/config/strong_sometimes.h"
 
 namespace dynakv {
 
@@ -69,8 +70,9 @@ namespace dynakv {
 
 DYNAKV_DEFINE_SOMETIMES(SimSometimes, kSimSometimes, DYNAKV_SIM_SOMETIMES_TABLE);
 
-inline constexpr std::size_t kPointCount =
+inline constexpr std::size_t kFirstStrongPoint =
     kSometimesCount<Sometimes> + kSometimesCount<SimSometimes>;
+inline constexpr std::size_t kPointCount = kFirstStrongPoint + kSometimesCount<StrongSometimes>;
 using PointCounts = std::array<std::uint64_t, kPointCount>;
 
 constexpr std::size_t place_of(Sometimes point) { return static_cast<std::size_t>(point); }
@@ -78,8 +80,13 @@ constexpr std::size_t place_of(SimSometimes point) {
   return kSometimesCount<Sometimes> + static_cast<std::size_t>(point);
 }
 
+constexpr std::size_t place_of(StrongSometimes point) {
+  return kFirstStrongPoint + static_cast<std::size_t>(point);
+}
+
 /// REQUIRES: place < kPointCount.
 constexpr const SometimesRow& point_at(std::size_t place) {
+  if (place >= kFirstStrongPoint) return kStrongSometimes[place - kFirstStrongPoint];
   return place < kSometimes.size() ? kSometimes[place] : kSimSometimes[place - kSometimes.size()];
 }
 
@@ -89,6 +96,7 @@ inline PointCounts point_counts() {
   const auto& protocol = sometimes_counts<Sometimes>;
   const auto& sim = sometimes_counts<SimSometimes>;
   std::copy(sim.begin(), sim.end(), std::copy(protocol.begin(), protocol.end(), counts.begin()));
+  std::ranges::copy(sometimes_counts<StrongSometimes>, counts.begin() + kFirstStrongPoint);
   return counts;
 }
 

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from dynakv._admin.bucket_changes import accept_loss
 from dynakv._admin.bucket_clears import Clearing, ClearResult
 from dynakv._admin.bucket_stats import BucketStats, bucket_stats
+from dynakv._admin.recount import RecountReport, recount
 from dynakv._admin.user_admin import UserAdmin
 from dynakv._common.arguments import Seconds, as_seconds
 from dynakv._core import Layout
@@ -128,6 +129,39 @@ class BucketAdmin(UserAdmin):
             If the bucket is not strong.
         """
         return self._run(accept_loss(self.layout, name), timeout)
+
+    def recount(
+        self, name: str, *, dry_run: bool = False, timeout: Seconds = 10.0
+    ) -> RecountReport:
+        """Make the counts of a strong Redis database agree with its data, and report what did not.
+
+        It reads all of the bucket, while other clients go on. A key keeps the elements that it
+        holds; missing ones must be restored from a backup. A correction interrupts a running backup
+        of the bucket. Requires the right to write it, or to read it for a dry run.
+
+        Parameters
+        ----------
+        name : str
+            A strong single-partition bucket.
+        dry_run : bool
+            Only report.
+        timeout : float, seconds, or timedelta
+            The timeout of each request.
+
+        Raises
+        ------
+        ConfigError
+            If the bucket is of another kind.
+        StaleError
+            If failovers or writes have ended its snapshots repeatedly. It can be run again.
+
+        Examples
+        --------
+        >>> _ = kv.admin.create_bucket("db7", conflict="strong", single_partition=True)
+        >>> kv.admin.recount("db7").agreed
+        True
+        """
+        return self._run(recount(self.layout, name, dry_run=dry_run), timeout)
 
     def _clear(
         self, clearing: Clearing, timeout: Seconds, progress: Callable[[int, int], None] | None

@@ -30,6 +30,7 @@ from dynakv._admin.member_changes import (
 )
 from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, uneven_slots
 from dynakv._admin.plan import Newcomer, Plan
+from dynakv._admin.recount import RecountReport, recount
 from dynakv._admin.restore_report import RestoreReport
 from dynakv._admin.tombstones import TombstoneReport, stored_name, tombstone_report
 from dynakv._admin.users import (
@@ -107,6 +108,12 @@ class AsyncAdmin:
     async def accept_loss(self, name: str, *, timeout: Seconds = 10.0) -> Layout:
         """Let a strong bucket resume with the data that is left; see `Admin.accept_loss`."""
         return await self._run(accept_loss(self.layout, name), timeout)
+
+    async def recount(
+        self, name: str, *, dry_run: bool = False, timeout: Seconds = 10.0
+    ) -> RecountReport:
+        """Make the counts of a strong Redis database agree with its data; see `Admin.recount`."""
+        return await self._run(recount(self.layout, name, dry_run=dry_run), timeout)
 
     async def set_defaults(self, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
         """Change the default bucket properties; see `Admin.set_defaults`."""

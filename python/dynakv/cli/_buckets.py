@@ -27,6 +27,7 @@ from dynakv.cli._output import (
     say,
 )
 from dynakv.cli._progress import Progress
+from dynakv.cli._recount import recount
 
 __all__ = ["app", "stats_if_available"]
 
@@ -264,6 +265,9 @@ def accept_loss(
                 say("Nothing was changed.", stderr=True)
                 raise typer.Exit(FAILED)
         _report(client, client.admin.accept_loss(bucket, timeout=timeout), timeout, as_json=as_json)
+
+
+app.command("recount")(recount)
 
 
 def _require_terminal(*, yes: bool) -> None:

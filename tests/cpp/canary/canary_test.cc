@@ -114,6 +114,7 @@ const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(Canary::refused_hint_stops_all),
     &row_of(Canary::claims_of_anybody_count),
     &row_of(Canary::reaped_keys_not_fenced),
+    &row_of(Canary::reaped_effects_not_fenced),
     &row_of(Canary::reaped_under_requests),
     &row_of(Canary::reaped_without_seal),
     &row_of(Canary::old_backup_is_used),

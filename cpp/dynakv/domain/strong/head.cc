@@ -1,6 +1,7 @@
 #include "dynakv/domain/strong/head.h"
 
 #include "dynakv/base/byte_io.h"
+#include "dynakv/domain/strong/record.h"
 
 namespace dynakv::strong {
 
@@ -49,6 +50,14 @@ Result<Head> decode_head(BytesView bytes) {
   head.effects = in.raw(in.left());
   if (!in.ok()) return fail(ErrorCode::corruption, "the head of a partition is malformed");
   return head;
+}
+
+std::vector<Bytes> effect_names(BytesView record) {
+  const Head head = decode_head(decode_record(record).value_or(Record{}).head).value_or(Head{});
+  std::vector<Bytes> names;
+  for (ByteReader in(head.effects); in.ok() && !in.at_end(); in.string())
+    names.emplace_back(in.string());
+  return names;
 }
 
 }  // namespace dynakv::strong

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/result.h"
@@ -67,5 +68,7 @@ struct Head {
 Bytes encode_head(const Head& head);
 /// Errors: corruption.
 Result<Head> decode_head(BytesView bytes);
+/// The items that the effects in a head's record write; none if it is malformed.
+std::vector<Bytes> effect_names(BytesView record);
 
 }  // namespace dynakv::strong

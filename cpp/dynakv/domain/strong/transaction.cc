@@ -85,6 +85,7 @@ Result<Bytes> encode_transaction(const Transaction& transaction) {
     write_flag(part->is_last, out);
     out.varint(static_cast<std::uint64_t>(part->expiry_ms));
   }
+  if (transaction.recount) write_recount_step(*transaction.recount, out);
   if (bytes.size() > kTransactionBytesMax) return fail(transaction_limit_error());
   return bytes;
 }
@@ -122,6 +123,7 @@ Result<Transaction> decode_transaction(BytesView bytes) {
     transaction.part = {Bytes(in.string()), Bytes(in.string()), in.fixed<std::uint64_t>(),
                         in.varint(),        read_flag(in),      read_time(in)};
   }
+  if (!in.at_end()) transaction.recount = read_recount_step(in);
   if (!in.finished()) return fail(ErrorCode::invalid_argument, "the transaction is malformed");
   return transaction;
 }

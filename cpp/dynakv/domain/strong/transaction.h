@@ -12,6 +12,7 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/result.h"
+#include "dynakv/domain/strong/recount_step.h"
 #include "dynakv/domain/strong/stamp.h"
 
 namespace dynakv::strong {
@@ -91,8 +92,12 @@ struct Transaction {
   bool ends_snapshot = false;
   /// In place of `writes`.
   std::optional<PartWrite> part;
+  /// In place of all but `snapshot`. Its result is a RecountResult.
+  std::optional<RecountStep> recount;
 
-  bool has_reads() const { return !read.empty() || range.has_value(); }
+  bool has_reads() const {
+    return recount ? recount->is_read_only() : !read.empty() || range.has_value();
+  }
 };
 
 struct FoundItem {

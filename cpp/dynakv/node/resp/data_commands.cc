@@ -14,6 +14,21 @@ void DataCall::check_limits() const {
   if (keys != nullptr && keys->records().is_exhausted()) value_or_throw(keys->commit());
 }
 
+void DataCall::run(void (*command)(DataCall&)) {
+  const std::size_t start = reply.bytes.size();
+  command(*this);
+  strong::KeyTable* keys = table_if_any();
+  if (keys != nullptr) value_or_throw(keys->commit());
+  const BytesView written = BytesView(reply.bytes).substr(start);
+  // Only these begin with a number of elements.
+  if (!written.empty() && BytesView("*~%").find(written.front()) == BytesView::npos) return;
+  if (is_one_reply(written)) return;
+  reply.bytes.resize(start);
+  throw RequestFailed(keys != nullptr
+                          ? strong::missing_elements_error()
+                          : Error{ErrorCode::internal, "a reply lacks its announced length"});
+}
+
 strong::Container& DataCall::container(BytesView key, DataType type) const {
   strong::KeyTable& keys = table();
   Key(partition, key).expect(type);

@@ -41,6 +41,9 @@ struct DataCall {
   strong::KeyTable& table() const;
   /// Throws once the operation has exceeded its limits. Until its end, reads then find nothing.
   void check_limits() const;
+  /// Runs a command and commits its changes. Throws if its reply does not have the length that it
+  /// announces, for which a client would wait in vain.
+  void run(void (*command)(DataCall&));
   /// Empty if the key is absent. Throws WRONGTYPE.
   strong::Container& container(BytesView key, DataType type) const;
   /// For a blocking command: whether it can pop from the key. A wrong type is an error only until

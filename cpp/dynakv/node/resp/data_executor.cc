@@ -186,7 +186,7 @@ void DataExecutor::take(std::size_t part, Outcome& outcome) {
   if (part_count_ > 1) return merge(run_on(snapshot->partition(), arguments_for(part)));
   // Its reply may be large, so it is written in place.
   DataCall call{command_.name, arguments_, snapshot->partition(), reply_, seed_, context_};
-  command_.code.on_partition(call);
+  call.run(command_.code.on_partition);
 }
 
 void DataExecutor::take_result(BytesView result) {
@@ -282,7 +282,7 @@ Bytes DataExecutor::run_on(Partition& partition, std::span<const BytesView> argu
   reply.bytes_max = reply_.bytes_max;
   if (context_ != nullptr) context_->publications.clear();
   DataCall call{command_.name, arguments, partition, reply, seed_, context_};
-  command_.code.on_partition(call);
+  call.run(command_.code.on_partition);
   return std::move(reply.bytes);
 }
 

@@ -130,8 +130,7 @@ void run_or_undo(const Command& command, DataCall& call) {
   const std::size_t reply_start = call.reply.bytes.size();
   std::string error;
   try {
-    command.code.on_partition(call);
-    if (context.table != nullptr) value_or_throw(context.table->commit());
+    call.run(command.code.on_partition);
     return;
   } catch (const CommandError& failed) {
     error = failed.what();

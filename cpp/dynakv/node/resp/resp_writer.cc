@@ -30,6 +30,25 @@ Bytes real_text(double number) {
   return {digits.data(), written.ptr};
 }
 
+bool is_one_reply(BytesView bytes) {
+  for (std::size_t owed = 1; owed > 0; --owed) {
+    const std::size_t end = bytes.find('\n');
+    if (end == BytesView::npos || end < 2) return false;
+    const char type = bytes.front();
+    std::size_t size = 0;
+    const bool has_size = std::from_chars(&bytes[1], &bytes[end], size).ec == std::errc{};
+    bytes.remove_prefix(end + 1);
+    if (!has_size) continue;
+    if (type == '$' || type == '=') {
+      if (bytes.size() < size + 2) return false;
+      bytes.remove_prefix(size + 2);
+    } else if (type == '*' || type == '~' || type == '>' || type == '%') {
+      owed += type == '%' ? 2 * size : size;
+    }
+  }
+  return bytes.empty();
+}
+
 void RespWriter::real(double number) {
   is_resp3 ? line(',', real_text(number)) : bulk(real_text(number));
 }

@@ -12,6 +12,9 @@ namespace dynakv {
 /// With 17 significant digits, as Redis 7.0 writes a score.
 Bytes real_text(double number);
 
+/// Whether the bytes are exactly one reply, in which each aggregate has its announced length.
+bool is_one_reply(BytesView bytes);
+
 class RespWriter {
  public:
   /// Line breaks in the text of a status or an error become spaces.

@@ -23,6 +23,7 @@ class NoRecords final : public strong::Records {
  public:
   explicit NoRecords(WallTime wall) : wall_(wall) {}
 
+  const RecordOptions& options() const override { return options_; }
   WallTime wall() const override { return wall_; }
   const strong::Value& get(BytesView) override { return absent_; }
   void put(BytesView, Object) override {}
@@ -38,6 +39,7 @@ class NoRecords final : public strong::Records {
   bool has_woken_waiter() const override { return false; }
 
  private:
+  RecordOptions options_;
   WallTime wall_;
   strong::Value absent_;
 };

@@ -51,6 +51,7 @@ namespace dynakv {
   X(journal_not_replayed,       "I18: saved trees and counts lack the latest changes")            \
   X(version_outlives_object,    "DESIGN 4: a put goes by the version of an older object")         \
   X(reaped_keys_not_fenced,     "B18: an object read before its key was reaped is taken in")      \
+  X(reaped_effects_not_fenced,  "I2: a head from before a reap round brings back an item")        \
   X(reaped_under_hints,         "B16: a tombstone is reaped although a hint waits for an owner")  \
   X(reaped_under_requests,      "B18: a tombstone is reaped under a request in flight")           \
   X(reaped_though_changed,      "DESIGN 7: a tombstone is reaped that is not the one agreed on")  \

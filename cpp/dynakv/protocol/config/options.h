@@ -295,12 +295,53 @@ struct ElectionOptions {
 };
 
 /// Consensus in strong buckets (protocol/strong/).
+/// How the records of a strong partition are read and packed. No value changes a result.
+struct RecordOptions {
+  /// A container with more records or bytes than these gets a record for each element.
+  std::size_t packed_record_count = 32;
+  std::size_t packed_bytes = 4096;
+  /// A small container is compacted when erased records outnumber its elements by this factor and
+  /// margin.
+  std::size_t erased_per_element = 8;
+  std::size_t erased_margin = 1024;
+  /// The bounds of a sorted set move past at most this many tombstones at a time.
+  std::size_t skipped_record_count = 256;
+  /// Bytes of one read from the store, and records of one scan of a container.
+  std::size_t stride_bytes = 512u << 10;
+  std::size_t scan_record_count = 16'384;
+  /// A scan ends when its deletions of expired values have reached this size.
+  std::size_t expired_bytes = 1u << 20;
+  /// A page or a part for a client ends after this many records, tombstones included, or bytes.
+  std::size_t page_record_count = 2048;
+  std::size_t page_bytes = 512u << 10;
+  /// Garbage that one proposal erases, beside as much as it writes.
+  std::size_t collected_record_count = 256;
+  std::size_t collected_bytes = 4u << 20;
+  /// Each round decodes the head, so a read replaces one that has this much that is obsolete.
+  std::size_t obsolete_bytes = 16u << 10;
+};
+
 struct StrongOptions {
+  RecordOptions records;
   /// Operations that share one proposal.
   std::size_t batch_size_max = 512;
+  /// A proposal takes no further one after this many units of work, or bytes of writes and replies.
+  std::size_t batch_work = 4096;
+  std::size_t batch_bytes = 1u << 20;
+  /// Units of work in one step, about; the remaining partitions wait for the next step.
+  std::size_t step_work = 8192;
+  /// While replies of this size wait for their rounds, further partitions wait for the next tick.
+  std::size_t held_reply_bytes = 64u << 20;
+  /// A message ends with the ask or answer that reaches either limit.
+  std::size_t message_ask_count = 512;
+  std::size_t message_bytes = 1u << 20;
   /// Records that an owner examines for one page of a copy, and the bytes that it sends.
   std::size_t page_record_count = 1024;
   std::size_t page_bytes = 256u << 10;
+  /// Scans of the store for one such page; many may be empty.
+  std::size_t page_scan_count = 256;
+  /// Partitions that catch up at a time.
+  std::size_t copy_count = 32;
   /// A proposer that has been catching up for this long delegates its requests.
   Duration delegate_after = milliseconds(100);
   /// The earlier values that all open snapshots may hold together.

@@ -1,23 +1,28 @@
 #include "dynakv/protocol/containers/container.h"
 
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
+#include "dynakv/base/check.h"
 #include "dynakv/domain/strong/partition_name.h"
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv::strong {
 namespace {
 
-/// Compaction is tried when erased records outnumber the elements by this factor and margin.
-constexpr std::uint64_t kErasedPerElement = 8;
-constexpr std::uint64_t kErasedMargin = 1024;
-/// Its bounds.
+/// The largest container that is compacted.
 constexpr std::uint64_t kCompactedCountMax = 1024;
 constexpr std::uint64_t kCompactedBytesMax = std::uint64_t{512} << 10;
-constexpr std::size_t kCompactionScanRecords = 16'384;
 
 }  // namespace
+
+Error missing_elements_error() {
+  return {ErrorCode::corruption,
+          "the key has fewer elements than it counts; nothing was changed; to keep those that are "
+          "left, run: dynakv bucket recount"};
+}
 
 Container::Container(Records& records, DataType type) : records_(&records), header_{.type = type} {
   // In the middle, so that a list can grow at both ends.
@@ -81,6 +86,10 @@ bool Container::put(BytesView name, BytesView value) {
   return !before;
 }
 
+void Container::uncount(std::uint64_t count) {
+  change_header().count -= std::min(count, header_.count);
+}
+
 bool Container::erase(BytesView name) {
   const std::optional<BytesView> before = get(name);
   if (!before) return false;
@@ -114,10 +123,11 @@ void Container::scan(const NameRange& range, const Visitor& visit) {
   range.is_reversed ? walk(within | std::views::reverse) : walk(within);
 }
 
-Bytes Container::skip_tombstones(const NameRange& range, std::size_t record_count) {
+Bytes Container::skip_tombstones(const NameRange& range) {
   Bytes bound;
   if (!is_packed()) {
     Bytes live;
+    const std::size_t record_count = records_->options().skipped_record_count;
     bound = records_->scan(record_names(range), record_count, [&](BytesView name, const Value&) {
       live = name;
       return false;
@@ -135,6 +145,7 @@ void Container::clear() {
 }
 
 void Container::copy_from(Container& source) {
+  DYNAKV_CHECK(is_packed() && &source != this);
   change_header() = source.header_;
   header_.id.clear();
   header_.bytes = header_.erased = 0;
@@ -145,15 +156,18 @@ void Container::copy_from(Container& source) {
 void Container::compact() {
   header_.erased = 0;
   const std::size_t prefix_bytes = 1 + header_.id.size();
-  const Bytes next = records_->scan(
-      record_names({}), kCompactionScanRecords, [&](BytesView name, const Value& value) {
-        packed_.emplace_hint(packed_.end(), name.substr(prefix_bytes), plain_bytes(value));
-        return true;
-      });
+  const Bytes next = records_->scan(record_names({}), records_->options().scan_record_count,
+                                    [&](BytesView name, const Value& value) {
+                                      packed_.emplace_hint(packed_.end(), name.substr(prefix_bytes),
+                                                           plain_bytes(value));
+                                      return true;
+                                    });
+  sometimes(StrongSometimes::container_was_compacted, next.empty());
   next.empty() ? header_.id.clear() : packed_.clear();
 }
 
 void Container::spread() {
+  sometimes(StrongSometimes::container_was_spread);
   header_.id = records_->new_container_id();
   for (const auto& [name, value] : std::exchange(packed_, {})) {
     records_->put(record_name(name), plain_entries(value, {}, records_->wall(), 0));
@@ -161,13 +175,16 @@ void Container::spread() {
 }
 
 Bytes Container::finish() {
+  DYNAKV_CHECK(is_packed() || packed_.empty());
+  const RecordOptions& options = records_->options();
   // The scans of lists and streams skip the tombstones at their ends.
   if (!is_packed() && type() != DataType::list && type() != DataType::stream &&
       header_.count <= kCompactedCountMax && header_.bytes <= kCompactedBytesMax &&
-      header_.erased > kErasedPerElement * header_.count + kErasedMargin) {
+      header_.erased > options.erased_per_element * header_.count + options.erased_margin) {
     compact();
   }
-  if (is_packed() && (packed_.size() > kPackedRecordsMax || header_.bytes > kPackedBytesMax)) {
+  if (is_packed() &&
+      (packed_.size() > options.packed_record_count || header_.bytes > options.packed_bytes)) {
     spread();
   }
   Bytes bytes;

@@ -7,14 +7,14 @@
 #include <map>
 #include <optional>
 
+#include "dynakv/base/result.h"
 #include "dynakv/domain/strong/container_header.h"
 #include "dynakv/protocol/containers/records.h"
 
 namespace dynakv::strong {
 
-/// A container with more records or bytes than these gets a record for each.
-inline constexpr std::size_t kPackedRecordsMax = 32;
-inline constexpr std::size_t kPackedBytesMax = 4096;
+/// The error for a container with fewer elements than its header counts.
+Error missing_elements_error();
 
 class Container {
  public:
@@ -37,6 +37,9 @@ class Container {
   bool is_packed() const { return header_.id.empty(); }
   bool is_changed() const { return is_changed_; }
   bool has_grown() const { return header_.bytes > stored_bytes_; }
+  /// A record that the header counts was not found, so the command must fail.
+  void note_gap() { has_gap_ = true; }
+  bool has_gap() const { return has_gap_; }
   /// Its content so far is what the key holds already.
   void forget_changes() {
     is_changed_ = false;
@@ -47,11 +50,13 @@ class Container {
   std::optional<BytesView> get(BytesView name);
   /// Returns whether the record is new.
   bool put(BytesView name, BytesView value);
+  /// Lowers the count of elements.
+  void uncount(std::uint64_t count);
   /// Returns whether the record existed.
   bool erase(BytesView name);
   void scan(const NameRange& range, const Visitor& visit);
-  /// The bound of the range, in its direction, moved past at most `record_count` tombstones.
-  Bytes skip_tombstones(const NameRange& range, std::size_t record_count);
+  /// The bound of the range, in its direction, moved past some of the tombstones there.
+  Bytes skip_tombstones(const NameRange& range);
   /// Removes all records at once.
   void clear();
   /// Replaces all records by those of another container. REQUIRES: this one is packed.
@@ -72,6 +77,7 @@ class Container {
   ContainerHeader header_;
   std::map<Bytes, Bytes, std::less<>> packed_;
   bool is_changed_ = false;
+  bool has_gap_ = false;
   std::uint64_t stored_bytes_ = 0;
 };
 

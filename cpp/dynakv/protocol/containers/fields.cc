@@ -63,7 +63,7 @@ Result<bool> Fields::put(BytesView name, BytesView value) const {
 bool Fields::erase(BytesView name) const {
   if (name.size() > kElementNameBytesMax && !find(name)) return false;
   if (!container_.erase(field_record(name))) return false;
-  --container_.change_header().count;
+  container_.uncount(1);
   return true;
 }
 

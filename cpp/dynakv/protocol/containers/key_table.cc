@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/base/check.h"
 #include "dynakv/domain/object/typed_value.h"
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/config/options.h"
@@ -195,8 +196,15 @@ std::int64_t KeyTable::set_expiry(BytesView key, const TypedStep& step) {
   return 1;
 }
 
+void KeyTable::check_gaps(const Open& opened) {
+  if (opened.container && opened.container->has_gap()) failure_ = missing_elements_error();
+}
+
 void KeyTable::store(BytesView key, Object entries) {
-  if (const auto at = open_.find(key); at != open_.end()) open_.erase(at);
+  if (const auto at = open_.find(key); at != open_.end()) {
+    check_gaps(at->second);
+    open_.erase(at);
+  }
   if (const Status valid = validate_key("any", key); !valid) {
     if (!entries.siblings().empty()) failure_ = valid.error();
     return;
@@ -219,6 +227,7 @@ Container& KeyTable::container(BytesView key, DataType type) {
 }
 
 void KeyTable::rename(BytesView source, BytesView target) {
+  DYNAKV_CHECK(source != target);
   Object entries = records_.get(record_of_key(source)).entries;
   if (const auto at = open_.find(source); at != open_.end()) open_.erase(at);
   records_.disown(record_of_key(source));
@@ -226,6 +235,7 @@ void KeyTable::rename(BytesView source, BytesView target) {
 }
 
 void KeyTable::copy(BytesView source, BytesView target) {
+  DYNAKV_CHECK(source != target);
   adds_data_ = true;
   const Value& value = records_.get(record_of_key(source));
   if (container_id(value).empty()) return store(target, value.entries);
@@ -266,6 +276,7 @@ void KeyTable::flush() {
 Status KeyTable::commit() {
   while (!open_.empty()) {
     auto node = open_.extract(open_.begin());
+    check_gaps(node.mapped());
     std::optional<Container>& changed = node.mapped().container;
     if (!changed || !changed->is_changed()) continue;
     adds_data_ = adds_data_ || changed->has_grown();

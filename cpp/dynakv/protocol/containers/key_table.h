@@ -87,6 +87,7 @@ class KeyTable final : public Partition {
 
   Open& open(BytesView key);
   void load(const Value& value, Open& loaded);
+  void check_gaps(const Open& opened);
   /// Replaces the key's record.
   void store(BytesView key, Object entries);
   Result<std::int64_t> apply_to_scalar(BytesView key, const TypedStep& step);

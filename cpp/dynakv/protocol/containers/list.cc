@@ -1,22 +1,29 @@
 #include "dynakv/protocol/containers/list.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "dynakv/base/check.h"
 
 namespace dynakv::strong {
 
 Bytes List::at(std::size_t index) const {
-  return Bytes(container_.get(name_of(index)).value_or(""));
+  DYNAKV_CHECK(index < size());
+  const std::optional<BytesView> element = container_.get(name_of(index));
+  if (!element) container_.note_gap();
+  return Bytes(element.value_or(""));
 }
 
 void List::set(std::size_t index, BytesView element) const {
-  container_.put(name_of(index), element);
+  DYNAKV_CHECK(index < size());
+  if (container_.put(name_of(index), element)) container_.note_gap();
 }
 
 void List::push(ListEnd end, BytesView element) const {
   ContainerHeader& header = container_.change_header();
   if (end == ListEnd::head) --header.first;
   ++header.count;
-  set(end == ListEnd::head ? 0 : size() - 1, element);
+  container_.put(name_of(end == ListEnd::head ? 0 : size() - 1), element);
 }
 
 Bytes List::pop(ListEnd end) const {
@@ -26,20 +33,28 @@ Bytes List::pop(ListEnd end) const {
 }
 
 void List::drop(ListEnd end, std::size_t count) const {
+  DYNAKV_CHECK(count <= size());
   const std::size_t first = end == ListEnd::head ? 0 : size() - count;
-  // An erasure fails only once the records are exhausted.
-  for (std::size_t i = 0; i < count && container_.erase(name_of(first + i));) ++i;
+  std::size_t erased = 0;
+  while (erased < count && container_.erase(name_of(first + erased))) ++erased;
+  if (erased < count) container_.note_gap();
   ContainerHeader& header = container_.change_header();
   if (end == ListEnd::head) header.first += count;
   header.count -= count;
 }
 
 void List::walk(std::size_t first, std::size_t end, ListEnd from, const Visitor& visit) const {
+  DYNAKV_CHECK(first <= end && end <= size());
   const std::uint64_t origin = container_.header().first;
+  std::size_t left = end - first;
   container_.scan({name_of(first), name_of(end), from == ListEnd::tail},
                   [&](BytesView name, BytesView element) {
-                    return visit(from_sortable(name) - origin, element);
+                    const std::size_t index = from == ListEnd::head ? end - left : first + left - 1;
+                    if (from_sortable(name) - origin != index) return false;
+                    left = visit(index, element) ? left - 1 : 0;
+                    return left > 0;
                   });
+  if (left > 0) container_.note_gap();
 }
 
 std::vector<Bytes> List::copy(std::size_t first, std::size_t end) const {
@@ -52,6 +67,7 @@ std::vector<Bytes> List::copy(std::size_t first, std::size_t end) const {
 }
 
 void List::replace(std::size_t first, std::size_t end, std::span<const Bytes> elements) const {
+  DYNAKV_CHECK(first <= end && end <= size());
   const bool moves_head = first < size() - end;
   const std::vector<Bytes> moved = moves_head ? copy(0, first) : copy(end, size());
   const ListEnd side = moves_head ? ListEnd::head : ListEnd::tail;
@@ -66,6 +82,7 @@ void List::replace(std::size_t first, std::size_t end, std::span<const Bytes> el
 }
 
 void List::trim(std::size_t first, std::size_t end) const {
+  DYNAKV_CHECK(first <= end && end <= size());
   if (end - first < size() - (end - first)) {
     const std::vector<Bytes> kept = copy(first, end);
     container_.clear();
@@ -74,6 +91,25 @@ void List::trim(std::size_t first, std::size_t end) const {
   }
   drop(ListEnd::tail, size() - end);
   drop(ListEnd::head, first);
+}
+
+std::optional<std::uint64_t> List::close_gaps(std::uint64_t position, PageBudget budget) const {
+  const std::uint64_t origin = container_.header().first;
+  position = std::clamp(position, origin, origin + size());
+  std::vector<std::pair<Bytes, Bytes>> found;
+  container_.scan({sortable(position), name_of(size())}, [&](BytesView name, BytesView element) {
+    found.emplace_back(name, element);
+    return budget.take(element.size());
+  });
+  for (const auto& [name, element] : found) {
+    const Bytes target = sortable(position++);
+    if (name == target) continue;
+    container_.erase(name);
+    container_.put(target, element);
+  }
+  if (!budget.has_room()) return position;
+  container_.uncount(origin + size() - position);
+  return std::nullopt;
 }
 
 }  // namespace dynakv::strong

@@ -1,5 +1,5 @@
 // A container as a list. Its elements have consecutive positions, so both ends and every index are
-// found without a scan.
+// found without a scan. An operation that misses an element notes a gap (Container::has_gap()).
 //
 //   record := position:u64  ->  element
 #pragma once
@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -36,6 +37,10 @@ class List {
   void replace(std::size_t first, std::size_t end, std::span<const Bytes> elements) const;
   /// Keeps only those in [first, end). It takes the time of the smaller part, kept or removed.
   void trim(std::size_t first, std::size_t end) const;
+
+  /// Moves one page of elements from this position on towards the head, into the places of missing
+  /// ones. Returns the next position; after the last page, it shortens the list instead.
+  std::optional<std::uint64_t> close_gaps(std::uint64_t position, PageBudget budget) const;
 
  private:
   Bytes name_of(std::size_t index) const { return sortable(container_.header().first + index); }

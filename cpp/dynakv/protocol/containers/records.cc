@@ -5,14 +5,13 @@
 namespace dynakv::strong {
 
 void scan_all(Records& records, NameRange range, const Records::Visitor& visit) {
-  constexpr std::size_t kRecordsPerScan = 16'384;
   bool goes_on = true;
   const Records::Visitor until_exhausted = [&](BytesView name, const Value& value) {
     goes_on = visit(name, value) && !records.is_exhausted();
     return goes_on;
   };
   while (goes_on && !records.is_exhausted()) {
-    Bytes next = records.scan(range, kRecordsPerScan, until_exhausted);
+    Bytes next = records.scan(range, records.options().scan_record_count, until_exhausted);
     if (next.empty()) return;
     (range.is_reversed ? range.last : range.first) = std::move(next);
   }

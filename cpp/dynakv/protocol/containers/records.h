@@ -1,12 +1,14 @@
 // The records of a single-partition bucket, as one operation reads and changes them.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 
 #include "dynakv/base/time.h"
 #include "dynakv/domain/strong/record.h"
+#include "dynakv/protocol/config/options.h"
 
 namespace dynakv::strong {
 
@@ -28,6 +30,25 @@ struct NameRange {
   bool is_reversed = false;
 };
 
+/// What remains of one page.
+class PageBudget {
+ public:
+  explicit PageBudget(const RecordOptions& options)
+      : count_(options.page_record_count), bytes_(options.page_bytes) {}
+
+  /// Counts a record, and returns whether another may follow.
+  bool take(std::size_t bytes) {
+    count_ -= std::min<std::size_t>(count_, 1);
+    bytes_ -= std::min(bytes_, bytes);
+    return has_room();
+  }
+  bool has_room() const { return count_ > 0 && bytes_ > 0; }
+
+ private:
+  std::size_t count_;
+  std::size_t bytes_;
+};
+
 class Records {
  public:
   /// Returns false to end the scan after this value. It must not write.
@@ -38,6 +59,7 @@ class Records {
   Records& operator=(const Records&) = delete;
   virtual ~Records() = default;
 
+  virtual const RecordOptions& options() const = 0;
   virtual WallTime wall() const = 0;
   /// Valid until the next write.
   virtual const Value& get(BytesView name) = 0;

@@ -12,12 +12,8 @@
 namespace dynakv::strong {
 namespace {
 
-/// A part ends after this many records, tombstones included, or this many bytes.
-constexpr std::size_t kPartRecordCount = 2048;
-constexpr std::size_t kPartBytes = std::size_t{512} << 10;
-
 tl::unexpected<Error> malformed_key() {
-  return fail(ErrorCode::corruption, "the header of a key is malformed, or it lacks elements");
+  return fail(ErrorCode::corruption, "the header of a key is malformed");
 }
 
 /// Collects the elements of a part, and owns their bytes.
@@ -57,12 +53,6 @@ class PartBuilder {
   /// Empty unless it is a stream.
   Bytes last_id_;
 };
-
-NameRange element_names(const ContainerHeader& header) {
-  if (header.type == DataType::stream) return {header.low, header.high + '\0'};
-  if (header.type != DataType::list) return field_names();
-  return {sortable(header.first), sortable(header.first + header.count)};
-}
 
 Bytes shown_fields(Container& container, const Value& whole) {
   const Payload& header = whole.entries.siblings().front().payload;
@@ -113,9 +103,16 @@ Result<Bytes> show(Records& records, const Value& value) {
   const ContainerHeader& header = container->header();
   if (header.bytes + kRecordOverheadBytes * header.count <= kShownContainerBytesMax) {
     Bytes whole = (header.type <= DataType::map ? shown_fields : shown_sequence)(*container, value);
+    if (container->has_gap() && !records.is_exhausted()) return fail(missing_elements_error());
     if (!records.is_exhausted()) return whole;
   }
   return PartBuilder(header, 0).finish(value);
+}
+
+NameRange element_names(const ContainerHeader& header) {
+  if (header.type == DataType::stream) return {header.low, header.high + '\0'};
+  if (header.type != DataType::list) return field_names();
+  return {sortable(header.first), sortable(header.first + header.count)};
 }
 
 std::optional<NameRange> element_records(const ContainerHeader& header) {
@@ -158,15 +155,16 @@ Result<ShownPart> show_part(Records& records, const Value& value, BytesView curs
   }
   if (!names || container->size() == 0) return ShownPart{part_from_records(value, 0, {})};
   std::vector<std::pair<Bytes, Bytes>> found;
-  std::size_t bytes = 0;
-  const Bytes next = records.scan(*names, kPartRecordCount, [&](BytesView name, const Value& each) {
-    bytes += name.size() + found.emplace_back(name, plain_bytes(each)).second.size();
-    return bytes < kPartBytes;
-  });
+  PageBudget budget(records.options());
+  const Bytes next = records.scan(
+      *names, records.options().page_record_count, [&](BytesView name, const Value& each) {
+        return budget.take(name.size() + found.emplace_back(name, plain_bytes(each)).second.size());
+      });
   ShownPart part{found.empty() ? Bytes() : part_from_records(value, offset, found)};
   offset += found.size();
   if (offset == container->size()) return part;
-  if (next.empty() || offset > container->size()) return malformed_key();
+  if (offset > container->size()) return malformed_key();
+  if (next.empty()) return fail(missing_elements_error());
   ByteWriter out(part.next);
   out.varint(value.version);
   out.varint(offset);

@@ -34,7 +34,9 @@ struct ShownPart {
 /// Errors: condition_failed, if the cursor is of another version; corruption.
 Result<ShownPart> show_part(Records& records, const Value& value, BytesView cursor);
 
-/// The records of the partition that hold each element once; nothing if the container is packed.
+/// The records of the container that hold each element once.
+NameRange element_names(const ContainerHeader& header);
+/// The same as records of the partition; nothing if the container is packed.
 std::optional<NameRange> element_records(const ContainerHeader& header);
 /// The part object for consecutive ones of these, given as their names and plain_bytes(), or for
 /// all of a packed container. REQUIRES: the value is a container with a valid header.

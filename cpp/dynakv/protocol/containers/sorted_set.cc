@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <cstdint>
 #include <utility>
+#include <vector>
 
+#include "dynakv/base/check.h"
 #include "dynakv/base/hash.h"
 
 namespace dynakv::strong {
@@ -16,7 +19,6 @@ constexpr std::size_t kScorePrefixBytes = 9;
 constexpr std::uint64_t kScoreSignBit = std::uint64_t{1} << 63;
 /// The bounds of the index are moved inwards after about this many erased records.
 constexpr std::uint64_t kErasedPerTightening = 16;
-constexpr std::size_t kTighteningRecords = 256;
 
 /// Ordered like the scores; both zeros are the same.
 std::uint64_t score_order(double score) {
@@ -43,17 +45,34 @@ std::optional<double> SortedSet::score(BytesView member) const {
 }
 
 Status SortedSet::set(BytesView member, double score) const {
+  DYNAKV_CHECK(!std::isnan(score));
   const std::optional<double> before = this->score(member);
   if (before == score) return {};
   const auto stored = Fields(container_).put(member, sortable(score_order(score)));
   if (!stored) return fail(stored.error());
+  index(member, score);
+  if (before) unindex(member, *before);
+  return {};
+}
+
+void SortedSet::index(BytesView member, double score) const {
   const Bytes record = index_record(member, score);
   container_.put(record, member.size() > kElementNameBytesMax ? member : BytesView());
   ContainerHeader& header = container_.change_header();
   if (header.low.empty() || record < header.low) header.low = record;
   if (record >= header.high) header.high = record + '\0';
-  if (before) unindex(member, *before);
-  return {};
+}
+
+std::uint64_t SortedSet::complete_index(std::uint64_t cursor, PageBudget budget) const {
+  std::vector<std::pair<Bytes, double>> members;
+  const std::uint64_t next = Fields(container_).scan(cursor, [&](BytesView name, BytesView value) {
+    members.emplace_back(name, score_in(value));
+    return budget.take(name.size());
+  });
+  for (const auto& [member, score] : members) {
+    if (!container_.get(index_record(member, score))) index(member, score);
+  }
+  return next;
 }
 
 bool SortedSet::erase(BytesView member) const {
@@ -69,8 +88,8 @@ void SortedSet::unindex(BytesView member, double score) const {
   ContainerHeader& header = container_.change_header();
   // A removal erases two records, and a new score one.
   if (container_.is_packed() || header.erased % kErasedPerTightening > 1) return;
-  header.low = container_.skip_tombstones({header.low, header.high}, kTighteningRecords);
-  header.high = container_.skip_tombstones({header.low, header.high, true}, kTighteningRecords);
+  header.low = container_.skip_tombstones({header.low, header.high});
+  header.high = container_.skip_tombstones({header.low, header.high, true});
 }
 
 void SortedSet::scan(NameRange range, const Visitor& visit) const {

@@ -49,9 +49,13 @@ class SortedSet {
   /// The number of members before this one, in that direction.
   std::optional<std::size_t> rank(BytesView member, bool is_reversed) const;
 
+  /// Adds the members of one page that the index lacks. The cursors are those of Fields::scan().
+  std::uint64_t complete_index(std::uint64_t cursor, PageBudget budget) const;
+
  private:
   void scan(NameRange range, const Visitor& visit) const;
   std::optional<double> score_at_end(bool is_reversed) const;
+  void index(BytesView member, double score) const;
   void unindex(BytesView member, double score) const;
 
   Container& container_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "dynakv/base/check.h"
+
 namespace dynakv::strong {
 namespace {
 
@@ -30,6 +32,7 @@ StreamId Stream::last_id() const { return id_of_record(container_.header().high)
 void Stream::set_last_id(StreamId id) const { container_.change_header().high = entry_record(id); }
 
 void Stream::add(StreamId id, BytesView words) const {
+  DYNAKV_CHECK(id > last_id());
   container_.put(entry_record(id), words);
   ++container_.change_header().count;
   set_last_id(id);
@@ -44,7 +47,7 @@ bool Stream::add_element(BytesView name, BytesView value) const {
 
 bool Stream::erase(StreamId id) const {
   if (!container_.erase(entry_record(id))) return false;
-  --container_.change_header().count;
+  container_.uncount(1);
   return true;
 }
 

@@ -461,7 +461,7 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const LeafPage& pa
   for (const RecoveryRecord& record : page.records) {
     const ObjectKind kind = view_.layout().properties_of(record.bucket).kind;
     const KeyRef key(record.bucket, record.key);
-    const bool may_come = fence_.admits(key, page.reap_epoch);
+    const bool may_come = fence_.admits(key, record.object, page.reap_epoch);
     if (!may_come || !objects_.merge(key, kind, record.object)) {
       // The local object is still pushed below. A stale peer blocks every reap round of the key,
       // and frequent rounds could otherwise block its repair indefinitely.

@@ -305,7 +305,7 @@ void RangeCoordinator::repair(Reads::iterator at, Outbox& out) {
       if (owner.node != identity_.id()) {
         out.send(owner.node, id,
                  ReplicaPut{{head.bucket, name, stamp}, item->object, {}, identity_.progress()});
-      } else if (fence_.admits(key, stamp.reap_epoch)) {
+      } else if (fence_.admits(key, item->object, stamp.reap_epoch)) {
         (void)objects_.merge(key, kind, item->object);  // anti-entropy retries a failure
       }
     }

@@ -86,9 +86,9 @@ bool Replica::refuse_not_owned(const Origin& from, const KeyRef& key, Outbox& ou
   return true;
 }
 
-bool Replica::refuse_reaped(const Origin& from, const KeyRef& key, const LayoutStamp& sender,
-                            Outbox& out) const {
-  if (fence_.admits(key, sender.reap_epoch)) return false;
+bool Replica::refuse_reaped(const Origin& from, const KeyRef& key, BytesView object,
+                            const LayoutStamp& sender, Outbox& out) const {
+  if (fence_.admits(key, object, sender.reap_epoch)) return false;
   const Error error{ErrorCode::stale, "the object was read before its key's tombstone was reaped"};
   out.answer(from, ReplicaError{error, fence_.epoch()});
   return true;
@@ -97,7 +97,7 @@ bool Replica::refuse_reaped(const Origin& from, const KeyRef& key, const LayoutS
 std::optional<std::uint64_t> Replica::store(const Origin& from, const Write& write, Outbox& out) {
   ++put_count_;
   if (refuse_not_owned(from, write.key, out)) return std::nullopt;
-  if (refuse_reaped(from, write.key, write.layout, out)) return std::nullopt;
+  if (refuse_reaped(from, write.key, write.object, write.layout, out)) return std::nullopt;
   const auto context = objects_.merge(write.key, kind_of(write.key), write.object);
   if (context) return context->highest_counter_of(write.actor);
   out.answer(from, ReplicaError{context.error()});
@@ -150,7 +150,7 @@ void Replica::handle_message(Now now, const Origin& from, RelayedPut put, Outbox
 void Replica::handle_message(Now now, const Origin& from, const HintPut& put, Outbox& out) {
   ++hint_count_;
   const KeyRef key = key_of(put.envelope);
-  if (refuse_reaped(from, key, put.envelope.layout, out)) return;
+  if (refuse_reaped(from, key, put.object, put.envelope.layout, out)) return;
   auto object = decode_object(put.object);
   if (!object) return out.answer(from, ReplicaError{object.error()});
   if (const ObjectKind kind = kind_of(key); object->kind() != kind) {

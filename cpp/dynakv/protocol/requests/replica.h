@@ -67,8 +67,8 @@ class Replica final : public Machine {
   /// Refuses a copy of what others own: nobody would read it here. True when it did.
   bool refuse_not_owned(const Origin& from, const KeyRef& key, Outbox& out) const;
   /// Refuses an object that was read before its key was reaped. True when it did.
-  bool refuse_reaped(const Origin& from, const KeyRef& key, const LayoutStamp& sender,
-                     Outbox& out) const;
+  bool refuse_reaped(const Origin& from, const KeyRef& key, BytesView object,
+                     const LayoutStamp& sender, Outbox& out) const;
 
   Identity& identity_;
   const ClusterView& view_;

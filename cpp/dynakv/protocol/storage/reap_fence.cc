@@ -6,6 +6,7 @@
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/strong/head.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/context_scope.h"
@@ -103,12 +104,23 @@ void ReapFence::seal(std::uint64_t round) {
   save();
 }
 
-bool ReapFence::admits(const KeyRef& key, std::uint64_t epoch) const {
-  if (epoch >= this->epoch() || canary(Canary::reaped_keys_not_fenced)) return true;
-  const bool is_reaped = epoch < unknown_until_ ||
-                         std::any_of(rounds_.begin(), rounds_.end(), [&](const Round& round) {
-                           return round.number > epoch && round.keys.contains(context_scope(key));
-                         });
+bool ReapFence::is_reaped_since(const KeyRef& key, std::uint64_t epoch) const {
+  return epoch < unknown_until_ ||
+         std::any_of(rounds_.begin(), rounds_.end(), [&](const Round& round) {
+           return round.number > epoch && round.keys.contains(context_scope(key));
+         });
+}
+
+bool ReapFence::admits_older(const KeyRef& key, BytesView object, std::uint64_t epoch) const {
+  if (canary(Canary::reaped_keys_not_fenced)) return true;
+  bool is_reaped = is_reaped_since(key, epoch);
+  if (!is_reaped && view_.strong_properties_of(key.bucket) != nullptr &&
+      is_collection_head(key.bucket, key.key) && !canary(Canary::reaped_effects_not_fenced)) {
+    is_reaped = std::ranges::any_of(strong::effect_names(object), [&](const Bytes& name) {
+      const Bytes item = Bytes(key.key) + name;
+      return is_reaped_since({key.bucket, item}, epoch);
+    });
+  }
   sometimes(Sometimes::object_refused_by_fence, is_reaped);
   return !is_reaped;
 }

@@ -56,8 +56,11 @@ class ReapFence {
   /// Every member took part in the round.
   void seal(std::uint64_t round);
 
-  /// Whether an object of the key that was read under `epoch` may be taken in.
-  bool admits(const KeyRef& key, std::uint64_t epoch) const;
+  /// Whether an object that was read under `epoch` may be taken in. The head of a strong partition
+  /// also carries the records of its effects.
+  bool admits(const KeyRef& key, BytesView object, std::uint64_t epoch) const {
+    return epoch >= this->epoch() || admits_older(key, object, epoch);
+  }
 
   /// Remembers what the key's reaped tombstone had seen: who read the key before must not think
   /// that something is missing (I12). Beyond 65,536 keys, those of a slot are remembered together.
@@ -77,6 +80,8 @@ class ReapFence {
     KeySet keys;
   };
 
+  bool admits_older(const KeyRef& key, BytesView object, std::uint64_t epoch) const;
+  bool is_reaped_since(const KeyRef& key, std::uint64_t epoch) const;
   void set_epoch(std::uint64_t epoch);
   void save();
 

@@ -2,15 +2,10 @@
 
 #include <utility>
 
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/strong/canary.h"
 
 namespace dynakv::strong {
-namespace {
-
-/// A reply is sent when the heads in it have reached this size.
-constexpr std::size_t kReplyBytes = std::size_t{1} << 20;
-
-}  // namespace
 
 void sync_votes(Outbox& out) {
   if (!canary(StrongCanary::votes_are_not_synced)) out.sync();
@@ -47,8 +42,9 @@ StrongAnswer Voting::open(const StrongAsk& ask, const KeyRef& head) {
 }
 
 StrongAnswer Voting::accept(const StrongAsk& ask, const KeyRef& head) {
-  if (!shared_.fence.admits(head, reap_epoch_) &&
+  if (!shared_.fence.admits(head, ask.record, reap_epoch_) &&
       !canary(StrongCanary::old_accepts_are_not_fenced)) {
+    sometimes(StrongSometimes::proposal_was_fenced);
     return {ask.id, AskVerdict::fenced};
   }
   PartitionStore& partitions = shared_.partitions;
@@ -60,6 +56,7 @@ StrongAnswer Voting::accept(const StrongAsk& ask, const KeyRef& head) {
     return {.id = ask.id, .verdict = AskVerdict::refused, .stamp = ballot_of(stored->stamp)};
   }
   if (partitions.is_whole(head, stored->head.base)) return {ask.id};
+  sometimes(StrongSometimes::vote_was_deferred);
   partitions.note_lagging(head);
   return {ask.id, canary(StrongCanary::lagging_acceptor_votes) ? AskVerdict::granted
                                                                : AskVerdict::deferred};
@@ -92,7 +89,7 @@ void Acceptor::handle_message(Now, const NodeId& from, Message&& message, Outbox
     }
     only_confirms = only_confirms && ask.kind == AskKind::confirm;
     bytes += answers.emplace_back(voting.answer(ask)).record.size();
-    if (bytes >= kReplyBytes) send();
+    if (bytes >= shared_.options.message_bytes) send();
   }
   send();
   if (!voting.needs_sync()) return;

@@ -4,13 +4,6 @@
 #include <utility>
 
 namespace dynakv::strong {
-namespace {
-
-/// A message ends with the ask that reaches either limit.
-constexpr std::size_t kMessageAskCount = 512;
-constexpr std::size_t kMessageAskBytes = std::size_t{1} << 20;
-
-}  // namespace
 
 void AskQueue::add(const NodeId& owner, StrongAsk ask) {
   if (shared_.view.is_up(owner)) asks_[owner].push_back(std::move(ask));
@@ -33,8 +26,8 @@ void AskQueue::send(Now now, Outbox& out) {
     for (auto first = asks.begin(); first != asks.end();) {
       auto last = first;
       std::size_t bytes = 0;
-      while (last != asks.end() && bytes < kMessageAskBytes &&
-             std::cmp_less(last - first, kMessageAskCount)) {
+      while (last != asks.end() && bytes < shared_.options.message_bytes &&
+             std::cmp_less(last - first, shared_.options.message_ask_count)) {
         bytes += (last++)->record.size();
       }
       StrongRequest request{shared_.view.stamp(), progress};

@@ -1,6 +1,9 @@
 #include "dynakv/protocol/strong/ballots.h"
 
 #include <algorithm>
+#include <limits>
+
+#include "dynakv/base/check.h"
 
 namespace dynakv::strong {
 
@@ -21,6 +24,7 @@ Ballots::Held* Ballots::take(Slot slot, LayoutVersion layout, std::uint64_t stam
 }
 
 void Ballots::establish(Slot slot, Stamp ballot, int n) {
+  DYNAKV_CHECK(n > 0 && n < std::numeric_limits<std::uint16_t>::digits);
   Held& held = held_[to_number(slot)];
   if (held.ballot() == ballot) held.established |= static_cast<std::uint16_t>(1U << n);
 }

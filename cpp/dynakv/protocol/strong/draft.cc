@@ -4,7 +4,9 @@
 #include <ranges>
 
 #include "dynakv/base/byte_io.h"
+#include "dynakv/base/check.h"
 #include "dynakv/domain/strong/container_header.h"
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/strong/canary.h"
 #include "dynakv/protocol/strong/garbage.h"
@@ -15,13 +17,8 @@ namespace {
 /// A scan reads few records first, because most callers want few.
 constexpr std::size_t kFirstStride = 16;
 constexpr std::size_t kStrideMax = 512;
-constexpr std::size_t kStrideBytes = std::size_t{512} << 10;
-/// A scan ends when the deletions of expired values have reached this size.
-constexpr std::size_t kExpiredBytes = std::size_t{1} << 20;
-/// Or when it has read this much, which may all have expired or been flushed.
+/// A scan ends when it has read this much, which may all have expired or been flushed.
 constexpr std::size_t kScanBytes = std::size_t{128} << 20;
-/// Each round decodes the head, so a read replaces one that has this much that is obsolete.
-constexpr std::size_t kObsoleteBytes = std::size_t{16} << 10;
 
 /// Ends the range after this name, in its direction.
 void end_after(BytesView name, NameRange& range) {
@@ -54,7 +51,7 @@ Draft::Draft(const Source& source, HeadRecord current, Now now)
   head_.base = head_.last_effects();
   head_.effects_id = 0;
   head_.effects.clear();
-  is_head_changed_ = found_bytes - head_.receipts.bytes() > kObsoleteBytes;
+  is_head_changed_ = found_bytes - head_.receipts.bytes() > source_.options.obsolete_bytes;
   read_bytes_ = found_bytes + current.value.bytes();
   if (!partition().has_items()) read_.emplace(Bytes(), std::move(current.value));
   if (head_.lock.token != 0 && head_.lock.expires_at_ms <= now.wall.milliseconds) {
@@ -69,8 +66,13 @@ Head& Draft::change_head() {
 }
 
 Stamp Draft::stamp() {
-  if (stamp_ == 0) stamp_ = ++source_.last_stamp;
+  if (stamp_ == 0) stamp_ = take_stamp();
   return stamp_;
+}
+
+Stamp Draft::take_stamp() {
+  DYNAKV_CHECK(ballot_of(source_.last_stamp + 1) == ballot());
+  return ++source_.last_stamp;
 }
 
 void Draft::begin_operation() {
@@ -79,6 +81,21 @@ void Draft::begin_operation() {
   stamp_ = 0;
   is_exhausted_ = has_woken_waiter_ = false;
   start_ = {record_count_++, read_bytes_ + written_bytes_, effect_bytes_, changed_.size()};
+}
+
+Stamp Draft::open_snapshot() {
+  snapshots().open(partition(), stamp(), now_.steady);
+  return stamp();
+}
+
+Status Draft::read_as_of(Stamp snapshot) {
+  // Under another ballot, other proposers may have changed the partition.
+  if (ballot_of(snapshot) == ballot())
+    earlier_ = snapshots().use(partition(), snapshot, now_.steady);
+  if (earlier_ != nullptr) return {};
+  return fail(ErrorCode::stale,
+              "the snapshot of the partition has ended, after a failover or too many writes; "
+              "read it again");
 }
 
 bool Draft::is_exhausted() const {
@@ -92,6 +109,8 @@ bool Draft::is_exhausted() const {
 }
 
 void Draft::roll_back(std::size_t savepoint) {
+  DYNAKV_CHECK(savepoint <= undo_.size());
+  sometimes(StrongSometimes::writes_were_undone, savepoint < undo_.size());
   for (; undo_.size() > savepoint; undo_.pop_back()) {
     auto& [name, before, keys_before] = undo_.back();
     if (keys_before) {
@@ -100,6 +119,7 @@ void Draft::roll_back(std::size_t savepoint) {
       continue;
     }
     const auto changed = changed_.find(name);
+    DYNAKV_CHECK(changed != changed_.end());
     count_change(name, changed->second, before ? *before : read_.at(name));
     effect_bytes_ -= name.size() + changed->second.bytes();
     if (before) {
@@ -138,6 +158,7 @@ const Value& Draft::get(BytesView name) {
   Value& value = load(name);
   if (!is_flushed(name, value) && !value.is_expired(now_.wall)) return value;
   if (canary(StrongCanary::expiry_is_not_decided)) return value = {};
+  sometimes(StrongSometimes::strong_value_expired, !is_flushed(name, value));
   // The operation's outcome may depend on the deletion, so it stays, unless that caused it.
   const bool is_own = stamp_ != 0 && (value.version == stamp_ || head_.keys.flushed_at == stamp_);
   replace(name, {}, is_own ? Undoing::with_operation : Undoing::never);
@@ -156,14 +177,19 @@ void Draft::disown(BytesView name) { store(name, {}, Undoing::with_operation); }
 void Draft::replace(BytesView name, Value value, Undoing undoing) {
   const BytesView id = container_id(load(name));
   if (!id.empty() && id != container_id(value) && !canary(StrongCanary::elements_are_left_behind)) {
-    // An undone marker leaves a gap in the numbers.
-    const Bytes marker = marker_name(change_head().keys.garbage_end++);
-    store(marker, {load(name).version, marker_entries(id, {}, now_.wall)}, undoing);
+    add_marker(id, load(name).version, undoing);
   }
   store(name, std::move(value), undoing);
 }
 
+void Draft::add_marker(BytesView id, Stamp version, Undoing undoing) {
+  // An undone marker leaves a gap in the numbers.
+  const Bytes marker = marker_name(change_head().keys.garbage_end++);
+  store(marker, {version, marker_entries(id, {}, now_.wall)}, undoing);
+}
+
 void Draft::store(BytesView name, Value value, Undoing undoing) {
+  DYNAKV_CHECK(earlier_ == nullptr);
   const Value& before = load(name);
   if (!value.exists() && is_key(name)) value.last_version = before.version;
   const std::size_t bytes = name.size() + value.bytes();
@@ -199,9 +225,17 @@ void Draft::flush_keys() {
   KeyState& keys = head_.keys;
   undo_.push_back({.keys_before = std::make_unique<KeyState>(keys)});
   ++record_count_;
-  if (keys.count == 0) return;
+  // Release 0.2.0 could leave keys that are not counted.
+  if (keys.count == 0 && head_.item_count == 0) return;
   snapshots().close(partition());
   change_head().keys = {0, stamp(), {}, keys.garbage_first, keys.garbage_end};
+}
+
+void Draft::change_key_count(std::int64_t change) {
+  undo_.push_back({.keys_before = std::make_unique<KeyState>(head_.keys)});
+  std::uint64_t& count = change_head().keys.count;
+  const auto amount = static_cast<std::uint64_t>(change);
+  count = change >= 0 ? count + amount : count - std::min(count, -amount);
 }
 
 void Draft::sweep(std::size_t record_count) {
@@ -209,10 +243,10 @@ void Draft::sweep(std::size_t record_count) {
   const Bytes prefix(1, kKeyTag);
   is_sweeping_ = true;
   Bytes next = scan({std::max(prefix, head_.keys.sweep_from), end_of_prefix(prefix)}, record_count,
-                    [this, bytes_max = read_bytes_ + kStrideBytes](BytesView, const Value&) {
-                      return read_bytes_ < bytes_max;
-                    });
+                    [this, bytes_max = read_bytes_ + options().stride_bytes](
+                        BytesView, const Value&) { return read_bytes_ < bytes_max; });
   is_sweeping_ = false;
+  sometimes(StrongSometimes::sweep_took_proposals, !next.empty());
   if (next.empty()) head_.keys.flushed_at = 0;
   change_head().keys.sweep_from = std::move(next);
 }
@@ -244,10 +278,11 @@ void Draft::overlay(const ValueMap& values, std::size_t count_max, NameRange& co
 }
 
 Bytes Draft::scan(NameRange range, std::size_t record_count, const Visitor& visit) {
-  const std::size_t written_max = written_bytes_ + kExpiredBytes;
+  DYNAKV_CHECK(record_count > 0);
+  const std::size_t written_max = written_bytes_ + options().expired_bytes;
   const std::size_t read_max = read_bytes_ + kScanBytes;
   for (std::size_t stride = kFirstStride;; stride = std::min(stride * 4, kStrideMax)) {
-    auto records = source_.store.scan(partition().head(), range, {stride, kStrideBytes});
+    auto records = source_.store.scan(partition().head(), range, {stride, options().stride_bytes});
     if (!records) failure_ = records.error();
     if (failure_) return {};
     NameRange covered = range;
@@ -279,6 +314,7 @@ Bytes Draft::scan(NameRange range, std::size_t record_count, const Visitor& visi
       }
     }
     if (covered.first == range.first && covered.last == range.last) return {};
+    sometimes(StrongSometimes::partition_scan_went_on);
     if (range.is_reversed) {
       range.last = std::move(covered.first);
     } else {
@@ -299,7 +335,8 @@ void Draft::tidy() {
 }
 
 Bytes Draft::finish() {
-  const Stamp proposal = ++source_.last_stamp;
+  DYNAKV_CHECK(!failure_ && earlier_ == nullptr);
+  const Stamp proposal = take_stamp();
   if (!partition().has_items()) return encode_record(proposal, load({}), encode_head(head_));
   ByteWriter effects(head_.effects);
   for (const auto& [name, value] : changed_) {

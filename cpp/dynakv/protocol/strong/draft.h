@@ -26,6 +26,7 @@ class Draft final : public Records {
   struct Source {
     PartitionStore& store;
     Snapshots& snapshots;
+    const RecordOptions& options;
     const PartitionName& partition;
     /// The last stamp that the proposer's ballot has used; the draft advances it.
     Stamp& last_stamp;
@@ -40,6 +41,8 @@ class Draft final : public Records {
   const PartitionName& partition() const { return source_.partition; }
   Snapshots& snapshots() const { return source_.snapshots; }
   const std::optional<Error>& failure() const { return failure_; }
+  /// The record is a key of a single-partition bucket.
+  bool is_key(BytesView name) const { return source_.has_keys && name.starts_with(kKeyTag); }
   const Head& head() const { return head_; }
   Head& change_head();
   Stamp ballot() const { return ballot_of(source_.last_stamp); }
@@ -54,14 +57,19 @@ class Draft final : public Records {
   void observe_keys(std::function<bool(BytesView key)> observer) {
     key_observer_ = std::move(observer);
   }
-  /// Until the next operation, reads see these values in place of the present ones.
-  void read_as_of(const ValueMap* earlier) { earlier_ = earlier; }
+  /// Returns its ID.
+  Stamp open_snapshot();
+  /// Until read_present(), reads see the values of the snapshot, and nothing may be written.
+  /// Errors: stale.
+  Status read_as_of(Stamp snapshot);
+  void read_present() { earlier_ = nullptr; }
 
   /// The empty name is the value of a partition that is a single key.
   const Value& get(BytesView name) override;
   void put(BytesView name, Object entries) override;
   void disown(BytesView name) override;
   Bytes scan(NameRange range, std::size_t record_count, const Visitor& visit) override;
+  const RecordOptions& options() const override { return source_.options; }
   WallTime wall() const override { return now_.wall; }
   std::uint64_t key_count() const override { return head_.keys.count; }
   void flush_keys() override;
@@ -72,6 +80,10 @@ class Draft final : public Records {
   bool is_exhausted() const override;
   bool has_woken_waiter() const override { return has_woken_waiter_; }
 
+  /// For a count that disagrees with the records.
+  void change_key_count(std::int64_t change);
+  /// Has the elements of a container erased. REQUIRES: no key refers to it.
+  void discard_container(BytesView id) { add_marker(id, stamp(), Undoing::with_operation); }
   /// Erases the records of about this many flushed keys.
   void sweep(std::size_t record_count);
   /// Drops what has become obsolete in the head, if that is worth a proposal.
@@ -90,12 +102,11 @@ class Draft final : public Records {
  private:
   static constexpr std::size_t kUnitBytes = 1024;
 
-  /// One write of the present operation, or a flush.
+  /// One write of the present operation, or a change of the KeyState.
   struct Undo {
     Bytes name;
     /// The record's earlier change, if there was one.
     std::optional<Value> before;
-    /// Of a flush.
     std::unique_ptr<KeyState> keys_before;
   };
   /// The counts when the present operation began.
@@ -107,14 +118,15 @@ class Draft final : public Records {
   };
   enum class Undoing : std::uint8_t { with_operation, never };
 
-  bool is_key(BytesView name) const { return source_.has_keys && name.starts_with(kKeyTag); }
   bool is_flushed(BytesView name, const Value& value) const {
     return value.exists() && value.version < head_.keys.flushed_at && is_key(name);
   }
+  Stamp take_stamp();
   /// Without a check of its expiry.
   Value& load(BytesView name);
   /// Stores the value, and a garbage marker if it replaces a container.
   void replace(BytesView name, Value value, Undoing undoing);
+  void add_marker(BytesView id, Stamp version, Undoing undoing);
   void store(BytesView name, Value value, Undoing undoing);
   void count_change(BytesView name, const Value& before, const Value& after);
   /// Replaces or adds the page's values from `values`, and narrows the range if they are many.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/containers/key_table.h"
 #include "dynakv/protocol/containers/shown.h"
 #include "dynakv/protocol/messages/get_reply.h"
@@ -62,6 +63,7 @@ std::optional<Body> Executor::write(const WriteRequest& request, const Turn& tur
   if (has_ticket) {
     const Receipts& receipts = draft_.head().receipts;
     if (const Bytes* earlier = receipts.find(ticket)) {
+      sometimes(StrongSometimes::retry_found_receipt);
       return reply_to(request, name, decode_outcome(*earlier));
     }
     if (receipts.is_finished(ticket)) {
@@ -182,7 +184,14 @@ WriteOutcome Executor::operate(const WriteRequest& request, BytesView name) {
   draft_.note_work(value.bytes());
   Object entries = value.entries;
   const auto results = apply_to_entries(*operation, draft_.wall(), entries);
-  if (!results) return fail(results.error());
+  if (!results) {
+    // Where containers exist, a set or map that outgrows one record becomes one.
+    const bool has_outgrown =
+        results.error().code == ErrorCode::value_too_large && draft_.is_key(name);
+    if (!has_outgrown) return fail(results.error());
+    operation->condition = TypedCondition::none;
+    return operate_on_container(*operation, name);
+  }
   if (entries.siblings() != value.entries.siblings()) draft_.put(name, std::move(entries));
   return Applied{draft_.get(name).version, {results->begin(), results->end()}};
 }
@@ -240,7 +249,9 @@ WriteOutcome Executor::transact(const WriteRequest& request, BytesView prefix) {
   if (transaction->has_reads() && !request.is_read_only) {
     return fail(ErrorCode::invalid_argument, "the reads of a transaction must be read-only");
   }
-  if (request.is_read_only && !transaction->writes.empty()) return read_only_error();
+  const bool writes =
+      transaction->recount ? !transaction->has_reads() : !transaction->writes.empty();
+  if (request.is_read_only && writes) return read_only_error();
   const bool adds_data = !std::ranges::all_of(transaction->writes, &ItemWrite::is_delete) ||
                          (transaction->part && !transaction->part->part.empty());
   if (const Status space = check_space(adds_data); !space) return fail(space.error());

@@ -4,13 +4,11 @@
 #include <vector>
 
 #include "dynakv/domain/strong/container_header.h"
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv::strong {
 namespace {
-
-constexpr std::size_t kCollectedRecordsMin = 256;
-constexpr std::size_t kCollectedBytesMin = std::size_t{4} << 20;
 
 /// Returns whether nothing is left of the marker's container.
 bool collect_container(Draft& draft, const Bytes& marker, std::size_t record_count,
@@ -29,6 +27,7 @@ bool collect_container(Draft& draft, const Bytes& marker, std::size_t record_cou
   for (const Bytes& name : names) draft.put(name, Object(ObjectKind::crdt));
   draft.put(marker, next.empty() ? Object(ObjectKind::crdt)
                                  : marker_entries(id, next.substr(prefix.size()), draft.wall()));
+  sometimes(StrongSometimes::garbage_took_proposals, !next.empty());
   return next.empty();
 }
 
@@ -46,11 +45,11 @@ void collect_garbage(Draft& draft) {
   const KeyState& keys = draft.head().keys;
   if (!keys.has_garbage()) return;
   const std::size_t written = std::min(draft.written_bytes(), kOperationEffectBytesMax);
-  const std::size_t share = kCollectedRecordsMin + draft.change_count();
+  const std::size_t share = draft.options().collected_record_count + draft.change_count();
   draft.begin_operation();
   draft.sweep(share);
   const std::size_t count_max = draft.record_count() + share;
-  const std::size_t read_max = draft.read_bytes() + kCollectedBytesMin + 2 * written;
+  const std::size_t read_max = draft.read_bytes() + draft.options().collected_bytes + 2 * written;
   while (keys.garbage_first != keys.garbage_end && draft.record_count() < count_max &&
          draft.read_bytes() < read_max && !draft.failure()) {
     const Bytes marker = marker_name(keys.garbage_first);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "dynakv/base/check.h"
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/write_reply.h"
@@ -11,9 +13,6 @@
 namespace dynakv::strong {
 namespace {
 
-/// A proposal takes no further operation once it has reached one of these.
-constexpr std::size_t kBatchRecordCount = 4096;
-constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
 /// Of the entries of KeyWaiters, beside the key itself.
 constexpr std::size_t kAwaitedKeyBytes = 256;
 
@@ -54,19 +53,26 @@ std::size_t& OperationQueue::count_of(const Operation& operation) {
 
 OperationQueue::List::iterator OperationQueue::remove(List& list, List::iterator operation) {
   key_waiters_.remove(operation->awaited);
+  DYNAKV_CHECK(count_of(*operation) > 0 &&
+               replies_.load.bytes >= operation->bytes + operation->reply_bytes);
   --count_of(*operation);
   set_reply_bytes(*operation, 0);
   replies_.load.bytes -= operation->bytes;
   return list.erase(operation);
 }
 
-void OperationQueue::execute(Executor& executor, Draft& draft, std::size_t count_max) {
+void OperationQueue::execute(Executor& executor, Draft& draft, const StrongOptions& options) {
+  DYNAKV_CHECK(executed_.empty());
   const Now now = draft.now();
   draft.observe_keys([this](BytesView key) { return key_waiters_.note_written(key); });
   std::size_t read_bytes = 0;
-  for (; count_max > 0 && draft.work() < kBatchRecordCount &&
-         draft.written_bytes() + read_bytes < kBatchBytes;
-       --count_max) {
+  // The first one runs however much work the head alone was.
+  for (std::size_t count = 0; count < options.batch_size_max; ++count) {
+    if (count > 0 && (draft.work() >= options.batch_work ||
+                      draft.written_bytes() + read_bytes >= options.batch_bytes)) {
+      sometimes(StrongSometimes::proposal_was_full, !queued_.empty());
+      break;
+    }
     wake_for_keys(draft);
     const bool wakes = !waiting_.empty() && draft.head().lock.token == 0;
     List& source = wakes ? waiting_ : queued_;
@@ -105,7 +111,12 @@ void OperationQueue::unblock(List::iterator operation, List::iterator place) {
 
 OperationQueue::List& OperationQueue::run(Operation& operation, Executor& executor, Draft& draft) {
   const Instant now = draft.now().steady;
-  if (now >= operation.deadline) {
+  if (now >= operation.start_by && now < operation.deadline && !operation.may_be_applied) {
+    // Its sender may still have time, and then sends it again with a later deadline.
+    operation.reply = ClockReading::of(draft.now());
+    return executed_;
+  }
+  if (now >= std::min(operation.start_by, operation.deadline)) {
     operation.reply = refused(ErrorCode::timeout, "the deadline passed while it was queued");
     get_as<ErrorReply>(operation.reply).in_doubt = operation.may_be_applied;
     return executed_;
@@ -156,7 +167,7 @@ void OperationQueue::reply(Now now, const Voters& voters, const NodeId& self, Ou
     if (at->is_chore()) continue;
     if (auto* got = get_if<GetReply>(&at->reply)) got->answered = granted;
     if (auto* wrote = get_if<WriteReply>(&at->reply)) wrote->acked = granted;
-    if (at->explainer.is_on()) {
+    if (at->explainer.is_on() && !holds_alternative<ClockReading>(at->reply)) {
       const bool is_get = holds_alternative<GetReply>(at->reply);
       for (const NodeId& node : granted) {
         at->explainer.note(now.steady, is_get ? ExplainKind::answered : ExplainKind::acked, node);
@@ -233,6 +244,7 @@ void OperationQueue::delegate(Now now, const NodeId& to, Outbox& out) {
     } else if (RequestHead& head = *data_head_of(at->request); head.is_delegated) {
       ++at;
     } else {
+      sometimes(StrongSometimes::request_was_delegated);
       head.is_delegated = true;
       head.time_left = at->deadline - now.steady;
       replies_.delegated.push_back({at->origin, std::move(at->request), to});

@@ -23,7 +23,11 @@ struct Operation {
   Body request;
   /// Location::name.
   Bytes name;
+  /// Until then, it waits for its reply.
   Instant deadline;
+  /// It must not be executed later (PeerClocks). This can be much earlier than its sender's
+  /// deadline.
+  Instant start_by = Instant::far_future();
   /// Until then, it waits for the lock or its keys.
   Instant wait_until;
   Explainer explainer;
@@ -78,7 +82,7 @@ class OperationQueue {
   Operation& add(const Origin& origin, Body&& request, Bytes name);
 
   /// Executes queued operations, until the draft is large enough for one proposal.
-  void execute(Executor& executor, Draft& draft, std::size_t count_max);
+  void execute(Executor& executor, Draft& draft, const StrongOptions& options);
   /// The executed operations are being proposed.
   void note_proposed();
   /// Sends their replies. `voters` has granted the round, which `self` led.

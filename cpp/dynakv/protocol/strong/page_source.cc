@@ -13,9 +13,6 @@
 namespace dynakv::strong {
 namespace {
 
-/// Scans of the store for one page; many may be empty.
-constexpr std::size_t kPageScanCount = 256;
-
 KeyRange remaining_range(const PartitionPageRequest& request) {
   const Bytes prefix = object_key({request.envelope.bucket, request.envelope.key});
   return {std::max(prefix, request.from), end_of_prefix(prefix)};
@@ -96,7 +93,7 @@ Result<StrongPage> PageSource::make_page(const NodeId& requester, const SlotPage
   for (const auto& [slot, ballot] : request.fences) {
     if (slot < kSlotCount) shared.promises.raise(static_cast<Slot>(slot), {ballot});
   }
-  Building building{{}, page_limit(), kPageScanCount};
+  Building building{{}, page_limit(), shared.options.page_scan_count};
   SlotSet wanted = *asked;
   if (const auto own = shared.voter.backlogs().find(bucket); own != shared.voter.backlogs().end()) {
     building.page.incomplete = ranges_of(wanted & own->second.lacking);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/strong/canary.h"
 #include "dynakv/protocol/strong/voters.h"
 
@@ -11,7 +12,6 @@ namespace {
 
 constexpr TimerId kCopyTimer{TimerKind::partition_copier, 0};
 constexpr Duration kCopyTimerInterval = milliseconds(100);
-constexpr std::size_t kCopyCountMax = 32;
 /// A page is requested again after this, doubled each time, and then from the next source.
 constexpr Duration kFirstPageTimeout = milliseconds(500);
 constexpr Duration kPageTimeoutMax = seconds(8);
@@ -21,7 +21,7 @@ constexpr Duration kPageTimeoutMax = seconds(8);
 PageMerge merge_page(const Shared& shared, const StrongPage& page) {
   for (const auto& [keyspace, key, object] : page.records) {
     if (shared.view.strong_properties_of(keyspace) == nullptr) return PageMerge::failed;
-    if (!shared.fence.admits({keyspace, key}, page.reap_epoch)) return PageMerge::fenced;
+    if (!shared.fence.admits({keyspace, key}, object, page.reap_epoch)) return PageMerge::fenced;
   }
   for (const auto& [keyspace, key, object] : page.records) {
     if (!shared.partitions.merge({keyspace, key}, object)) return PageMerge::failed;
@@ -37,7 +37,7 @@ void PartitionCopier::follow_losses() {
 
 void PartitionCopier::flush(Now now, Outbox& out) {
   follow_losses();
-  while (copies_.size() < kCopyCountMax && shared_.partitions.has_lagging()) {
+  while (copies_.size() < shared_.options.copy_count && shared_.partitions.has_lagging()) {
     const PartitionName partition = shared_.partitions.take_lagging().value_or(PartitionName{});
     if (copies_.contains(partition) || !shared_.view.strong_properties_of(partition.keyspace)) {
       continue;
@@ -135,6 +135,7 @@ void PartitionCopier::handle_page(Now now, Copies::iterator at, const StrongPage
   if (page.next.empty() || shared_.partitions.is_whole(head, copy.lowest)) {
     return end_source(now, at, true, out);
   }
+  sometimes(StrongSometimes::partition_copy_had_pages);
   copy.from = page.next;
   ask(now, at, false, out);
 }

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/base/check.h"
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/context_scope.h"
 #include "dynakv/protocol/messages/write_request.h"
@@ -17,8 +19,6 @@ namespace {
 
 constexpr TimerId kTickTimer{TimerKind::proposer, 0};
 constexpr Duration kTickInterval = milliseconds(20);
-/// Records that one step works on, about; the remaining partitions wait for the next step.
-constexpr std::size_t kStepRecordCount = 8192;
 /// Asks are repeated after this, doubled each time, and sooner if an owner has deferred its answer.
 constexpr Duration kFirstResendAfter = milliseconds(200);
 constexpr Duration kResendAfterMax = seconds(2);
@@ -26,8 +26,6 @@ constexpr Duration kResendAfterMax = seconds(2);
 constexpr Duration kResendPerByte{250};
 constexpr Duration kBackoffUnit = milliseconds(10);
 constexpr int kBackoffDoublingsMax = 6;
-/// While replies of this size wait for their rounds, further partitions wait for the next tick.
-constexpr std::size_t kHeldReplyBytes = std::size_t{64} << 20;
 /// Of one proposal, beside those of its operations: for garbage, and for the head.
 constexpr std::uint64_t kOwnStampCount = 2;
 constexpr Duration kChoreTimeout = seconds(5);
@@ -64,12 +62,12 @@ void Proposer::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
   const auto* write = get_if<WriteRequest>(&body);
   Location location = locate(request.route.bucket, head.bucket, head.key,
                              write != nullptr && write->kind == WriteKind::lock);
-  Instant deadline = now.steady + head.time_left;
-  if (write != nullptr && write->has_deadline) {
-    deadline = std::min(deadline, local_deadline(write->deadline, now));
-  }
+  const Instant deadline = now.steady + head.time_left;
+  const bool has_deadline = write != nullptr && write->has_deadline;
+  const Instant start_by = has_deadline ? local_deadline(write->deadline, now) : deadline;
   // The rest of its time is for the round that confirms that it has failed.
-  const Duration wait = std::min(wait_time_of(body), (deadline - now.steady) / 2);
+  const Duration wait =
+      std::min(wait_time_of(body), (std::min(start_by, deadline) - now.steady) / 2);
   const bool explains = head.explain;
   Active& partition = activate(std::move(location.partition));
   if (write != nullptr && write->wait.cancels) {
@@ -80,6 +78,7 @@ void Proposer::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
   Operation& operation =
       partition.operations.add(request.origin(), std::move(body), std::move(location.name));
   operation.deadline = deadline;
+  operation.start_by = start_by;
   operation.wait_until = now.steady + wait;
   if (explains) {
     operation.explainer =
@@ -107,7 +106,7 @@ void Proposer::flush(Now now, Outbox& out) {
     Active& partition = activate(std::move(chore.partition));
     partition.operations.add({}, {}, std::move(chore.name)).deadline = now.steady + kChoreTimeout;
   }
-  for (std::size_t work = 0; !ready_.empty() && work < kStepRecordCount;) {
+  for (std::size_t work = 0; !ready_.empty() && work < shared_.options.step_work;) {
     follow_losses();
     Active& partition = *ready_.front();
     ready_.pop_front();
@@ -141,7 +140,7 @@ std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
   if (partition.round || !partition.operations.has_queued() || !may_propose(now, partition, out)) {
     return 0;
   }
-  if (replies_.held_bytes >= kHeldReplyBytes) return 0;
+  if (replies_.held_bytes >= shared_.options.held_reply_bytes) return 0;
   const Slot slot = partition.head.slot();
   auto current = shared_.partitions.load_head(partition.head);
   if (!current) {
@@ -179,6 +178,7 @@ std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
       return 0;
     }
     // The head's effects may have been decided, so they are proposed again before anything else.
+    sometimes(StrongSometimes::effects_were_adopted);
     follow_clock(*current, ballot, now);
     const Stamp stamp = ++held->last_stamp;
     begin_round(now, partition, {{}, AskKind::accept, ballot, stamp, head.effects_id},
@@ -233,12 +233,12 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   const bool needs_barrier =
       ballot_of(current.stamp) != ballot && !canary(StrongCanary::first_read_is_no_barrier);
   const BucketProperties* bucket = shared_.view.strong_properties_of(partition.name.keyspace);
-  Draft draft({shared_.partitions, snapshots_, partition.name, held.last_stamp,
-               bucket != nullptr && bucket->is_single_partition},
+  Draft draft({shared_.partitions, snapshots_, shared_.options.records, partition.name,
+               held.last_stamp, bucket != nullptr && bucket->is_single_partition},
               std::move(current), now);
   Executor executor(draft, runner_, shared_.partitions.condition() == StoreCondition::disk_full);
   OperationQueue& operations = partition.operations;
-  operations.execute(executor, draft, shared_.options.batch_size_max);
+  operations.execute(executor, draft, shared_.options);
   collect_garbage(draft);
   partition.has_garbage = draft.head().keys.has_garbage() && !draft.failure();
   if (draft.failure()) {
@@ -261,6 +261,7 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
 }
 
 void Proposer::begin_round(Now now, Active& partition, Round round, Bytes record, Outbox& out) {
+  DYNAKV_CHECK(!partition.round);
   round.id = ids_.next(shared_.identity.progress());
   round.resend_after =
       kFirstResendAfter + kResendPerByte * static_cast<std::int64_t>(record.size());
@@ -314,8 +315,16 @@ void Proposer::handle_message(Now now, const NodeId& from, Message&& message, Ou
   for (const StrongAnswer& answer : reply->answers) {
     // The partition is in flight here, so that reap round did not concern it.
     if (answer.verdict == AskVerdict::fenced) shared_.fence.follow(reply->reap_epoch);
-    handle_answer(now, from, answer, out);
+    if (!is_outdated(answer, reply->reap_epoch)) handle_answer(now, from, answer, out);
   }
+}
+
+// Every member has taken part in a sealed round, so the answer to the repeated ask will be newer.
+bool Proposer::is_outdated(const StrongAnswer& answer, std::uint64_t reap_epoch) const {
+  if (answer.record.empty() || reap_epoch >= shared_.fence.sealed()) return false;
+  const auto found = rounds_.find(answer.id);
+  return found != rounds_.end() &&
+         !shared_.fence.admits(found->second->head, answer.record, reap_epoch);
 }
 
 void Proposer::handle_answer(Now now, const NodeId& from, const StrongAnswer& answer, Outbox& out) {
@@ -324,6 +333,7 @@ void Proposer::handle_answer(Now now, const NodeId& from, const StrongAnswer& an
   Active& partition = *found->second;
   Round& round = *partition.round;
   if (answer.verdict == AskVerdict::refused) {
+    sometimes(StrongSometimes::ballot_was_refused);
     abandon_round(partition, answer.stamp);
     return back_off(now, partition);
   }
@@ -346,6 +356,7 @@ void Proposer::handle_answer(Now now, const NodeId& from, const StrongAnswer& an
 }
 
 void Proposer::finish_round(Now now, Active& partition, Outbox& out) {
+  DYNAKV_CHECK(partition.round && partition.voters.has_quorum());
   const Round round = *std::exchange(partition.round, std::nullopt);
   rounds_.erase(round.id);
   mark_ready(partition);

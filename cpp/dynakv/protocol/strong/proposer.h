@@ -100,6 +100,8 @@ class Proposer final : public Machine {
   /// Asks the owners that have not granted the round.
   void ask(Now now, Active& partition, Bytes record, Outbox& out);
   void resend(Now now, Active& partition, Outbox& out);
+  /// The answer has a head from before the tombstone of one of its records was reaped.
+  bool is_outdated(const StrongAnswer& answer, std::uint64_t reap_epoch) const;
   void handle_answer(Now now, const NodeId& from, const StrongAnswer& answer, Outbox& out);
   void finish_round(Now now, Active& partition, Outbox& out);
   /// Its operations return to the queue.

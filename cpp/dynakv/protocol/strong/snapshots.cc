@@ -1,5 +1,7 @@
 #include "dynakv/protocol/strong/snapshots.h"
 
+#include "dynakv/base/check.h"
+
 namespace dynakv::strong {
 namespace {
 
@@ -16,6 +18,7 @@ void Snapshots::close_if(Predicate is_chosen) {
     if (closes) bytes_ -= snapshot.bytes;
     return closes;
   });
+  DYNAKV_CHECK(!open_.empty() || bytes_ == 0);
 }
 
 void Snapshots::open(const PartitionName& partition, Stamp id, Instant now) {
@@ -41,6 +44,10 @@ void Snapshots::close(const PartitionName& partition, Stamp id) {
 
 void Snapshots::close(const PartitionName& partition) {
   close_if([&](const Snapshot& each) { return each.partition == partition; });
+}
+
+void Snapshots::close_others(const PartitionName& partition, Stamp id) {
+  close_if([&](const Snapshot& each) { return each.id != id && each.partition == partition; });
 }
 
 void Snapshots::close_idle(Instant now) {

@@ -31,6 +31,7 @@ class Snapshots {
   const ValueMap* use(const PartitionName& partition, Stamp id, Instant now);
   void close(const PartitionName& partition, Stamp id);
   void close(const PartitionName& partition);
+  void close_others(const PartitionName& partition, Stamp id);
   void close_idle(Instant now);
   void close_all();
   bool empty() const { return open_.empty(); }

@@ -8,14 +8,11 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/containers/shown.h"
 #include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/protocol/strong/recount.h"
 #include "dynakv/protocol/strong/upload.h"
 
 namespace dynakv::strong {
 namespace {
-
-/// A page ends after this many records, tombstones included, or this many bytes.
-constexpr std::size_t kPageRecordCount = 2048;
-constexpr std::size_t kPageBytes = std::size_t{512} << 10;
 
 tl::unexpected<Error> conflict_on(BytesView what, BytesView key) {
   return fail(ErrorCode::condition_failed,
@@ -46,21 +43,16 @@ class TransactionRunner {
   WriteOutcome read() {
     TransactionResult result;
     result.snapshot = transaction_.snapshot;
-    if (result.snapshot == kNewSnapshot) {
-      result.snapshot = draft_.stamp();
-      draft_.snapshots().open(draft_.partition(), result.snapshot, draft_.now().steady);
-    }
-    if (result.snapshot != 0 && !read_as_of(result.snapshot)) {
-      return fail(ErrorCode::stale,
-                  "the snapshot of the partition has ended, after a failover or too many writes; "
-                  "read it again");
+    if (result.snapshot == kNewSnapshot) result.snapshot = draft_.open_snapshot();
+    if (result.snapshot != 0) {
+      if (const Status open = draft_.read_as_of(result.snapshot); !open) return fail(open.error());
     }
     if (!transaction_.read.empty()) {
       const Value& value = draft_.get(name_of(transaction_.read));
       if (value.exists()) result.items.push_back({transaction_.read, shown(value)});
     }
     if (transaction_.range) read_range(*transaction_.range, result);
-    draft_.read_as_of(nullptr);
+    draft_.read_present();
     if (failure_) return fail(*failure_);
     if (transaction_.ends_snapshot && result.next.empty()) {
       draft_.snapshots().close(draft_.partition(), result.snapshot);
@@ -147,21 +139,13 @@ class TransactionRunner {
     return false;
   }
 
-  bool read_as_of(Stamp snapshot) {
-    // Under another ballot, other proposers may have changed the partition.
-    if (ballot_of(snapshot) != draft_.ballot()) return false;
-    const ValueMap* earlier =
-        draft_.snapshots().use(draft_.partition(), snapshot, draft_.now().steady);
-    draft_.read_as_of(earlier);
-    return earlier != nullptr;
-  }
-
   void read_range(const RangeRead& range, TransactionResult& result) {
     std::size_t bytes = 0;
     std::uint32_t count = 0;
-    const std::size_t record_count_max = draft_.record_count() + kPageRecordCount;
+    const RecordOptions& options = draft_.options();
+    const std::size_t record_count_max = draft_.record_count() + options.page_record_count;
     const Bytes next = draft_.scan(
-        names_of(range.start, range.stop, range.is_reversed), kPageRecordCount,
+        names_of(range.start, range.stop, range.is_reversed), options.page_record_count,
         [&](BytesView name, const Value& value) {
           result.digest += digest_of(name, value);
           const BytesView key = key_of(name);
@@ -174,7 +158,7 @@ class TransactionRunner {
           const std::size_t shown_bytes =
               result.items.empty() ? 0 : result.items.back().object.size();
           bytes += name.size() + std::max(value.bytes(), shown_bytes);
-          return ++count < range.count_max && bytes < kPageBytes && !failure_ &&
+          return ++count < range.count_max && bytes < options.page_bytes && !failure_ &&
                  draft_.record_count() < record_count_max;
         });
     if (!next.empty() && result.part_cursor.empty()) result.next = key_of(next);
@@ -229,6 +213,10 @@ class TransactionRunner {
 
 WriteOutcome run_transaction(const Transaction& transaction, const TransactionScope& scope,
                              Draft& draft) {
+  if (transaction.recount) {
+    if (scope.prefix == BytesView(&kKeyTag, 1)) return run_recount(transaction, draft);
+    return fail(ErrorCode::invalid_argument, "only a single-partition bucket can be recounted");
+  }
   TransactionRunner runner(transaction, scope, draft);
   if (!transaction.has_reads()) return runner.commit();
   if (!transaction.writes.empty() || transaction.part) {

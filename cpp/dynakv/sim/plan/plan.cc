@@ -13,6 +13,7 @@
 #include "dynakv/sim/plan/plan_buckets.h"
 #include "dynakv/sim/plan/plan_faults.h"
 #include "dynakv/sim/plan/plan_strong.h"
+#include "dynakv/sim/plan/plan_thresholds.h"
 
 namespace dynakv {
 namespace {
@@ -464,6 +465,7 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   }
   draw_write_path(plan.simulation.protocol.coordinators, random);
   draw_summaries(plan, random.stream("summaries"));
+  draw_thresholds(plan, limits, random.stream("thresholds"));
   plan.wants_real_store = random.stream("real store").chance(1, 10);
   return plan;
 }
@@ -496,6 +498,7 @@ std::string describe_setup(const Plan& plan) {
          (options.sync_before_effects ? " group" : " os") + (options.store ? " rocksdb" : "") +
          (options.protocol.coordinators.overlaps_syncs ? "" : " serial syncs") +
          (options.protocol.summaries.object_count_min < 100 ? " saved trees" : "") +
+         (plan.has_small_thresholds ? " small thresholds" : "") +
          " clients=" + std::to_string(plan.client_count) +
          (options.clients_are_told ? "" : " (untold)") +
          (options.protocol.anti_entropy.is_on ? "" : " no anti-entropy") +

@@ -205,6 +205,8 @@ struct Plan {
   int hostile_connection_count = 0;
   /// Sites that are on (sim/plan/perturbations.h); they change `simulation` when the plan is run.
   std::vector<std::size_t> perturbations;
+  /// See sim/plan/plan_thresholds.h.
+  bool has_small_thresholds = false;
   /// The end of a partition ends all of them, as recorded seeds had it.
   bool partitions_end_together = false;
   /// A node whose process ended by itself is started again, as its supervisor would.
@@ -299,6 +301,8 @@ struct PlanLimits {
   bool is_strong_only = false;
   /// Of all plans: how many are perturbed.
   std::uint32_t perturbed_percent = 50;
+  /// And how many have small pages, batches and packing thresholds.
+  std::uint32_t small_thresholds_percent = 33;
 };
 
 /// A key with its bucket. Buckets share the names of keys, and so their slots and actors.

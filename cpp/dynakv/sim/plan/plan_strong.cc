@@ -16,6 +16,7 @@ PlanLimits strong_plan_limits() {
   limits.kind_changes_percent = limits.clears_percent = limits.quorum_steps_percent = 0;
   limits.typed_percent = limits.frontends_percent = 0;
   limits.resizes_percent = 30;
+  limits.small_thresholds_percent = 67;
   limits.strong_percent = 100;
   limits.is_strong_only = true;
   return limits;

@@ -52,10 +52,11 @@ std::string Report::points() const {
   return text;
 }
 
-std::vector<std::string> Report::unmet_points() const {
+std::vector<std::string> Report::unmet_points(bool of_strong_runs) const {
   std::vector<std::string> unmet;
   for (std::size_t i = 0; i < kPointCount; ++i) {
-    if (runs_with_[i] == 0) unmet.emplace_back(point_at(i).name);
+    if (runs_with_[i] == 0 && (i >= kFirstStrongPoint) == of_strong_runs)
+      unmet.emplace_back(point_at(i).name);
   }
   return unmet;
 }

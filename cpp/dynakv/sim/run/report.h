@@ -31,7 +31,8 @@ class Report {
   /// The rare situations with the number and the share of runs that met them, rarest first.
   std::string points() const;
   /// Those that no run met.
-  std::vector<std::string> unmet_points() const;
+  /// Runs that use only strong buckets must meet the points of those, and other runs the rest.
+  std::vector<std::string> unmet_points(bool of_strong_runs = false) const;
 
  private:
   std::uint64_t runs_ = 0;
