@@ -4,11 +4,18 @@
 ``tests/py/formats/``. So the code that records must work with every release.
 """
 
+import tarfile
 from pathlib import Path
 
 FOLDER = Path(__file__).resolve().parents[1] / "py" / "formats"
 INTERFACE_FILE = "interface.json"
 DATA_FILE = "data.tar.xz"
+
+
+def anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo:
+    entry.uid = entry.gid = 0
+    entry.uname = entry.gname = ""
+    return entry
 
 
 def recorded() -> list[str]:

@@ -8,13 +8,7 @@ import tarfile
 import tempfile
 from pathlib import Path
 
-from tests.releases import DATA_FILE, FOLDER, INTERFACE_FILE, data, interface
-
-
-def anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo:
-    entry.uid = entry.gid = 0
-    entry.uname = entry.gname = ""
-    return entry
+from tests.releases import DATA_FILE, FOLDER, INTERFACE_FILE, anonymous, data, interface
 
 
 def main() -> None:

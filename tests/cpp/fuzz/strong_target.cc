@@ -91,11 +91,15 @@ std::vector<Bytes> sample_strong_writes() {
         strong_write(target, WriteKind::remove, {}) +
         strong_write(target, WriteKind::operate, encode_operation(increment).value()));
   }
+  inputs.push_back(transact(kInSinglePartition | kIsReadOnly,
+                            {.snapshot = strong::kNewSnapshot, .recount = strong::RecountStep{}}));
   return inputs;
 }
 
 void read_strong_record(BytesView input) {
   (void)strong::decode_result(input);
+  (void)strong::decode_recount_result(input);
+  (void)strong::effect_names(input);
   const auto record = strong::decode_record(input);
   if (!record) return;
   DYNAKV_CHECK(strong::decode_stamp(input) == record->stamp);

@@ -218,6 +218,95 @@ def test_replies_equal_those_of_redis(request, program, tmp_path, kind, protocol
     assert len(differences) == 0
 
 
+# Their replies on large keys depend on chance or on cursors, or their cost is quadratic.
+ONLY_FOR_SMALL_KEYS = re.compile(
+    ".*scan|.*rand.*|spop|lcs|select|flushdb|dbsize|.*watch|exec|discard"
+)
+READ_WHOLE = {
+    b"string": ["get"],
+    b"set": ["smembers"],
+    b"hash": ["hgetall"],
+    b"list": ["lrange", 0, -1],
+    b"zset": ["zrange", 0, -1, "withscores"],
+    b"stream": ["xrange", "-", "+"],
+}
+
+
+def sized_elements(rng, total_bytes):
+    """Return the elements of a run by their short names: from a byte to 100 KB, most alike."""
+    typical, elements = 100_000 ** rng.uniform(0.5, 1), {}
+    while total_bytes > 0:
+        size = int(typical if rng.random() < 0.9 else 100_000 ** rng.random())
+        name = f"m{len(elements)}"
+        elements[name] = name.ljust(size, "-")
+        total_bytes -= size + 500
+    return elements
+
+
+def filling(names, *, is_strong):
+    """Return commands that give all elements to a key of each type, and a key to each element."""
+    commands = [
+        ["sadd", "s1", *names],
+        ["hset", "h1", *(word for name in names for word in (name[1:], name))],
+        ["mset", *(word for name in names for word in (f"k{name}", name))],
+    ]
+    if is_strong:
+        commands += [["rpush", "l1", *names], ["copy", "l1", "l2"], ["copy", "s1", "a", "db", 1]]
+        commands += [["zadd", "z1", *(word for name in names for word in (name[1:], name))]]
+        commands += [["xadd", "x1", "9-*", "f", name] for name in names[:400]]
+    return commands
+
+
+def contents(client):
+    """Return all keys of the databases that the commands use."""
+    found = {}
+    for database in (1, 0):
+        client.value("select", database)
+        keys = client.value("keys", "*")
+        found[database] = dict(zip(keys, client.value("mget", "none", *keys)[1:], strict=True))
+        for key in [key for key in keys if found[database][key] is None]:
+            name, *arguments = READ_WHOLE[client.value("type", key)]
+            found[database][key] = normalized([name], client(name, key, *arguments))
+    return found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("kind", "seed"),
+    [
+        pytest.param(kind, seed, marks=[pytest.mark.extended] * (seed > in_ci))
+        for kind, in_ci, count in (("strong", 2, 30), ("eventual", 1, 10))
+        for seed in range(1, count + 1)
+    ],
+)
+def test_replies_equal_those_of_redis_at_real_sizes(request, program, tmp_path, kind, seed):
+    program("redis-server")
+    is_strong = kind == "strong"
+    request.getfixturevalue("strong" if is_strong else "resp")
+    served = request.getfixturevalue("served_strong" if is_strong else "served")
+    seed = int(os.environ.get("DYNAKV_SEED", seed))
+    print(f"replay: DYNAKV_SEED={seed} pytest '{request.node.nodeid}'")
+    rng = random.Random(seed)
+    templates = commands_in(TEMPLATES + (STRONG_TEMPLATES * 4 if is_strong else ""))
+    templates = [each for each in templates if not ONLY_FOR_SMALL_KEYS.fullmatch(each[0])]
+    elements = sized_elements(rng, 3_000_000 if is_strong else 900_000)
+    commands = filling(list(elements), is_strong=is_strong)
+    commands += [draw(rng, templates) for _ in range(150)]
+    elements["hello"] = rng.choice(list(elements.values()))
+    with ExitStack() as stack:
+        redis = stack.enter_context(RespClient(stack.enter_context(redis_server(tmp_path))))
+        nodes = [stack.enter_context(RespClient(each)) for each in served.resp_addresses]
+        for command in commands:
+            words = [elements.get(word, word) for word in command]
+            got, expected = (normalized(words, each(*words)) for each in (rng.choice(nodes), redis))
+            is_same = got == expected  # pytest would take minutes to show the difference
+            assert is_same, f"{command[:8]}: {str(got)[:200]}, not {str(expected)[:200]}"
+        for step in ("commands", "flush"):
+            is_same = contents(nodes[0]) == contents(redis)
+            assert is_same, f"after the {step}"
+            assert nodes[0]("flushdb") == redis("flushdb")
+
+
 def test_flags_and_key_positions_equal_those_of_redis(resp, program, tmp_path):
     program("redis-server")
     reported = {b"write", b"readonly", b"noscript", b"no_auth", b"movablekeys"}

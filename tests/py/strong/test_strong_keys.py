@@ -179,3 +179,14 @@ def test_the_redis_protocol_writes_only_to_a_single_partition(new_cluster):
     ):
         client.set("k", "1")
     assert "k" not in kv.bucket("db0")
+
+
+def test_sets_and_maps_of_a_single_partition_outgrow_one_record(kv, key):
+    members, fields = kv.bucket("single").set(key), kv.bucket("single").map(f"{key} map")
+    members.add("first", ttl=3600)
+    fields.add("count", 7)
+    for start in range(0, 12_000, 4_000):
+        members.add(*map(str, range(start, start + 4_000)), timeout=60)
+        fields.put({f"{start}:{i}": b"v" * 50_000 for i in range(10)}, timeout=60)
+    assert (members.size(), fields.size(), fields.add("count", 1)) == (12_001, 31, 8)
+    assert kv.bucket("single").get(key, timeout=60).expires_at is not None

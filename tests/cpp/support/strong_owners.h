@@ -1,0 +1,180 @@
+// Drives the owners of one strong partition through an exact schedule.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/protocol/messages/reap_messages.h"
+#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/sim/workloads/strong_caller.h"
+#include "tests/cpp/support/core_cluster.h"
+#include "tests/cpp/support/layout_changes.h"
+
+namespace dynakv::testing {
+
+/// The owners of one partition, numbered in the order of the ring.
+class StrongOwners {
+ public:
+  using Rule = std::function<bool(int from, int to, const Body& body)>;
+
+  explicit StrongOwners(bool is_collection, int n = 3, int spare_count = 0)
+      : is_collection_(is_collection),
+        cluster_(n + spare_count, {}, {{"s", properties(n)}}, options()) {
+    const Ring ring = Ring::build(cluster_.layout);
+    for (const std::uint16_t owner : ring.owners(slot_of(token_of_key("p")), n)) {
+      ids_.push_back(ring.node(owner));
+      nodes_.push_back(cluster_.index_of(ids_.back()));
+    }
+    cluster_.filter = [this](const NodeId& from, const NodeId& to, const Message& message) {
+      return passes({from, to, message});
+    };
+  }
+
+  /// Messages between owners that match are held back.
+  Rule holds;
+  /// Ordinary recovery brings nothing, as if it had ended before the write was decided.
+  bool empties_recovery = false;
+  /// Writes leave receipts, so the head that has them is not replaced by a tidier one.
+  bool keeps_receipts = false;
+
+  void deliver_first_held() {
+    cluster_.queue.push_back(held_.at(0));
+    holds = nullptr;
+    cluster_.run();
+  }
+  /// The head that the first held message proposes arrives as a repair instead.
+  void deliver_first_held_as_repair() {
+    Body& body = held_.at(0).message.body;
+    const StrongRequest request = get_as<StrongRequest>(body);
+    const StrongAsk& ask = request.asks.at(0);
+    body = ReplicaPut{{ask.keyspace, ask.key, request.layout}, ask.record, {}, request.progress};
+    deliver_first_held();
+  }
+  /// The owner finds the item corrupt while another one repairs it, and forgets its applied stamp.
+  void corrupt(int owner, BytesView item) {
+    const Bytes keyspace = item_keyspace_of("s");
+    const Bytes name = item_key("p", item);
+    MemoryStore& store = *cluster_.node(node(owner)).store;
+    const Bytes record = store.get(Space::objects, object_key({keyspace, name}))->value_or("");
+    store.put(Space::objects, object_key({keyspace, name}), "corrupt");
+    cluster_.queue.push_back({ids_[0],
+                              ids_.at(static_cast<std::size_t>(owner)),
+                              {RequestId{}, ReplicaPut{{keyspace, name, last_stamp_}, record}}});
+    cluster_.run();
+  }
+  void wait(Duration span) {
+    for (const Instant end = cluster_.now.steady + span; cluster_.now.steady < end;) {
+      cluster_.advance(milliseconds(50));
+    }
+  }
+  void shift_wall(Duration span) { cluster_.now.wall.milliseconds += span.milliseconds(); }
+  void crash(int owner) { cluster_.crash(node(owner)); }
+  void wipe(int owner) {
+    testing::wipe(cluster_, node(owner), {node(0)});
+    wait(seconds(10));
+  }
+  void begin_to_set_n(int n) {
+    const Layout present = *cluster_.core(node(0)).layout();
+    begin_change(cluster_, node(0), with_copies(present, "s", properties(n)).value());
+  }
+  void set_n(int n) {
+    begin_to_set_n(n);
+    wait(seconds(30));
+    ASSERT_EQ(cluster_.core(node(0)).layout()->properties_of("s").n, n);
+  }
+
+  /// An empty value deletes. The write may remain in flight.
+  void write(int proposer, BytesView item, const Bytes& value, Duration ttl = {}) {
+    send(proposer,
+         WriteRequest{.head = head(proposer, item),
+                      .kind = value.empty() ? WriteKind::remove : WriteKind::put,
+                      .precondition = Precondition::overwrite,
+                      .value = value,
+                      .ttl = ttl,
+                      .is_strong = true,
+                      .ticket = keeps_receipts ? strong::Ticket{1, request_count_, 0, 600'000}
+                                               : strong::Ticket{}});
+  }
+  bool is_write_acknowledged() const { return holds_alternative<WriteReply>(reply_); }
+  /// The value, "absent" or "unavailable".
+  Bytes read(int proposer, BytesView item) {
+    send(proposer, GetRequest{head(proposer, item)});
+    for (int turn = 0; turn < 60 && !holds_alternative<GetReply>(reply_); ++turn) {
+      cluster_.advance(milliseconds(50));
+    }
+    const auto* got = get_if<GetReply>(&reply_);
+    if (got == nullptr) return "unavailable";
+    return got->object.empty() ? "absent" : strong_value_of(got->object).first;
+  }
+
+ private:
+  static constexpr NodeId kCaller{7, 7};
+
+  static BucketProperties properties(int n) {
+    return {.n = n,
+            .r = QuorumSize::majority(),
+            .w = QuorumSize::majority(),
+            .kind = ObjectKind::strong,
+            .mode = QuorumMode::strict};
+  }
+  static ProtocolOptions options() {
+    ProtocolOptions options;
+    options.anti_entropy.is_on = false;
+    options.objects.cache_bytes = 0;
+    options.strong.page_record_count = 2;
+    return options;
+  }
+  int node(int owner) const { return nodes_.at(static_cast<std::size_t>(owner)); }
+  int owner_of(const NodeId& id) const {
+    return static_cast<int>(std::ranges::find(ids_, id) - ids_.begin());
+  }
+  RequestHead head(int proposer, BytesView item) {
+    return {.bucket = is_collection_ ? item_keyspace_of("s") : Bytes("s"),
+            .key = is_collection_ ? item_key("p", item) : Bytes("p"),
+            .layout = cluster_.core(node(proposer)).layout()->version,
+            .time_left = seconds(2),
+            .forwarded = true,
+            .is_delegated = true};
+  }
+  void send(int proposer, Body request) {
+    reply_ = {};
+    const auto id = static_cast<RequestId>(++request_count_);
+    cluster_.queue.push_back({kCaller, cluster_.id(node(proposer)), {id, std::move(request)}});
+    cluster_.run();
+  }
+  bool passes(CoreCluster::Envelope envelope) {
+    Body& body = envelope.message.body;
+    if (envelope.to == kCaller && to_number(envelope.message.id) == request_count_) reply_ = body;
+    if (const auto* reap = get_if<ReapRequest>(&body)) last_stamp_ = reap->layout;
+    auto* page = get_if<RecoveryPage>(&body);
+    if (empties_recovery && page != nullptr && !page->records.empty()) {
+      page->records.clear();
+      cluster_.queue.push_front(std::move(envelope));
+      return false;
+    }
+    if (!holds || !holds(owner_of(envelope.from), owner_of(envelope.to), body)) return true;
+    held_.push_back(std::move(envelope));
+    return false;
+  }
+
+  bool is_collection_;
+  CoreCluster cluster_;
+  std::vector<NodeId> ids_;
+  std::vector<int> nodes_;
+  std::vector<CoreCluster::Envelope> held_;
+  std::uint64_t request_count_ = 0;
+  Body reply_;
+  LayoutStamp last_stamp_;
+};
+
+}  // namespace dynakv::testing

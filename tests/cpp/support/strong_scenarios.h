@@ -1,0 +1,279 @@
+// Schedules for strong buckets that random seeds rarely draw. Each returns what a last read finds.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "dynakv/sim/cluster/simulation.h"
+#include "tests/cpp/support/strong_owners.h"
+
+namespace dynakv::testing {
+
+inline constexpr bool kCollection = true;
+inline constexpr bool kSingleKey = false;
+
+inline bool asks(const Body& body, AskKind kind) {
+  const auto* request = get_if<StrongRequest>(&body);
+  return request != nullptr && std::ranges::count(request->asks, kind, &StrongAsk::kind) != 0;
+}
+
+/// That owner is not asked to vote.
+inline StrongOwners::Rule without(int owner) {
+  return [owner](int, int to, const Body& body) {
+    return to == owner && holds_alternative<StrongRequest>(body);
+  };
+}
+
+// The other owners vote in turn, so that each would lack every second write.
+inline Bytes votes_of_a_lagging_owner() {
+  StrongOwners owners(kCollection);
+  int absent = 2;
+  owners.holds = [&](int from, int to, const Body& body) {
+    return without(absent)(from, to, body) || holds_alternative<StrongPage>(body);
+  };
+  for (const char* item : {"a", "b", "c", "d", "e", "f"}) {
+    owners.write(0, item, "1");
+    absent = 3 - absent;
+  }
+  owners.crash(0);
+  owners.holds = nullptr;
+  return owners.read(1, "a");
+}
+
+// Owner 1 learns that the first write was decided only from the head that replaces it.
+inline Bytes a_head_that_replaces_effects() {
+  StrongOwners owners(kCollection);
+  owners.holds = [](int, int to, const Body& body) {
+    return without(2)(0, to, body) || asks(body, AskKind::decided) ||
+           holds_alternative<StrongPage>(body);
+  };
+  owners.write(0, "a", "1");
+  owners.write(0, "b", "2");
+  owners.crash(0);
+  owners.holds = nullptr;
+  return owners.read(1, "a");
+}
+
+// An item changes after the page that had it was copied.
+inline Bytes a_write_between_pages() {
+  StrongOwners owners(kCollection);
+  owners.holds = without(2);
+  for (const char* item : {"a", "b", "c", "d"}) owners.write(0, item, "old");
+  const auto is_later_page = [](int, int, const Body& body) {
+    const auto* request = get_if<PartitionPageRequest>(&body);
+    return request != nullptr && !request->from.empty();
+  };
+  owners.holds = is_later_page;
+  owners.write(0, "e", "old");
+  owners.holds = [&](int from, int to, const Body& body) {
+    return is_later_page(from, to, body) || without(2)(from, to, body);
+  };
+  owners.write(0, "a", "1");
+  owners.holds = without(2);
+  owners.wait(seconds(1));
+  owners.crash(0);
+  owners.holds = nullptr;
+  return owners.read(2, "a");
+}
+
+// Owner 2 forgets its promise to owner 1, and is then asked to confirm the ballot of owner 0.
+inline Bytes a_forgotten_promise() {
+  StrongOwners owners(kSingleKey);
+  owners.write(0, {}, "old");
+  owners.holds = without(0);
+  owners.write(1, {}, "1");
+  owners.holds = [](int, int to, const Body& body) {
+    return without(1)(0, to, body) || holds_alternative<LayoutProposal>(body);
+  };
+  owners.wipe(2);
+  const Bytes first = owners.read(0, {});
+  owners.holds = nullptr;
+  return first == "unavailable" ? owners.read(0, {}) : first;
+}
+
+inline Bytes a_lost_vote() {
+  StrongOwners owners(kSingleKey);
+  owners.empties_recovery = true;
+  owners.holds = without(1);
+  owners.write(0, {}, "1");
+  owners.wipe(2);
+  owners.crash(0);
+  owners.holds = nullptr;
+  return owners.read(1, {});
+}
+
+inline Bytes disks_that_are_lost_in_turn() {
+  StrongOwners owners(kCollection);
+  owners.write(0, "a", "1");
+  owners.wait(seconds(60));
+  owners.wipe(2);
+  owners.wipe(1);
+  owners.crash(0);
+  return owners.read(1, "a");
+}
+
+inline Bytes n_that_shrinks_twice() {
+  StrongOwners owners(kSingleKey, 5);
+  owners.empties_recovery = true;
+  owners.holds = [](int, int to, const Body& body) {
+    return without(1)(0, to, body) || without(2)(0, to, body);
+  };
+  owners.write(0, {}, "1");
+  owners.holds = [](int, int, const Body& body) {
+    return holds_alternative<HandoverRequest>(body) || holds_alternative<ReplicaPut>(body);
+  };
+  owners.set_n(4);
+  owners.set_n(3);
+  owners.crash(0);
+  return owners.read(1, {});
+}
+
+// The new owners have copied the slot, and only two of the old ones vote before the switch.
+inline Bytes a_write_while_n_grows() {
+  StrongOwners owners(kSingleKey, 3, 2);
+  owners.empties_recovery = true;
+  owners.begin_to_set_n(5);
+  owners.wait(milliseconds(50));
+  owners.holds = [](int, int to, const Body& body) {
+    return holds_alternative<LayoutProposal>(body) ||
+           (to >= 2 && holds_alternative<StrongRequest>(body));
+  };
+  owners.wait(seconds(10));
+  owners.write(0, {}, "1");
+  const bool was_acknowledged = owners.is_write_acknowledged();
+  owners.wait(seconds(3));
+  owners.holds = nullptr;
+  owners.wait(seconds(60));
+  if (!was_acknowledged) owners.write(0, {}, "1");
+  owners.crash(0);
+  owners.crash(1);
+  return owners.read(2, {});
+}
+
+// Owner 2 holds a put in its head, and hears of its decision after the item was deleted.
+inline Bytes a_put_that_is_applied_late() {
+  StrongOwners owners(kCollection);
+  owners.write(0, "kept", "1");
+  owners.holds = [](int, int to, const Body& body) {
+    return to == 2 && asks(body, AskKind::decided);
+  };
+  owners.write(0, "a", "old");
+  owners.holds = [](int, int to, const Body& body) {
+    return without(2)(0, to, body) || holds_alternative<StrongPage>(body);
+  };
+  owners.write(0, "a", {});
+  owners.wait(seconds(60));
+  owners.deliver_first_held();
+  owners.write(0, "b", "1");
+  owners.wait(seconds(2));
+  return owners.read(2, "a");
+}
+
+inline Bytes a_proposal_that_outlives_the_tombstone() {
+  StrongOwners owners(kSingleKey);
+  owners.holds = [](int, int to, const Body& body) {
+    return to == 2 && asks(body, AskKind::accept);
+  };
+  owners.write(0, {}, "old");
+  owners.holds = nullptr;
+  owners.write(0, {}, {});
+  owners.wait(seconds(60));
+  owners.deliver_first_held();
+  return owners.read(2, {});
+}
+
+// A head with a put is delayed until the item's tombstone has been reaped.
+inline Bytes effects_that_outlive_the_tombstone() {
+  StrongOwners owners(kCollection);
+  owners.keeps_receipts = true;
+  owners.write(0, "kept", "1");
+  owners.holds = [](int, int to, const Body& body) {
+    return to == 2 && asks(body, AskKind::accept);
+  };
+  owners.write(0, "a", "old");
+  owners.holds = nullptr;
+  owners.write(0, "a", {});
+  owners.wait(seconds(60));
+  owners.holds = [](int, int, const Body& body) { return holds_alternative<StrongPage>(body); };
+  owners.corrupt(2, "kept");
+  owners.deliver_first_held_as_repair();
+  owners.wait(seconds(20));
+  return owners.read(2, "a");
+}
+
+inline Bytes a_clock_that_is_set_back() {
+  StrongOwners owners(kSingleKey);
+  owners.write(0, {}, "old", seconds(100));
+  owners.shift_wall(seconds(200));
+  const Bytes first = owners.read(0, {});
+  owners.shift_wall(seconds(-200));
+  return first == "absent" ? owners.read(0, {}) : first;
+}
+
+inline Bytes read_after_power_loss(std::uint64_t seed) {
+  const BucketProperties bucket = apply_properties({}, {{"conflict", "strong"}}).value();
+  Simulation simulation({.node_count = 3,
+                         .seed = seed,
+                         .defaults = bucket,
+                         .sync_before_effects = false,
+                         .sync_delay_mean = seconds(5)});
+  const int client = simulation.add_client();
+  const auto perform = [&](SimOperation operation) {
+    simulation.run_for(seconds(20));
+    const OperationId id = simulation.start(client, std::move(operation));
+    std::optional<Reply> reply;
+    simulation.run_until([&] { return reply || (reply = simulation.take_reply(id)); }, seconds(60));
+    return std::move(reply).value_or(Reply{}).outcome;
+  };
+  perform(WriteOperation{.bucket = "s", .key = "k", .value = "1"});
+  for (int node = 0; node < 3; ++node) simulation.crash(node, true);
+  for (int node = 0; node < 3; ++node) EXPECT_TRUE(simulation.restart(node));
+  const Body read = perform(GetOperation{"s", "k"});
+  const auto* got = get_if<GetReply>(&read);
+  return got != nullptr ? strong_value_of(got->object).first : "unavailable";
+}
+
+// A power loss spares a random part of what was not synced.
+inline Bytes a_power_loss_with_os_durability() {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    if (Bytes found = read_after_power_loss(seed); found != "1") return found;
+  }
+  return "1";
+}
+
+struct StrongScenario {
+  const char* name;
+  Bytes (*run)();
+  const char* right;
+  /// The injected bug with which it goes wrong.
+  std::string_view bug;
+};
+
+inline constexpr auto kStrongScenarios = std::to_array<StrongScenario>({
+    {"votes_of_a_lagging_owner", votes_of_a_lagging_owner, "1", "lagging_acceptor_votes"},
+    {"a_head_that_replaces_effects", a_head_that_replaces_effects, "1", "replaced_head_is_dropped"},
+    {"a_write_between_pages", a_write_between_pages, "1", "copy_proves_last_page"},
+    {"a_forgotten_promise", a_forgotten_promise, "1", "lost_votes_need_no_layout"},
+    {"a_lost_vote", a_lost_vote, "1", "copy_skips_heads"},
+    {"disks_that_are_lost_in_turn", disks_that_are_lost_in_turn, "1", "copy_skips_marks"},
+    {"n_that_shrinks_twice", n_that_shrinks_twice, "1", "shrinking_copies_nothing"},
+    {"a_write_while_n_grows", a_write_while_n_grows, "1", "move_needs_one_majority"},
+    {"a_put_that_is_applied_late", a_put_that_is_applied_late, "absent", "reaping_ignores_lag"},
+    {"a_proposal_that_outlives_the_tombstone", a_proposal_that_outlives_the_tombstone, "absent",
+     "old_accepts_are_not_fenced"},
+    {"a_power_loss_with_os_durability", a_power_loss_with_os_durability, "1",
+     "votes_are_not_synced"},
+    {"a_clock_that_is_set_back", a_clock_that_is_set_back, "absent", "expiry_is_not_decided"},
+    {"effects_that_outlive_the_tombstone", effects_that_outlive_the_tombstone, "absent",
+     "reaped_effects_not_fenced"},
+});
+
+inline std::string name_of_scenario(const ::testing::TestParamInfo<StrongScenario>& each) {
+  return each.param.name;
+}
+
+}  // namespace dynakv::testing
