@@ -422,6 +422,10 @@ void Proposer::handle_timer(Now now, TimerId timer, Outbox& out) {
 
 void Proposer::tick(Now now, Outbox& out) {
   tick_at_ = Instant::far_future();
+  // The timer only continues the work of a full step. Partitions that cannot go on would otherwise
+  // keep every step full.
+  if (!ready_.empty() && now.steady - ticked_at_ < kTickInterval) return;
+  ticked_at_ = now.steady;
   snapshots_.close_idle(now.steady);
   for (auto& [name, partition] : active_) {
     partition.operations.follow_time(now, out);

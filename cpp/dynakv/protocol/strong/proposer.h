@@ -130,6 +130,7 @@ class Proposer final : public Machine {
   /// VoterState::revision() under which the ballots were taken.
   std::uint64_t revision_ = 0;
   Instant tick_at_ = Instant::far_future();
+  Instant ticked_at_;
   std::uint64_t proposal_count_ = 0;
   std::uint64_t open_count_ = 0;
   std::uint64_t lost_ballot_count_ = 0;
