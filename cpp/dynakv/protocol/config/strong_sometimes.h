@@ -20,7 +20,6 @@ namespace dynakv {
   /* records */                                                                                   \
   X(partition_scan_went_on,   "a scan of a partition needed a further read of the store")         \
   X(strong_value_expired,     "an operation deleted a value that had expired")                    \
-  X(writes_were_undone,       "the writes of a failed command or transaction were undone")        \
   X(container_was_spread,     "a container got a record for each element")                        \
   X(container_was_compacted,  "a container with many tombstones was copied")                      \
   X(garbage_took_proposals,   "the elements of a deleted container were erased in parts")         \

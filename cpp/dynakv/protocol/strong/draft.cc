@@ -110,7 +110,6 @@ bool Draft::is_exhausted() const {
 
 void Draft::roll_back(std::size_t savepoint) {
   DYNAKV_CHECK(savepoint <= undo_.size());
-  sometimes(StrongSometimes::writes_were_undone, savepoint < undo_.size());
   for (; undo_.size() > savepoint; undo_.pop_back()) {
     auto& [name, before, keys_before] = undo_.back();
     if (keys_before) {

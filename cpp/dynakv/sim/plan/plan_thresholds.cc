@@ -45,7 +45,8 @@ void lower_strong_thresholds(StrongOptions& options, ThresholdDraw lower) {
   lower(options.message_ask_count, 2);
   lower(options.message_bytes, kFewBytes);
   lower(options.page_bytes, kFewBytes);
-  lower(options.page_scan_count, kFewRecords);
+  // Each page of a copy lists thousands of slots, so smaller ones would only cost time.
+  lower(options.page_scan_count, 64, 32);
   lower(options.copy_count, 2);
 }
 
