@@ -18,6 +18,7 @@ namespace dynakv::strong {
   X(read_is_not_confirmed,      "I36: a read is answered without a quorum")                       \
   X(first_read_is_no_barrier,   "I36: the first read under a ballot leaves the head as it is")    \
   X(elements_are_left_behind,   "I2: the elements of a deleted container are never erased")       \
+  X(short_page_ends_scan,       "I38: a scan takes a page with few records for the last one")     \
   X(watch_is_ignored,           "I38: a transaction runs although a watched key has changed")     \
   X(receipts_are_ignored,       "I36: a retried write is applied again")                          \
   X(failed_retry_has_no_receipt, "I13: an earlier attempt is applied after a retry has failed")   \

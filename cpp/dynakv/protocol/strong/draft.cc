@@ -285,7 +285,8 @@ Bytes Draft::scan(NameRange range, std::size_t record_count, const Visitor& visi
     if (!records) failure_ = records.error();
     if (failure_) return {};
     NameRange covered = range;
-    if (records->has_more()) end_after(records->back().first, covered);
+    const bool ends_early = records->size() < stride && canary(StrongCanary::short_page_ends_scan);
+    if (records->has_more() && !ends_early) end_after(records->back().first, covered);
     ValueMap page;
     for (auto& [name, encoded] : *records) {
       read_bytes_ += encoded.size();
