@@ -8,7 +8,7 @@ set -euo pipefail
 # shellcheck source=../dev
 source "$(dirname "${BASH_SOURCE[0]}")/../dev"
 
-LAST_RELEASE=dd24f601
+LAST_RELEASE=424fa51f
 SEEDS_IN_ALL=1100 # enough to require that every rare situation is reached
 STRONG_SEEDS_IN_ALL=10000
 

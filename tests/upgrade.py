@@ -3,7 +3,8 @@
 Three processes of the earlier release take writes. They are stopped and started with this release,
 one after the other, and then with the earlier one again. No acknowledged write may be missing.
 If the earlier release has collections, data types and the Redis protocol, those are written at each
-step and read through every node, and a counter is incremented all the time.
+step and read through every node, and a counter is incremented all the time. The same goes for
+strong buckets, their locks and strong Redis databases.
 """
 
 from __future__ import annotations
@@ -18,13 +19,15 @@ import threading
 import time
 from contextlib import ExitStack
 from pathlib import Path
+from types import ModuleType
 
 import dynakv
 
-from tests.releases import features
+from tests.releases import features, strong
 
 NAMES = ("n1", "n2", "n3")
 PATIENCE_S = 60.0
+COUNTER_BUCKETS = {features: features.TYPED, strong: strong.KEYED}
 
 
 class Process:
@@ -85,9 +88,10 @@ class Writer(threading.Thread):
 class Incrementer(threading.Thread):
     """Adds to a counter all the time, and keeps the bounds of its value."""
 
-    def __init__(self, client: dynakv.Client) -> None:
+    def __init__(self, client: dynakv.Client, bucket: str) -> None:
         super().__init__(daemon=True)
-        self._counter = client.bucket(features.TYPED).counter("increments")
+        self._bucket = bucket
+        self._counter = client.bucket(bucket).counter("increments")
         self._is_over = threading.Event()
         self._acked = self._in_doubt = 0
 
@@ -105,36 +109,47 @@ class Incrementer(threading.Thread):
         self._is_over.set()
         self.join(PATIENCE_S)
         value = self._counter.get(r="all")
-        print(f"{self._acked:,} increments acknowledged, {self._in_doubt} in doubt, read {value:,}")
+        counts = f"{self._acked:,} increments acknowledged, {self._in_doubt} in doubt"
+        print(f"{self._bucket}: {counts}, read {value:,}")
         return 0 < self._acked <= value <= self._acked + self._in_doubt
 
 
 class FeatureCheck:
     """Writes `features` through one node after another, and reads all so far through each."""
 
-    def __init__(self, client: dynakv.Client, nodes: list[Process]) -> None:
+    def __init__(
+        self, client: dynakv.Client, nodes: list[Process], kinds: list[ModuleType]
+    ) -> None:
         self._client = client.with_options(timeout=PATIENCE_S)
         self._addresses = [node.resp for node in nodes if node.resp]
+        self._kinds = kinds
+        self._tokens: dict[str, dict[str, int]] = {}
         self.tags: list[str] = []
 
     def step(self) -> int:
         """Return the number of differences."""
         for address in self._addresses:
             self.tags.append(f"set {len(self.tags)}")
-            features.write(self._client, address, self.tags[-1])
+            for kind in self._kinds:
+                kind.write(self._client, address, self.tags[-1])
+            if strong in self._kinds:
+                self._tokens[self.tags[-1]] = strong.take_locks(self._client, self.tags[-1])
         found = [
             f"through {address}: {difference}"
             for address in self._addresses
             for tag in self.tags
-            for difference in features.differences(self._client, address, tag)
+            for kind in self._kinds
+            for difference in kind.differences(self._client, address, tag)
         ]
+        for tag, tokens in self._tokens.items():
+            found += strong.lock_differences(self._client, tag, tokens)
         sys.stdout.writelines(f"{line}\n" for line in found)
         return len(found)
 
 
-def has_features(python: str) -> bool:
-    """Return whether the release of this interpreter has `features`."""
-    script = "from tests.releases import features; print(features.are_available())"
+def has_features(python: str, kind: ModuleType) -> bool:
+    """Return whether the release of this interpreter has `features`, or `strong`."""
+    script = f"import {kind.__name__} as kind; print(kind.are_available())"
     return subprocess.check_output([python, "-c", script], text=True).strip() == "True"
 
 
@@ -166,11 +181,11 @@ def main() -> int:
     earlier = os.path.abspath(sys.argv[1])
     failures = 0
     with tempfile.TemporaryDirectory() as name:
-        free, with_features = free_addresses(2 * len(NAMES)), has_features(earlier)
+        kinds = [each for each in COUNTER_BUCKETS if has_features(earlier, each)]
+        free = free_addresses(2 * len(NAMES))
         members = {each: free.pop() for each in NAMES}
         nodes = [
-            Process(each, Path(name), members, free.pop() if with_features else None)
-            for each in NAMES
+            Process(each, Path(name), members, free.pop() if kinds else None) for each in NAMES
         ]
         try:
             for node in nodes:
@@ -179,11 +194,11 @@ def main() -> int:
             wait_for_all(client)
             writer = Writer(client)
             writer.start()
-            check, incrementer = FeatureCheck(client, nodes), None
-            if with_features:
-                features.create_buckets(client)
-                incrementer = Incrementer(client)
-                incrementer.start()
+            check, incrementers = FeatureCheck(client, nodes, kinds), []
+            for kind in kinds:
+                kind.create_buckets(client)
+                incrementers.append(Incrementer(client, COUNTER_BUCKETS[kind]))
+                incrementers[-1].start()
             failures += check.step()
             for release, python in (("this release", sys.executable), ("back again", earlier)):
                 for node in nodes:
@@ -201,8 +216,8 @@ def main() -> int:
                     print(f"  {listed:,} keys listed")
             writer.halt()
             print(f"{writer.failed} writes failed meanwhile")
-            if incrementer is not None:
-                failures += not incrementer.finish()
+            failures += sum(not each.finish() for each in incrementers)
+            if kinds:
                 print(f"{len(check.tags)} sets of items, data types and Redis keys were compared")
             client.close()
         finally:

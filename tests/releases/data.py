@@ -8,6 +8,9 @@
     placement.json  owners of some keys in each bucket
     features/       a second cluster with `tests.releases.features`, if the release has them
     backups/        a backup of that cluster
+    strong/         a third cluster with `tests.releases.strong`, if the release has them
+    strong-backups/ a backup of that cluster, made before it got its garbage
+    strong.json     the tokens of its locks, and a context
 """
 
 from __future__ import annotations
@@ -15,12 +18,14 @@ from __future__ import annotations
 import hashlib
 import json
 import pickle
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 import dynakv
 
-from tests.releases import features
+from tests.releases import features, strong
+from tests.resp_client import RespClient
 
 BUCKETS: dict[str, Any] = {
     "likes": {"conflict": "lww"},
@@ -44,6 +49,13 @@ def values(prefix: str, count: int) -> dict[str, bytes]:
 # of the bucket "single" that n2 owns exist only as hints.
 FLUSHED = {name: values("flushed", 40) for name in ("default", *BUCKETS)}
 MISSED = {name: values("missed", 30) for name in ("default", "likes", "single")}
+# The sizes of the Redis keys of the third cluster, by tag.
+STRONG_SIZES = {
+    "flushed": (strong.PACKED, strong.SPREAD, strong.LARGE),
+    "missed": (strong.PACKED, strong.SPREAD),
+}
+GARBAGE_DATABASES = (2, 3)
+GARBAGE_RECORDS = 1500
 
 
 def open_cluster(folder: Path, **fields: Any) -> dynakv.LocalCluster:
@@ -136,10 +148,58 @@ def write_features(folder: Path) -> None:
         kv.admin.backup_to(folder / "backups", "release", timeout=60)
 
 
+def open_strong(folder: Path, **fields: Any) -> dynakv.LocalCluster:
+    """Start the third cluster in `folder`."""
+    return dynakv.LocalCluster(3, data_dir=folder / "strong", listen=LISTEN, resp=True, **fields)
+
+
+def write_strong(folder: Path) -> None:
+    patient = dynakv.RequestOptions(timeout=60)
+    with open_strong(folder) as cluster:
+        kv = cluster.client(options=patient)
+        strong.create_buckets(kv)
+        for database in GARBAGE_DATABASES:
+            kv.admin.create_bucket(f"db{database}", conflict="strong", single_partition=True)
+        strong.write(kv, cluster.resp_addresses[0], "flushed", STRONG_SIZES["flushed"])
+        kept: dict[str, Any] = {"flushed": strong.take_locks(kv, "flushed")}
+        kept["context"] = bytes(kv.bucket(strong.KEYED).get("flushed plain").context).hex()
+    with open_strong(folder) as cluster:
+        cluster.kill(2)
+        kv = cluster.client(options=patient)
+        strong.write(kv, cluster.nodes[0].resp_address, "missed", STRONG_SIZES["missed"])
+        kept["missed"] = strong.take_locks(kv, "missed")
+        kv.admin.backup_to(folder / "strong-backups", "release", timeout=60)
+        leave_garbage(cluster)
+    (folder / "strong.json").write_text(json.dumps(kept))
+
+
+def leave_garbage(cluster: dynakv.LocalCluster) -> None:
+    """Delete a large list and flush a database, and kill the nodes before they have erased them."""
+    deleted, flushed = GARBAGE_DATABASES
+    with ExitStack() as stack:
+        first, second = (
+            stack.enter_context(RespClient(cluster.nodes[0].resp_address)) for _ in range(2)
+        )
+        first.value("SELECT", deleted)
+        first.value("RPUSH", "garbage", *[b""] * GARBAGE_RECORDS)
+        second.value("SELECT", flushed)
+        second.value("MSET", *(word for n in range(GARBAGE_RECORDS) for word in (n, b"")))
+        cluster.delay(0, 1, 0.2)  # each proposal erases about 256 records
+        for redis, command in ((first, ["DEL", "garbage"]), (second, ["FLUSHDB"])):
+            for words in (["MULTI"], command, ["SET", "kept", "value"], ["EXEC"]):
+                redis.send(*words)
+        for redis in (first, second):
+            assert [redis.read()[0] for _ in range(4)] == ["+", "+", "+", "*"]
+        cluster.kill(0)
+        cluster.kill(1)
+
+
 def write(folder: Path) -> None:
     """Fill the empty `folder` with the installed release."""
     if features.are_available():
         write_features(folder)
+    if strong.are_available():
+        write_strong(folder)
     with open_cluster(folder) as cluster:
         contexts = write_keys(cluster)
         write_pickles(cluster, folder / "pickles")

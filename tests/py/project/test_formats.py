@@ -6,6 +6,7 @@ import json
 import pickle
 import sys
 import tarfile
+from collections import Counter
 from pathlib import Path
 
 import dynakv
@@ -13,10 +14,12 @@ import pytest
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
-from tests.releases import DATA_FILE, FOLDER, data, features, recorded
+from tests.releases import DATA_FILE, FOLDER, data, features, recorded, strong
+from tests.resp_client import RespClient
 
 PATIENT = dynakv.RequestOptions(timeout=30)
 DELETED = [(b, key) for b in ("default", "likes") for key in ("deleted", "deleted without n2")]
+WITH_STRONG_BUCKETS = sorted(set(recorded()) - {"8691680", "f8612e8", "dd24f601"})
 
 
 def unpack(archive: Path, folder: Path) -> Path:
@@ -49,7 +52,7 @@ def assert_whole(kv):
 
 
 def test_the_releases_have_snapshots():
-    assert {"8691680", "f8612e8", "dd24f601"} <= set(recorded())
+    assert {"8691680", "f8612e8", "dd24f601", "424fa51f"} <= set(recorded())
 
 
 def test_a_cluster_of_each_release_opens_whole(stored):
@@ -115,6 +118,72 @@ def test_collections_data_types_and_redis_keys_of_each_release_open(release, sou
         for tag in ("flushed", "missed"):
             assert features.differences(kv, cluster.resp_addresses[2], tag) == []
         assert kv.bucket(features.TYPED).counter("missed counter").add(5) == 2**62
+
+
+def assert_strong_data_is_whole(kv, redis_address):
+    for tag, sizes in data.STRONG_SIZES.items():
+        assert strong.differences(kv, redis_address, tag, sizes) == []
+    assert kv.bucket(strong.SINGLE).counter("missed counter").add(5) == 2**62
+    with RespClient(redis_address) as redis:
+        redis.value("SELECT", strong.DATABASE)
+        assert redis.value("DBSIZE") == sum(
+            3 + 5 * len(each) for each in data.STRONG_SIZES.values()
+        )
+        # A stream keeps its last ID, even if that entry was deleted.
+        assert redis.value("XADD", "flushed emptied", "7-*", "a", 1) == b"7-8"
+        assert redis.value("XADD", "missed 100 stream", "1-*", "a", 1) == b"1-102"
+        assert redis.value("RPUSH", f"flushed {strong.LARGE} list", 0) == strong.LARGE + 1
+
+
+@pytest.mark.parametrize("release", WITH_STRONG_BUCKETS)
+def test_strong_buckets_of_each_release_open_in_place(release, tmp_path):
+    unpack(FOLDER / release / DATA_FILE, tmp_path)
+    kept = json.loads((tmp_path / "strong.json").read_text())
+    with data.open_strong(tmp_path) as cluster:
+        cluster.kill(0)  # every majority now includes the node that has missed writes
+        kv = cluster.client(options=PATIENT)
+        assert_strong_data_is_whole(kv, cluster.nodes[2].resp_address)
+        for tag in data.STRONG_SIZES:
+            assert strong.lock_differences(kv, tag, kept[tag]) == []
+        context = dynakv.Context.from_bytes(bytes.fromhex(kept["context"]))
+        kv.bucket(strong.KEYED).put("flushed plain", b"new", if_context=context)
+        with pytest.raises(dynakv.ConditionFailed):
+            kv.bucket(strong.KEYED).put("flushed plain", b"again", if_context=context)
+
+
+@pytest.mark.parametrize("release", WITH_STRONG_BUCKETS)
+def test_pending_garbage_of_each_release_stays_hidden_and_is_collected(release, tmp_path):
+    unpack(FOLDER / release / DATA_FILE, tmp_path)
+    copies = dynakv._core.StoredCopies(bytes(tmp_path / "strong" / "n0"), 0)
+    pages = iter(lambda: copies.next(1000), [])
+    live = Counter(bucket[:3] for page in pages for _, bucket, _, digest, _ in page if digest)
+    assert all(live[b"db%d" % each] > data.GARBAGE_RECORDS / 2 for each in data.GARBAGE_DATABASES)
+    with data.open_strong(tmp_path) as cluster, RespClient(cluster.resp_addresses[2]) as redis:
+        admin = cluster.client(options=PATIENT).admin
+
+        def records(database):
+            return admin.bucket_stats(f"db{database}")[f"db{database}"].keys
+
+        for database in data.GARBAGE_DATABASES:
+            redis.value("SELECT", database)
+            assert redis.value("KEYS", "*") == [b"kept"]
+            assert redis.value("RPUSH", "garbage", "new") == 1
+            cluster.wait_until(lambda n=database: records(n) < 10, timeout=60)
+            assert sorted(redis.value("KEYS", "*")) == [b"garbage", b"kept"]
+            assert redis.value("LRANGE", "garbage", 0, -1) == [b"new"]
+
+
+@pytest.mark.parametrize("source", ["strong", "strong-backups"])
+@pytest.mark.parametrize("release", WITH_STRONG_BUCKETS)
+def test_strong_buckets_of_each_release_are_restored(release, source, tmp_path):
+    unpack(FOLDER / release / DATA_FILE, tmp_path)
+    with dynakv.LocalCluster(3, storage="memory", resp=True) as cluster:
+        kv = cluster.client(options=PATIENT)
+        kv.admin.restore([tmp_path / source], timeout=30)
+        assert_strong_data_is_whole(kv, cluster.resp_addresses[2])
+        for database in data.GARBAGE_DATABASES:
+            keys = [each.key for each in kv.bucket(f"db{database}").scan()]
+            assert keys == ([b"kept"] if source == "strong" else [])
 
 
 def test_pickles_of_each_release_load(stored, request):
