@@ -77,6 +77,8 @@ spec:
             - --http=0.0.0.0:7480
             - --http-api
             - --resp=0.0.0.0:6379
+            # Job queues need lists and transactions, which only strong databases have.
+            - --resp-consistency=strong
             - --log-format=json
             - --member=dynakv-0=dynakv-0.dynakv:7400
             - --member=dynakv-1=dynakv-1.dynakv:7400

@@ -10,9 +10,11 @@ from __future__ import annotations
 import base64
 import binascii
 import codecs
+import errno
 import functools
 import io
 import os
+import re
 import sys
 import warnings
 from collections.abc import Callable, Iterator, Sequence
@@ -77,6 +79,11 @@ __all__ = [
 
 FAILED, USAGE, QUORUM, CONFLICT = 1, 2, 3, 4
 _PIPE_COLUMNS = 160
+# A node's start raises ConfigError for these too, but a service manager should try it again.
+_MAY_PASS = re.compile(
+    rf"cannot listen on \S+: ({os.strerror(errno.EADDRINUSE)}|{os.strerror(errno.EADDRNOTAVAIL)}"
+    r"|unknown host)|the data directory .* is in use by another process"
+)
 
 At = Annotated[
     str,
@@ -215,7 +222,7 @@ def exit_code_of(error: DynakvError) -> int:
         return CONFLICT
     if isinstance(error, QuorumError):
         return QUORUM
-    if isinstance(error, (ConfigError, ContextError)):
+    if isinstance(error, (ConfigError, ContextError)) and not _MAY_PASS.match(error.message):
         return USAGE
     return FAILED
 

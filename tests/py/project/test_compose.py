@@ -32,6 +32,11 @@ def test_all_build_dependencies_are_installed(file: str) -> None:
     assert needed <= set((ROOT / file).read_text().split())
 
 
+def test_the_image_has_the_extras_of_the_debian_package() -> None:
+    (extras,) = re.findall(r"BUNDLED_EXTRAS=(.*)", (ROOT / "packaging/deb.sh").read_text())
+    assert f"/src[{extras}]" in (ROOT / "deploy/Containerfile").read_text()
+
+
 @pytest.mark.extended
 def test_the_services_form_a_cluster_that_survives_a_restart(
     tmp_path: Path, wait_until: Callable[..., None], free_ports: Callable[[int], list[int]]
@@ -69,5 +74,7 @@ def test_the_services_form_a_cluster_that_survives_a_restart(
         for name in SERVICES:
             with RespClient(addresses[f"{name}:6379"]) as redis:
                 redis.value("INCR", "visits")
+                redis.value("RPUSH", "jobs", name)
     with running(), RespClient(addresses["n1:6379"]) as redis:
         assert redis.value("GET", "visits") == b"3"
+        assert redis.value("BLPOP", "jobs", 1) == [b"jobs", b"n1"]

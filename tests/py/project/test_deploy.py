@@ -53,6 +53,35 @@ def test_the_unit_is_one(tmp_path: Path) -> None:
     assert "dynakv.service:" not in done.stderr, done.stderr
 
 
+def _unit_setting(name: str) -> list[str]:
+    text = (DEPLOY / "dynakv.service").read_text()
+    return " ".join(re.findall(rf"^{name}=(.*)", text, re.MULTILINE)).split()
+
+
+def test_the_unit_retries_only_what_may_pass(tmp_path: Path) -> None:
+    def is_retried(settings: str) -> bool:
+        (tmp_path / "node.toml").write_text(f'n = 1\ndata_dir = "{tmp_path}/data"\n{settings}')
+        command = [sys.executable, "-m", "dynakv", "serve", "--config", tmp_path / "node.toml"]
+        code = subprocess.run(command, capture_output=True, timeout=60).returncode
+        assert code != 0
+        return str(code) not in _unit_setting("RestartPreventExitStatus")
+
+    assert not is_retried("lisen = 1")
+    assert not is_retried('listen = "0.0.0.0:0"')
+    with socket.create_server(("127.0.0.1", 0)) as holder:
+        for port in ("listen", "http", "resp"):
+            assert is_retried(f'{port} = "127.0.0.1:{holder.getsockname()[1]}"')
+    with dynakv.Node(dynakv.NodeConfig(name="n0", data_dir=tmp_path / "data", n=1, r=1, w=1)):
+        assert is_retried("")
+
+
+def test_the_unit_allows_the_documented_places_for_snapshots() -> None:
+    page = (ROOT / "docs/operations/deployment.md").read_text()
+    (places,) = re.findall(r"`backup_dir` below (.*?)\.", page, re.DOTALL)
+    # Without the hyphen, a place that does not exist would stop the unit.
+    assert _unit_setting("ReadWritePaths") == [f"-{it}" for it in re.findall("`(.*?)`", places)]
+
+
 def _mount_secrets(pod: str, secrets: Path, root: Path) -> None:
     """Copy below `root` what the manifest mounts into a pod from the Secrets in `secrets`."""
     documents = yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text())
@@ -93,7 +122,7 @@ class _Pod:
             text = text.replace(f"dynakv-{each}.dynakv:7400", f"127.0.0.1:{ports[each]}")
         text = text.replace("0.0.0.0:7400", f"127.0.0.1:{ports[number]}")
         text = text.replace("0.0.0.0:7480", f"127.0.0.1:{ports[number + 3]}")
-        text = text.replace("0.0.0.0:6379", "127.0.0.1:0")
+        text = text.replace("0.0.0.0:6379", f"127.0.0.1:{ports[number + 6]}")
         text = text.replace("/var/lib/dynakv", str(own))
         probe = re.search(r"readinessProbe:.*?\[sh, -c, '(.*?)'\]", text, re.DOTALL)
         assert probe
@@ -118,7 +147,7 @@ def test_the_pods_of_the_manifest_form_a_cluster(
     if shutil.which("curl") is None:
         pytest.skip("curl is not installed; ./dev test installs it")
     certs = make_authority(tmp_path)
-    ports = free_ports(6)
+    ports = free_ports(9)
     pods: list[_Pod] = []
     try:
         for number in range(3):
@@ -128,6 +157,11 @@ def test_the_pods_of_the_manifest_form_a_cluster(
         with dynakv.connect(f"127.0.0.1:{ports[0]}", tls=certs / "dynakv-1") as kv:
             kv.put("cart", b"milk")
             assert kv.get("cart").value == b"milk"
+        own = {"ssl_certfile": "tls.crt", "ssl_keyfile": "tls.key", "ssl_ca_certs": "ca.crt"}
+        files = {option: str(certs / "dynakv-1" / name) for option, name in own.items()}
+        redis = pytest.importorskip("redis")
+        with redis.Redis("127.0.0.1", ports[6], ssl=True, ssl_check_hostname=False, **files) as it:
+            assert it.rpush("jobs", "first") == 1
         for pod in pods:
             pod.process.send_signal(signal.SIGTERM)
         assert [pod.process.wait(timeout=60) for pod in pods] == [0, 0, 0]

@@ -17,7 +17,11 @@ namespace fs = std::filesystem;
 std::error_code last_error() { return {errno, std::generic_category()}; }
 
 Error storage_error(const std::string& action, const std::string& path, std::error_code cause) {
-  return {ErrorCode::storage, "cannot " + action + " " + path + ": " + cause.message()};
+  std::string message = "cannot " + action + " " + path + ": " + cause.message();
+  if (cause == std::errc::read_only_file_system) {
+    message += "; under systemd, add the directory to the unit's ReadWritePaths";
+  }
+  return {ErrorCode::storage, message};
 }
 
 std::error_code try_to_sync(const char* directory) {
