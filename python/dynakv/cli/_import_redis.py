@@ -24,6 +24,10 @@ __all__ = ["import_redis"]
 _SHOWN_KEY_BYTES = 200
 
 
+def _warn(text: str) -> None:
+    say(f"dynakv: warning: {text}", stderr=True)
+
+
 def _check(source: RedisSource, target: RedisTarget) -> int:
     """Warn of the keys that will not be copied, and return the number of keys."""
     obstacles: Counter[str | None] = Counter()
@@ -40,10 +44,7 @@ def _check(source: RedisSource, target: RedisTarget) -> int:
         raise reworded(error, f"{error.message}. Nothing was imported.") from None
     for obstacle, count in obstacles.items():
         if obstacle:
-            say(
-                f"dynakv: warning: {counted(count, 'key')} will be left out: {obstacle}",
-                stderr=True,
-            )
+            _warn(f"{counted(count, 'key')} will be left out: {obstacle}")
     return obstacles.total()
 
 
@@ -56,12 +57,13 @@ def _copy(copy: RedisCopy, total: int) -> None:
         raise reworded(error, f"{error.message}. {advice}") from None
 
 
-def _report(copy: RedisCopy, *, as_json: bool) -> int:
+def _report(copy: RedisCopy, warnings: list[str], *, as_json: bool) -> int:
     """Return the number of keys that were not copied."""
     written, present = copy.count(is_written=True), copy.count(is_written=False)
     if as_json:
         failed = [bytes_as_data("key", key) | {"reason": why} for key, why in copy.problems()]
-        print_data({"written": written, "there_already": present, "not_copied": failed})
+        counts = {"written": written, "there_already": present, "not_copied": failed}
+        print_data(counts | ({"warnings": warnings} if warnings else {}))
         return len(failed)
     say(f"copied and verified {counted(written, 'key')}; {present:,} were already present")
     count = 0
@@ -90,7 +92,11 @@ def import_redis(
             total = _check(source, target)
             copy = RedisCopy(source, target, ledger, overwrite=overwrite)
             _copy(copy, total)
-            if _report(copy, as_json=as_json):
+            warnings = [*source.warnings, *target.warnings(), *copy.caveats.warnings()]
+            not_copied = _report(copy, warnings, as_json=as_json)
+            for warning in warnings:
+                _warn(warning)
+            if not_copied:
                 raise typer.Exit(FAILED)
     except sqlite3.OperationalError as error:
         raise StorageError(

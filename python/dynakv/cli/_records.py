@@ -18,8 +18,9 @@ from dynakv._common.expiry import PERMANENT, Expiry, expiry_of, unix_millisecond
 from dynakv._common.item_keys import encode_partition_key, encode_sort_key
 from dynakv._common.names import name_from
 from dynakv.cli._escapes import quoted
+from dynakv.cli._import_doubts import Doubts
 from dynakv.cli._json_input import BLANK, Number, compact_json, json_objects, kind_of
-from dynakv.cli._table_input import DELIMITERS, TableFormat, table_rows
+from dynakv.cli._table_input import DELIMITERS, Row, TableFormat, table_rows
 from dynakv.cli._text_input import LineError
 from dynakv.cli._typed_json import is_typed
 
@@ -295,4 +296,19 @@ def read_records(
         delimiter or ("\t" if kind == "tsv" else DELIMITERS), quotes, schema.missing
     )
     rows = json_objects(pieces) if kind in ("json", "jsonl") else table_rows(pieces, table)
-    return (schema.record(line, fields) for line, fields in rows)
+    return _records(rows, schema)
+
+
+def _records(rows: Iterable[tuple[int, Mapping[str, Any]]], schema: Schema) -> Iterator[Record]:
+    doubts = Doubts()
+    for line, fields in rows:
+        record = schema.record(line, fields)
+        delimiter = fields.delimiter if isinstance(fields, Row) else None
+        if delimiter is not None:
+            doubts.check_cell(line, record.key)
+        if record.expiry.ttl and record.expiry is not schema.expiry:
+            doubts.check_ttl(
+                line, _Fields(fields).text("ttl").strip(), record.expiry.ttl, delimiter
+            )
+        yield record
+    doubts.warn()

@@ -15,7 +15,8 @@ from itertools import islice
 
 from dynakv._backup.containers import Content, Held
 from dynakv._backup.elements import Digest, Element, in_parts
-from dynakv.cli._redis_source import PAGE_ELEMENTS, KeyChanged, RedisSource, SourceKey
+from dynakv.cli._redis_caveats import EXPIRING_FIELDS, SURPLUS, Caveats, caveat_of
+from dynakv.cli._redis_source import BATCH_BYTES, PAGE_ELEMENTS, KeyChanged, RedisSource, SourceKey
 from dynakv.cli._redis_target import RedisTarget
 
 __all__ = ["RedisCopy"]
@@ -23,8 +24,6 @@ __all__ = ["RedisCopy"]
 PASSES_MAX = 4
 # Redis reports a remaining time, so each read of one expiry gives a slightly different moment.
 _EXPIRY_TOLERANCE_MS = 2000
-_BATCH_BYTES = 4 << 20
-_ELEMENT_BYTES = 256  # a guess; the source tells only their number
 _CHANGING = "it kept changing; stop the writers of the source, and import again with --overwrite"
 _DIFFERENT = "the bucket has another value or expiry, which --overwrite replaces"
 
@@ -48,6 +47,7 @@ class RedisCopy:
         self._overwrite = overwrite
         self._pass = 0
         self._is_settled = False
+        self.caveats = Caveats(ledger)
         ledger.execute("CREATE TABLE keys (key PRIMARY KEY, pass, problem, digest, is_written)")
 
     def run(self, report: Callable[[str, int], None]) -> None:
@@ -65,6 +65,10 @@ class RedisCopy:
                     done += len(batch)
                     report(stage, done)
             self._remove_vanished()
+        for keys in self._target.pages():
+            unknown = [key for key in keys if not self._is_known(key)]
+            for key in self._target.existing(unknown):
+                self.caveats.add(key, SURPLUS)
 
     def count(self, *, is_written: bool) -> int:
         """Return the number of verified keys that this run has written, or has not."""
@@ -78,7 +82,20 @@ class RedisCopy:
         )
 
     def _is_large(self, key: SourceKey) -> bool:
-        return key.type != "value" and key.size > PAGE_ELEMENTS and self._target.has_containers
+        is_large = key.size > PAGE_ELEMENTS or key.weight > BATCH_BYTES
+        return is_large and key.type != "value" and self._target.has_containers
+
+    def _is_known(self, key: bytes) -> bool:
+        return bool(self._ledger.execute("SELECT 1 FROM keys WHERE key = ?", (key,)).fetchone())
+
+    def _inspect(self, contents: Sequence[tuple[SourceKey, list[Element]]]) -> None:
+        """Note the keys whose copies will not work as they do in Redis."""
+        for key, elements in contents:
+            if caveat := caveat_of(key.type, elements):
+                self.caveats.add(key.key, caveat)
+        hashes = [(key.key, elements) for key, elements in contents if key.type == "map"]
+        for name in self._source.with_expiring_fields(hashes):
+            self.caveats.add(name, EXPIRING_FIELDS)
 
     def _batches(self, page: Sequence[SourceKey]) -> Iterator[list[SourceKey]]:
         """Yield the keys that can be copied; a large one alone."""
@@ -93,8 +110,8 @@ class RedisCopy:
                 yield [key]
             else:
                 batch.append(key)
-                size += key.size * (1 if key.type == "value" else _ELEMENT_BYTES)
-                if size >= _BATCH_BYTES:
+                size += key.weight
+                if size >= BATCH_BYTES:
                     yield batch
                     batch, size = [], 0
         if batch:
@@ -103,15 +120,18 @@ class RedisCopy:
     def _copy_small(self, keys: list[SourceKey]) -> None:
         all_elements = self._source.read_small(keys)
         all_held = self._target.held([each.key for each in keys])
-        writes = []
+        writes, copied = [], []
         for key, elements, held in zip(keys, all_elements, all_held, strict=True):
             if elements is None:
                 self._note_change(key.key)
             elif obstacle := self._target.obstacle(key, elements):
                 self._note(key.key, obstacle)
-            elif elements and self._needs_write(key, digest := Digest.of(key.type, elements), held):
-                writes.append((Content(key.key, key.type, key.expires_at_ms, elements), held))
-                self._note_change(key.key, digest)
+            elif elements:
+                copied.append((key, elements))
+                if self._needs_write(key, digest := Digest.of(key.type, elements), held):
+                    writes.append((Content(key.key, key.type, key.expires_at_ms, elements), held))
+                    self._note_change(key.key, digest)
+        self._inspect(copied)
         self._target.write_small(writes)
 
     def _copy_large(self, key: SourceKey, report: Callable[[], None]) -> None:
@@ -121,6 +141,7 @@ class RedisCopy:
             for part in in_parts(self._source.read_large(key)):
                 if obstacle := self._target.obstacle(key, part):
                     raise _RefusedError(obstacle)
+                self._inspect([(key, part)])
                 yield from part
                 report()
 

@@ -17,6 +17,12 @@ from dynakv.cli._escapes import printable
 __all__ = ["KeyChanged", "RedisSource", "SourceKey", "is_redis_url", "open_redis"]
 
 PAGE_ELEMENTS = 1000
+BATCH_BYTES = 4 << 20
+# Of one read, if the elements may be large.
+_CAUTIOUS_ELEMENTS = 100
+# Redis visits every element to measure a key, and serves no other client meanwhile.
+_MEASURED_ELEMENTS_MAX = 100_000
+_ELEMENT_OVERHEAD_BYTES = 256  # of the Python objects
 _SCAN_COUNT = 250
 _VERSION_MIN = (2, 8)  # SCAN
 _LAST_MS = 253_402_300_799_999  # the end of the year 9999
@@ -57,10 +63,41 @@ class SourceKey(NamedTuple):
     """Bytes of a string, or else elements."""
     expires_at_ms: int
     """By this machine's clock."""
+    memory: int = 0
+    """The bytes that Redis uses for a key with elements; 0 if they are not known."""
+
+    @property
+    def weight(self) -> int:
+        """An estimate of the bytes that reading the whole key takes."""
+        if self.type == "value":
+            return self.size
+        if self.memory:
+            return self.memory + self.size * _ELEMENT_OVERHEAD_BYTES
+        return self.size * (BATCH_BYTES // _CAUTIOUS_ELEMENTS)
 
     @property
     def is_supported(self) -> bool:
         return self.type in _TYPES
+
+
+class _UnavailableError(Exception):
+    """The server refused a command that the import can do without."""
+
+
+class _PageSize:
+    """The number of elements to ask for, so that a page of a key has about `BATCH_BYTES`."""
+
+    def __init__(self, key: SourceKey) -> None:
+        self._is_fixed = 0 < key.memory <= 4 * BATCH_BYTES
+        self.count = PAGE_ELEMENTS if self._is_fixed else 1
+
+    def after(self, page: list[Element]) -> list[Element]:
+        """Adapt to a page, and return it."""
+        if not self._is_fixed:
+            largest = max((len(name) + len(value) for name, value in page), default=0)
+            fitting = max(1, BATCH_BYTES // (largest + 1))
+            self.count = min(fitting, 4 * self.count, _CAUTIOUS_ELEMENTS)
+        return page
 
 
 def is_redis_url(text: str) -> bool:
@@ -85,15 +122,13 @@ class RedisSource:
     def __init__(self, redis: Any, connection: Any, name: str) -> None:
         self._redis, self._connection, self.name = redis, connection, name
         self.database: int = connection.db
+        self.warnings: list[str] = []
+        self._can_measure = self._has_field_expiry = True
 
     def check(self) -> int:
         """Return the number of keys, or raise if the server cannot be copied."""
         (count,) = self._ask([("DBSIZE",)])
-        try:
-            (text,) = self._ask([("INFO",)])
-        except AuthError:  # a user that may only read keys
-            return int(count)
-        info = dict(re.findall(r"^(\w+):(.*?)\r?$", text.decode(errors="replace"), re.MULTILINE))
+        info = self._info()
         version = info.get("redis_version", "")
         if (numbers := tuple(map(int, re.findall(r"\d+", version)))) and numbers < _VERSION_MIN:
             raise ConfigError(f"{self.name} is Redis {printable(version)}; 2.8 or later is needed")
@@ -104,7 +139,31 @@ class RedisSource:
                 f"{self.name} is a replica that has lost its primary, so it may lack data; import "
                 "the primary, or promote the replica"
             )
+        if info.get("role") == "replica" and "master_link_status" not in info:
+            self.warnings.append(
+                f"{self.name} is a replica, and without the right +info its link to the primary "
+                "cannot be checked; if that is down, the copy lacks data"
+            )
         return int(count)
+
+    def _info(self) -> dict[str, str]:
+        """Return the fields of INFO, or those that a user who may only read keys can find out."""
+        (text,) = self._ask([("INFO",)], is_optional=True)
+        if isinstance(text, bytes):
+            return dict(
+                re.findall(r"^(\w+):(.*?)\r?$", text.decode(errors="replace"), re.MULTILINE)
+            )
+        # No node of a cluster serves these two keys together, since their slots differ.
+        spanning = "MGET", "{a}dynakv import", "{b}dynakv import"
+        hello, values = self._ask([("HELLO", 2), spanning], is_optional=True)
+        facts = dict(zip(hello[::2], hello[1::2], strict=False)) if isinstance(hello, list) else {}
+        # Some versions of redis-py give the error's code only as the name of its class.
+        is_refused = re.search("cross.?slot|clusterdown", repr(values), re.IGNORECASE)
+        is_cluster = facts.get(b"mode") == b"cluster" or (
+            not isinstance(values, list) and is_refused
+        )
+        role = "replica" if facts.get(b"role") == b"replica" else ""
+        return {"cluster_enabled": "1" if is_cluster else "0", "role": role}
 
     def pages(self) -> Iterator[list[SourceKey]]:
         """Yield every key that exists throughout, maybe more than once."""
@@ -123,28 +182,45 @@ class RedisSource:
 
     def read_large(self, key: SourceKey) -> Iterator[Element]:
         """Yield the elements, which are of one state only if the key does not change meanwhile."""
-        if key.type == "list":
-            for first in range(0, key.size + 1, PAGE_ELEMENTS):
-                page = self._ask_about(("LRANGE", key.key, first, first + PAGE_ELEMENTS - 1))
-                yield from _elements(key.type, page)
-            return
         if key.type == "stream":
-            yield from self._entries(key.key)
+            yield from self._entries(key)
+            return
+        size = _PageSize(key)
+        if key.type == "list":
+            first = 0
+            while first <= key.size:
+                page = self._ask_about(("LRANGE", key.key, first, first + size.count - 1))
+                first += size.count
+                yield from size.after(_elements(key.type, page))
             return
         scan, cursor = _TYPES[key.type].scan, b"0"
         while True:
-            cursor, page = self._ask_about((scan, key.key, cursor, "COUNT", PAGE_ELEMENTS))
-            yield from _elements(key.type, page)
+            cursor, page = self._ask_about((scan, key.key, cursor, "COUNT", size.count))
+            yield from size.after(_elements(key.type, page))
             if cursor == b"0":
                 return
+
+    def with_expiring_fields(self, hashes: Sequence[tuple[bytes, list[Element]]]) -> set[bytes]:
+        """Return the keys in which one of these fields has its own expiry, as since Redis 7.4."""
+        if not self._has_field_expiry:
+            return set()
+        commands: list[_Command] = [
+            ("HPTTL", key, "FIELDS", len(fields), *(name for name, _ in fields))
+            for key, fields in hashes
+        ]
+        replies = self._ask(commands, is_optional=True)
+        self._has_field_expiry = not any(isinstance(each, _UnavailableError) for each in replies)
+        return {
+            key
+            for (key, _), ttls in zip(hashes, replies, strict=True)
+            if isinstance(ttls, list) and any(ttl >= 0 for ttl in ttls)
+        }
 
     def _small(self, key: SourceKey, reply: Any) -> list[Element] | None:
         if isinstance(reply, KeyChanged):
             return None
         try:
-            return (
-                list(self._entries(key.key)) if key.type == "stream" else _elements(key.type, reply)
-            )
+            return list(self._entries(key)) if key.type == "stream" else _elements(key.type, reply)
         except KeyChanged:
             return None
 
@@ -152,11 +228,13 @@ class RedisSource:
         words = self._ask_about(("XINFO", "STREAM", key))
         return dict(zip(words[::2], words[1::2], strict=True))
 
-    def _entries(self, key: bytes) -> Iterator[Element]:
-        last, seen = self._stream_info(key)[b"last-generated-id"], b""
-        while page := self._ask_about(("XRANGE", key, seen or "-", last, "COUNT", PAGE_ELEMENTS)):
-            yield from (entry(name.decode(), words) for name, words in page if name != seen)
-            if len(page) < PAGE_ELEMENTS:
+    def _entries(self, key: SourceKey) -> Iterator[Element]:
+        last, seen, size = self._stream_info(key.key)[b"last-generated-id"], b"", _PageSize(key)
+        while True:
+            count = size.count + 1  # a page begins with the last entry of the previous one
+            page = self._ask_about(("XRANGE", key.key, seen or "-", last, "COUNT", count))
+            yield from size.after([entry(at.decode(), words) for at, words in page if at != seen])
+            if len(page) < count:
                 break
             seen = page[-1][0]
         yield entry(last.decode(), None)
@@ -186,9 +264,21 @@ class RedisSource:
         ]
         known = [each for each in found if each.is_supported]
         sizes = self._ask([(_TYPES[each.type].size, each.key) for each in known])
-        return [each for each in found if not each.is_supported] + [
-            self._with_size(each, size) for each, size in zip(known, sizes, strict=True)
+        sized = [self._with_size(each, size) for each, size in zip(known, sizes, strict=True)]
+        return [each for each in found if not each.is_supported] + self._measured(sized)
+
+    def _measured(self, keys: list[SourceKey]) -> list[SourceKey]:
+        asked = [
+            each.key
+            for each in keys
+            if self._can_measure and each.type != "value" and each.size <= _MEASURED_ELEMENTS_MAX
         ]
+        replies = self._ask(
+            [("MEMORY", "USAGE", key, "SAMPLES", 0) for key in asked], is_optional=True
+        )
+        self._can_measure &= not any(isinstance(each, _UnavailableError) for each in replies)
+        memory = {key: n for key, n in zip(asked, replies, strict=True) if isinstance(n, int)}
+        return [each._replace(memory=memory.get(each.key, 0)) for each in keys]
 
     def _ask_about(self, command: _Command) -> Any:
         (reply,) = self._ask([command])
@@ -196,12 +286,12 @@ class RedisSource:
             raise reply
         return reply
 
-    def _ask(self, commands: Sequence[_Command]) -> list[Any]:
+    def _ask(self, commands: Sequence[_Command], *, is_optional: bool = False) -> list[Any]:
         errors = self._redis.exceptions
         try:
             if commands:
                 self._connection.send_packed_command(self._connection.pack_commands(commands))
-            return [self._reply() for _ in commands]
+            return [self._reply(is_optional=is_optional) for _ in commands]
         except errors.AuthenticationError:
             raise AuthError(
                 f"{self.name} needs another password; give it in the URL or in REDISCLI_AUTH"
@@ -214,12 +304,14 @@ class RedisSource:
             kind = AuthError if isinstance(error, errors.NoPermissionError) else DynakvError
             raise kind(f"cannot read {self.name}: {printable(cause).rstrip('.')}") from None
 
-    def _reply(self) -> Any:
+    def _reply(self, *, is_optional: bool) -> Any:
         try:
             return self._connection.read_response()
         except self._redis.exceptions.ResponseError as error:
             if str(error).startswith(("WRONGTYPE", "no such key")):
                 return KeyChanged()
+            if is_optional:
+                return _UnavailableError(error)
             raise
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 import dynakv
 from dynakv import ConfigError, ValueTooLarge
@@ -22,6 +22,9 @@ from dynakv.cli._typed_json import CONTENT_TYPES, ENTRIES_MAX, elements_json, st
 
 __all__ = ["RedisTarget"]
 
+_DATABASES = [f"db{number}" for number in range(16)]  # kDatabaseCount in node/resp/arguments.h
+_CHECKED_TOGETHER = 8  # keys whose values are read only to see that they exist
+
 
 class RedisTarget:
     """A bucket of any kind. One with the name of a Redis database is created if it is missing."""
@@ -31,10 +34,24 @@ class RedisTarget:
         self._requests = Requests(client._connection, timeout)
         self._containers = Containers(self._requests, self._stored_name)
         self._value_bytes_max = node_limits(client).get("value_bytes_max", VALUE_BYTES_MAX)
-        self._is_new = name not in client.layout.buckets and bool(re.fullmatch(r"db[0-9]+", name))
+        self._is_database = bool(re.fullmatch(r"db[0-9]+", name))
+        self._is_new = self._is_database and name not in client.layout.buckets
         properties = client.bucket(name).properties
         self._conflict = properties.conflict
         self.has_containers = self._is_new or properties.single_partition
+
+    def warnings(self) -> Iterator[str]:
+        """Yield why Redis clients cannot use a bucket that is named like a database."""
+        if self._is_database and self.name not in _DATABASES:
+            yield (
+                f"Redis clients cannot select {self.name}, because there are only the databases 0 "
+                f"to {len(_DATABASES) - 1}; name a free one with --bucket, such as {_DATABASES[-1]}"
+            )
+        elif self._is_database and not self.has_containers and self._conflict != "crdt":
+            yield (
+                f"Redis clients cannot write to {self.name}, which is neither a strong nor an "
+                "eventual database; drop the bucket, and import again"
+            )
 
     def check_type(self, kind: str) -> None:
         """Raise unless the bucket can hold this type."""
@@ -58,6 +75,8 @@ class RedisTarget:
         if self.has_containers or source.type == "value":
             return None
         too_large = "it is too large for a set or map of this bucket; use a strong database"
+        if source.memory > 2 * VALUE_BYTES_MAX:  # so it is not read
+            return too_large
         try:
             if elements:
                 record = self._record(Content(source.key, source.type, 0, elements))
@@ -85,6 +104,19 @@ class RedisTarget:
             for got in self._requests.read(self._stored_name, part).wait()
         )
         return [each if each.found.exists else None for each in all_held]
+
+    def pages(self) -> Iterator[list[bytes]]:
+        """Yield the bucket's keys, and perhaps some that have no value."""
+        return self._requests.pages(self._stored_name)
+
+    def existing(self, listed: Sequence[bytes]) -> Iterator[bytes]:
+        """Yield those keys of a page that have a value."""
+        if self.has_containers:
+            yield from listed
+            return
+        for first in range(0, len(listed), _CHECKED_TOGETHER):
+            keys = listed[first : first + _CHECKED_TOGETHER]
+            yield from (key for key, held in zip(keys, self.held(keys), strict=True) if held)
 
     def write_small(self, contents: Sequence[tuple[Content, Held | None]]) -> None:
         """Write keys whose elements are lists. One that was absent is kept if it exists now."""

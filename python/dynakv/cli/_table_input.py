@@ -13,7 +13,7 @@ from dynakv.cli._json_input import BLANK
 from dynakv.cli._output import say
 from dynakv.cli._text_input import LineError
 
-__all__ = ["DELIMITERS", "TableFormat", "table_rows"]
+__all__ = ["DELIMITERS", "Row", "TableFormat", "table_rows"]
 
 DELIMITERS = ",\t;|"
 _TITLE_LINES_MAX = 100
@@ -31,6 +31,12 @@ class TableFormat:
     quotes: bool
     missing: Callable[[Sequence[str]], Sequence[str]]
     """Given a line's cells, returns the required columns that are not among them."""
+
+
+class Row(dict[str, str]):
+    """The cells of a row by the names of their columns."""
+
+    delimiter: str
 
 
 @dataclass(frozen=True)
@@ -127,7 +133,7 @@ def _rows(
         yield number, [cell.rstrip(" ") for cell in cells] if header.aligned else cells
 
 
-def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, dict[str, str]]]:
+def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, Row]]:
     """Yield each row with the number of its first line.
 
     Lines above the header, empty rows and repetitions of the header are skipped.
@@ -161,4 +167,6 @@ def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, 
                 f"{len(cells)}: {header.delimiter.join(cells)[:60]!r}; remove the row if it is not "
                 f"data, and quote cells that contain {header.delimiter!r} or a line break",
             )
-        yield number, {name: cell for name, cell in zip(names, cells, strict=False) if name}
+        row = Row((name, cell) for name, cell in zip(names, cells, strict=False) if name)
+        row.delimiter = header.delimiter
+        yield number, row

@@ -239,3 +239,26 @@ def test_a_token_may_straddle_the_read_window(tmp_path):
         padding = "x" * (_text_input.PIECE_CHARS - len('{"key": "k", "pad": "') - shift)
         (record,) = records(tmp_path, '{"key": "k", "pad": "' + padding + tail)
         assert record.value.decode() == '[true,-1.5e3,"😀",null]'
+
+
+@pytest.mark.parametrize(
+    ("text", "warning"),
+    [
+        (
+            "key;value;ttl\na;1;60\nb;2;3.600\nc;3;86.400\n",
+            "line 3: the 'ttl' 3.600 is read as 3.6",
+        ),
+        ("key\tvalue\tTTL\na\t1\t 604.800\n", "line 2: the 'ttl' 604.800 is read as 604.8 s"),
+        ('{"key": "a", "value": "", "ttl": 1900000000}', "if it is a Unix time"),
+        ("key,value\na,1\nb ,2\n c,3\n", "line 3: the key 'b ' begins or ends with a space (and"),
+        ("key,value\na,1\nb,2\nTotal,3\n", "line 4: the last row is imported as the key Total"),
+        ("key,value\ntotal,1\nb c,2\n", None),
+        ("key,value,ttl\na,1,30.125\n", None),
+        ("key;value;ttl\na;3.600;3600\nb;;0.500\nc;;30.5\nd;;1234.567\n", None),
+        ('{"key": "a", "value": "", "ttl": 30.125}', None),
+    ],
+)
+def test_an_ambiguous_record_gets_one_warning(load, text, warning):
+    printed = load(text).stderr
+    assert printed.count("warning") == (warning is not None)
+    assert (warning or "") in printed

@@ -190,3 +190,104 @@ def test_an_rdb_file_gets_advice(source, load):
     source.value("SAVE")
     file = Path(source.value("CONFIG", "GET", "dir")[1].decode(), "dump.rdb")
     assert "dynakv import redis://HOST:PORT/DB" in load(url=file, exits=2)
+
+
+@pytest.mark.parametrize("denied", [(), ("--rename-command", "HELLO", "")])
+def test_a_node_of_a_redis_cluster_is_refused_with_any_rights(load, tmp_path, free_ports, denied):
+    options = "--cluster-enabled", "yes", "--cluster-port", str(*free_ports(1)), *denied
+    with redis_server(tmp_path, *options) as address, RespClient(address) as node:
+        node.value("ACL", "SETUSER", "reader", "on", f">{PASSWORD}", "~*", "+@read", "+select")
+        for slots in ((), (0, 16383)):
+            if slots:
+                node.value("CLUSTER", "ADDSLOTSRANGE", *slots)
+            for user in ("", f"reader:{PASSWORD}@"):
+                assert "a Redis Cluster" in load(url=f"redis://{user}{address}", exits=2)
+
+
+def test_a_replica_whose_link_cannot_be_checked_gets_a_warning(load, tmp_path, free_ports):
+    options = "--replicaof", "127.0.0.1", str(*free_ports(1))
+    with redis_server(tmp_path, *options) as address, RespClient(address) as node:
+        node.value("ACL", "SETUSER", "reader", "on", f">{PASSWORD}", "~*", "+@read", "+select")
+        assert "lost its primary" in load(url=f"redis://{address}", exits=2)
+        assert "is a replica" in load(url=f"redis://reader:{PASSWORD}@{address}")
+
+
+def test_keys_that_need_missing_commands_are_copied_with_a_warning(source, copy, load):
+    source.value("MSET", "text", "HYLLA is a word, and no HyperLogLog")
+    source.value("ZADD", "times", 1_700_000_000_000, "a")
+    assert "warning" not in load()
+    source.value("PFADD", "sparse", "ann")
+    source.value("PFADD", "dense", *range(5000))
+    source.value("GEOADD", "cities", 10.75, 59.91, "Oslo", -70.67, -33.45, "Santiago")
+    for _ in range(2):
+        geospatial, hyperloglog = sorted(load("--json")["warnings"])
+        assert geospatial.startswith("1 key (cities): ")
+        assert hyperloglog.startswith("2 keys (dense, sparse): a HyperLogLog")
+    assert dump(copy) == dump(source)
+
+
+def test_fields_that_lose_their_expiry_get_a_warning(source, load):
+    for key, count in (("small", 2), ("large", 1500), ("permanent", 2)):
+        add_elements(source, key, "HSET", count)
+    if source("HEXPIRE", "small", 3600, "FIELDS", 1, 1)[0] == "-":
+        pytest.skip("needs Redis 7.4")
+    source.value("HEXPIRE", "large", 3600, "FIELDS", 1, 1400)
+    assert "warning: 2 keys (large, small): fields with their own expiry" in load()
+
+
+def test_a_database_that_redis_clients_cannot_use_gets_a_warning(source, copy, load, target):
+    source.value("SET", "k", "v")
+    assert "warning" not in load("--bucket", "db15") + load("--bucket", "plain")
+    assert (copy("SELECT", 15)[0], copy("SELECT", 16)[0]) == ("+", "-")
+    for name in ("db16", "db01"):
+        assert f"warning: Redis clients cannot select {name}" in load("--bucket", name)
+        assert target.client().bucket(name)["k"] == b"v"
+    target.client().admin.create_bucket("db7", conflict="lww")
+    assert "warning: Redis clients cannot write to db7" in load("--bucket", "db7")
+
+
+@pytest.mark.parametrize("database", [0, 5])
+def test_keys_that_the_source_no_longer_has_are_kept_with_a_warning(source, copy, load, database):
+    options = "--bucket", f"db{database}"
+    source.value("MSET", "kept", 1, "deleted here too", 1)
+    source.value("SADD", "jobs", "charge the card")
+    assert "warning" not in load(*options)
+    source.value("DEL", "jobs", "deleted here too")
+    copy.value("SELECT", database)
+    copy.value("DEL", "deleted here too")
+    for more in ((), ("--overwrite",)):
+        assert "warning: 1 key (jobs): not in the source" in load(*options, *more)
+    assert copy.value("SMEMBERS", "jobs") == [b"charge the card"]
+
+
+@pytest.mark.parametrize("rights", ["+memory", "-memory"])
+def test_large_elements_are_read_a_few_at_a_time(source, copy, load, monkeypatch, rights):
+    module = sys.modules[RedisSource.__module__]
+    limit, element = 100_000, b"x" * 1000
+    for each in (module, sys.modules["dynakv.cli._redis_copy"]):
+        monkeypatch.setattr(each, "BATCH_BYTES", limit, raising=False)
+    source.value("ACL", "SETUSER", "reader", rights)
+    for number in range(200):
+        source.value("HSET", f"page:{number}", "body", element * 3)
+    for kind in ("RPUSH", "SADD", "HSET", "ZADD"):
+        add_elements(source, kind, kind, 450, element)
+    add_elements(source, "small at first", "RPUSH", 1200)
+    add_elements(source, "small at first", "RPUSH", 450, element)
+    for _ in range(150):
+        source.value("XADD", "stream", "*", "body", element * 3)
+    ask, sizes = RedisSource._ask, []
+
+    def measure(self, *arguments, **options):
+        replies = ask(self, *arguments, **options)
+        sizes.append(len(repr(replies)))
+        return replies
+
+    monkeypatch.setattr(RedisSource, "_ask", measure)
+    try:
+        assert load("--json")["written"] == 206
+    finally:
+        source.value("ACL", "SETUSER", "reader", "+memory")
+    assert max(sizes) < 3.5 * limit
+    assert load("--json")["there_already"] == 206
+    assert copy.value("LINDEX", "small at first", -1) == b"449" + element
+    assert copy.value("XLEN", "stream") == 150

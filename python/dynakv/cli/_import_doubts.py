@@ -1,0 +1,62 @@
+"""Warns of records that an import reads as documented, but whose author may mean something else."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+
+from dynakv._common.reading import counted
+from dynakv.cli._escapes import quoted
+from dynakv.cli._output import say
+
+__all__ = ["Doubts"]
+
+_GROUPED_NUMBER = re.compile(r"\+?[1-9][0-9]{0,2}\.[0-9]{3}")
+_UNIX_TIME_MIN = 1e9  # the year 2001, or 31 years
+_TOTAL = re.compile(rb"(grand |sub)?totals?:?|sum:?|summe:?|gesamt:?", re.IGNORECASE)
+_SHOWN_BYTES = 40
+_AGAIN = "and import again with --overwrite"
+
+
+class Doubts:
+    """Collects them, so that each kind gets one warning with its first line."""
+
+    def __init__(self) -> None:
+        self._examples: dict[str, str] = {}
+        self._counts: Counter[str] = Counter()
+        self._last_key = 0, b""
+
+    def check_ttl(self, line: int, text: str, seconds: float, delimiter: str | None) -> None:
+        """`delimiter` is that of a table, and None for JSON."""
+        if seconds >= _UNIX_TIME_MIN:
+            advice = f"if it is a Unix time, give it as ISO 8601 in 'expires_at', {_AGAIN}"
+        # Spreadsheets use another delimiter where the comma is the decimal mark.
+        elif delimiter not in (None, ",") and _GROUPED_NUMBER.fullmatch(text):
+            advice = f"if the point separates thousands, remove it, {_AGAIN}"
+        else:
+            return
+        self._add(
+            line, f"the 'ttl' {text[:_SHOWN_BYTES]} is read as {seconds:.15g} seconds", advice
+        )
+
+    def check_cell(self, line: int, key: bytes) -> None:
+        """Take the key of each row of a table."""
+        self._last_key = line, key
+        if key != key.strip() or key.startswith(b"\xc2\xa0") or key.endswith(b"\xc2\xa0"):
+            shown = key[:_SHOWN_BYTES].decode(errors="replace")
+            what = f"the key {shown!r} begins or ends with a space"
+            self._add(line, what, "spaces are part of a key")
+
+    def warn(self) -> None:
+        line, key = self._last_key
+        if _TOTAL.fullmatch(key.strip()):
+            advice = "if it is a row of totals, delete that key"
+            self._add(line, f"the last row is imported as the key {quoted(key)}", advice)
+        for advice, example in self._examples.items():
+            more = self._counts[advice] - 1
+            others = f" (and likewise in {counted(more, 'more record')})" if more else ""
+            say(f"dynakv: warning: {example}{others}; {advice}", stderr=True)
+
+    def _add(self, line: int, what: str, advice: str) -> None:
+        self._examples.setdefault(advice, f"line {line}: {what}")
+        self._counts[advice] += 1
