@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from types import TracebackType
 from typing import Any, Self
@@ -29,8 +29,22 @@ from dynakv._data.strong_requests import Waits, waited
 # See domain/strong/lock_request.h.
 _ACQUIRE, _EXTEND, _RELEASE, _INSPECT = range(4)
 _WAIT_SLICE_S = 1.0
+# The longest timeout of a request that undoes an acquisition; the caller has an error to report.
+_ABANDON_TIMEOUT_S = 2.0
 # The event loop refers to its tasks only weakly.
 _cleanups: set[asyncio.Future[None]] = set()
+
+
+def _in_background(cleanup: Coroutine[Any, Any, None]) -> asyncio.Future[None]:
+    def forget(done: asyncio.Future[None]) -> None:
+        _cleanups.discard(done)
+        if not done.cancelled():
+            done.exception()  # the task that would have reported it may be gone
+
+    task = asyncio.ensure_future(cleanup)
+    _cleanups.add(task)
+    task.add_done_callback(forget)
+    return task
 
 
 class LockBase:
@@ -84,13 +98,20 @@ class LockBase:
     def _next_tag(self) -> int:
         return 0
 
+    @property
+    def _timeout(self) -> float:
+        return self._options.timeout_s or self._bucket._connection.timeout
+
     def _request(self, action: int, claim: int, ttl: float = 0, wait: float = 0) -> Waits[int]:
-        connection = self._bucket._connection
-        # A node waits for at most half of a request's time.
-        timeout = time_left((self._options.timeout_s or connection.timeout) + 2 * wait)
+        # A node waits for at most half of a request's time. A release ignores `deadline`, because
+        # it is most needed when that has expired.
+        timeout = self._timeout if action == _RELEASE else time_left(self._timeout + 2 * wait)
+        return (yield from self._send((action, claim, ttl, wait), timeout))
+
+    def _send(self, request: tuple[int, int, float, float], timeout: float) -> Waits[int]:
+        native = self._bucket._connection.native
         target = item_keyspace(self._bucket._name), item_key(self._name)
-        request = action, claim, ttl, wait
-        batch = _core.request_lock(connection.native, target, request, (timeout, self._next_tag()))
+        batch = _core.request_lock(native, target, request, (timeout, self._next_tag()))
         yield batch
         return batch.take_write().results[0]
 
@@ -138,6 +159,18 @@ class LockBase:
                 "released, and another holder may have had it since"
             ) from None
 
+    def _abandon(self, wait: float = 0) -> Waits[None]:
+        """Free the lock if an acquisition that ended in doubt has taken it, or does within `wait`.
+
+        Only its holder can learn the token, by acquiring it again.
+        """
+        timeout = min(self._timeout, _ABANDON_TIMEOUT_S)
+        with suppress(DynakvError):  # it expires then
+            again = _ACQUIRE, self._holder, timeout, wait
+            token = yield from self._send(again, timeout + 2 * wait)
+            self._holder = 0
+            yield from self._send((_RELEASE, token, 0, 0), timeout)
+
     def _leave(self, error: BaseException | None) -> Waits[None]:
         """End a with block. An error of the block takes precedence over one of the release."""
         try:
@@ -157,7 +190,9 @@ class LockBase:
 class Lock(LockBase):
     """One holder's handle on a lock; returned by `Bucket.lock`.
 
-    A ``with`` statement acquires the lock and releases it. Each thread needs its own handle.
+    A ``with`` statement acquires the lock and releases it, even after a `deadline` has expired. If
+    its acquisition is interrupted or ends in doubt, it tries to free the lock before it raises.
+    Each thread needs its own handle.
     """
 
     def acquire(self) -> Self:
@@ -185,7 +220,7 @@ class Lock(LockBase):
         waited(self._as_holder(_EXTEND, ttl))
 
     def release(self) -> None:
-        """Free the lock for the next holder.
+        """Free the lock for the next holder. Only the handle's timeout applies, not `deadline`.
 
         Raises
         ------
@@ -199,7 +234,16 @@ class Lock(LockBase):
         return waited(self._request(_INSPECT, 0)) != 0
 
     def __enter__(self) -> Self:
-        return self.acquire()
+        try:
+            return self.acquire()
+        except DynakvError as error:
+            if error.in_doubt:
+                waited(self._abandon())
+            raise
+        except BaseException:  # an interrupt; the request may still be waiting at the node
+            if self._holder:
+                waited(self._abandon(min(self._wait, _WAIT_SLICE_S)))
+            raise
 
     def __exit__(
         self,
@@ -214,7 +258,7 @@ class AsyncLock(LockBase):
     """A `Lock` for asyncio, used with ``async with``; returned by `AsyncBucket.lock`.
 
     Each task needs its own handle. A cancelled acquisition goes on in the background for up to a
-    second, and releases the lock if it gets it.
+    second, and releases the lock if it gets it. A cancelled release goes on too.
     """
 
     _wakeup: Wakeup
@@ -233,16 +277,23 @@ class AsyncLock(LockBase):
             await asyncio.shield(asking)
         except asyncio.CancelledError:
             is_wanted = False
-            self._cleanup = asyncio.ensure_future(self._give_back(asking))
-            _cleanups.add(self._cleanup)
-            self._cleanup.add_done_callback(_cleanups.discard)
+            self._cleanup = _in_background(self._give_back(asking))
             raise
         return self
 
     async def _give_back(self, asking: asyncio.Future[None]) -> None:
-        with suppress(DynakvError):
+        try:
             await asking
-            await self.release()
+        except DynakvError as error:
+            if error.in_doubt:
+                await self._wakeup.result_of(self._abandon())
+        else:
+            await self._wakeup.result_of(self._as_holder(_RELEASE))
+
+    async def _to_the_end(self, cleanup: Waits[None]) -> None:
+        """Wait for requests that continue if this task is cancelled."""
+        self._cleanup = _in_background(self._wakeup.result_of(cleanup))
+        await asyncio.shield(self._cleanup)
 
     async def extend(self, ttl: Seconds | None = None) -> None:
         """Let the lock expire `ttl` from now; see `Lock.extend`."""
@@ -250,14 +301,19 @@ class AsyncLock(LockBase):
 
     async def release(self) -> None:
         """Free the lock for the next holder; see `Lock.release`."""
-        await self._wakeup.result_of(self._as_holder(_RELEASE))
+        await self._to_the_end(self._as_holder(_RELEASE))
 
     async def locked(self) -> bool:
         """Return whether any holder has the lock."""
         return await self._wakeup.result_of(self._request(_INSPECT, 0)) != 0
 
     async def __aenter__(self) -> Self:
-        return await self.acquire()
+        try:
+            return await self.acquire()
+        except DynakvError as error:
+            if error.in_doubt:
+                await self._to_the_end(self._abandon())
+            raise
 
     async def __aexit__(
         self,
@@ -265,4 +321,4 @@ class AsyncLock(LockBase):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        await self._wakeup.result_of(self._leave(error))
+        await self._to_the_end(self._leave(error))

@@ -69,16 +69,16 @@ def lock(
         handle = client.bucket(bucket or _DEFAULT_BUCKET).lock(
             text_as_bytes(name), ttl=ttl, wait=wait, timeout=timeout
         )
-        handle.acquire()
-        # The acquisition may have waited at the node, so only an extension dates the TTL.
-        extended_at = time.monotonic()
-        handle.extend()
-        code = _run(command, handle, ttl, extended_at)
+        code = None
         try:
-            handle.release()
-        except dynakv.LockLost:
-            raise
+            with handle:
+                # The acquisition may have waited at the node, so only an extension dates the TTL.
+                extended_at = time.monotonic()
+                handle.extend()
+                code = _run(command, handle, ttl, extended_at)
         except dynakv.DynakvError as error:
+            if code is None or isinstance(error, dynakv.LockLost):
+                raise
             say(f"dynakv: the lock was not released, and will expire: {error}", stderr=True)
     raise typer.Exit(code)
 
