@@ -56,7 +56,7 @@ class RangeFields(TypedDict):
     cut: bool
 
 _ExplainedEvent = tuple[int, str, EventKind, str | None, CopyKind | None]
-_Choices = tuple[int, int, int, bool]
+_Choices = tuple[int, int, int, bool, int]
 
 class _ExplainFields(TypedDict):
     operation: Literal["get", "put", "delete"]
@@ -429,7 +429,7 @@ class Client:
     def merge(self, objects: Sequence[tuple[bytes, bytes, bytes]], timeout: float) -> Batch: ...
     def backup(self, nodes: list[str], name: bytes, timeout: float) -> Batch: ...
     def scan(
-        self, question: tuple[bytes, bytes, bytes, int], timeout: float, tag: int
+        self, question: tuple[bytes, bytes, bytes, int, int], timeout: float, tag: int
     ) -> Batch: ...  # bucket, prefix, where the page begins, and the most names
     def change_layout(self, layout: Layout, timeout: float, tag: int) -> Batch: ...
     def set_corked(self, is_corked: bool) -> None: ...

@@ -39,16 +39,18 @@ OperationOptions options_from(double timeout) {
   return options;
 }
 
-/// What a data request is asked with: (quorum, mode, read_repair, explain), as numbers.
-using Choices = std::tuple<int, int, int, bool>;
+/// What a data request is asked with: (quorum, mode, read_repair, explain, prior_quorum), as
+/// numbers.
+using Choices = std::tuple<int, int, int, bool, int>;
 
 OperationOptions options_from(const Choices& choices, double timeout, std::uint64_t flow) {
-  const auto& [quorum, mode, read_repair, explain] = choices;
+  const auto& [quorum, mode, read_repair, explain, prior_quorum] = choices;
   OperationOptions options = options_from(timeout);
   options.quorum = QuorumSize::from_number(static_cast<std::int16_t>(quorum));
   options.mode = static_cast<QuorumMode>(mode);
   options.read_repair = static_cast<ReadRepair>(read_repair);
   options.explain = explain;
+  options.prior_quorum = QuorumSize::from_number(static_cast<std::int16_t>(prior_quorum));
   options.flow = static_cast<FlowId>(flow);
   return options;
 }
@@ -298,16 +300,17 @@ SharedBatch backup(const SharedClient& client, const std::vector<std::string>& n
   return client->submit(std::move(operations), {"backup", {}, timeout, 0});
 }
 
-/// What is to be listed, as in ScanQuestion.
-using Listed = std::tuple<py::bytes, py::bytes, py::bytes, std::uint32_t>;
+/// What is to be listed, as in ScanQuestion, and R as a number.
+using Listed = std::tuple<py::bytes, py::bytes, py::bytes, std::uint32_t, std::int16_t>;
 
 SharedBatch scan(const SharedClient& client, const Listed& question, double timeout,
                  std::uint64_t tag) {
-  const auto& [bucket, prefix, from, count_max] = question;
+  const auto& [bucket, prefix, from, count_max, r] = question;
   ScanOperation operation;
   operation.question = {Bytes(view_of(bucket)), Bytes(view_of(prefix)), Bytes(view_of(from)),
                         count_max};
   operation.options = options_from(timeout);
+  operation.options.quorum = QuorumSize::from_number(r);
   std::vector<Operation> operations;
   operations.emplace_back(std::move(operation));
   return client->submit(std::move(operations), {"scan", {}, timeout, tag});

@@ -9,7 +9,7 @@ from dynakv import _core
 from dynakv._backup.format import Record
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ConditionFailed, DynakvError, StaleError
-from dynakv._common.options import Quorum, RequestOptions
+from dynakv._common.options import Quorum, RequestOptions, quorum_number
 from dynakv._data.requests import PART, Connection
 from dynakv._data.strong_requests import Request, Target
 
@@ -111,21 +111,26 @@ class Requests:
             _core.Batch.take_writes,
         )
 
-    def scan(self, bucket: bytes, place: bytes) -> Pending[bytes, tuple[list[bytes], bytes]]:
+    def scan(
+        self, bucket: bytes, place: bytes, r: Quorum | None = None
+    ) -> Pending[bytes, tuple[list[bytes], bytes]]:
         """Ask for one page of keys, and the place of the next."""
 
         def start(places: Sequence[bytes]) -> _core.Batch:
-            return self._native.scan((bucket, b"", places[0], self.batch_size), self.timeout, 0)
+            question = bucket, b"", places[0], self.batch_size, quorum_number("r", r)
+            return self._native.scan(question, self.timeout, 0)
 
         return Pending(self, [place], start, _take_page)
 
-    def pages(self, bucket: bytes, place: bytes = b"") -> Iterator[list[bytes]]:
+    def pages(
+        self, bucket: bytes, place: bytes = b"", r: Quorum | None = None
+    ) -> Iterator[list[bytes]]:
         """Yield the keys of a bucket; the next page is fetched while the caller has one."""
-        page = self.scan(bucket, place)
+        page = self.scan(bucket, place, r)
         while True:
             ((names, place),) = page.wait()
             if place:
-                page = self.scan(bucket, place)
+                page = self.scan(bucket, place, r)
             yield names
             if not place:
                 return

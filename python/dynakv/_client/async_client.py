@@ -96,7 +96,7 @@ class AsyncClient(AsyncBucket[bytes]):
         place = b""
         while True:
             tag = self._wakeup.next_tag()
-            page = native.scan((b"", b"", place, PART), self._time(merged), tag)
+            page = native.scan((b"", b"", place, PART, merged._r_number), self._time(merged), tag)
             await self._wakeup.finished(page)
             names, place = page.take_scan()
             listed.update(names)

@@ -155,7 +155,7 @@ class Client(Bucket[bytes]):
         listed: set[bytes] = set()
         place = b""
         while True:
-            page = native.scan((b"", b"", place, PART), self._time(merged), 0)
+            page = native.scan((b"", b"", place, PART, merged._r_number), self._time(merged), 0)
             page.wait()
             names, place = page.take_scan()
             listed.update(names)

@@ -47,7 +47,8 @@ class RequestOptions:
         The number of replicas that must respond to a read (`r`) or acknowledge a write (`w`).
         "quorum" is a majority of all replicas. "local_quorum" is a majority of the replicas in the
         datacenter of the node that receives the request; connect with ``prefer=DATACENTER`` to make
-        that the client's datacenter. "each_quorum" is a majority in every datacenter.
+        that the client's datacenter. "each_quorum" is a majority in every datacenter. `r` also
+        applies to the read that precedes an overwrite, a delete or a conditional write.
     sloppy : bool or None
         Whether fallback nodes count towards R and W in place of owners that are down. If False,
         only owners count.
@@ -91,19 +92,20 @@ class RequestOptions:
         return None if self.timeout is None else as_seconds("timeout", self.timeout)
 
     @cached_property
-    def read_choices(self) -> tuple[int, int, int, bool]:
-        """The options of a get in native form: R, quorum mode, read repair, explain."""
-        return (
-            quorum_number("r", self.r),
-            _MODES[self.sloppy],
-            _REPAIRS[self.read_repair],
-            bool(self.explain),
-        )
+    def _r_number(self) -> int:
+        return quorum_number("r", self.r)
 
     @cached_property
-    def write_choices(self) -> tuple[int, int, int, bool]:
-        """The options of a put or delete in native form: W, quorum mode, 0, explain."""
-        return quorum_number("w", self.w), _MODES[self.sloppy], 0, bool(self.explain)
+    def read_choices(self) -> tuple[int, int, int, bool, int]:
+        """The options of a get in native form: R, quorum mode, read repair, explain, 0."""
+        repair = _REPAIRS[self.read_repair]
+        return self._r_number, _MODES[self.sloppy], repair, bool(self.explain), 0
+
+    @cached_property
+    def write_choices(self) -> tuple[int, int, int, bool, int]:
+        """The options of a put or delete in native form: W, quorum mode, 0, explain, R."""
+        w = quorum_number("w", self.w)
+        return w, _MODES[self.sloppy], 0, bool(self.explain), self._r_number
 
     def merged(self, changes: OptionArguments) -> RequestOptions:
         """Return a copy of these options with `changes` applied.
@@ -198,7 +200,7 @@ def deadline(timeout: Seconds) -> Iterator[None]:
     """Set a common deadline, `timeout` seconds from now, for all requests in a ``with`` block.
 
     A nested block can shorten the deadline but not extend it. The deadline applies across ``await``
-    and to tasks created inside the block.
+    and to tasks created inside the block. It does not apply to the release of a lock.
 
     Parameters
     ----------

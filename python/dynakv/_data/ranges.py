@@ -245,7 +245,7 @@ def may_have_items(connection: Connection, bucket: bytes, timeout: float) -> boo
     native, keyspace, place = connection.native, item_keyspace(bucket), b""
     try:
         while True:
-            batch = native.scan((keyspace, b"", place, 1), timeout, 0)
+            batch = native.scan((keyspace, b"", place, 1, 0), timeout, 0)
             batch.wait()
             keys, place = batch.take_scan()
             if keys or not place:
@@ -265,7 +265,8 @@ def partition_keys(
     native, keyspace = bucket._connection.native, item_keyspace(bucket._name)
     place = b"" if after is None else _core.place_behind(keyspace, item_key(after, LAST_SORT_KEY))
     while True:
-        batch = native.scan((keyspace, b"", place, PART), bucket._time(options), next_tag())
+        question = keyspace, b"", place, PART, options._r_number
+        batch = native.scan(question, bucket._time(options), next_tag())
         yield batch
         keys, place = batch.take_scan()
         samples = {KeyName.from_stored(keyspace, key).collection or b"": key for key in keys}

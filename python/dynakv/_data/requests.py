@@ -358,7 +358,7 @@ class BucketBase(Generic[V]):
         return self._connection.native.operate((self._name, self._stored_key(key)), steps, terms)
 
     def _start_scan(self, scan: Scan, place: bytes, tag: int) -> _core.Batch:
-        question = (self._name, scan.prefix, place, scan.page_size)
+        question = (self._name, scan.prefix, place, scan.page_size, scan.options._r_number)
         return self._connection.native.scan(question, self._time(scan.options), tag)
 
     def _place_behind(self, key: Key | None) -> bytes:

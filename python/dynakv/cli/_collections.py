@@ -7,7 +7,6 @@ from typing import Annotated
 
 import typer
 
-from dynakv.cli._data import ReadQuorum, as_quorum
 from dynakv.cli._output import (
     At,
     Json,
@@ -21,6 +20,7 @@ from dynakv.cli._output import (
     say,
     text_as_bytes,
 )
+from dynakv.cli._quorums import ReadQuorum, as_quorum
 from dynakv.cli._scan import after_option, print_key, start_key, values_as_data
 
 __all__ = ["collections", "read_range"]
@@ -109,6 +109,7 @@ def read_range(
 def collections(
     *,
     bucket: _Bucket = "default",
+    r: ReadQuorum = None,
     null: Null = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
@@ -118,7 +119,7 @@ def collections(
     if null and as_json:
         raise typer.BadParameter("-0 and --json are mutually exclusive")
     with connect(at, timeout, sessions=False) as client:
-        keys = client.bucket(bucket).collections(timeout=timeout)
+        keys = client.bucket(bucket).collections(r=as_quorum(r), timeout=timeout)
         if as_json:
             found = [bytes_as_data("collection", key) for key in keys]
             print_data({"bucket": bucket, "collections": found})

@@ -5,12 +5,11 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from datetime import datetime
-from typing import Annotated, Any, cast
+from typing import Annotated, Any
 
 import typer
 
 import dynakv
-from dynakv._common.options import Quorum
 from dynakv._common.reading import counted
 from dynakv.cli._buckets import stats_if_available
 from dynakv.cli._escapes import printable, quoted
@@ -34,6 +33,7 @@ from dynakv.cli._output import (
     sibling_advice,
     text_as_bytes,
 )
+from dynakv.cli._quorums import Mode, PriorQuorum, ReadQuorum, WriteQuorum, as_quorum
 from dynakv.cli._scan import delete_all
 from dynakv.cli._typed_json import printed_value
 
@@ -66,46 +66,6 @@ ContextOption = Annotated[
         metavar="TOKEN",
         help="Causal context printed by an earlier get or put. Only the values that it covers are "
         "replaced or deleted.",
-    ),
-]
-
-
-def as_quorum(text: str | None) -> Quorum | None:
-    """Read what -r or -w were given."""
-    if text is None or text.isdecimal():
-        return None if text is None else int(text)
-    if text in ("quorum", "all", "local_quorum", "each_quorum"):
-        return cast(Quorum, text)
-    raise typer.BadParameter(
-        f"invalid quorum {text!r}; use a number, quorum, all, local_quorum or each_quorum"
-    )
-
-
-ReadQuorum = Annotated[
-    str | None,
-    typer.Option(
-        "-r",
-        metavar="R",
-        help="Read quorum: a number of replicas, quorum, all, local_quorum or each_quorum. "
-        "Default: the bucket's r.",
-    ),
-]
-WriteQuorum = Annotated[
-    str | None,
-    typer.Option(
-        "-w",
-        metavar="W",
-        help="Write quorum: a number of replicas, quorum, all, local_quorum or each_quorum. "
-        "Default: the bucket's w.",
-    ),
-]
-Mode = Annotated[
-    bool | None,
-    typer.Option(
-        "--sloppy/--strict",
-        help="Count fallback nodes towards the quorum (sloppy), or only the key's owners (strict). "
-        "Default: the bucket's setting.",
-        show_default=False,
     ),
 ]
 
@@ -263,6 +223,7 @@ def put(
     ] = None,
     bucket: BucketOption = "default",
     collection: CollectionOption = None,
+    r: PriorQuorum = None,
     w: WriteQuorum = None,
     sloppy: Mode = None,
     at: At = "127.0.0.1:7400",
@@ -284,6 +245,7 @@ def put(
             overwrite=overwrite,
             if_absent=if_absent,
             ttl=ttl,
+            r=as_quorum(r),
             w=as_quorum(w),
             sloppy=sloppy,
             timeout=timeout,
@@ -315,6 +277,7 @@ def delete(
     context: ContextOption = None,
     bucket: BucketOption = "default",
     collection: CollectionOption = None,
+    r: PriorQuorum = None,
     w: WriteQuorum = None,
     sloppy: Mode = None,
     at: At = "127.0.0.1:7400",
@@ -332,7 +295,8 @@ def delete(
         raise typer.BadParameter("-0 requires --prefix and cannot be combined with --json")
     with connect(at, timeout) as client:
         values = keys_in(
-            client.bucket(bucket, w=as_quorum(w), sloppy=sloppy, timeout=timeout), collection
+            client.bucket(bucket, r=as_quorum(r), w=as_quorum(w), sloppy=sloppy, timeout=timeout),
+            collection,
         )
         if key is None:
             stats = {} if prefix or collection else stats_if_available(client, bucket, timeout)

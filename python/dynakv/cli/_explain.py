@@ -7,15 +7,7 @@ from typing import Annotated
 import typer
 
 import dynakv
-from dynakv.cli._data import (
-    BucketOption,
-    CollectionOption,
-    KeyArgument,
-    Mode,
-    ReadQuorum,
-    WriteQuorum,
-    as_quorum,
-)
+from dynakv.cli._data import BucketOption, CollectionOption, KeyArgument
 from dynakv.cli._output import (
     At,
     Json,
@@ -28,6 +20,7 @@ from dynakv.cli._output import (
     say,
     text_as_bytes,
 )
+from dynakv.cli._quorums import Mode, PriorQuorum, ReadQuorum, WriteQuorum, as_quorum
 
 __all__ = ["app", "show_failure", "show_trace"]
 
@@ -105,6 +98,7 @@ def put(
     *,
     bucket: BucketOption = "default",
     collection: CollectionOption = None,
+    r: PriorQuorum = None,
     w: WriteQuorum = None,
     sloppy: Mode = None,
     at: At = "127.0.0.1:7400",
@@ -123,6 +117,7 @@ def put(
                 text_as_bytes(key),
                 text_as_bytes(value),
                 overwrite=True,
+                r=as_quorum(r),
                 w=as_quorum(w),
                 sloppy=sloppy,
                 timeout=timeout,

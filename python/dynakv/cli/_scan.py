@@ -26,6 +26,7 @@ from dynakv.cli._output import (
     writes_utf8,
 )
 from dynakv.cli._progress import Progress
+from dynakv.cli._quorums import ReadQuorum, as_quorum
 from dynakv.cli._typed_json import printed_value
 
 __all__ = ["after_option", "delete_all", "print_key", "scan", "start_key", "values_as_data"]
@@ -100,6 +101,7 @@ def scan(
     siblings: Annotated[
         bool, typer.Option("--siblings", help="List only keys with several concurrent values.")
     ] = False,
+    r: ReadQuorum = None,
     null: Null = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
@@ -115,7 +117,7 @@ def scan(
     behind = start_key(after, after_base64)
     with connect(at, timeout) as client:
         found = client.bucket(bucket).scan(
-            text_as_bytes(prefix), after=behind, siblings=siblings, timeout=timeout
+            text_as_bytes(prefix), after=behind, siblings=siblings, r=as_quorum(r), timeout=timeout
         )
         last = b""
         shown = []

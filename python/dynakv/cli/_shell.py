@@ -57,7 +57,9 @@ def shell(*, at: At = "127.0.0.1:7400", timeout: Timeout = 5.0) -> None:
     """
     with (
         connect(at, timeout) as client,
-        _main_module({"dynakv": dynakv, "kv": client, "admin": client.admin}) as names,
+        _main_module(
+            {"dynakv": dynakv, "kv": client.with_options(timeout=timeout), "admin": client.admin}
+        ) as names,
     ):
         if not sys.stdin.isatty():
             _run_script(sys.stdin.buffer.read(), names)

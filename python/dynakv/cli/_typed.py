@@ -9,7 +9,7 @@ import typer
 
 import dynakv
 from dynakv._data.strong_requests import waited
-from dynakv.cli._data import KeyArgument, Mode, ReadQuorum, WriteQuorum, as_quorum
+from dynakv.cli._data import KeyArgument
 from dynakv.cli._explain import show_failure, show_trace
 from dynakv.cli._output import (
     FAILED,
@@ -25,6 +25,7 @@ from dynakv.cli._output import (
     say,
     text_as_bytes,
 )
+from dynakv.cli._quorums import Mode, ReadQuorum, WriteQuorum, as_quorum
 from dynakv.cli._typed_json import typed_json
 
 __all__ = ["counter_app", "expire", "map_app", "set_app"]

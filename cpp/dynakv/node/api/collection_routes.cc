@@ -171,7 +171,7 @@ Task<HttpAnswer> list_collections(RoutedCall& call) {
   Json listed = Json::array();
   bool is_cut = false;
   for (int requests = 0; requests < kRequestsPerPageMax && !is_cut; ++requests) {
-    KeyPage page = co_await call.caller.list(question);
+    KeyPage page = co_await call.caller.list(question, call.query.options("r"));
     for (const Bytes& key : page.keys) {
       const BytesView name = split_item_key(key).partition_key;
       if (name.empty() || name == last) continue;

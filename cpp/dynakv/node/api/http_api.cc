@@ -22,9 +22,9 @@ struct ApiRoute {
 };
 
 constexpr std::string_view kReadTerms = " r sloppy timeout ";
-constexpr std::string_view kWriteTerms = " w sloppy timeout ";
-constexpr std::string_view kPutTerms = " w ttl overwrite if_unchanged sloppy timeout ";
-constexpr std::string_view kDeleteTerms = " w overwrite if_unchanged sloppy timeout ";
+constexpr std::string_view kWriteTerms = " r w sloppy timeout ";
+constexpr std::string_view kPutTerms = " r w ttl overwrite if_unchanged sloppy timeout ";
+constexpr std::string_view kDeleteTerms = " r w overwrite if_unchanged sloppy timeout ";
 
 // T stands for counters, sets and maps.
 // clang-format off
@@ -50,8 +50,8 @@ constexpr ApiRoute kApiRoutes[] = {
     {"POST", "buckets/B/locks/K", api::use_lock, " ttl wait timeout "},
     {"PUT", "buckets/B/locks/K", api::use_lock, " token ttl timeout "},
     {"DELETE", "buckets/B/locks/K", api::use_lock, " token timeout "},
-    {"GET", "buckets", api::list_buckets, " limit after cursor "},
-    {"GET", "buckets/B/keys", api::list_keys, " prefix limit after cursor "},
+    {"GET", "buckets", api::list_buckets, " limit after cursor r "},
+    {"GET", "buckets/B/keys", api::list_keys, " prefix limit after cursor r "},
     {"GET", "buckets/B/collections/P/items", api::list_items,
      " start stop prefix reverse limit after cursor r timeout "},
     {"DELETE", "buckets/B/collections/P/items", api::delete_items,

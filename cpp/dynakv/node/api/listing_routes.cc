@@ -20,7 +20,9 @@ Task<> add_existing(const RoutedCall& call, std::span<const Bytes> keys, Json& l
     const auto window = keys.subspan(first, std::min(kOperationWindow, keys.size() - first));
     std::vector<AnyOperation> gets;
     gets.reserve(window.size());
-    for (const Bytes& key : window) gets.emplace_back(GetOperation{call.keyspace, key});
+    for (const Bytes& key : window) {
+      gets.emplace_back(GetOperation{call.keyspace, key, call.query.options("r")});
+    }
     std::vector<Outcome> outcomes = co_await call.caller.service().run(call.caller.proof, gets);
     for (std::size_t i = 0; i < window.size(); ++i) {
       Object object = object_or_throw(outcomes[i]);
@@ -48,7 +50,7 @@ Task<HttpAnswer> list_buckets(RoutedCall& call) {
       throw RequestFailed(ErrorCode::timeout, "listing the buckets took longer than " +
                                                   std::to_string(kTimeoutSecondsMax) + " s");
     }
-    KeyPage page = co_await call.caller.list(question);
+    KeyPage page = co_await call.caller.list(question, call.query.options("r"));
     for (const Bytes& keyspace : page.keys) add(bucket_of_keyspace(keyspace));
     question.from = std::move(page.next);
   } while (!question.from.empty());
@@ -77,7 +79,7 @@ Task<HttpAnswer> list_keys(RoutedCall& call) {
   Json listed = Json::array();
   for (int requests = 0; requests < kRequestsPerPageMax && listed.size() < limit; ++requests) {
     question.count_max = limit - static_cast<std::uint32_t>(listed.size());
-    KeyPage page = co_await call.caller.list(question);
+    KeyPage page = co_await call.caller.list(question, call.query.options("r"));
     co_await add_existing(call, page.keys, listed);
     question.from = std::move(page.next);
     if (question.from.empty() || is_late(call)) break;

@@ -90,6 +90,7 @@ std::uint32_t Query::page_size() const {
 OperationOptions Query::options(const char* quorum) const {
   OperationOptions options;
   if (const auto text = find(quorum)) options.quorum = quorum_from(*text, quorum);
+  if (const auto text = find("r")) options.prior_quorum = quorum_from(*text, "r");
   if (find("sloppy")) options.mode = flag("sloppy") ? QuorumMode::sloppy : QuorumMode::strict;
   if (const auto timeout = number("timeout")) {
     if (!(*timeout >= 0.001 && *timeout <= kTimeoutSecondsMax)) {

@@ -51,8 +51,8 @@ Task<Outcome> Caller::run(AnyOperation operation) const {
   co_return std::move(outcomes.front());
 }
 
-Task<KeyPage> Caller::list(ScanQuestion question) const {
-  ScanOperation scan{std::move(question)};
+Task<KeyPage> Caller::list(ScanQuestion question, OperationOptions options) const {
+  ScanOperation scan{std::move(question), options};
   Outcome outcome = co_await run(std::move(scan));
   auto& reply = reply_or_throw<ScanReply>(outcome);
   KeyPage page{.next = std::move(reply.next)};

@@ -59,7 +59,7 @@ class Caller {
   /// Errors are returned as outcomes.
   Task<Outcome> run(AnyOperation operation) const;
   /// One page of a scan. It may list deleted keys that a stale replica still has.
-  Task<KeyPage> list(ScanQuestion question) const;
+  Task<KeyPage> list(ScanQuestion question, OperationOptions options = {}) const;
   /// Makes the bucket a `crdt` bucket or a single-partition strong one, unless it has other
   /// properties or holds keys. It may have become the other of the two meanwhile. The caller needs
   /// only the right to write to it.

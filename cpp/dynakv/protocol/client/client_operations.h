@@ -21,7 +21,7 @@ namespace dynakv {
 enum class FlowId : std::uint64_t {};
 
 struct OperationOptions {
-  /// R of a get, W of a put or delete.
+  /// R of a get, range or scan; W of a put or delete.
   QuorumSize quorum = QuorumSize::bucket_default();
   /// Zero = the client's default.
   Duration timeout;
@@ -34,6 +34,8 @@ struct OperationOptions {
   /// Of a get whose result may never reach the application: it is checked against what the flow has
   /// seen, but counts as seen only after ClientSession::remember().
   bool is_provisional = false;
+  /// R of the read that precedes a write; see prior_r_of().
+  QuorumSize prior_quorum = QuorumSize::bucket_default();
 };
 
 /// The result of a provisional get, when the application has received it.

@@ -12,6 +12,7 @@
 #include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
+#include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv {
 namespace {
@@ -100,10 +101,11 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         {},
                         uses_observation ? write->observation : Bytes(),
                         write->runs_scripts,
+                        write->options.prior_quorum,
                         write->wait};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {
-    return ScanRequest{scan->question, time_left};
+    return ScanRequest{scan->question, time_left, scan->options.quorum};
   }
   if (const auto* read = std::get_if<RangeOperation>(&what)) {
     return ItemRangeRequest{request_head_for(*read, view.version(), time_left), read->range,
@@ -125,15 +127,17 @@ void PendingOperation::defer_overwrite(const ClusterView& view) {
   if (write == nullptr || write->precondition != Precondition::overwrite || !view.has_layout()) {
     return;
   }
-  const bool has_contexts =
-      traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context;
+  const BucketProperties& bucket = view.layout().properties_of(write->bucket);
+  const bool has_contexts = traits_of(bucket.kind).writes_by_context;
   if (!has_contexts || maybe_applied || canary(Canary::late_write_is_applied)) return;
   // Only owners can prove that a value is absent (B34). The write repairs them.
-  GetOperation get{write->bucket,
-                   write->key,
-                   {.mode = QuorumMode::strict,
-                    .read_repair = ReadRepair::off,
-                    .explain = write->options.explain}};
+  GetOperation get{
+      write->bucket,
+      write->key,
+      {.quorum = prior_r_of(write->options.prior_quorum, write->options.quorum, bucket),
+       .mode = QuorumMode::strict,
+       .read_repair = ReadRepair::off,
+       .explain = write->options.explain}};
   deferred_write = std::make_unique<WriteOperation>(std::move(*write));
   what = std::move(get);
 }

@@ -163,6 +163,7 @@ void serialize(Archive& ar, WriteRequest& v) {
   if (v.has_deadline && has_version(ar, 8)) ar(bounded(v.observation, kObservationBytesMax));
   if (v.kind == WriteKind::execute && has_version(ar, 9)) ar(v.dependence);
   if (has_version(ar, kStrongBucketsSince)) ar(v.is_strong, v.runs_scripts);
+  if (v.has_deadline && !v.is_strong && has_version(ar, 11)) ar(v.r);
   if (!v.is_strong || !has_version(ar, kStrongBucketsSince)) return;
   strong::Ticket& ticket = v.ticket;
   ar(v.is_read_only, ticket.client, ticket.sequence, ticket.finished_below, ticket.lifetime_ms,
@@ -330,6 +331,7 @@ void serialize(Archive& ar, ListedName& v) {
 template <class Archive>
 void serialize(Archive& ar, ScanRequest& v) {
   ar(v.question, v.time_left);
+  if (has_version(ar, 11)) ar(v.r);
 }
 template <class Archive>
 void serialize(Archive& ar, ScanReply& v) {

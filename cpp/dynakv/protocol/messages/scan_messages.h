@@ -29,6 +29,8 @@ struct ListedName {
 struct ScanRequest {
   ScanQuestion question;
   Duration time_left;
+  /// How many owners must list each slot.
+  QuorumSize r = QuorumSize::bucket_default();
 };
 
 struct ScanReply {

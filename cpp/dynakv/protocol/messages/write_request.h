@@ -48,6 +48,8 @@ struct WriteRequest {
   Bytes observation;
   /// Of the kinds `execute` and `program`. The operation may run scripts, and needs that right.
   bool runs_scripts = false;
+  /// R of the read that precedes the write. Sent only with a deadline, which such a write has.
+  QuorumSize r = QuorumSize::bucket_default();
   /// Of the kind `program`.
   strong::KeyWait wait;
 };

@@ -56,7 +56,7 @@ void RangeCoordinator::begin(Now now, Read read, Outbox& out) {
   Route& route = read.route;
   route = view_.route_to({request.head.bucket, request.head.key}, QuorumMode::strict);
   const QuorumSize r = request.r.is_default() ? route.bucket.r : request.r;
-  if (r == QuorumSize::local_majority()) route = route.nearby(self);
+  if (r == QuorumSize::local_majority()) route = route.nearby(route.local_owner(self));
   if (const auto fits = r.resolve(route.bucket.n); !fits) {
     return out.answer(read.client, refused(fits.error()));
   }

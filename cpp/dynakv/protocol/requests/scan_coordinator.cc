@@ -19,6 +19,11 @@ constexpr std::size_t kOwnersAskedMax = 16;
 /// Where quorums count by datacenters, each slot takes a microsecond.
 constexpr std::uint32_t kSlotsByDatacenterMax = 1024;
 
+/// A strong bucket is always read by majorities.
+QuorumSize r_of_scan(QuorumSize asked, const BucketProperties& bucket) {
+  return asked.is_default() || bucket.is_strong() ? bucket.r : asked;
+}
+
 }  // namespace
 
 MachineInputs ScanCoordinator::inputs() const {
@@ -64,12 +69,17 @@ void ScanCoordinator::handle_message(Now now, const Origin& from, ScanRequest re
   ++scan_count_;
   Flight flight;
   flight.client = from;
+  flight.r = request.r;
   flight.question = std::move(request.question);
   flight.deadline = now.steady + std::min(request.time_left, options_.timeout_max);
   if (flight.question.from.empty()) flight.question.from = begin_of_slot(0);
   flight.question.count_max =
       std::min(flight.question.count_max, static_cast<std::uint32_t>(options_.record_count));
   begin(now, std::move(flight), out);
+}
+
+QuorumSize ScanCoordinator::r_of(const Flight& flight) const {
+  return r_of_scan(flight.r, view_.layout().properties_of(flight.question.bucket));
 }
 
 void ScanCoordinator::begin(Now now, Flight flight, Outbox& out) {
@@ -98,7 +108,7 @@ void ScanCoordinator::choose_owners(Flight& flight) const {
   const BucketProperties& bucket = view_.layout().properties_of(flight.question.bucket);
   const Ring& ring = view_.ring();
   const std::uint32_t first = slot_of_place(flight.question.from);
-  const bool is_by_datacenter = bucket.r.is_by_datacenter() && ring.has_datacenters();
+  const bool is_by_datacenter = r_of(flight).is_by_datacenter() && ring.has_datacenters();
   const std::uint32_t count_max = is_by_datacenter ? kSlotsByDatacenterMax : kSlotCount;
   const std::uint32_t last = std::min<std::uint32_t>(kSlotCount, first + count_max);
   flight.asked.clear();
@@ -205,11 +215,12 @@ QuorumState ScanCoordinator::state_of(const Flight& flight, std::uint32_t slot,
     }
     return !at->incomplete[slot] && has_listed(*at) ? Answer::listed : Answer::failed;
   };
-  if (bucket.r.is_by_datacenter() && ring.has_datacenters()) {
+  const QuorumSize r = r_of_scan(flight.r, bucket);
+  if (r.is_by_datacenter() && ring.has_datacenters()) {
     const KeyRef first =
         KeyRef::position(flight.question.bucket, range_of(static_cast<Slot>(slot)).first());
     const Route route = view_.route_to(first, QuorumMode::strict);
-    const QuorumGroups groups = route.read_groups(bucket.r, identity_.id());
+    const QuorumGroups groups = route.read_groups(r, route.local_owner(identity_.id()));
     JointCount count(groups);
     for (const auto& [owner, in] : groups.members()) {
       const Answer answer = answer_of(*ring.index_of(owner));
@@ -226,7 +237,7 @@ QuorumState ScanCoordinator::state_of(const Flight& flight, std::uint32_t slot,
     listed += answer == Answer::listed ? 1 : 0;
     pending += answer == Answer::pending ? 1 : 0;
   }
-  const int required = bucket.r.resolve(bucket.n).value_or(bucket.n);
+  const int required = r.count_of(bucket.n);
   if (listed >= required) return QuorumState::met;
   return listed + pending >= required ? QuorumState::waiting : QuorumState::failed;
 }
@@ -268,10 +279,10 @@ void ScanCoordinator::advance(Flights::iterator at, bool has_waited, Outbox& out
   const BucketProperties& bucket = view_.layout().properties_of(flight.question.bucket);
   ErrorReply error =
       refused(ErrorCode::quorum_unavailable,
-              "a scan needs " + bucket.r.text() + " of " + std::to_string(bucket.n) +
+              "a scan needs " + r_of(flight).text() + " of " + std::to_string(bucket.n) +
                   " owners of each key, and too few are available for some keys; start the missing "
                   "nodes, or wait until they have recovered; then resume after the last key");
-  error.required = static_cast<std::uint16_t>(bucket.r.resolve(bucket.n).value_or(bucket.n));
+  error.required = static_cast<std::uint16_t>(r_of(flight).count_of(bucket.n));
   end(at, std::move(error), out);
 }
 

@@ -2,7 +2,7 @@
 // but not what is looked at.
 //
 // The coordinator asks all owners of the next slots what they have. A page ends where R owners of
-// each slot before have listed all. So it shows each key that a read with the bucket's R would find
+// each slot before have listed all. So it shows each key that a strict read with that R would find
 // there, and what only one owner has too. It names keys and not their values: the client reads
 // these as always, with siblings and contexts. A place in the order means the same under every
 // layout, so a scan goes on while slots move (docs/internals/requests.md).
@@ -79,10 +79,13 @@ class ScanCoordinator final : public Machine {
     /// Where the page ends at the latest.
     std::uint32_t slot_end = 0;
     std::vector<Asked> asked;
+    /// As the client gave it.
+    QuorumSize r = QuorumSize::bucket_default();
   };
   using Flights = std::map<RequestId, Flight>;
 
   Status check(const ScanQuestion& question) const;
+  QuorumSize r_of(const Flight& flight) const;
   void begin(Now now, Flight flight, Outbox& out);
   /// Chooses the slots of the page, and whom to ask: few nodes own the slots of a short stretch.
   void choose_owners(Flight& flight) const;

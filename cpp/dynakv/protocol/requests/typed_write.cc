@@ -92,15 +92,14 @@ NodeId first_owner_for(const WriteRequest& request, const Route& route, const Cl
 TypedRead plan_typed_write(WriteRequest& request, Route& route) {
   const BucketProperties& bucket = route.bucket;
   const Dependence dependence = dependence_of(request);
+  const QuorumSize r = r_of(request, bucket);
   if (dependence != Dependence::majority) {
-    const bool is_local = request.w == QuorumSize::local_majority();
-    return {is_local ? request.w : bucket.r, route.is_sloppy,
-            route.is_sloppy && dependence == Dependence::none};
+    return {r, route.is_sloppy, route.is_sloppy && dependence == Dependence::none};
   }
   request.w = at_least_majority(w_of(request, bucket), bucket.n);
   request.head.mode = QuorumMode::strict;
   route.is_sloppy = false;
-  return {at_least_majority(bucket.r, bucket.n)};
+  return {at_least_majority(r, bucket.n)};
 }
 
 Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,

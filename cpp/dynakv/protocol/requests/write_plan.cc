@@ -14,7 +14,7 @@ std::variant<WritePlan, ErrorReply> WritePlanner::plan(Now now, WriteRequest& re
   const BucketProperties& bucket = route.bucket;
   QuorumSize w = w_of(request, bucket);
   if (const auto fits = w.resolve(bucket.n); !fits) return refused(fits.error());
-  TypedRead read{bucket.r};
+  TypedRead read{r_of(request, bucket)};
   const bool is_typed = is_typed_write(request, bucket.kind);
   if (is_typed) {
     read = plan_typed_write(request, route);

@@ -82,6 +82,16 @@ QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket) {
   return request.w.is_default() ? bucket.w : request.w;
 }
 
+QuorumSize prior_r_of(QuorumSize r, QuorumSize w, const BucketProperties& bucket) {
+  if (r.is_default()) return w == QuorumSize::local_majority() ? w : r;
+  return r.resolve(bucket.n) ? r : QuorumSize::all();
+}
+
+QuorumSize r_of(const WriteRequest& request, const BucketProperties& bucket) {
+  const QuorumSize r = prior_r_of(request.r, request.w, bucket);
+  return r.is_default() ? bucket.r : r;
+}
+
 ReadRepair repair_of(const GetRequest& request, const BucketProperties& bucket) {
   const bool is_default = request.read_repair == ReadRepair::bucket_default;
   return is_default ? bucket.read_repair : request.read_repair;

@@ -25,4 +25,12 @@ QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket);
 
 ReadRepair repair_of(const GetRequest& request, const BucketProperties& bucket);
 
+/// R of the read that precedes a write with these quorums. A write that stays in its datacenter
+/// also reads there, unless `r` says otherwise. An `r` above N means all owners. The result is the
+/// bucket's default if neither quorum decides.
+QuorumSize prior_r_of(QuorumSize r, QuorumSize w, const BucketProperties& bucket);
+
+/// The same, with the bucket's default resolved.
+QuorumSize r_of(const WriteRequest& request, const BucketProperties& bucket);
+
 }  // namespace dynakv

@@ -55,6 +55,11 @@ struct Route {
   /// Nothing for who is neither an owner nor one of the others, and where there is one datacenter.
   std::optional<std::uint16_t> datacenter_of(const NodeId& node) const;
 
+  /// The owner whose datacenter is the local one for a read that `self` coordinates without
+  /// forwarding it: `self`, or else the nearest owner.
+  NodeId local_owner(const NodeId& self) const {
+    return is_owner(self) || owners.empty() ? self : owners.front();
+  }
   /// Who must answer a read that `self` coordinates.
   QuorumGroups read_groups(QuorumSize r, const NodeId& self) const;
   /// Who must hold a write: W of the owners, and of the others too while the slot moves.
