@@ -306,7 +306,7 @@ INTERNAL = frozenset(
     kAwaitedAnswerCountMax kBurstCountMax kDelayedBytesMax kDetectorWindowMax kDurationMax
     kEarlyMessageBytesMax kEarlyMessageCountMax kFetchCountMax kFetchTogetherMax
     kFirstFrameBodyBytesMax kFrameBodyBytesMax kFrameBytesMax kHelloPaddingBytesMax kIncarnationMax
-    kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kMultiPutMax
+    kFirstClusterBytesMax kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kMultiPutMax
     kObservationBytesMax kObservedDotsMax kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax

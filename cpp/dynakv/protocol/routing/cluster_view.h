@@ -50,6 +50,8 @@ class ClusterView : public Reachability {
     return fail(ErrorCode::stale_layout, "the sender's layout version differs from this node's");
   }
 
+  /// Replaces the constructor's zone, from the next adopt() on.
+  void set_home(const std::string& zone) { home_ = datacenter_of(zone); }
   /// Returns whether slots may have other owners than before.
   bool adopt(Layout layout, const RingSource& rings = nullptr);
 
