@@ -47,6 +47,7 @@ class StatusFields(TypedDict):
     peers: list[PeerFields]
     counters: dict[str, int]
     incomplete_slots: NotRequired[bytes]  # one bit for each slot, or empty
+    settings: NotRequired[dict[bytes, bytes]]
     holding: NotRequired[HoldingFields]
     report: NotRequired[ReportFields]
 
@@ -582,6 +583,8 @@ class Node:
         switches: dict[str, bool],
         limits: dict[str, int],
         link_faults: list[_LinkFault],
+        first_cluster: tuple[list[Member], dict[str, str], dict[bytes, dict[str, str]]]
+        | None = None,
     ) -> Node: ...
     @property
     def id(self) -> str: ...
@@ -599,6 +602,8 @@ class Node:
     def running(self) -> bool: ...
     @property
     def failure(self) -> DynakvError | None: ...
+    @property
+    def former_cluster(self) -> list[str]: ...
     def bootstrap(
         self,
         members: list[Member],

@@ -78,9 +78,13 @@ using Texts = std::map<std::string, std::string>;
 using Switches = std::map<std::string, bool>;
 using Limits = std::map<std::string, std::size_t>;
 
+/// The arguments of bootstrap().
+using FirstClusterFields = std::tuple<std::vector<Member>, py::dict, py::dict>;
+
 SharedNode start(const Texts& texts, std::vector<std::string> contact_points,
                  const Switches& switches, const Limits& limits,
-                 const std::vector<FaultFields>& faults) {
+                 const std::vector<FaultFields>& faults,
+                 const std::optional<FirstClusterFields>& first_cluster) {
   NodeOptions options;
   options.name = texts.at("name");
   options.data_dir = texts.at("data_dir");
@@ -99,6 +103,14 @@ SharedNode start(const Texts& texts, std::vector<std::string> contact_points,
   options.log_level = log_level_from(texts.at("log_level"));
   options.log_format = log_format_from(texts.at("log_format"));
   options.contact_points = std::move(contact_points);
+  if (first_cluster) {
+    const auto& [members, defaults, buckets] = *first_cluster;
+    GivenProperties given = properties_from(defaults, buckets);
+    options.first_cluster = {members, given.defaults, std::move(given.buckets)};
+  }
+  if (const auto cluster = texts.find("cluster_on_disk"); cluster != texts.end()) {
+    options.cluster_on_disk = parse_node_id(cluster->second).value_or(NodeId{});
+  }
   options.insecure = switches.at("insecure");
   options.has_slot_memtable = switches.at("custom_memtable");
   options.rejoin = switches.at("rejoin");
@@ -185,6 +197,11 @@ py::dict status_of(const NodeHandle& handle) {
   py::dict fields = status_fields(now.ready, now.layout, now.incarnation, now.peers,
                                   view ? &view->layout() : nullptr);
   fields["counters"] = now.counters;
+  py::dict settings;
+  for (const auto& [name, value] : handle.node->settings()) {
+    settings[py::bytes(name)] = py::bytes(value);
+  }
+  fields["settings"] = settings;
   fields["recovering"] = now.recovering;
   return fields;
 }
@@ -203,7 +220,8 @@ py::object failure_of(const NodeHandle& handle) {
 void bind_node(py::module_& module) {
   py::class_<NodeHandle, SharedNode>(module, "Node", py::is_final())
       .def_static("start", &start, py::kw_only(), py::arg("texts"), py::arg("contact_points"),
-                  py::arg("switches"), py::arg("limits"), py::arg("link_faults"))
+                  py::arg("switches"), py::arg("limits"), py::arg("link_faults"),
+                  py::arg("first_cluster") = py::none())
       .def_property_readonly("id", [](const NodeHandle& h) { return to_string(h.node->id()); })
       .def_property_readonly("name", [](const NodeHandle& h) { return h.node->name(); })
       .def_property_readonly("address", [](const NodeHandle& h) { return h.node->address(); })
@@ -214,6 +232,8 @@ void bind_node(py::module_& module) {
       .def_property_readonly("member", [](const NodeHandle& h) { return h.node->member(); })
       .def_property_readonly("running", &is_running)
       .def_property_readonly("failure", &failure_of)
+      .def_property_readonly("former_cluster",
+                             [](const NodeHandle& h) { return h.node->former_cluster(); })
       .def("bootstrap", &bootstrap, py::arg("members"), py::arg("defaults"), py::arg("buckets"))
       .def("wait_ready", &wait_ready, py::arg("timeout"), py::arg("peers"))
       .def("stop", &stop, py::arg("timeout"))

@@ -122,6 +122,9 @@ py::object to_object(StatusReply& reply, const Layout* layout) {
   py::dict counters;
   for (const auto& [name, value] : reply.counters) counters[py::str(name)] = value;
   fields["counters"] = counters;
+  py::dict settings;
+  for (const auto& [name, value] : reply.settings) settings[py::bytes(name)] = py::bytes(value);
+  fields["settings"] = settings;
   fields["recovering"] = !reply.incomplete_slots.empty();
   fields["incomplete_slots"] = py::bytes(reply.incomplete_slots);
   py::dict holding;

@@ -9,10 +9,12 @@ from dataclasses import replace as replace_fields
 
 from dynakv._admin.bucket_changes import LAYOUT_PATIENCE_S, Steps, newest_layout, propose
 from dynakv._admin.data_loss import DataLossWarning, data_loss
+from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import down_members, listed, obstacles, spare_nodes
 from dynakv._admin.plan import Newcomer, Plan, name_of, plan
 from dynakv._common.exceptions import ConfigError, DynakvError, QuorumTimeout, RequestTimeout
 from dynakv._core import Layout, Member
+from dynakv._server.shards import machine_of
 from dynakv._server.status import NodeStatus, node_status
 
 
@@ -26,8 +28,12 @@ def plan_change(
     capacity: Mapping[str, float] | None = None,
     zone: Mapping[str, str] | None = None,
     dead: Iterable[str] = (),
+    may_be_absent: bool = False,
 ) -> Plan:
-    """Plan a change in which newcomers are nodes that run, as the members know them."""
+    """Plan a change in which newcomers are nodes that run, as the members know them.
+
+    With `may_be_absent`, other newcomers are assumed, and the plan cannot be committed.
+    """
     statuses = list(statuses)
     known = {
         name: Member(peer.id, name, peer.address, peer.zone, peer.capacity)
@@ -35,26 +41,32 @@ def plan_change(
     }
     members = {member.name: member for member in layout.members}
 
-    def find(newcomer: Newcomer) -> Member:
+    def find(newcomer: Newcomer) -> Newcomer:
         name = name_of(newcomer)
         if name in known:
             return known[name]
         if name in members:
             return members[name]
+        if may_be_absent:
+            return newcomer
         raise ConfigError(
             f"node {name!r} has not contacted the cluster yet; start it with the address of a "
-            f"member: dynakv serve --name {name} --contact HOST:PORT"
+            f"member: dynakv serve --name {machine_of(name)} --contact HOST:PORT"
         )
 
-    planned = plan(
-        layout,
-        join=[find(newcomer) for newcomer in join],
+    change = by_shards(
+        members,
+        known,
+        join=join,
         leave=leave,
-        replace={old: find(newcomer) for old, newcomer in (replace or {}).items()},
+        replace=replace,
         capacity=capacity,
         zone=zone,
         dead=dead,
     )
+    change["join"] = [find(newcomer) for newcomer in change["join"]]
+    change["replace"] = {old: find(newcomer) for old, newcomer in change["replace"].items()}
+    planned = plan(layout, **change)
     return with_statuses(planned, statuses)
 
 

@@ -6,17 +6,15 @@ import hashlib
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, fields
-from typing import TypeVar
 
 from dynakv import _core
 from dynakv._admin.data_loss import DataLoss, data_loss
+from dynakv._admin.machines import Newcomer as Newcomer
+from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import replicas_max
 from dynakv._common.arguments import bucket_name
-from dynakv._common.exceptions import ArgumentTypeError, ConfigError
+from dynakv._common.exceptions import ConfigError
 from dynakv._core import Layout, Member
-
-Newcomer = str | Member
-Named = TypeVar("Named", bound=Newcomer)
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +131,7 @@ def plan(
     This is a dry run that works on any layout of up to 4,096 nodes. The numbers of replicas of a
     slot in any two datacenters differ by at most one, and replicas are spread over as many racks as
     possible. Every node is within one slot of its fair share, and as few replicas move as these
-    constraints allow.
+    constraints allow. The name of a machine with shards stands for all of them.
 
     Parameters
     ----------
@@ -168,9 +166,13 @@ def plan(
     True
     """
     members = {member.name: member for member in layout.members}
-    gone = list(dict.fromkeys(_names("dead", dead)))
-    leaving, joining = _names("leave", leave), _names("join", join)
-    others = [*leaving, *(replace or ()), *(capacity or ()), *(zone or ())]
+    change = by_shards(
+        members, join=join, leave=leave, replace=replace, capacity=capacity, zone=zone, dead=dead
+    )
+    gone = list(dict.fromkeys(change["dead"]))
+    leaving, joining, replace = change["leave"], change["join"], change["replace"]
+    zones, capacities = change["zone"], change["capacity"]
+    others = [*leaving, *replace, *capacities, *zones]
     if gone and any(name in members and name not in gone for name in others):
         raise ConfigError("dead members must be removed first; plan the other changes afterwards")
 
@@ -195,21 +197,20 @@ def plan(
         if name not in gone:
             remove(name)
     buried = tuple(members[name] for name in gone if name in members)
-    for name, newcomer in (replace or {}).items():
+    for name, newcomer in replace.items():
         add_unless_present(newcomer, remove(name))
     for name in gone:
-        if name not in (replace or ()):
+        if name not in replace:
             remove(name)
     for newcomer in joining:
         add_unless_present(newcomer)
-    zones, capacities = zone or {}, capacity or {}
     for name in {**zones, **capacities}:
         old = remove(name)
         place = zones.get(name, old.zone), capacities.get(name, old.capacity)
         members[name] = Member(old.id, name, old.address, *place)
     wanted = list(members.values())
     if gone:
-        named = {name_of(each) for each in (*joining, *(replace or {}).values())}
+        named = {name_of(each) for each in (*joining, *replace.values())}
         wanted = _owners_after_deaths(layout, wanted, named)
     planned = _core.plan_layout(layout, wanted, buried)
     return Plan(before=layout, **planned, dead=buried, data_loss=data_loss(layout, gone))
@@ -281,14 +282,6 @@ def survival_of(layout: Layout, bucket: str) -> list[Loss]:
 def datacenter_of(zone: str) -> str:
     """Return the first part of a zone."""
     return zone.partition("/")[0]
-
-
-def _names(what: str, given: Iterable[Named]) -> list[Named]:
-    if isinstance(given, (str, Member)):
-        raise ArgumentTypeError(
-            f"{what} must be a list of names, even for a single node: [{given!r}]"
-        )
-    return list(given)
 
 
 def _stand_in(layout: Layout, name: str, like: Member | None) -> Member:

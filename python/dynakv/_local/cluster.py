@@ -37,6 +37,7 @@ from dynakv._server.cluster_config import (
     save_addresses,
 )
 from dynakv._server.config import BucketChanges, NodeConfig
+from dynakv._server.formation import form_cluster
 from dynakv._server.node import Node
 from dynakv._server.process import ProcessNode
 
@@ -156,21 +157,20 @@ class LocalCluster(ClusterWaits):
             )
             for index in range(count)
         ]
-        if self._mode == "thread":
-            for config in configs:
-                self._nodes.append(Node(config))
-                self._nodes[-1].start()
-        else:
-            processes = [ProcessNode(config) for config in configs]
-            self._nodes.extend(processes)
-            for process in processes:
-                process.launch()
-            for process in processes:
-                process.finish_start()
-        first = first_members(self._directory, [node.name for node in self._nodes])
-        beginning = [node for node in self._nodes if node.name in first]
-        for node in beginning:  # others have joined since, and know their cluster
-            node.bootstrap([each.member for each in beginning])
+        first = first_members(self._directory, [config.name for config in configs])
+        contacts = tuple(addresses[name] for name in first if name in addresses)
+        for config in configs:
+            own = config if config.name in first else config.changed(contact_points=contacts)
+            self._nodes.append(Node(own) if self._mode == "thread" else ProcessNode(own))
+        processes = [node for node in self._nodes if isinstance(node, ProcessNode)]
+        for node in self._nodes:
+            if isinstance(node, ProcessNode):
+                node.launch()
+            else:
+                node.start()
+        for process in processes:
+            process.finish_start()
+        form_cluster([node for node in self._nodes if node.name in first])
         self._save_addresses()
         self.wait_until("ready", timeout=max(0.1, end - monotonic()))
 
@@ -255,7 +255,7 @@ class LocalCluster(ClusterWaits):
         self._paused.discard(index)
 
     def restart(self, index: int, *, timeout: Seconds = 30.0) -> None:
-        """Restart a node with the same data and address, and wait until it is ready.
+        """Restart a node with the same data, address and settings, and wait until it is ready.
 
         A running node is stopped first.
 
@@ -274,9 +274,6 @@ class LocalCluster(ClusterWaits):
         if node.running:  # one that failed says so again when it is stopped
             node.stop()
         self._paused.discard(index)
-        if not Path(node.config.data_dir).exists():  # it was wiped: the others know the layout
-            points = [other.address for other in self._nodes if other.running]
-            node.config = node.config.changed(contact_points=tuple(points))
         node.start()
         node.wait_ready(patience, self._reachable(index))
 

@@ -23,7 +23,7 @@ from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._common.options import Quorum, ReadRepair, check_read_repair, check_sloppy
 from dynakv._common.paths import absolute_path
 from dynakv._server.config_file import read_config_file
-from dynakv._server.shards import check_shard_count
+from dynakv._server.shards import check_shard_count, shard_zone
 
 BucketChanges = Mapping[str, str | int]
 
@@ -101,7 +101,8 @@ class NodeConfig:
 
     `n`, `r`, `w`, `conflict`, `sloppy`, `read_repair` and `buckets` apply only when a new cluster
     is formed. After that they are stored in the cluster's layout; change them with
-    `Admin.set_defaults` and `Admin.set_bucket`.
+    `Admin.set_defaults` and `Admin.set_bucket`. Likewise, `zone` and `capacity` apply when the node
+    becomes a member; change them with `Admin.plan`.
 
     Parameters
     ----------
@@ -160,8 +161,9 @@ class NodeConfig:
         it with an empty data directory instead.
     members : mapping of str to str
         The initial members of a new cluster, including this node, as a mapping of name to
-        "host:port". Start every initial member with the same mapping; the cluster forms once they
-        have all contacted each other. A node that already has a layout with these members keeps it.
+        "host:port". Start every initial member with the same mapping and bucket properties; the
+        cluster forms once they are all connected to each other. A node that already has a layout
+        with these members keeps it.
     n : int
         The default replication factor: the number of replicas of each key, from 1 to 9. It cannot
         exceed the number of members.
@@ -498,8 +500,6 @@ class NodeConfig:
         if self.storage != "memory":
             is_joining = bool(self.contact_points)
             check_shard_count(Path(self.data_dir), self.name, count, is_joining=is_joining)
-        zone = self.zone.split("/", 2)
-        zone += ["r1", self.name][len(zone) - 1 :]
         members = {
             f"{name}/{index}": nth_address(address, index)
             for name, address in self.members.items()
@@ -516,7 +516,7 @@ class NodeConfig:
                 http=nth_address(self.http, index),
                 resp=nth_address(self.resp, index),
                 members=members,
-                zone="/".join(zone),
+                zone=shard_zone(self.zone, self.name),
                 shards=None,
             )
             for index in range(count)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import weakref
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from math import ceil
 from pathlib import Path
@@ -13,15 +13,21 @@ from typing import Self
 
 from dynakv import _core
 from dynakv._common.arguments import Seconds, as_seconds
+from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ClosedError, ConfigError, DynakvError
 from dynakv._common.lifecycle import close_at_exit, fill_standard_streams
 from dynakv._core import Member
 from dynakv._server.config import NodeConfig
-from dynakv._server.shards import check_node_directory
+from dynakv._server.formation import check_not_second_cluster, rejoin_former_cluster
+from dynakv._server.shards import check_node_directory, cluster_on_disk, machine_of
 from dynakv._server.status import NodeStatus, node_status
 
 # Which running node of this process has which data directory.
 _directories: weakref.WeakValueDictionary[str, Node] = weakref.WeakValueDictionary()
+
+
+def _by_address(members: Mapping[str, str]) -> list[Member]:
+    return [Member("", name, address) for name, address in members.items()]
 
 
 class Node:
@@ -57,6 +63,9 @@ class Node:
         # The ports that clients of other protocols know, by the setting that chose them.
         self._bound: dict[tuple[str, str], str] = {}
         self._link_faults: list[tuple[str, int, int, float]] = []
+        # Stands for config.members where the addresses were not known before the first start.
+        self._initial_members: Mapping[str, str] = {}
+        self._refusal: DynakvError | None = None
 
     def start(self) -> Self:
         """Open the storage, load any existing state, and start listening.
@@ -73,6 +82,14 @@ class Node:
         StorageError, CorruptionError
             If the storage cannot be opened.
         """
+        config = self.config
+        members = {} if config.contact_points else config.members or self._initial_members
+        return self._start(members, config.contact_points)
+
+    def _start_rejoining(self, contacts: Sequence[str]) -> None:
+        self._start({}, contacts)
+
+    def _start(self, members: Mapping[str, str], contacts: Sequence[str]) -> Self:
         if self.running:
             raise ConfigError(f"{self!r} is already running; stop() it first")
         config = self.config
@@ -85,6 +102,10 @@ class Node:
             )
         if config.storage != "memory":
             check_node_directory(Path(config.data_dir), config.name)
+            check_not_second_cluster(Path(config.data_dir), self._listen)
+        bypasses_disk = config.storage == "memory" and directory
+        on_disk = cluster_on_disk(Path(directory), config.name) if bypasses_disk else ""
+        properties = config.default_properties(), config.bucket_properties()
         fill_standard_streams()
         link_faults = self._link_faults
         self._native = _core.Node.start(
@@ -103,8 +124,10 @@ class Node:
                 "storage": config.storage,
                 "log_level": config.log_level,
                 "log_format": config.log_format,
+                "cluster_on_disk": on_disk,
             },
-            contact_points=list(config.contact_points),
+            contact_points=list(contacts),
+            first_cluster=(_by_address(members), *properties) if members else None,
             switches={
                 "insecure": config.insecure,
                 "http_api": config.http_api,
@@ -126,6 +149,7 @@ class Node:
             },
             link_faults=link_faults,
         )
+        self._refusal = None
         if self._link_faults is not link_faults:  # another thread has changed them meanwhile
             self._set_link_faults(self._link_faults)
         self._address = self._native.address
@@ -137,13 +161,13 @@ class Node:
         if directory:
             _directories[directory] = self
         close_at_exit(self)
-        if config.members:
-            try:
-                self.bootstrap([Member("", name, at) for name, at in config.members.items()])
-            except BaseException:
-                self.kill()
-                raise
         return self
+
+    def _form(self, members: Mapping[str, str]) -> None:
+        """Do what a start with these ``config.members`` does, now and at each restart."""
+        self._initial_members = members
+        if self.running:
+            self.bootstrap(_by_address(members))
 
     def bootstrap(self, members: Sequence[Member] | None = None) -> None:
         """Create the first layout of a new cluster. Pass the same list to every initial member.
@@ -152,7 +176,7 @@ class Node:
         ----------
         members : sequence of Member, optional
             The `member` of each initial node. Alternatively, give every `Member` an empty ID, and
-            the nodes learn the IDs from each other. Default: only this node.
+            the nodes learn the IDs, zones and capacities from each other. Default: only this node.
 
         Raises
         ------
@@ -170,12 +194,24 @@ class Node:
     def wait_ready(self, timeout: Seconds = 10.0, peers: int = 0) -> None:
         """Wait until the node can coordinate writes and is connected to at least `peers` nodes.
 
+        A node that has formed a new cluster after a disk loss stops when its former cluster reaches
+        it. Unless it is a shard, this method then restarts it, so that it rejoins.
+
         Raises
         ------
         RequestTimeout
             If that does not happen within `timeout` seconds.
+        ConfigError
+            If the node cannot rejoin, because its new cluster has accepted writes.
         """
-        self._running().wait_ready(as_seconds("timeout", timeout), peers)
+        patience = as_seconds("timeout", timeout)
+        end = monotonic() + patience
+        try:
+            self._running().wait_ready(patience, peers)
+        except ConfigError:
+            if machine_of(self.name) != self.name or not rejoin_former_cluster([self]):
+                raise
+            self._running().wait_ready(max(0.001, end - monotonic()), peers)
 
     def stop(self, *, graceful: bool = True, timeout: Seconds | None = None) -> None:
         """Flush and sync all writes, then stop the node.
@@ -226,7 +262,12 @@ class Node:
     @property
     def failure(self) -> DynakvError | None:
         """The error that made the node stop on its own, or None."""
-        return self._native.failure if self._native is not None else None
+        return self._refusal or (self._native.failure if self._native is not None else None)
+
+    @property
+    def _former_cluster(self) -> list[str]:
+        """The addresses of the cluster that the node has stopped for, until that is handled."""
+        return [] if self._native is None or self._refusal else self._native.former_cluster
 
     @property
     def name(self) -> str:

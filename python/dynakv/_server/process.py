@@ -9,7 +9,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -91,6 +91,7 @@ class ProcessNode:
         self._lock = threading.RLock()
         self._link_faults: list[tuple[str, int, int, float]] = []
         self._paused = False
+        self._initial_members: Mapping[str, str] = {}
 
     def launch(self) -> None:
         """Start the child process without waiting for it."""
@@ -98,6 +99,8 @@ class ProcessNode:
             self._close_pipes(self._child)  # it may have ended by itself
         self._buffer = b""
         config = self.config
+        if self._initial_members and not config.contact_points:
+            config = config.changed(members=self._initial_members)
         if self._member is not None:  # a restart: peers know the address
             config = config.changed(listen=self._member.address)
             if config.resp:
@@ -144,6 +147,11 @@ class ProcessNode:
         """See `Node.bootstrap`."""
         given = members if members is not None else [self.member]
         self._request({"do": "bootstrap", "members": [member.to_fields() for member in given]})
+
+    def _form(self, members: Mapping[str, str]) -> None:
+        self._initial_members = members
+        if self.running:
+            self._request({"do": "form", "members": dict(members)})
 
     def wait_ready(self, timeout: Seconds = 10.0, peers: int = 0) -> None:
         """See `Node.wait_ready`."""

@@ -14,11 +14,13 @@ import os
 import select
 import signal
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any
 
 from dynakv._common.exceptions import ClosedError, ConfigError, DynakvError
 from dynakv._core import Member
 from dynakv._server.config import NodeConfig
+from dynakv._server.formation import rejoin_former_cluster
 from dynakv._server.node import Node
 
 PARENT_CHECK_S = 1.0
@@ -60,6 +62,8 @@ def _refusal(error: DynakvError) -> dict[str, Any]:
 def _handle(node: Node, request: dict[str, Any]) -> dict[str, Any]:
     if request["do"] == "bootstrap":
         node.bootstrap([Member(**fields) for fields in request["members"]])
+    elif request["do"] == "form":
+        node._form(request["members"])
     elif request["do"] == "link_faults":
         node._set_link_faults([tuple(row) for row in request["rows"]])
     elif request["do"] == "wait_ready":
@@ -91,6 +95,8 @@ def main(answers: int) -> int:
         for line in lines:
             if isinstance(node.failure, ClosedError):
                 return 0  # it has left, and others have its data
+            with suppress(DynakvError):  # the next request gets the node's failure
+                rejoin_former_cluster([node])
             if not line:
                 continue
             request = json.loads(line)

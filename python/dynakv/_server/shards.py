@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from dynakv import _core
-from dynakv._common.exceptions import ConfigError
+from dynakv._common.exceptions import ConfigError, DynakvError
 from dynakv._common.reading import counted
 
 _SHARDS_MAX = 64
@@ -25,6 +25,39 @@ class _StoredNode:
     members: frozenset[str]
     cluster: str
     layout_version: int
+
+
+def machine_of(name: str) -> str:
+    """Return the name of a shard's machine, or that of a node without shards.
+
+    Examples
+    --------
+    >>> machine_of("a/0"), machine_of("a"), machine_of("eu/a")
+    ('a', 'a', 'eu/a')
+    """
+    machine, _, number = name.rpartition("/")
+    return machine if machine and number.isascii() and number.isdecimal() else name
+
+
+def shard_zone(zone: str, machine: str) -> str:
+    """Return a machine's zone with a host, which keeps the replicas of a key off its other shards.
+
+    Examples
+    --------
+    >>> shard_zone("dc2", "a"), shard_zone("dc2/r3/big", "a")
+    ('dc2/r1/a', 'dc2/r3/big')
+    """
+    parts = zone.split("/", 2)
+    return "/".join(parts + ["r1", machine][len(parts) - 1 :])
+
+
+def cluster_on_disk(directory: Path, name: str) -> str:
+    """Return the ID of the cluster in which a directory holds this member's data, or ""."""
+    try:
+        node = _stored_node(directory)
+    except DynakvError:  # a directory that cannot be read is as good as lost
+        return ""
+    return node.cluster if node and node.name == name and name in node.members else ""
 
 
 def check_node_directory(directory: Path, name: str) -> None:

@@ -11,6 +11,7 @@ from typing import Literal
 from dynakv import _core
 from dynakv._common.arguments import bucket_name
 from dynakv._common.exceptions import DynakvError
+from dynakv._common.reading import readable
 from dynakv._core import Layout
 
 
@@ -93,6 +94,9 @@ class NodeStatus:
         Its counters by name.
     incomplete_slots : frozenset of int
         The slots that it has not finished recovering.
+    settings : mapping of str to str, or None
+        Its configured zone and capacity, and the settings that should be equal on all nodes. None
+        if the node has not reported them.
     """
 
     name: str
@@ -109,6 +113,7 @@ class NodeStatus:
     peers: tuple[PeerStatus, ...]
     counters: Mapping[str, int]
     incomplete_slots: frozenset[int] = frozenset()
+    settings: Mapping[str, str] | None = None
 
     @property
     def hints_pending(self) -> int:
@@ -145,6 +150,7 @@ def node_status(member: _core.Member, outcome: _core.StatusFields | DynakvError)
     """Combine what the layout and the member itself say."""
     failed = isinstance(outcome, DynakvError)
     fields: _core.StatusFields | None = None if isinstance(outcome, DynakvError) else outcome
+    settings = fields.get("settings", {}) if fields else {}
     return NodeStatus(
         name=member.name,
         id=member.id,
@@ -160,6 +166,7 @@ def node_status(member: _core.Member, outcome: _core.StatusFields | DynakvError)
         peers=tuple(PeerStatus(**peer) for peer in fields["peers"]) if fields else (),
         counters=dict(fields["counters"]) if fields else {},
         incomplete_slots=_slots_in(fields.get("incomplete_slots", b"")) if fields else frozenset(),
+        settings={readable(name): readable(value) for name, value in settings.items()} or None,
     )
 
 

@@ -13,6 +13,7 @@ from rich.filesize import decimal
 
 import dynakv
 from dynakv._admin.member_changes import missing_moves
+from dynakv._admin.mismatches import mismatches
 from dynakv._admin.ownership import Ownership, fair_shares, ownership
 from dynakv._common.reading import by_name, counted
 from dynakv.cli._doctor import examine
@@ -135,8 +136,8 @@ def _copies_left(
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
     """Show the state of each node.
 
-    The output also reports pending hints, low disk space, membership changes in progress and
-    under-replicated slots.
+    The output also reports pending hints, low disk space, membership changes in progress,
+    under-replicated slots, and settings that differ between nodes or from the cluster's.
     """
     with connect(at, timeout) as client:
         nodes = sorted(client.admin.status(timeout=timeout), key=lambda node: by_name(node.name))
@@ -145,6 +146,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     copies = _copies_left(layout, nodes)
     up = sum(node.state == "up" for node in nodes)
     pending = missing_moves(layout, nodes)
+    differing = [str(each) for each in mismatches(layout, nodes)]
     if as_json:
         members = [
             asdict(node)
@@ -155,7 +157,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         others = [asdict(peer) for peer in _others(nodes)]
         data = {"layout_version": version, "up": up, "members": members, "non_members": others}
         change = {"stage": layout.stage, "moves_left": pending}
-        warnings = [warning for warning in map(_disk_warning, nodes) if warning]
+        warnings = [warning for warning in map(_disk_warning, nodes) if warning] + differing
         print_data(data | {"copies_left": copies, **change, "warnings": warnings})
         return
     print_table(
@@ -191,6 +193,8 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     )
     _print_summary(layout, nodes, pending)
     _print_front_ends(nodes)
+    for warning in differing:
+        say(f"warning: {warning}")
     for n, slots in copies.items():
         for left, count in slots.items():
             if left < n:
@@ -346,16 +350,26 @@ def doctor(
         str, typer.Option("--listen", metavar="HOST:PORT", help="Listen address to check.")
     ] = "127.0.0.1:7400",
     *,
+    at: Annotated[
+        str | None,
+        typer.Option(
+            "--at",
+            metavar="HOST:PORT",
+            envvar="DYNAKV_AT",
+            help="A node of the cluster whose settings to check. Default: the node at --listen, "
+            "if there is one.",
+        ),
+    ] = None,
     as_json: Json = False,
 ) -> None:
     """Check whether this machine can run a node.
 
     Checks the installation, free disk space, fsync latency, the open file limit, the port and clock
-    synchronisation. With dynakv --tls DIR doctor, it also checks the certificate. The exit code is
-    1 if a check fails.
+    synchronisation. With dynakv --tls DIR doctor, it also checks the certificate. If a cluster is
+    running, it compares the nodes' settings. The exit code is 1 if a check fails.
     """
     directory = directory or Path(tempfile.gettempdir())
-    findings = examine(directory, listen, certificate_in_use())
+    findings = examine(directory, listen, certificate_in_use(), at)
     if as_json:
         fit = all(finding.state != "fail" for finding in findings)
         print_data({"fit": fit, "checks": [asdict(finding) for finding in findings]})

@@ -31,6 +31,7 @@ FREE_PARTS_MIN = 0.10  # below it a node reports low disk space
 SYNC_SECONDS_MAX = 0.010
 CERTIFICATE_DAYS_MIN = 14
 SYNC_COUNT = 15
+CLUSTER_SECONDS_MAX = 2.0
 # What may be missing -> what it is for.
 EXTRAS = {"matplotlib": ("viz", "figures"), "nbclient": ("notebooks", "running notebooks")}
 
@@ -45,7 +46,9 @@ class Finding:
     remedy: str = ""
 
 
-def examine(directory: Path, listen: str, certificate: str | None = None) -> list[Finding]:
+def examine(
+    directory: Path, listen: str, certificate: str | None = None, at: str | None = None
+) -> list[Finding]:
     """Run all checks.
 
     Parameters
@@ -56,6 +59,8 @@ def examine(directory: Path, listen: str, certificate: str | None = None) -> lis
         Where it would listen, "host:port".
     certificate : str, optional
         Directory with its certificate.
+    at : str, optional
+        A node of its cluster. Default: `listen`, if that is in use.
 
     Returns
     -------
@@ -75,6 +80,7 @@ def examine(directory: Path, listen: str, certificate: str | None = None) -> lis
     ]
     if certificate is not None:
         checks.append(("certificate", lambda: check_certificate(certificate)))
+    checks.append(("settings", lambda: check_settings(at, listen)))
     findings: list[Finding] = []
     for name, check in checks:
         try:
@@ -246,6 +252,32 @@ def check_port(listen: str) -> Iterator[Finding]:
             )
         return
     yield Finding("port", "ok", f"{listen} is free")
+
+
+def check_settings(at: str | None, listen: str) -> Iterator[Finding]:
+    """The configurations of a running cluster's nodes agree with it, and with each other."""
+    from dynakv import DynakvError
+    from dynakv._admin.mismatches import mismatches
+    from dynakv.cli._output import connect
+
+    if at is None and next(check_port(listen)).state != "warn":
+        return
+    address = at or re.sub(r"^0\.0\.0\.0:", "127.0.0.1:", listen).replace("[::]:", "[::1]:")
+    try:
+        with connect(address, CLUSTER_SECONDS_MAX) as client:
+            statuses = client.admin.status(timeout=CLUSTER_SECONDS_MAX)
+            found = mismatches(client.layout, statuses)
+    except DynakvError as error:
+        detail = "not checked: " + " ".join(error.message.split())
+        yield Finding("settings", "warn", detail, "name a running node with --at")
+        return
+    for mismatch in found:
+        yield Finding("settings", "warn", mismatch.problem, mismatch.remedy)
+    if not found:
+        up = sum(status.state == "up" for status in statuses)
+        yield Finding(
+            "settings", "ok", f"consistent on the {up} of {len(statuses)} nodes that are up"
+        )
 
 
 def check_clock() -> Iterator[Finding]:

@@ -15,7 +15,7 @@ from rich.filesize import decimal
 
 import dynakv
 from dynakv._admin.data_loss import DataLossWarning
-from dynakv._admin.member_changes import copy_bytes, unfinished_work, with_statuses
+from dynakv._admin.member_changes import copy_bytes, plan_change, unfinished_work
 from dynakv._admin.obstacles import down_members, listed, obstacles
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name
@@ -137,16 +137,17 @@ def plan(
     with connect(at, timeout) as client:
         statuses = client.admin.status()
         layout = client.layout
-    planned = dynakv.plan(
+    planned = plan_change(
         layout,
+        statuses,
         join=join or (),
         leave=leave or (),
         replace=_pairs("--replace OLD=NEW", replace, str),
         capacity=_pairs("--capacity NODE=SHARE", capacity, float),
         zone=_pairs("--zone NODE=ZONE", zone, str),
         dead=dead or (),
+        may_be_absent=True,
     )
-    planned = with_statuses(planned, statuses)
     (_print_as_data if as_json else _print)(planned)
     if _down_and_not_dead(planned, statuses):
         _tell(["warning: the change cannot finish while a member is down"])
@@ -184,7 +185,8 @@ def change(
     A joining node must already be running and connected to the cluster (dynakv serve --contact). A
     leaving node exits once it has handed over all its data. The slots of dead nodes are reassigned
     immediately, and their new owners copy the data from the surviving replicas; --dead also works
-    during another change. Ctrl-C stops the waiting, but the change continues.
+    during another change. The name of a machine with shards stands for all of them. Ctrl-C stops
+    the waiting, but the change continues.
     """
     with connect(at, timeout) as client:
         planned = client.admin.plan(

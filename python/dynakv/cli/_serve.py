@@ -16,6 +16,7 @@ import typer
 import dynakv
 from dynakv._common.arguments import bucket_name
 from dynakv._server.cluster_config import ClusterNode
+from dynakv._server.formation import form_cluster, join_other_shards, rejoin_former_cluster
 from dynakv.cli._output import (
     FAILED,
     Certificate,
@@ -32,6 +33,8 @@ __all__ = ["parse_members", "serve", "up"]
 _LOOK_EVERY_S = 0.2
 # In which all nodes hear that another one has left.
 _NEWS_S = 10.0
+# The shards of one machine form their cluster before their addresses are printed.
+_FORMING_S = 1.0
 
 _RESP_CONSISTENCY = (
     "Kind of a new Redis database. strong has lists, sorted sets and atomic transactions; eventual "
@@ -84,6 +87,22 @@ def _beside(first: dynakv.Node, shard: dynakv.NodeConfig) -> dynakv.NodeConfig:
     if first.layout is None or shard.members or not shard.listen.endswith(":0"):
         return shard
     return shard.changed(contact_points=(*shard.contact_points, first.address))
+
+
+def _start_without_peers(nodes: list[dynakv.Node], settings: dynakv.NodeConfig) -> None:
+    if any(node.layout is not None for node in nodes):
+        join_other_shards(nodes)
+        return
+    if settings.n != 1:
+        raise dynakv.ConfigError(
+            "no cluster is configured: pass --member NAME=HOST:PORT for each initial member, "
+            "including this node; or --contact HOST:PORT to connect to an existing cluster; or "
+            "-n 1 to run a single node"
+        )
+    form_cluster(nodes)
+    for node in nodes:
+        with suppress(dynakv.DynakvError):  # _watch goes on waiting, or reports the failure
+            node.wait_ready(_FORMING_S)
 
 
 def _explicit_settings(path: Path | None, given: Mapping[str, Any]) -> dict[str, Any]:
@@ -326,15 +345,8 @@ def serve(
         nodes = [running.enter_context(dynakv.Node(configs[0]))]
         for each in configs[1:]:
             nodes.append(running.enter_context(dynakv.Node(_beside(nodes[0], each))))
-        if nodes[0].layout is None and not settings.members and not settings.contact_points:
-            if settings.n != 1:
-                raise dynakv.ConfigError(
-                    "no cluster is configured: pass --member NAME=HOST:PORT for each initial "
-                    "member, including this node; or --contact HOST:PORT to connect to an existing "
-                    "cluster; or -n 1 to run a single node"
-                )
-            for node in nodes:
-                node.bootstrap([each.member for each in nodes])
+        if not settings.members and not settings.contact_points:
+            _start_without_peers(nodes, settings)
         # It may wait for the other members for as long as they take, which is no failed start.
         tell_service_manager("READY=1\nSTATUS=waiting for the cluster")
         with unheard_is_fine():
@@ -388,9 +400,7 @@ def tell_service_manager(state: str) -> None:
         manager.sendto(state.encode(), address)
 
 
-def _watch(
-    nodes: list[dynakv.Node], stop: threading.Event, announce: Callable[[], None] | None
-) -> None:
+def _watch(nodes: list[dynakv.Node], stop: threading.Event, announce: Callable[[], None]) -> None:
     """Return when the nodes are told to stop, one has failed, or all have left the cluster."""
 
     def go_on() -> bool:
@@ -398,11 +408,19 @@ def _watch(
         have_left = all(isinstance(failure, dynakv.ClosedError) for failure in failures)
         return have_left and len(failures) < len(nodes)
 
-    while go_on() and not stop.wait(_LOOK_EVERY_S):
-        if announce is not None and all(node.running and node.status().ready for node in nodes):
+    is_announced = False
+    while not stop.wait(_LOOK_EVERY_S):
+        if not go_on():
+            if not rejoin_former_cluster(nodes):
+                return
+            is_announced = False
+            tell_service_manager("STATUS=rejoining the cluster")
+            with unheard_is_fine():
+                say("discarded the new, empty cluster; rejoining the former one", stderr=True)
+        elif not is_announced and all(node.running and node.status().ready for node in nodes):
+            is_announced = True
             with unheard_is_fine():
                 announce()
-            announce = None
 
 
 @reports_errors

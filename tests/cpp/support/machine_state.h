@@ -72,7 +72,7 @@ struct MachineState {
   HintTable hints{*store, Random(9), options.protocol.hints};
   ClusterView view;
   Membership membership;
-  ClusterFormation formation{options.name, identity, view};
+  ClusterFormation formation{options, identity, view};
   ReapFence fence{*store, view};
 };
 

@@ -19,8 +19,13 @@ std::string names_of(const Layout& layout) {
 
 void compare(const std::string& where, const BucketProperties& kept, const BucketProperties& asked,
              Lines& lines) {
-  const PropertyList has = to_property_list(kept);
-  const PropertyList wants = to_property_list(asked);
+  const auto list_of = [](const BucketProperties& properties) {
+    PropertyList list = to_property_list(properties);
+    if (!properties.is_single_partition) list.emplace_back("single_partition", "false");
+    return list;
+  };
+  const PropertyList has = list_of(kept);
+  const PropertyList wants = list_of(asked);
   for (std::size_t i = 0; i < has.size(); ++i) {
     const auto& [name, value] = has[i];
     if (value != wants[i].second) {

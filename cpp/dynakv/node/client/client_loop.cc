@@ -7,7 +7,9 @@
 
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/base/prefetch.h"
+#include "dynakv/node/net/reported_settings.h"
 #include "dynakv/protocol/client/gather_gets.h"
+#include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -160,6 +162,7 @@ void ClientLoop::run_timers() {
 
 void ClientLoop::handle_peer_up(const Hello& hello) {
   handshake_failure_.clear();
+  node_settings_[hello.sender] = reported_settings(hello);
   session_.handle_peer_up(link_now(), hello, out_);
   watches_.handle_peer_up(link_now(), out_);
   changed_ = true;
@@ -167,6 +170,7 @@ void ClientLoop::handle_peer_up(const Hello& hello) {
 
 void ClientLoop::handle_peer_down(const NodeId& peer) {
   ++counters_.disconnects;
+  node_settings_.erase(peer);
   session_.handle_peer_down(link_now(), peer, out_);
   watches_.handle_peer_down(link_now(), peer, out_);
 }
@@ -175,6 +179,7 @@ void ClientLoop::handle_peer_message(const NodeId& from, Message&& message) {
   if (WatchTable::is_for_watch(message.id)) {
     return watches_.handle_message(link_now(), from, message, out_);
   }
+  if (auto* status = get_if<StatusReply>(&message.body)) status->settings = node_settings_[from];
   session_.handle_message(link_now(), from, std::move(message), out_);
 }
 

@@ -120,6 +120,8 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
 
   const std::vector<std::string> contact_points_;
   ClientSession session_;
+  /// Of the connected nodes.
+  std::map<NodeId, NodeSettings> node_settings_;
   WatchTable watches_{session_.layouts()};
   std::multimap<WatchId, Batch::Parts*> waits_;
   const NodeId id_;

@@ -142,7 +142,9 @@ void Links::send_hello(Link& link) {
   Bytes* out = transport_.output(link.connection);
   if (out == nullptr) return;
   Hello hello = handler_.greeter().hello_for(link.peer());
-  hello.padding = encode_padding({wire_version_, login_});
+  HelloPadding padding{wire_version_, login_};
+  handler_.complete_padding(padding, link.is_client);
+  hello.padding = encode_padding(padding);
   (void)encode_message({RequestId{}, std::move(hello)}, *out, kMessageBytesMax, kWireVersionOldest);
 }
 
@@ -247,6 +249,7 @@ bool Links::handle_message(Link& link, Message&& message) {
       refuse(link, {proven.error(), {}});
       return false;
     }
+    if (hello->role == Role::node && !link.handshake.is_dialled()) handler_.handle_caller(*hello);
   }
   Handshake::Outcome outcome = link.handshake.handle_message(handler_.greeter(), message.body);
   switch (outcome.verdict) {

@@ -65,6 +65,11 @@ class LinksHandler : public ConnectionProblems {
   virtual Now link_now() = 0;
   /// Who this side is, for the handshakes of its connections.
   virtual const Greeter& greeter() const = 0;
+  /// Adds what only nodes say to the padding of a Hello.
+  virtual void complete_padding(HelloPadding&, bool /*is_for_client*/) const {}
+  /// A node has dialled this side and said Hello, which may still be refused. Behind TLS it has
+  /// proven its name.
+  virtual void handle_caller(const Hello&) {}
   /// The other side will not talk to this one. The handler may hang up everything.
   virtual void handle_refusal(const Refusal& refusal) = 0;
   /// The dialled link to a node works in both directions, or has ended.

@@ -12,8 +12,10 @@
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/adapters/system/system_identity.h"
 #include "dynakv/node/disk/store_format.h"
+#include "dynakv/node/net/reported_settings.h"
 #include "dynakv/node/server/node_loop.h"
 #include "dynakv/node/support/resources.h"
+#include "dynakv/protocol/identity/volatile_directory.h"
 
 namespace dynakv {
 namespace {
@@ -25,7 +27,7 @@ constexpr int kNodeThreadCount = 7 + kFetcherCount;
 Result<StartEvidence> evidence_for(const NodeOptions& options, Random& random) {
   if (options.storage == StorageKind::rocksdb) return system_evidence(options.data_dir);
   // A store in memory has no past to prove, so any evidence will do.
-  return StartEvidence{random.bytes(16), random.bytes(16)};
+  return StartEvidence{random.bytes(16), Bytes(kVolatilePlace)};
 }
 
 /// RocksDB would create its directory world-readable, and would not sync the parent.
@@ -213,6 +215,12 @@ Status Node::resume() {
 bool Node::has_ended() const { return parts_->loop.board().read().ended; }
 
 std::optional<Error> Node::failure() const { return parts_->loop.board().read().failure; }
+
+std::vector<std::string> Node::former_cluster() const {
+  return parts_->loop.board().read().former_cluster;
+}
+
+NodeSettings Node::settings() const { return reported_settings(parts_->options); }
 
 NodeStatus Node::status() const {
   const auto result = std::make_shared<std::promise<std::optional<NodeStatus>>>();

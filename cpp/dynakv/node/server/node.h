@@ -25,6 +25,7 @@
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/support/node_options.h"
+#include "dynakv/protocol/messages/node_settings.h"
 
 namespace dynakv {
 
@@ -88,6 +89,10 @@ class Node {
   bool has_ended() const;
   /// Why the node stopped by itself; nothing while it runs or after stop() and kill().
   std::optional<Error> failure() const;
+  /// If the node has stopped because it formed a second cluster after a disk loss: the addresses of
+  /// the first cluster's other members. Otherwise empty.
+  std::vector<std::string> former_cluster() const;
+  NodeSettings settings() const;
 
   /// As of now, or as of its end.
   NodeStatus status() const;

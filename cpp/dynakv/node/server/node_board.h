@@ -9,6 +9,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "dynakv/base/result.h"
 #include "dynakv/node/observe/node_status.h"
@@ -28,6 +29,8 @@ struct NodeBoard {
   /// Why peers would reject the certificate that the node started with; empty if they would not.
   std::string certificate_problem;
   std::optional<Error> failure;
+  /// See Node::former_cluster().
+  std::vector<std::string> former_cluster;
   /// The result of a graceful end.
   Status end_status;
   /// Filled in at the end.

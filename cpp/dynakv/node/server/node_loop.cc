@@ -10,6 +10,7 @@
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/net/older_peers.h"
+#include "dynakv/node/net/reported_settings.h"
 #include "dynakv/node/observe/slow_requests.h"
 #include "dynakv/node/resp/interpreter.h"
 #include "dynakv/protocol/messages/layout_messages.h"
@@ -70,6 +71,25 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   protect_data();
   if (Status listening = listen(); !listening) return listening;
   if (const Status valid = validate_advertised(address_); !valid) return valid;
+  if (Status started = start_core(evidence, random); !started) return started;
+  if (Status written = runner_->end_step(link_now()); !written) return written;
+  if (runner_->has_held_batch()) {
+    return fail(ErrorCode::disk_full, "the disk is full; free some space and restart the node");
+  }
+  if (runner_->begin_sync()) {
+    if (Status synced = runner_->end_sync(link_now(), store_->sync()); !synced) return synced;
+  }
+  disk_ = std::make_unique<DiskDriver>(options_, *store_, *runner_, clock_,
+                                       [this] { reactor_.wake(); });
+  links_.set_faults(options_.link_faults);
+  follow_peers();
+  access_.follow_users(core().layout());
+  monitor_.follow_placement(core());
+  end_turn();
+  return {};
+}
+
+Status NodeLoop::start_core(const StartEvidence& evidence, Random random) {
   NodeCoreOptions core_options;
   core_options.name = options_.name;
   core_options.address = address_;
@@ -85,20 +105,13 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   core_options.effects_wait_for_sync = options_.durability == Durability::group;
   runner_ = std::make_unique<StepRunner>(std::move(core_options), *store_, random);
   if (Status started = runner_->start(link_now(), evidence); !started) return started;
-  if (Status written = runner_->end_step(link_now()); !written) return written;
-  if (runner_->has_held_batch()) {
-    return fail(ErrorCode::disk_full, "the disk is full; free some space and restart the node");
-  }
-  if (runner_->begin_sync()) {
-    if (Status synced = runner_->end_sync(link_now(), store_->sync()); !synced) return synced;
-  }
-  disk_ = std::make_unique<DiskDriver>(options_, *store_, *runner_, clock_,
-                                       [this] { reactor_.wake(); });
-  links_.set_faults(options_.link_faults);
-  follow_peers();
-  access_.follow_users(core().layout());
-  end_turn();
-  return {};
+  finder_.emplace(ClusterFinder::Dependencies{core(), address_, reactor_, access_.tls(), log_},
+                  random.stream("cluster finder"));
+  if (!options_.first_cluster) return {};
+  // An error is reported at once, and success only when the step is released.
+  const auto outcome = std::make_shared<Status>();
+  form_cluster(*options_.first_cluster, [outcome](const Status& status) { *outcome = status; });
+  return *outcome;
 }
 
 void NodeLoop::protect_data() {
@@ -213,6 +226,11 @@ void NodeLoop::end_turn() {
 void NodeLoop::run_timers() {
   const Now now = link_now();
   runner_->wake(now);
+  if (finder_->advance(now)) {
+    peers_changed_ = true;
+    follow_peers();
+  }
+  if (const auto& failure = finder_->failure()) stop_for_good(*failure);
   links_.run_timers(now.steady);
   frontends_.run_timers(now.steady);
   for (Send& answer : backups_.take_answers()) send(answer);
@@ -258,6 +276,7 @@ void NodeLoop::finish_step() {
   follow_peers();
   access_.follow_users(core().layout());
   monitor_.follow_disk(*store_, *runner_);
+  monitor_.follow_placement(core());
 }
 
 void NodeLoop::release() {
@@ -289,8 +308,8 @@ void NodeLoop::note_reply(const Send& effect, const ExplainRecord& record) {
 }
 
 void NodeLoop::arm_alarm() {
-  Instant next =
-      std::min({runner_->next_wake(), links_.next_timer(), frontends_.next_timer(), drained_by_});
+  Instant next = std::min({runner_->next_wake(), links_.next_timer(), frontends_.next_timer(),
+                           finder_->next_timer(), drained_by_});
   if (service_ != nullptr) next = std::min(next, service_->next_timer());
   if (has_service_work()) next = link_now().steady;
   if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);
@@ -310,7 +329,11 @@ void NodeLoop::follow_peers() {
     }
   }
   links_.set_targets(targets);
-  links_.set_contacts(std::move(contacts));
+  if (core().layout() == nullptr) {
+    contacts.insert(contacts.end(), finder_->contacts().begin(), finder_->contacts().end());
+  }
+  // Setting them again would dial at once, so a node that refuses this one would get no rest.
+  if (std::exchange(contacts_, contacts) != contacts) links_.set_contacts(std::move(contacts));
 }
 
 void NodeLoop::adopt_layout(const Layout& layout, std::function<void(const Status&)> done) {
@@ -333,6 +356,13 @@ void NodeLoop::handle_peer_up(const Hello& hello) {
   peers_changed_ = true;
   runner_->handle_peer_up(link_now(), hello);
   log_.write(LogLevel::info, "connected to " + printable(hello.name));
+  finder_->note_peer_up(hello);
+  monitor_.compare_settings(hello);
+}
+
+void NodeLoop::complete_padding(HelloPadding& padding, bool is_for_client) const {
+  padding.settings = shared_settings(options_);
+  if (!is_for_client) padding.first_cluster = core().formation_terms();
 }
 
 void NodeLoop::handle_peer_down(const NodeId& peer) {
@@ -366,10 +396,10 @@ void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
 ShortList<NodeId> NodeLoop::callable_peers() const {
   ShortList<NodeId> peers;
   if (core().layout() == nullptr) return peers;
-  for (const Member& member : core().layout()->members) {
-    if (links_.is_up(member.id) && !core().is_suspect(member.id) &&
-        links_.version_with(member.id) >= kPeerCallsSince) {
-      peers.push_back(member.id);
+  // Also those that have not joined yet, because they have clients too.
+  for (const auto& [id, state] : core().membership().states()) {
+    if (links_.is_up(id) && !core().is_suspect(id) && links_.version_with(id) >= kPeerCallsSince) {
+      peers.push_back(id);
     }
   }
   return peers;
@@ -384,12 +414,20 @@ void NodeLoop::handle_message_skipped(const NodeId& from, RequestId id) {
 void NodeLoop::handle_refusal(const Refusal& refusal) {
   peers_changed_ = true;
   board_.edit([&](NodeBoard& board) { board.refusal = refusal.error.message; });
+  const IdentityClaim& claim = refusal.claim;
+  if (!claim.by.is_nil() && claim.cluster == options_.cluster_on_disk) {
+    stop_for_good({ErrorCode::invalid_argument,
+                   "storage is 'memory', but " + printable(options_.data_dir, 1024) +
+                       " holds this node's data in the cluster; start it with storage 'rocksdb' "
+                       "or, to discard that data, move the directory away"});
+  }
   const NodeId before = core().id();
   enter_core([&] { runner_->handle_refusal(link_now(), refusal); });
   if (core().id() == before) return;
   log_.write(LogLevel::warning,
              "taking over the identity of the lost node with this name, and recovering its data");
   links_.hang_up_all("the node has a new identity");
+  contacts_.clear();
 }
 
 void NodeLoop::handle_dial_failed(const std::string& address, const std::string& reason) {
@@ -398,6 +436,7 @@ void NodeLoop::handle_dial_failed(const std::string& address, const std::string&
 
 void NodeLoop::handle_handshake_failed(const HandshakeFailure& failure) {
   monitor_.handle_handshake_failed(failure);
+  if (failure.dialled) finder_->note_failed_dial(failure.address);
   if (!failure.dialled || access_.tls() == nullptr) return;
   board_.edit([&](NodeBoard& board) { board.handshake_failure = NodeMonitor::describe(failure); });
 }
@@ -467,10 +506,15 @@ void NodeLoop::close(const Status& end_status) {
   last.ready = false;
   Bytes layout = encoded_layout();
   const bool failed = !end_status && end_.load() == End::none;
-  if (failed)
+  const bool has_yielded = failed && finder_->failure();
+  if (has_yielded) {
+    log_.write(LogLevel::warning, "stopping, because this node is a member of another cluster");
+  } else if (failed) {
     log_.write(LogLevel::error, "stopped by a fatal error: " + end_status.error().message);
+  }
   const Status closed = failed ? end_status : fail(ErrorCode::closed, "the node was stopped");
   links_.transport().close_all();
+  finder_->close();
   frontends_.close();
   board_.edit([&](NodeBoard& board) {
     board.ready = false;
@@ -478,7 +522,8 @@ void NodeLoop::close(const Status& end_status) {
     board.connected_peer_count = 0;
     // A node that has left the cluster has done what it was asked for.
     const bool has_left = failed && end_status.error().code == ErrorCode::closed;
-    board.end_status = has_left ? Status{} : end_status;
+    board.end_status = has_left || has_yielded ? Status{} : end_status;
+    if (has_yielded) board.former_cluster = finder_->contacts();
     if (failed) board.failure = end_status.error();
     board.last_status = std::move(last);
     board.last_layout = std::move(layout);

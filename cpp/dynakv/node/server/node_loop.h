@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,7 @@
 #include "dynakv/node/net/message_sender.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
+#include "dynakv/node/server/cluster_finder.h"
 #include "dynakv/node/server/frontends.h"
 #include "dynakv/node/server/node_board.h"
 #include "dynakv/node/server/node_monitor.h"
@@ -67,6 +69,10 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   Now link_now() override { return clock_.now(); }
   void note_input() override { clock_.expire(); }
   const Greeter& greeter() const override { return *runner_; }
+  void complete_padding(HelloPadding& padding, bool is_for_client) const override;
+  void handle_caller(const Hello& hello) override {
+    finder_->note_caller(link_now().steady, hello);
+  }
   void handle_refusal(const Refusal& refusal) override;
   void handle_peer_up(const Hello& hello) override;
   void handle_peer_down(const NodeId& peer) override;
@@ -109,6 +115,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
 
   /// Opens the native port and the front ends.
   Status listen();
+  Status start_core(const StartEvidence& evidence, Random random);
   void turn();
   void wait_while_paused();
   void end_turn();
@@ -124,7 +131,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   void send(Send& effect);
   void note_reply(const Send& effect, const ExplainRecord& record);
   void follow_peers();
-  /// The other members that would answer a PeerCall now.
+  /// The other nodes that would answer a PeerCall now.
   ShortList<NodeId> callable_peers() const;
   void arm_alarm();
   /// Takes no new requests, and waits for those under way.
@@ -150,6 +157,8 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   /// Whom to be connected to may have changed.
   bool peers_changed_ = true;
   std::uint64_t followed_peers_ = 0;
+  /// The addresses that are dialled without a known ID.
+  std::vector<std::string> contacts_;
   std::uint64_t requests_skipped_ = 0;
 
   Mailbox mailbox_;
@@ -159,6 +168,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   AsioReactor reactor_{{}, *this};
   AccessControl access_{options_, log_};
   Links links_;
+  std::optional<ClusterFinder> finder_;
   Backpressure backpressure_{options_, links_};
   MessageSender sender_{links_, backpressure_, [this](Send& effect) { send(effect); }};
   /// Null unless the node has an HTTP port or logs slow requests.

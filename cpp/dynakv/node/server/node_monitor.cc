@@ -4,6 +4,7 @@
 
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/adapters/system/system_directories.h"
+#include "dynakv/node/net/reported_settings.h"
 
 namespace dynakv {
 namespace {
@@ -83,6 +84,24 @@ void NodeMonitor::follow_disk(DurableStore& store, const StepRunner& runner) {
   log_.write(is_full ? LogLevel::error : LogLevel::warning,
              is_full ? "the disk is full; puts are refused until space is freed"
                      : "the disk has free space again; puts are accepted");
+}
+
+void NodeMonitor::compare_settings(const Hello& hello) {
+  for (const std::string& line : setting_warnings(options_, hello)) {
+    warn_throttled(settings_throttle_, line, line);
+  }
+}
+
+void NodeMonitor::follow_placement(const NodeCore& core) {
+  const Layout* layout = core.layout();
+  if (layout == nullptr || std::exchange(followed_layout_, layout->version) == layout->version) {
+    return;
+  }
+  const Member* self = layout->find(core.id());
+  const std::string warning = self != nullptr ? placement_warning(options_, *self) : "";
+  if (std::exchange(placement_warning_, warning) != warning && !warning.empty()) {
+    log_.write(LogLevel::warning, warning);
+  }
 }
 
 std::string NodeMonitor::describe(const HandshakeFailure& failure) {

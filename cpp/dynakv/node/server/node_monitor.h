@@ -1,5 +1,5 @@
 // Reports a node's health to its operator: the "node." counters, and log lines about a full disk,
-// failed handshakes and resource shortages.
+// failed handshakes, resource shortages and settings that do not fit the cluster.
 //
 // Threads: the node's.
 #pragma once
@@ -45,6 +45,10 @@ class NodeMonitor final : public ConnectionProblems {
   void handle_connection_exception(const std::string& address, const std::string& what) override;
   /// Logs when the disk becomes full, and when it has space again.
   void follow_disk(DurableStore& store, const StepRunner& runner);
+  /// Logs the settings that differ on a peer.
+  void compare_settings(const Hello& hello);
+  /// Logs when the layout has another zone or capacity for this node than its configuration.
+  void follow_placement(const NodeCore& core);
 
   /// The driver's counters and gauges; their names begin with "node.".
   std::map<std::string, std::uint64_t> counters(const Sources& sources) const;
@@ -61,6 +65,9 @@ class NodeMonitor final : public ConnectionProblems {
   LogThrottle handshake_throttle_;
   LogThrottle shortage_throttle_;
   LogThrottle exception_throttle_;
+  LogThrottle settings_throttle_;
+  LayoutVersion followed_layout_{};
+  std::string placement_warning_;
   bool was_disk_full_ = false;
   std::uint64_t handshakes_failed_ = 0;
   std::uint64_t resource_shortages_ = 0;

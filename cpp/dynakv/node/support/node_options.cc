@@ -41,6 +41,11 @@ Status validate(const NodeOptions& options) {
       return invalid("an address must have at most " + std::to_string(kAddressBytesMax) + " bytes");
     }
   }
+  if (options.first_cluster) {
+    for (const Member& member : options.first_cluster->members) {
+      if (Status valid = validate_advertised(member.address); !valid) return valid;
+    }
+  }
   if (options.zone.empty() || options.zone.size() > kNameBytesMax) {
     return invalid("a zone must have 1 to " + std::to_string(kNameBytesMax) + " bytes");
   }

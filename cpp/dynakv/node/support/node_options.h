@@ -3,12 +3,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
+#include "dynakv/domain/layout/layout.h"
 #include "dynakv/node/support/link_faults.h"
 #include "dynakv/protocol/config/options.h"
 
@@ -47,6 +49,12 @@ struct NodeOptions {
   /// "host:port" of nodes of a running cluster. A node with an empty directory takes over their
   /// layout; it is no member, so it owns nothing and forwards what it is asked.
   std::vector<std::string> contact_points;
+  /// As Node::bootstrap() with nil IDs, but before the first connection, so that no peer forms the
+  /// cluster without comparing its own list and properties.
+  std::optional<FirstCluster> first_cluster;
+  /// With StorageKind::memory: the cluster in which `data_dir` holds this node's data, if any. The
+  /// node stops instead of replacing that directory.
+  NodeId cluster_on_disk;
   /// With an empty directory, under the name of a member that is gone, and given first members or
   /// contact points of its cluster: takes over that member's identity and recovers its data
   /// (protocol/membership/rejoin.h). Off: such a node is refused.

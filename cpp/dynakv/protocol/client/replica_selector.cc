@@ -59,7 +59,7 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
   const std::vector<NodeId> walk = view_.walk(pending.hashes.slot());
   // Owners, then fallbacks, then any node; after that, nodes that are unresponsive or have failed.
   if (const NodeId node = first_of(walk, is_good); !node.is_nil()) return node;
-  // A node that is no member forwards gets and writes. It would coordinate these itself, and fail.
+  // A non-member of release 0.2.0 or earlier cannot serve these, so it is the last resort.
   const bool needs_member = std::holds_alternative<ScanOperation>(pending.what) ||
                             std::holds_alternative<RangeOperation>(pending.what);
   const auto can_serve = [&](const NodeId& node) {
@@ -70,7 +70,10 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
     return view_.is_up(node) && !has_failed(node);
   };
   if (const NodeId node = first_of(walk, is_untried); !node.is_nil()) return node;
-  return first_of(walk, [&](const NodeId& node) { return view_.is_up(node); });
+  const auto is_up = [&](const NodeId& node) { return view_.is_up(node); };
+  if (const NodeId node = first_of(walk, is_up); !node.is_nil()) return node;
+  // The front ends of a non-member are connected to no other node.
+  return view_.up().size() == 1 ? view_.up().front() : NodeId{};
 }
 
 }  // namespace dynakv

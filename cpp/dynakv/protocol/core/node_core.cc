@@ -75,6 +75,7 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
     }
   }
   if (const auto chosen = election.take_chosen(); chosen && layouts.learn(*chosen)) past.review();
+  if (const auto relayed = relay.take_layout_heard()) layouts.learn(*relayed);
   if (const auto news = layouts.take_adopted()) follow_layout(now, *news, out);
   election.follow(now, out);
   gossip.note_agreed(election.agreed());
@@ -199,11 +200,13 @@ Status NodeCore::form_cluster(Now now, FirstCluster first, Outbox& out) {
   const std::vector<Member> members = first.members;
   const Status begun = formation.begin(std::move(first));
   if (!begun) return begun;
-  if (parts_->view.has_layout()) parts_->add_contacts(members);
+  if (formation.members().empty()) parts_->add_contacts(members);
   const auto formed = formation.take_layout();
   if (!formed) return {};
   return *formed ? adopt_layout(now, **formed, out) : fail(formed->error());
 }
+
+const Bytes& NodeCore::formation_terms() const { return parts_->formation.terms(); }
 
 void NodeCore::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
   for (const auto& machine : parts_->machines) {
@@ -248,6 +251,9 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
     if (p.admission.is_repeated(from, message.id)) return;
     p.handle_request(now, from, std::move(message), out);
     return p.follow_request(now, out);
+  }
+  if (p.relay.takes(from, message.body)) {
+    return p.relay.relay(now, {from, message.id}, std::move(message.body), out);
   }
   if (auto* range = get_if<ItemRangeRequest>(&message.body)) {
     return p.handle_range(now, {from, message.id}, std::move(*range), out);

@@ -66,6 +66,10 @@ class NodeCore {
   /// with that. Errors: invalid_argument (this node is not in the list, another layout, see
   /// first_layout).
   Status form_cluster(Now now, FirstCluster first, Outbox& out);
+  /// It waits for other initial members.
+  bool is_forming() const { return !formation_terms().empty(); }
+  /// See ClusterFormation::terms().
+  const Bytes& formation_terms() const;
 
   /// The nodes that this node should be connected to, where gossip says that they are; ids are nil
   /// while they are not known.

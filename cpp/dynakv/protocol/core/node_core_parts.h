@@ -22,6 +22,7 @@
 #include "dynakv/protocol/membership/gossip.h"
 #include "dynakv/protocol/membership/layout_election.h"
 #include "dynakv/protocol/membership/layout_keeper.h"
+#include "dynakv/protocol/membership/member_relay.h"
 #include "dynakv/protocol/membership/node_greeter.h"
 #include "dynakv/protocol/membership/rejoin.h"
 #include "dynakv/protocol/repair/anti_entropy.h"
@@ -152,7 +153,7 @@ struct NodeCore::Parts {
   // Every machine, one line each, in the order in which they hear what concerns all: first what
   // this node is, then who is there, then what is done with that.
   std::vector<std::unique_ptr<Machine>> machines;
-  ClusterFormation& formation = add<ClusterFormation>(options.name, identity, view);
+  ClusterFormation& formation = add<ClusterFormation>(options, identity, view);
   RollbackDetector& rollbacks = add<RollbackDetector>(identity, EventSources{actors, hints}, view);
   LayoutKeeper& layouts = add<LayoutKeeper>(LayoutKeeper::Needs{
       .options = options,
@@ -215,6 +216,7 @@ struct NodeCore::Parts {
       .operations = operations,
   });
   Forwarder& forwarder = add<Forwarder>(identity, view);
+  MemberRelay& relay = add<MemberRelay>(identity, view, membership);
   ScanCoordinator& scans = add<ScanCoordinator>(ScanCoordinator::Needs{
       .identity = identity,
       .view = view,

@@ -7,6 +7,7 @@
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/identity/volatile_directory.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -221,12 +222,20 @@ void Identity::go_beyond(std::uint64_t incarnation) {
 
 void Identity::take_over(const NodeId& id, std::uint64_t known_incarnation) {
   id_ = id;
+  if (evidence_.place == kVolatilePlace) directory_.high = kVolatileMark;
   forgotten_until_ = std::max(incarnation_, known_incarnation) + kTakeoverLeap - 1;
   votes_since_ = incarnation_ = forgotten_until_ + 1;
   runs_.clear();
   incomplete_.add_all();
   amnesia_is_of_this_run_ = true;
   save();
+}
+
+bool Identity::is_ended_by(std::uint64_t incarnation_elsewhere,
+                           const NodeId& directory_elsewhere) const {
+  if (is_volatile(directory_elsewhere) && evidence_.place != kVolatilePlace) return false;
+  const std::uint64_t lead = forgotten_until_ > 0 ? kTakeoverLeap / 2 : 0;
+  return incarnation_elsewhere >= incarnation_ + lead;
 }
 
 bool Identity::become_amnesic() {

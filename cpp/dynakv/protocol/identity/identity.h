@@ -98,10 +98,8 @@ class Identity {
   /// Whether a life of this id in another directory ends this one: that directory took the identity
   /// over later. If this one did so too, from nodes that had not heard of that life yet, the two
   /// are less than a leap apart; then whoever hears of the other goes on behind it.
-  bool is_ended_by(std::uint64_t incarnation_elsewhere) const {
-    const std::uint64_t lead = forgotten_until_ > 0 ? kTakeoverLeap / 2 : 0;
-    return incarnation_elsewhere >= incarnation_ + lead;
-  }
+  /// A life in memory does not end one on disk (volatile_directory.h).
+  bool is_ended_by(std::uint64_t incarnation_elsewhere, const NodeId& directory_elsewhere) const;
   /// The identity lives on in another directory: this one must not be used any more.
   void note_superseded();
   /// The cluster goes on without this node, which has given away all that it held.

@@ -52,6 +52,8 @@ enum class TimerKind : std::uint8_t {
   partition_copier = 22,
   /// When the next slots of strong buckets are copied.
   slot_copier = 23,
+  /// The earliest deadline of the requests that a non-member has relayed.
+  relay_deadline = 24,
   /// When a client's watcher reads its key again without a notice.
   watch = 30,
 };

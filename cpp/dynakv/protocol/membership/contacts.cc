@@ -30,7 +30,7 @@ std::vector<Member> contacts_of(const KnownPeers& known) {
            (state != nullptr && state->has_left());
   });
   // Once somebody is connected, gossip knows better where the others are.
-  if (known.view.up().empty()) {
+  if (!known.view.has_layout() || known.view.up().empty()) {
     for (const std::string& address : known.options.contact_points) {
       if (address != known.options.address) peers.push_back({.address = address});
     }

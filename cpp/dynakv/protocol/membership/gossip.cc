@@ -120,7 +120,7 @@ void Gossip::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
     remove(now, {namesake});
   }
   if (hello.progress.incarnation != 0) merge(now, {{std::move(said)}, {}});
-  if (!view_.has_layout() && !options_.contact_points.empty()) {
+  if (!view_.has_layout() && !hello.cluster.is_nil()) {
     ask_for_layout(now, hello.sender, out);
   }
 }
@@ -325,7 +325,8 @@ void Gossip::merge(Now now, MembershipDelta delta) {
     if (state.at.is_newer_than(own_version()) && state.at.incarnation <= kIncarnationMax) {
       const bool is_of_another =
           !state.directory.is_nil() && state.directory != identity_.directory();
-      const bool ends_this = is_of_another && identity_.is_ended_by(state.at.incarnation);
+      const bool ends_this =
+          is_of_another && identity_.is_ended_by(state.at.incarnation, state.directory);
       const std::uint64_t leap = is_of_another && !ends_this ? kTakeoverLeap : 0;
       std::optional<std::uint64_t>& news = ends_this ? taken_over_ : lost_incarnation_;
       news = std::max(news.value_or(0), state.at.incarnation + leap);

@@ -30,6 +30,11 @@ void note_newly_read_slots(const Ring& before, const ClusterView& view, Identity
   }
 }
 
+/// A member's zone is the one in the layout, whatever its configuration says.
+void follow_own_zone(const Layout& layout, const NodeId& self, ClusterView& view) {
+  if (const Member* member = layout.find(self)) view.set_home(member->zone);
+}
+
 }  // namespace
 
 Status LayoutKeeper::start(Now, Outbox&) {
@@ -38,6 +43,7 @@ Status LayoutKeeper::start(Now, Outbox&) {
   if (!stored->has_value()) return {};
   auto layout = decode_layout(**stored);
   if (!layout) return fail(layout.error());
+  follow_own_zone(*layout, identity_.id(), view_);
   view_.adopt(std::move(*layout), options_.ring_source);
   return {};
 }
@@ -77,6 +83,7 @@ void LayoutKeeper::keep(Layout layout) {
     }
   }
   has_new_quorums_ = has_new_quorums_ || !view_.has_layout();
+  follow_own_zone(layout, identity_.id(), view_);
   const bool is_moved = view_.adopt(std::move(layout), options_.ring_source);
   if (is_moved && to_number(begun_from) != 0) note_gained_slots(before.get(), copies);
   if (cuts_move_short) note_newly_read_slots(*before, view_, identity_);

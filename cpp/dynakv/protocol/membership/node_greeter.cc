@@ -35,7 +35,7 @@ Status NodeGreeter::check(const Hello& hello) const {
   if (hello.role == Role::client && is_node(hello.sender)) {
     return fail(ErrorCode::auth, "a client is using the ID of a node");
   }
-  if (!view.has_layout()) return check_first_member(hello);
+  if (!view.has_layout()) return known_.formation.check(hello);
   if (!hello.cluster.is_nil() && hello.cluster != view.layout().cluster) {
     return fail(ErrorCode::auth, "this node belongs to another cluster; check the address");
   }
@@ -71,17 +71,6 @@ bool NodeGreeter::may_stay(const Hello& hello) const {
 
 bool NodeGreeter::believes(const NodeId& peer) const {
   return !known_.view.has_layout() || peer.is_nil() || known_.view.has_member(peer);
-}
-
-Status NodeGreeter::check_first_member(const Hello& hello) const {
-  const auto& members = known_.formation.members();
-  if (members.empty() || hello.role == Role::client ||
-      std::any_of(members.begin(), members.end(),
-                  [&](const Member& member) { return member.name == hello.name; })) {
-    return {};
-  }
-  return fail(ErrorCode::auth,
-              "'" + printable(hello.name) + "' is not among the initial members of this cluster");
 }
 
 Status NodeGreeter::check_life(const Hello& hello) const {

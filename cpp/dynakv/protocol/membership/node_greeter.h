@@ -35,7 +35,6 @@ class NodeGreeter {
 
  private:
   bool is_node(const NodeId& id) const;
-  Status check_first_member(const Hello& hello) const;
   /// The sender's id is known in another life, or in another directory.
   Status check_life(const Hello& hello) const;
   Status check_name(const Hello& hello) const;

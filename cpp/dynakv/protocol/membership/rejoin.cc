@@ -46,7 +46,8 @@ void Rejoin::handle_refusal(Now now, const Refusal& refusal, Outbox&) {
     const bool is_of_another =
         !claim.directory.is_nil() && claim.directory != identity_.directory();
     if (!is_of_another || claim.incarnation < identity_.incarnation()) return;
-    if (identity_.is_ended_by(claim.incarnation)) return identity_.note_superseded();
+    if (identity_.is_ended_by(claim.incarnation, claim.directory))
+      return identity_.note_superseded();
     life_elsewhere_ = claim.incarnation + kTakeoverLeap;
     return;
   }

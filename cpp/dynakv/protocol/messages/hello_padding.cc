@@ -13,6 +13,12 @@ Bytes encode_padding(const HelloPadding& said) {
   out.fixed(said.wire_version);
   out.string(said.login.user);
   out.string(said.login.password);
+  out.varint(said.settings.size());
+  for (const auto& [name, value] : said.settings) {
+    out.string(name);
+    out.string(value);
+  }
+  out.string(said.first_cluster);
   padding.resize(std::max(padding.size(), kHelloPaddingBytes), '\0');
   return padding;
 }
@@ -23,7 +29,14 @@ HelloPadding decode_padding(BytesView padding) {
   said.wire_version = in.fixed<std::uint8_t>();
   said.login.user = Bytes(in.string());
   said.login.password = Bytes(in.string());
-  if (!in.ok()) said.login = {};
+  if (!in.ok()) return {said.wire_version};
+  const std::size_t count = in.count(2);
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    const BytesView name = in.string();
+    said.settings.emplace_back(name, in.string());
+  }
+  said.first_cluster = Bytes(in.string());
+  if (!in.ok()) return {said.wire_version, said.login};
   return said;
 }
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "dynakv/base/bytes.h"
+#include "dynakv/protocol/messages/node_settings.h"
 
 namespace dynakv {
 
@@ -20,10 +21,17 @@ struct HelloPadding {
   /// The newest version of the protocol that the sender speaks; 0: it is from before this was said.
   std::uint8_t wire_version = 0;
   Login login;
+  /// Of a node; empty from release 0.2.0 and earlier ones.
+  NodeSettings settings;
+  /// Of a node whose cluster is forming: ClusterFormation::terms().
+  Bytes first_cluster;
 };
 
-/// padding := wire_version:u8 user:string password:string zero*
-/// At least kHelloPaddingBytes. REQUIRES: both strings together have less than 1,024 bytes.
+inline constexpr std::size_t kFirstClusterBytesMax = 3000;
+
+/// padding := wire_version:u8 user:string password:string
+///            count:varint (name:string value:string)* first_cluster:string zero*
+/// At least kHelloPaddingBytes. REQUIRES: the login and the settings have less than 1,024 bytes.
 Bytes encode_padding(const HelloPadding& said);
 /// What is malformed says nothing.
 HelloPadding decode_padding(BytesView padding);

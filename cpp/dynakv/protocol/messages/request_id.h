@@ -37,6 +37,7 @@ enum class Waiter : std::uint8_t {
   proposer = 21,
   partition_copier = 22,
   slot_copier = 23,
+  member_relay = 24,
 };
 
 class RequestIds {

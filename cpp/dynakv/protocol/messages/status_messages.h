@@ -7,6 +7,7 @@
 
 #include "dynakv/base/types.h"
 #include "dynakv/protocol/messages/bucket_report.h"
+#include "dynakv/protocol/messages/node_settings.h"
 #include "dynakv/protocol/messages/peer_status.h"
 
 namespace dynakv {
@@ -57,6 +58,8 @@ struct StatusReply {
   /// False if none was requested, and from older nodes.
   bool has_report = false;
   BucketReport report;
+  /// Not on the wire: the client's driver adds them from the node's Hello.
+  NodeSettings settings;
 };
 
 }  // namespace dynakv

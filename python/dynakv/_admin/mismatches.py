@@ -1,0 +1,89 @@
+"""Where the nodes' configurations differ from the layout or from each other, with the remedies."""
+
+from __future__ import annotations
+
+import shlex
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from dynakv._admin.obstacles import listed
+from dynakv._common.reading import by_name
+from dynakv._core import Layout
+from dynakv._server.shards import machine_of
+from dynakv._server.status import NodeStatus
+
+_PLACEMENT = ("zone", "capacity")
+# Release 0.2.0 reports these only as counters.
+_COUNTED_SETTINGS = ("value_bytes_max", "sibling_count_max")
+
+
+@dataclass(frozen=True)
+class Mismatch:
+    """One finding, and what resolves it."""
+
+    problem: str
+    remedy: str
+
+    def __str__(self) -> str:
+        return f"{self.problem}; {self.remedy}"
+
+
+def mismatches(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mismatch]:
+    """Compare the members that have reported their settings."""
+    reported = sorted((s for s in statuses if s.settings), key=lambda s: by_name(s.name))
+    return [*_placement(layout, reported), *_differing_settings(reported)]
+
+
+def _placement(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mismatch]:
+    members = {member.id: member for member in layout.members}
+    differences, options = [], []
+    for status in statuses:
+        if (member := members.get(status.id)) is None:
+            continue
+        for name, actual in zip(_PLACEMENT, (member.zone, f"{member.capacity:g}"), strict=True):
+            configured = (status.settings or {}).get(name, actual)
+            if configured != actual:
+                differences.append(f"{name} of {member.name} is {actual}, not {configured}")
+                options += [f"--{name}", f"{member.name}={configured}"]
+    if not differences:
+        return []
+    more = f"; and {len(differences) - 3} more" if len(differences) > 3 else ""
+    problem = f"the cluster differs from the configuration: {'; '.join(differences[:3])}{more}"
+    if shared := _slots_sharing_a_machine(layout):
+        problem += f". {shared:,} slots have several replicas on one machine"
+    command = f"dynakv cluster change {shlex.join(options)}"
+    return [Mismatch(problem, f"correct the configuration, or apply it with: {command}")]
+
+
+def _slots_sharing_a_machine(layout: Layout) -> int:
+    """Count the slots whose replicas could be on more machines than they are."""
+    machines = {member.name: machine_of(member.name) for member in layout.members}
+    count = len(set(machines.values()))
+    return sum(
+        slots
+        for owners, slots in Counter(map(tuple, layout.slot_owners(b"default"))).items()
+        if len({machines[owner] for owner in owners}) < min(len(owners), count)
+    )
+
+
+def _differing_settings(statuses: Sequence[NodeStatus]) -> list[Mismatch]:
+    nodes_by_value: dict[str, dict[str, list[str]]] = {}
+    for status in statuses:
+        counted = {
+            name: str(status.counters[f"node.{name}"])
+            for name in _COUNTED_SETTINGS
+            if f"node.{name}" in status.counters
+        }
+        for name, value in {**counted, **(status.settings or {})}.items():
+            if name not in _PLACEMENT:
+                nodes_by_value.setdefault(name, {}).setdefault(value, []).append(status.name)
+    return [
+        Mismatch(
+            f"the setting {name} is "
+            + ", but ".join(f"{value} on {listed(nodes)}" for value, nodes in values.items()),
+            "give all nodes the same value, and restart those that change",
+        )
+        for name, values in nodes_by_value.items()
+        if len(values) > 1
+    ]
