@@ -506,7 +506,7 @@ void NodeLoop::close(const Status& end_status) {
   last.ready = false;
   Bytes layout = encoded_layout();
   const bool failed = !end_status && end_.load() == End::none;
-  const bool has_yielded = failed && finder_->failure();
+  const bool has_yielded = finder_->failure().has_value();
   if (has_yielded) {
     log_.write(LogLevel::warning, "stopping, because this node is a member of another cluster");
   } else if (failed) {
