@@ -164,3 +164,24 @@ def test_settings_that_differ_between_nodes_are_reported(machines, run_cli):
     ]
     doctor = run_cli("doctor", "--at", at, "--listen", "127.0.0.1:0").stdout
     assert "value_bytes_max is 5000 on a, but 9000 on b" in doctor
+
+
+@pytest.mark.extended
+def test_a_majority_of_machines_is_replaced_by_others_with_more_and_fewer_shards(machines):
+    machines.form("n1", "n2", "n3", shards=2)
+    machines.wait_until_whole("n1")
+    with machines.connect("n1") as kv:
+        kv.put_many(dict.fromkeys(KEYS, VALUE), w="all")
+    machines.kill("n2", "n3")
+    machines.configure("n4", contacts=["n1"], shards=3)
+    machines.configure("n5", contacts=["n1"])
+    machines.start("n4", "n5")
+    machines.wait_until_known("n1", "n4/0", "n4/1", "n4/2", "n5")
+    change = "cluster change --dead n2 --dead n3 --replace n2=n4 --replace n3=n5 --force"
+    machines.run("n1", *change.split())
+    machines.wait_until_whole("n1")
+    with machines.connect("n5") as kv:
+        names = {member.name for member in kv.layout.members}
+        assert names == {"n1/0", "n1/1", "n4/0", "n4/1", "n4/2", "n5"}
+        assert all(found.value == VALUE for found in kv.get_many(KEYS).values())
+        assert machines_per_slot(kv.layout) == {3}
