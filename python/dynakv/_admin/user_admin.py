@@ -118,6 +118,8 @@ class UserAdmin:
     def new_password(self, user: str, *, timeout: Seconds = 10.0) -> str:
         """Generate and return a random password for a user, invalidating the previous one.
 
+        Connections that logged in with the previous one are closed.
+
         The cluster stores only a hash, so the password cannot be retrieved later. With a password,
         `connect` needs only ``ca.crt`` and no client certificate. A client that logs in has only
         that user's rights, regardless of any certificate it presents.

@@ -1,5 +1,6 @@
 """TLS, users and bucket rights on the Redis protocol and the HTTP API."""
 
+import shlex
 import ssl
 
 import dynakv
@@ -99,14 +100,40 @@ def test_a_certificate_is_a_login_and_plain_text_is_refused(guarded):
         assert plain("GET", "some key") == ("-", b"ERR use TLS")
 
 
-def test_a_new_password_ends_the_rights_of_open_connections(guarded):
+def test_a_new_password_ends_open_connections(guarded):
     cluster, admin, _ = guarded
     admin.grant("temporary", "read")
     with connect(cluster, username="temporary", password=admin.new_password("temporary")) as client:
         assert client.get("absent") is None
         admin.new_password("temporary")
-        with pytest.raises(redis.exceptions.NoPermissionError):
+        with pytest.raises(redis.ConnectionError):
             client.get("absent")
+
+
+@pytest.mark.parametrize(
+    ("user", "bucket"), [("ann", "carts"), ("-o'neil", "my $carts"), ("a b", "-" + "c" * 200)]
+)
+def test_the_advice_of_a_refusal_grants_only_what_was_refused(guarded, run_cli, user, bucket):
+    cluster, admin, _ = guarded
+    admin.grant(user, "read", buckets="other")
+    with cluster.client(auth=(user, admin.new_password(user))) as kv:
+        with pytest.raises(dynakv.AuthError) as refused:
+            kv.bucket(bucket).collection("c").put("k", b"v")
+        first, second, *rest = shlex.split(str(refused.value).partition("with: dynakv ")[2])
+        run_cli("--tls", cluster.tls, first, second, "--at", cluster.addresses[0], *rest)
+        assert set(admin.users()[user]) == {("read", "other"), ("write", bucket)}
+        for unnameable in ("cart*", "line\nbreak"):
+            with pytest.raises(dynakv.AuthError, match="ask an admin"):
+                kv.bucket(unnameable).put("k", b"v")
+
+
+def test_a_reader_is_advised_to_get_the_right_that_a_script_needs(guarded):
+    cluster, _, password = guarded
+    with (
+        connect(cluster, username="shop", password=password, db=1) as client,
+        pytest.raises(redis.exceptions.NoPermissionError, match=r"shop script --buckets db1$"),
+    ):
+        client.eval("return 1", 0)
 
 
 def test_an_http_user_has_only_its_rights(guarded):

@@ -14,4 +14,9 @@ Now system_now() {
   };
 }
 
+std::int64_t system_wall_microseconds() {
+  const auto wall = std::chrono::system_clock::now().time_since_epoch();
+  return std::chrono::duration_cast<std::chrono::microseconds>(wall).count();
+}
+
 }  // namespace dynakv

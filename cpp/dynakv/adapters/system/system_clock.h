@@ -4,6 +4,8 @@
 // Threads: any.
 #pragma once
 
+#include <cstdint>
+
 #include "dynakv/base/time.h"
 
 namespace dynakv {
@@ -11,5 +13,7 @@ namespace dynakv {
 /// The steady clock (since some origin, never set back, stands still while the machine sleeps) and
 /// the calendar's (may jump; only timestamps of values use it).
 Now system_now();
+/// The wall clock at a finer resolution, since 1970.
+std::int64_t system_wall_microseconds();
 
 }  // namespace dynakv

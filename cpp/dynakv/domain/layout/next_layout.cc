@@ -155,7 +155,8 @@ Result<Layout> with_user(const Layout& parent, const Bytes& user, std::vector<Gr
 Result<Layout> with_password(const Layout& parent, const Bytes& user, Bytes digest) {
   if (!parent.users.contains(user)) {
     return fail(ErrorCode::invalid_argument,
-                "there is no user " + printable(user) + "; create it with `dynakv user grant`");
+                "there is no user " + printable(user) +
+                    "; create it with `dynakv user grant USER RIGHT --buckets NAME`");
   }
   Layout next = successor_of(parent);
   next.users[user].password_digest = std::move(digest);

@@ -27,6 +27,10 @@ struct LockRequest {
   Duration wait;
 };
 
+/// Sent as a retry of an acquisition, it learns the outcome of the earlier attempts. If they have
+/// none yet, it fails, and its receipt fails them too.
+inline constexpr LockRequest kLockWithdrawal{LockAction::release, 0, {}, {}};
+
 Bytes encode_lock_request(const LockRequest& request);
 /// Errors: invalid_argument.
 Result<LockRequest> decode_lock_request(BytesView bytes);

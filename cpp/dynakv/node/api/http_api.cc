@@ -141,7 +141,8 @@ Task<HttpAnswer> run_route(const ApiRoute& route, api::RoutedCall& call) {
   co_return answer;
 }
 
-Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request, api::WorkShare& share) {
+Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request, api::WorkShare& share,
+                               api::Presence& presence) {
   const BytesView path = BytesView(request.path).substr(BytesView("/v1/").size());
   const BytesView method = request.method == "HEAD" ? BytesView("GET") : request.method;
   std::string allowed;
@@ -152,8 +153,8 @@ Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request, api::
       allowed.append(allowed.empty() ? "" : ", ").append(route.method);
       continue;
     }
-    api::RoutedCall call{caller, request, api::Query(request.query, route.parameters), share,
-                         caller.service().now().steady + api::kRequestTimeMax};
+    api::RoutedCall call{caller, request,  api::Query(request.query, route.parameters),
+                         share,  presence, caller.service().now().steady + api::kRequestTimeMax};
     set_names(call, *names);
     co_return co_await run_route(route, call);
   }
@@ -175,6 +176,11 @@ void HttpApi::add(ConnectionId connection, HttpRequest request, ClientProof proo
   exchanges_.push_back(
       {{connection}, std::move(request), Caller(service_, std::move(proof)), bytes});
   queued_.push_back(std::prev(exchanges_.end()));
+  by_connection_[connection] = queued_.back();
+}
+
+void HttpApi::note_left(ConnectionId connection, api::ClientState state) {
+  if (by_connection_.contains(connection)) departures_.emplace_back(connection, state);
 }
 
 void HttpApi::add_refused(ConnectionId connection, HttpAnswer answer) {
@@ -185,7 +191,8 @@ void HttpApi::add_refused(ConnectionId connection, HttpAnswer answer) {
 Task<> HttpApi::run(Exchanges::iterator exchange) {
   HttpAnswer& answer = exchange->response.answer;
   try {
-    answer = co_await route_request(exchange->caller, exchange->request, share_);
+    answer =
+        co_await route_request(exchange->caller, exchange->request, share_, exchange->presence);
   } catch (const RequestFailed& failed) {
     answer = problem(failed.error, failed.in_doubt);
   } catch (const std::exception& error) {
@@ -197,6 +204,10 @@ Task<> HttpApi::run(Exchanges::iterator exchange) {
 }
 
 std::optional<HttpApi::Response> HttpApi::next_response() {
+  for (const auto& [connection, state] : std::exchange(departures_, {})) {
+    const auto exchange = by_connection_.find(connection);
+    if (exchange != by_connection_.end()) exchange->second->presence.leave(service_, state);
+  }
   share_.resume_paused();
   for (; !queued_.empty() && share_.has_time(); queued_.pop_front()) {
     share_.spend(queued_.front()->bytes);
@@ -206,6 +217,8 @@ std::optional<HttpApi::Response> HttpApi::next_response() {
   if (finished_.empty()) return std::nullopt;
   Response response = std::move(finished_.front()->response);
   held_bytes_ -= finished_.front()->bytes;
+  const auto last = by_connection_.find(response.connection);
+  if (last != by_connection_.end() && last->second == finished_.front()) by_connection_.erase(last);
   exchanges_.erase(finished_.front());
   finished_.pop_front();
   ++request_count_;

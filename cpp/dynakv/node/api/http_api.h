@@ -8,10 +8,14 @@
 #include <deque>
 #include <functional>
 #include <list>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "dynakv/adapters/transport.h"
+#include "dynakv/node/api/presence.h"
 #include "dynakv/node/api/problem.h"
 #include "dynakv/node/api/work_share.h"
 #include "dynakv/node/frontend/caller.h"
@@ -42,13 +46,17 @@ class HttpApi {
   void add(ConnectionId connection, HttpRequest request, ClientProof proof);
   /// Queues the response to one that is not served.
   void add_refused(ConnectionId connection, HttpAnswer answer);
+  /// Tells the connection's request in flight, if it has one.
+  void note_left(ConnectionId connection, api::ClientState state);
   /// Starts the queued requests, and returns a response if any is ready. See Frontend::serve().
   std::optional<Response> next_response();
 
   /// Renews the work that next_response() may do.
   void begin_turn() { share_.begin_turn(); }
   /// next_response() has something to do without further input.
-  bool has_work() const { return !queued_.empty() || !finished_.empty() || share_.has_paused(); }
+  bool has_work() const {
+    return !queued_.empty() || !finished_.empty() || !departures_.empty() || share_.has_paused();
+  }
 
   /// The requests in flight, and what was read or built for them.
   std::size_t held_bytes() const { return held_bytes_ + share_.held_bytes(); }
@@ -62,6 +70,7 @@ class HttpApi {
     HttpRequest request;
     Caller caller;
     std::size_t bytes = 0;
+    api::Presence presence;
     Task<> task;
   };
   using Exchanges = std::list<Exchange>;
@@ -73,6 +82,9 @@ class HttpApi {
   Exchanges exchanges_;
   std::deque<Exchanges::iterator> queued_;
   std::deque<Exchanges::iterator> finished_;
+  /// The last request of each connection, until its response.
+  std::map<ConnectionId, Exchanges::iterator> by_connection_;
+  std::vector<std::pair<ConnectionId, api::ClientState>> departures_;
   std::size_t held_bytes_ = 0;
   std::uint64_t request_count_ = 0;
   std::uint64_t error_count_ = 0;

@@ -16,15 +16,18 @@ namespace {
 
 /// A scan also lists keys that only a stale replica has.
 Task<> add_existing(const RoutedCall& call, std::span<const Bytes> keys, Json& listed) {
-  for (std::size_t first = 0; first < keys.size(); first += kOperationWindow) {
-    const auto window = keys.subspan(first, std::min(kOperationWindow, keys.size() - first));
+  for (std::size_t count = kOperationWindow; !keys.empty();) {
+    const auto window = keys.first(std::min(count, keys.size()));
     std::vector<AnyOperation> gets;
     gets.reserve(window.size());
     for (const Bytes& key : window) {
       gets.emplace_back(GetOperation{call.keyspace, key, call.query.options("r")});
     }
-    std::vector<Outcome> outcomes = co_await call.caller.service().run(call.caller.proof, gets);
-    for (std::size_t i = 0; i < window.size(); ++i) {
+    std::vector<Outcome> outcomes =
+        co_await call.caller.service().read_some(call.caller.proof, gets);
+    keys = keys.subspan(outcomes.size());
+    count = next_read_window(outcomes.size());
+    for (std::size_t i = 0; i < outcomes.size(); ++i) {
       Object object = object_or_throw(outcomes[i]);
       object.expire(call.caller.wall());
       if (object.live_count() > 0) listed.push_back(bytes_json(window[i]));

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "dynakv/adapters/beast/beast_http.h"
+#include "dynakv/node/api/presence.h"
 #include "dynakv/node/api/query.h"
 #include "dynakv/node/api/work_share.h"
 #include "dynakv/node/frontend/caller.h"
@@ -20,6 +21,7 @@ struct RoutedCall {
   HttpRequest& request;
   Query query;
   WorkShare& share;
+  Presence& presence;
   Instant deadline;
   /// The bucket, or its item keyspace if the path names a collection.
   Bytes keyspace;

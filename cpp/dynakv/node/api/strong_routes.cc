@@ -3,6 +3,7 @@
 #include <charconv>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "dynakv/domain/strong/lock_request.h"
 #include "dynakv/domain/strong/transaction.h"
@@ -104,7 +105,8 @@ Task<HttpAnswer> run_transaction(RoutedCall& call) {
 
 Task<HttpAnswer> use_lock(RoutedCall& call) {
   strong::LockRequest request = lock_request_of(call);
-  const Instant end = call.caller.service().now().steady + request.wait;
+  DataService& service = call.caller.service();
+  const Instant end = service.now().steady + request.wait;
   WriteOperation form{.bucket = item_keyspace_of(call.keyspace),
                       .key = item_key(call.key, {}),
                       .kind = WriteKind::lock,
@@ -112,16 +114,29 @@ Task<HttpAnswer> use_lock(RoutedCall& call) {
                       .is_read_only = call.request.is_read()};
   const Duration timeout =
       form.options.timeout == Duration{} ? kServiceTimeout : form.options.timeout;
+  const bool is_waiter = request.wait > Duration{};
+  // The first attempt does not wait, so a client that has ended its input still gets a free lock.
+  request.wait = {};
   do {
     form.value = strong::encode_lock_request(request);
     form.options.timeout =
         std::min(timeout + std::min(request.wait, strong::kWaitSlice), call.time_left());
-    Outcome outcome = co_await call.caller.run(form);
+    const std::uint64_t waiter =
+        is_waiter ? call.presence.begin_attempt(service, request.wait > Duration{}) : 0;
+    AnyOperation attempt = form;
+    std::vector<Outcome> outcomes =
+        co_await service.run_as_waiter(call.caller.proof, attempt, waiter);
+    Outcome& outcome = outcomes.front();
     const auto* error = get_if<ErrorReply>(&outcome);
     if (error == nullptr || error->error.code != ErrorCode::condition_failed) {
       const auto& results = reply_or_throw<WriteReply>(outcome).results;
       if (request.action == strong::LockAction::release) co_return HttpAnswer{.status = 204};
       if (results.at(0) == 0) co_return problem(404, "not_found", "the lock is free");
+      if (request.action == strong::LockAction::acquire &&
+          call.presence.state() == ClientState::gone) {
+        form.value = strong::encode_lock_request({strong::LockAction::release, results.at(0)});
+        service.start_unawaited(std::move(form));
+      }
       // A string, because a token may exceed the integers that JavaScript represents.
       co_return json_answer({{"token", std::to_string(results.at(0))},
                              {"ttl", static_cast<double>(results.at(1)) / 1000}});
@@ -129,8 +144,8 @@ Task<HttpAnswer> use_lock(RoutedCall& call) {
     if (request.action != strong::LockAction::acquire) {
       co_return problem(409, "lock_lost", error->error.message);
     }
-    request.wait = end - call.caller.service().now().steady;
-  } while (request.wait > Duration{});
+    request.wait = end - service.now().steady;
+  } while (request.wait > Duration{} && call.presence.state() == ClientState::present);
   co_return problem(409, "lock_timeout", "another holder has the lock; try again, or raise wait");
 }
 

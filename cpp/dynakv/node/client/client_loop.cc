@@ -50,6 +50,7 @@ ClientLoop::ClientLoop(std::vector<std::string> contact_points, const ClientOpti
     : contact_points_(std::move(contact_points)),
       session_(options, random.stream("session")),
       id_(session_.id()),
+      has_login_(!door.login.user.empty()),
       tls_(std::move(door.tls)),
       links_(reactor_,
              {.message_bytes_max = kClientMessageBytesMax, .login = std::move(door.login)}, *this,
@@ -160,7 +161,14 @@ void ClientLoop::run_timers() {
   links_.run_timers(now.steady);
 }
 
+void ClientLoop::handle_refusal(const Refusal& refusal) {
+  is_login_revoked_ = has_login_ && refusal.error.code == ErrorCode::auth && layout_ != nullptr &&
+                      links_.up_count() == 0;
+  if (is_login_revoked_) session_.fail_all(refusal.error, out_);
+}
+
 void ClientLoop::handle_peer_up(const Hello& hello) {
+  is_login_revoked_ = false;
   handshake_failure_.clear();
   node_settings_[hello.sender] = reported_settings(hello);
   session_.handle_peer_up(link_now(), hello, out_);
@@ -343,6 +351,7 @@ void ClientLoop::cancel_started(const Batch::Parts& parts) {
       if (const auto* get = std::get_if<GetOperation>(&parts.operations[i])) session_.discard(*get);
       continue;
     }
+    session_.withdraw(link_now(), id, out_);
     const bool in_doubt = session_.cancel(id);
     end_operation({id, ErrorReply{.error = {ErrorCode::closed, "the operation was cancelled"},
                                   .in_doubt = in_doubt}});
@@ -391,6 +400,7 @@ void ClientLoop::end_operation(Reply&& reply) {
   if (failed != nullptr && failed->error.code == ErrorCode::no_nodes_available &&
       !handshake_failure_.empty()) {
     failed->error.message += "; " + handshake_failure_;
+    if (is_login_revoked_) failed->error.code = ErrorCode::auth;
   }
   finish_place(place, std::move(reply));
 }

@@ -81,7 +81,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
 
   Now link_now() override;
   const Greeter& greeter() const override { return session_; }
-  void handle_refusal(const Refusal&) override {}
+  void handle_refusal(const Refusal& refusal) override;
   void handle_peer_up(const Hello& hello) override;
   void handle_peer_down(const NodeId& peer) override;
   void expect(std::span<const Message> messages) override { session_.expect(messages); }
@@ -136,6 +136,9 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   std::map<std::string, std::string> contact_errors_;
   /// The last one since a connection succeeded; it explains why no node can be reached.
   std::string handshake_failure_;
+  const bool has_login_;
+  /// The password was valid, but every connection has ended and a node has refused it since.
+  bool is_login_revoked_ = false;
   std::shared_ptr<const Layout> layout_;
   std::uint64_t followed_layout_ = 0;
   bool dials_contacts_ = false;

@@ -6,6 +6,7 @@
 // Threads: the node's.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -18,8 +19,12 @@
 
 namespace dynakv {
 
-/// Operations of one request that run at a time. With the largest value, it bounds their memory.
+/// Operations of one request that run at a time.
 inline constexpr std::size_t kOperationWindow = 32;
+/// The number of gets for the next DataService::read_some(), after one that has yielded so many.
+inline std::size_t next_read_window(std::size_t yielded) {
+  return std::min(yielded + 1, kOperationWindow);
+}
 /// Of the response to one request.
 inline constexpr std::size_t kResponseBytesMax = std::size_t{64} << 20;
 
@@ -66,6 +71,8 @@ class Caller {
   Task<> create_typed_bucket(Bytes bucket, ObjectKind kind = ObjectKind::crdt) const;
 
   ClientProof proof;
+  /// R and W of the Redis port's requests; see Database::options().
+  QuorumSize quorum = QuorumSize::bucket_default();
 
  private:
   DataService* service_;

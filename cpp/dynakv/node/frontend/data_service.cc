@@ -53,6 +53,20 @@ bool DataService::Operations::await_suspend(std::coroutine_handle<> caller) {
   return waiting_ > 0;
 }
 
+void DataService::Operations::keep(std::size_t index, Outcome&& outcome) {
+  if (index >= kept_count_) return;
+  outcomes_[index] = std::move(outcome);
+  const auto* added = get_if<GetReply>(&outcomes_[index]);
+  read_bytes_ += added != nullptr ? added->object.size() : 0;
+  if (read_bytes_ <= read_bytes_max_) return;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < outcomes_.size(); ++i) {
+    if (const auto* got = get_if<GetReply>(&outcomes_[i])) bytes += got->object.size();
+    if (i > 0 && bytes > read_bytes_max_) kept_count_ = std::min(kept_count_, i);
+    if (i >= kept_count_) outcomes_[i] = {};
+  }
+}
+
 DataService::DataService(const NodeOptions& options, Random random, RingSource ring_source)
     : value_bytes_max_(options.protocol.admission.value_bytes_max),
       creates_strong_databases_(options.creates_strong_databases),
@@ -84,6 +98,10 @@ void DataService::start(Operations& batch, std::size_t index) {
   ++batch.waiting_;
   const OperationId id{++operation_count_};
   places_.add(id, Place{&batch, index, bytes});
+  if (batch.waiter_ != 0) {
+    const NeededRight needed = std::visit(RightOfOperation{}, operation);
+    waiting_writes_[batch.waiter_] = {id, batch.proof_, needed.right, Bytes(needed.bucket)};
+  }
   session_.start(now_, id, std::move(operation), out_);
 }
 
@@ -93,8 +111,20 @@ void DataService::start_unawaited(AnyOperation operation) {
   session_.start(now_, id, std::move(operation), out_);
 }
 
+void DataService::withdraw(std::uint64_t waiter) {
+  const auto found = waiting_writes_.find(waiter);
+  if (found != waiting_writes_.end()) session_.withdraw(now_, found->second.operation, out_);
+}
+
+void DataService::withdraw_unauthorized() {
+  for (const auto& [waiter, write] : waiting_writes_) {
+    if (dynakv::check_right(layout(), *write.proof, {write.right, write.bucket})) continue;
+    session_.withdraw(now_, write.operation, out_);
+  }
+}
+
 Instant DataService::next_timer() const {
-  return std::min({timers_.next(), peers_.next_timer(),
+  return std::min({timers_.next(), peers_.next_timer(), withdrawals_.next(),
                    paused_.empty() ? Instant::far_future() : paused_.begin()->first});
 }
 
@@ -105,6 +135,11 @@ void DataService::begin_turn(Now now, const NodeCore& core) {
     if (!node_.is_nil()) session_.handle_peer_down(now, node_, out_);
     node_ = core.id();
     session_.handle_peer_up(now, core.hello_for({}), out_);
+  }
+  // Before the session retries them under the new layout.
+  if (layout() != nullptr && checked_layout_ != layout()->version) {
+    checked_layout_ = layout()->version;
+    withdraw_unauthorized();
   }
   const Layout* known = session_.layout();
   if (layout() != nullptr && (known == nullptr || known->version < layout()->version)) {
@@ -118,6 +153,7 @@ void DataService::receive(Message&& message) {
 
 void DataService::advance() {
   if (failure_) std::rethrow_exception(failure_);
+  while (const auto waiter = withdrawals_.take_due(now_.steady)) withdraw(*waiter);
   while (const auto timer = timers_.take_due(now_.steady)) {
     session_.handle_timer(now_, *timer, out_);
   }
@@ -153,7 +189,11 @@ void DataService::finish(Reply&& reply) {
     if (auto* failed = get_if<ErrorReply>(&reply.outcome)) failed->in_doubt = false;
   }
   Operations& batch = *place.batch;
-  batch.outcomes_[place.index] = std::move(reply.outcome);
+  if (batch.waiter_ != 0) {
+    waiting_writes_.erase(batch.waiter_);
+    withdrawals_.cancel(batch.waiter_);
+  }
+  batch.keep(place.index, std::move(reply.outcome));
   if (--batch.waiting_ == 0) batch.caller_.resume();
 }
 

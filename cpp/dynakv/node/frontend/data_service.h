@@ -10,6 +10,7 @@
 // Threads: the node's.
 #pragma once
 
+#include <algorithm>
 #include <coroutine>
 #include <cstddef>
 #include <cstdint>
@@ -35,26 +36,43 @@ using Outcome = Reply::Outcome;
 
 /// How long an operation may take if the request does not say.
 inline constexpr Duration kServiceTimeout = seconds(5);
+/// Of the objects that one request reads at a time.
+inline constexpr std::size_t kReadWindowBytes = std::size_t{32} << 20;
+/// A client that has ended its input may be gone, or may still read. It gets what is available at
+/// once, and that attempt is withdrawn after this time.
+inline constexpr Duration kLastAttemptTime = milliseconds(500);
 
 class DataService {
  public:
   /// Awaits operations that run concurrently. Yields their outcomes in the same order.
   class Operations {
    public:
-    Operations(DataService& service, const ClientProof* proof, std::span<AnyOperation> operations)
-        : service_(service), proof_(proof), operations_(operations) {}
+    Operations(DataService& service, const ClientProof* proof, std::span<AnyOperation> operations,
+               std::uint64_t waiter = 0)
+        : service_(service), proof_(proof), operations_(operations), waiter_(waiter) {}
 
     bool await_ready() const noexcept { return operations_.empty(); }
     bool await_suspend(std::coroutine_handle<> caller);
-    std::vector<Outcome> await_resume() { return std::move(outcomes_); }
+    std::vector<Outcome> await_resume() {
+      outcomes_.resize(std::min(outcomes_.size(), kept_count_));
+      return std::move(outcomes_);
+    }
 
    private:
     friend class DataService;
 
+    void keep(std::size_t index, Outcome&& outcome);
+
     DataService& service_;
     const ClientProof* proof_;
     std::span<AnyOperation> operations_;
+    std::uint64_t waiter_;
     std::vector<Outcome> outcomes_;
+    /// Of the objects in `outcomes_`. The outcomes from `kept_count_` on are dropped to meet it.
+    std::size_t read_bytes_max_ = SIZE_MAX;
+    std::size_t kept_count_ = SIZE_MAX;
+    /// Of all objects that have arrived.
+    std::size_t read_bytes_ = 0;
     std::size_t waiting_ = 0;
     std::coroutine_handle<> caller_;
   };
@@ -80,12 +98,29 @@ class DataService {
   Operations run(const ClientProof& proof, std::span<AnyOperation> operations) {
     return {*this, &proof, operations};
   }
-  /// The same with the node's own authority.
+  /// The same for gets, but yields only the first few outcomes, at least one, if all would exceed
+  /// kReadWindowBytes. The caller asks for the others again.
+  Operations read_some(const ClientProof& proof, std::span<AnyOperation> gets) {
+    Operations reads(*this, &proof, gets);
+    reads.read_bytes_max_ = kReadWindowBytes;
+    return reads;
+  }
+  /// Like run(), with the node's own authority.
   Operations run_unchecked(std::span<AnyOperation> operations) {
     return {*this, nullptr, operations};
   }
+  /// Runs one write that may wait for a lock or for keys. `waiter` names it for withdraw(), and is
+  /// unique, or zero if it needs no name. A named write is withdrawn when its caller loses the
+  /// right to it.
+  Operations run_as_waiter(const ClientProof& proof, AnyOperation& write, std::uint64_t waiter) {
+    return {*this, &proof, {&write, 1}, waiter};
+  }
+  /// See ClientSession::withdraw(). Does nothing if no such write is in flight.
+  void withdraw(std::uint64_t waiter);
   /// Starts an operation with the node's own authority, and ignores its outcome.
   void start_unawaited(AnyOperation operation);
+  /// Withdraws the waiter's write at that time, unless it has ended by then.
+  void withdraw_at(std::uint64_t waiter, Instant at) { withdrawals_.set(waiter, at); }
   Pause pause(Duration time) { return {*this, now_.steady + time}; }
   PeerCalls& peers() { return peers_; }
   /// Errors: auth.
@@ -130,8 +165,15 @@ class DataService {
     std::size_t index = 0;
     std::size_t bytes = 0;
   };
+  struct WaitingWrite {
+    OperationId operation{};
+    const ClientProof* proof = nullptr;
+    std::optional<Right> right;
+    Bytes bucket;
+  };
 
   void start(Operations& batch, std::size_t index);
+  void withdraw_unauthorized();
   void perform(Effect& effect);
   void finish(Reply&& reply);
 
@@ -149,6 +191,11 @@ class DataService {
   PeerCalls peers_{now_};
   std::deque<Message> requests_;
   IdMap<OperationId, Place> places_;
+  /// By waiter.
+  std::map<std::uint64_t, WaitingWrite> waiting_writes_;
+  TimerQueue<std::uint64_t> withdrawals_;
+  /// The layout under which their rights were last checked.
+  LayoutVersion checked_layout_{};
   std::uint64_t operation_count_ = 0;
   std::size_t held_bytes_ = 0;
   std::uint64_t requests_denied_ = 0;

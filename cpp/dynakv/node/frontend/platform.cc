@@ -9,7 +9,7 @@ FrontendPlatform system_platform(AsioReactor& reactor) {
   return {[&reactor](const TransportOptions& options, TransportHandler& handler) {
             return std::make_unique<AsioTransport>(reactor, options, handler);
           },
-          system_now};
+          system_now, system_wall_microseconds};
 }
 
 }  // namespace dynakv

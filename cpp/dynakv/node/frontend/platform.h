@@ -2,6 +2,7 @@
 // its own, and so runs the front ends unchanged.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -16,6 +17,8 @@ struct FrontendPlatform {
   std::function<std::unique_ptr<Transport>(const TransportOptions&, TransportHandler&)>
       make_transport;
   std::function<Now()> now;
+  /// Null if the wall clock has only milliseconds.
+  std::int64_t (*wall_microseconds)() = nullptr;
 };
 
 /// Sockets on this reactor, and the system's clocks. The reactor must outlive the transports.

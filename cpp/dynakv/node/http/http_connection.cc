@@ -111,6 +111,12 @@ void HttpConnection::send(Now now, const HttpAnswer& answer, Bytes& out) {
   close_at(may_be_sending ? now.steady + kHttpLinger : now.steady);
 }
 
+void HttpConnection::close(Instant now) {
+  asked_.keeps_open = false;
+  if (state_ == State::serving || state_ == State::delaying || state_ == State::closing) return;
+  close_at(now);
+}
+
 void HttpConnection::close_at(Instant at) {
   state_ = State::closing;
   deadline_ = at;

@@ -47,6 +47,9 @@ class HttpConnection {
   void receive(BytesView bytes);
   /// The client sends nothing more. Its complete requests are still answered.
   void end_input() { has_ended_input_ = true; }
+  bool has_ended_input() const { return has_ended_input_; }
+  /// Ends the connection, after the response that is awaited, if one is.
+  void close(Instant now);
   /// Serves the requests that have arrived. `out` is appended to; `unsent` bytes already wait.
   void advance(Now now, Bytes& out, std::size_t unsent);
   /// Delivers the response that is awaited, if one is. Call advance() afterwards.

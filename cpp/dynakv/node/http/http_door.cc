@@ -127,6 +127,7 @@ HttpConnection::Handlers HttpDoor::handlers_for(ConnectionId connection) {
     if (!api_ && !request.is_read()) return read_only_refusal();
     auto answer = pages_({connection, std::move(request), transport_->proven_peer(connection)});
     if (answer) note_response(connection, *answer);
+    if (visitors_.at(connection).machine.has_ended_input()) departures_(connection, false);
     return answer;
   };
   if (!api_) return handlers;
@@ -166,7 +167,12 @@ void HttpDoor::handle_bytes(ConnectionId connection, BytesView bytes) {
   drive(connection, [bytes](HttpConnection& machine, Now, Bytes&) { machine.receive(bytes); });
 }
 
+void HttpDoor::close(ConnectionId connection) {
+  drive(connection, [](HttpConnection& machine, Now now, Bytes&) { machine.close(now.steady); });
+}
+
 bool HttpDoor::handle_end_of_input(ConnectionId connection) {
+  departures_(connection, false);
   drive(connection, [](HttpConnection& machine, Now, Bytes&) { machine.end_input(); });
   return visitors_.contains(connection);
 }
@@ -181,6 +187,7 @@ void HttpDoor::finish(ConnectionId connection, const HttpAnswer& answer) {
 void HttpDoor::handle_closed(ConnectionId connection, const std::string&) {
   deadlines_.cancel(connection);
   blocked_.erase(connection);
+  departures_(connection, true);
   const auto visitor = visitors_.extract(connection);
   if (canary(FrontendCanary::closed_input_stays_counted)) return;
   if (visitor) input_bytes_ -= visitor.mapped().counted_bytes;

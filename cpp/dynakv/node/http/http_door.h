@@ -69,6 +69,13 @@ class HttpDoor final : private TransportHandler {
   /// Shows the page that a connection waits for, if it still does.
   void finish(ConnectionId connection, const HttpAnswer& answer);
 
+  /// See HttpConnection::close().
+  void close(ConnectionId connection);
+  /// The handler is told when a client ends its input, again for each later request of it, and when
+  /// its connection `is_closed`.
+  using Departures = std::function<void(ConnectionId connection, bool is_closed)>;
+  void set_departures(Departures handler) { departures_ = std::move(handler); }
+
   /// Counts and logs a wrong user or password.
   void note_failed_login(ConnectionId connection);
 
@@ -109,6 +116,7 @@ class HttpDoor final : private TransportHandler {
 
   const std::function<Now()> now_;
   const Pages pages_;
+  Departures departures_ = [](ConnectionId, bool) {};
   ConnectionProblems* const problems_;
   const std::optional<HttpApiLimits> api_;
   std::map<ConnectionId, Visitor> visitors_;

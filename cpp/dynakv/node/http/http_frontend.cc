@@ -18,6 +18,8 @@ HttpFrontend::HttpFrontend(const FrontendContext& context)
           context.platform, [this](HttpCall call) { return router_.route(std::move(call)); },
           &context.problems, api_limits()) {
   if (context.tls != nullptr) door_.set_filters(*context.tls);
+  door_.set_departures(
+      [this](ConnectionId from, bool is_closed) { router_.note_departure(from, is_closed); });
 }
 
 std::optional<HttpApiLimits> HttpFrontend::api_limits() {
@@ -42,6 +44,9 @@ Result<std::string> HttpFrontend::listen(const std::string& address, bool any_in
 }
 
 void HttpFrontend::serve() {
+  if (context_.tls != nullptr) {
+    for (const ConnectionId connection : router_.take_revoked()) door_.close(connection);
+  }
   while (auto response = router_.next_response()) {
     door_.finish(response->connection, response->answer);
   }

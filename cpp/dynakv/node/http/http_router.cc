@@ -68,15 +68,32 @@ std::optional<HttpAnswer> HttpRouter::route(HttpCall call) {
     return answer;
   }
   std::optional<HttpAnswer> refusal = screen(call);
+  ClientProof proof = call.peer && !refusal ? proof_in(call.request, *call.peer) : ClientProof();
+  if (call.peer) proofs_[call.connection] = proof;
   if (!api_ || !is_api_path(call.request.path)) return refusal ? refusal : page(call);
   if (!refusal) refusal = api_refusal(call);
   if (refusal) {
     api_->add_refused(call.connection, std::move(*refusal));
   } else {
-    ClientProof proof = call.peer ? proof_in(call.request, *call.peer) : ClientProof();
     api_->add(call.connection, std::move(call.request), std::move(proof));
   }
   return std::nullopt;
+}
+
+void HttpRouter::note_departure(ConnectionId connection, bool is_closed) {
+  if (is_closed) proofs_.erase(connection);
+  if (!api_) return;
+  api_->note_left(connection,
+                  is_closed ? api::ClientState::gone : api::ClientState::has_ended_input);
+}
+
+std::vector<ConnectionId> HttpRouter::take_revoked() {
+  std::vector<ConnectionId> revoked;
+  if (!logins_.follow(with_.host.core().layout())) return revoked;
+  for (const auto& [connection, proof] : proofs_) {
+    if (logins_.has_revoked(proof)) revoked.push_back(connection);
+  }
+  return revoked;
 }
 
 std::optional<HttpAnswer> HttpRouter::api_refusal(const HttpCall& call) const {

@@ -6,8 +6,10 @@
 
 #include <functional>
 #include <list>
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "dynakv/node/api/http_api.h"
 #include "dynakv/node/frontend/frontend.h"
@@ -45,6 +47,11 @@ class HttpRouter {
   /// See HttpApi::next_response().
   std::optional<HttpApi::Response> next_response();
 
+  /// See HttpDoor::Departures.
+  void note_departure(ConnectionId connection, bool is_closed);
+  /// The connections whose last request had a user or password that has since been removed.
+  std::vector<ConnectionId> take_revoked();
+
   /// next_response() has something to do without further input.
   bool has_work() const { return !queued_reads_.empty() || (api_ && api_->has_work()); }
 
@@ -70,6 +77,9 @@ class HttpRouter {
   const Dependencies with_;
   std::optional<HttpHosts> hosts_;
   std::optional<HttpApi> api_;
+  /// Of the last request of each connection behind TLS.
+  std::map<ConnectionId, ClientProof> proofs_;
+  LoginChanges logins_;
   PageReads queued_reads_;
   PageReads running_reads_;
   PageReads finished_reads_;

@@ -137,6 +137,18 @@ bool ClientSession::cancel(OperationId id) {
   return in_doubt;
 }
 
+void ClientSession::withdraw(Now now, OperationId id, Outbox& out) {
+  const auto at = operations_.find(id);
+  if (at == operations_.end()) return;
+  PendingOperation& pending = at->second;
+  if (!StrongRequests::withdraw(pending) || pending.target.is_nil()) return;
+  // As a retry it leaves a receipt, which also stops an attempt that waits at an earlier proposer.
+  pending.maybe_applied = pending.changes_data();
+  requests_.erase(pending.request);
+  pending.target = {};
+  attempt(now, pending, out);
+}
+
 void ClientSession::forget_flow(FlowId flow) { sessions_.forget_flow(flow); }
 
 void ClientSession::discard(const GetOperation& get) { sessions_.discard(get); }
@@ -146,9 +158,13 @@ void ClientSession::remember(FlowId flow, std::span<const SeenKey> keys) {
 }
 
 void ClientSession::close(Now, Outbox& out) {
+  fail_all({ErrorCode::closed, "the client was closed"}, out);
+}
+
+void ClientSession::fail_all(const Error& cause, Outbox& out) {
   while (!operations_.empty()) {
     PendingOperation& pending = operations_.begin()->second;
-    ErrorReply error = refused(ErrorCode::closed, "the client was closed");
+    ErrorReply error = refused(cause);
     error.in_doubt = pending.is_in_doubt();
     finish(pending, std::move(error), out);
   }

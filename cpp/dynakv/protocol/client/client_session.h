@@ -81,6 +81,9 @@ class ClientSession final : public Greeter {
   void start(Now now, OperationId id, AnyOperation&& operation, Outbox& out);
   /// Ends the operation without a Reply. True when it is a write that may still be applied.
   bool cancel(OperationId id);
+  /// Ends the wait of an operation for a lock or for keys, at whichever proposer it is or will be.
+  /// Its Reply says whether it has taken something before. Does nothing for other operations.
+  void withdraw(Now now, OperationId id, Outbox& out);
   /// Forgets what a flow saw.
   void forget_flow(FlowId flow);
   /// Forgets what the flow of a finished get saw of its key, because the result is discarded.
@@ -89,6 +92,8 @@ class ClientSession final : public Greeter {
   void remember(FlowId flow, std::span<const SeenKey> keys);
   /// Ends every operation with `closed`.
   void close(Now now, Outbox& out);
+  /// Ends every operation with this error.
+  void fail_all(const Error& cause, Outbox& out);
 
   void handle_peer_up(Now now, const Hello& hello, Outbox& out);
   void handle_peer_down(Now now, const NodeId& node, Outbox& out);

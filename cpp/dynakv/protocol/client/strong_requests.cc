@@ -140,6 +140,21 @@ bool StrongRequests::may_wait(const PendingOperation& pending) {
          Duration{};
 }
 
+bool StrongRequests::withdraw(PendingOperation& pending) {
+  auto* write = std::get_if<WriteOperation>(&pending.what);
+  if (write == nullptr) return false;
+  if (write->kind == WriteKind::program) {
+    if (write->wait.waiter == 0 || write->wait.cancels) return false;
+    write->wait = {.waiter = write->wait.waiter, .cancels = true};
+    return true;
+  }
+  if (write->kind != WriteKind::lock) return false;
+  const auto lock = strong::decode_lock_request(write->value);
+  if (!lock || lock->action != strong::LockAction::acquire) return false;
+  write->value = strong::encode_lock_request(strong::kLockWithdrawal);
+  return true;
+}
+
 void StrongRequests::supersede(PendingOperation& pending) {
   ++pending.superseded_count;
   // A first attempt without effects leaves no receipt, so a later one could still be applied.

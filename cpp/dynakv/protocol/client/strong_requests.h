@@ -44,6 +44,10 @@ class StrongRequests {
   static Duration reply_time(const PendingOperation& pending, Duration silent_after);
   /// A late reply then says nothing about the load or health of its node.
   static bool may_wait(const PendingOperation& pending);
+  /// Makes the further attempts of an acquisition or a blocking program take nothing: they report
+  /// the outcome of an earlier attempt, or prevent one. False for other operations, and if it is
+  /// withdrawn already.
+  static bool withdraw(PendingOperation& pending);
   /// Another attempt follows, but the reply to the present one may still arrive.
   void supersede(PendingOperation& pending);
   /// The operation that this reply to a superseded attempt ends, if any.

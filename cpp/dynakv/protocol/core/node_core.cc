@@ -220,8 +220,11 @@ void NodeCore::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
   parts_->follow(now, out);
 }
 
-void NodeCore::handle_client_closed(const NodeId& client, bool is_connected) {
+void NodeCore::handle_client_closed(const NodeId& client, bool is_connected, Outbox& out) {
   parts_->watches.end_all_of(client, is_connected);
+  if (is_connected) return;
+  parts_->proposer.cancel_waits_of(client);
+  parts_->forwarder.withdraw_waits_of(client, out);
 }
 
 void NodeCore::handle_refusal(Now now, const Refusal& refusal, Outbox& out) {

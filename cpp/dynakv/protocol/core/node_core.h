@@ -103,7 +103,7 @@ class NodeCore {
   void handle_peer_up(Now now, const Hello& hello, Outbox& out);
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out);
   /// A connection of a client has ended. `is_connected`: the client has another one.
-  void handle_client_closed(const NodeId& client, bool is_connected);
+  void handle_client_closed(const NodeId& client, bool is_connected, Outbox& out);
 
   /// Bytes of requests and answers that wait outside the core, for the messages that come next.
   void note_waiting_bytes(std::size_t bytes);

@@ -39,7 +39,7 @@ void StepRunner::handle_peer_down(Now now, const NodeId& peer) {
 
 void StepRunner::handle_client_closed(const NodeId& client, bool is_connected) {
   step_is_open_ = true;
-  core_.handle_client_closed(client, is_connected);
+  core_.handle_client_closed(client, is_connected, out_);
 }
 
 void StepRunner::handle_refusal(Now now, const Refusal& refusal) {

@@ -1,7 +1,9 @@
 #include "dynakv/protocol/messages/rights.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/messages/inspection_messages.h"
@@ -64,6 +66,44 @@ std::string name_of(const ClientProof& proof) {
   return proof.names.empty() ? "(anonymous)" : printable(proof.names.front());
 }
 
+/// As one word of a POSIX shell.
+std::string shell_word(BytesView text) {
+  constexpr BytesView kPlain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/@";
+  if (text.find_first_not_of(kPlain) == BytesView::npos) return std::string(text);
+  std::string word = "'";
+  for (const char each : text) word += each == '\'' ? R"('\'')" : std::string(1, each);
+  return word + "'";
+}
+
+/// The command that grants exactly this right. Empty if there is none: a name cannot be typed, or
+/// the bucket's would be taken for a pattern.
+std::string grant_command(BytesView user, Right right, BytesView bucket) {
+  if (user.empty() || printable(user, user.size()) != user ||
+      printable(bucket, bucket.size()) != bucket || bucket.find('*') != BytesView::npos) {
+    return {};
+  }
+  const std::string words = " " + shell_word(user) + " " + std::string(right_name(right));
+  const std::string option = bucket.empty() ? "" : " --buckets " + shell_word(bucket);
+  return "dynakv user grant" + (user.starts_with('-') ? option + " --" + words : words + option);
+}
+
+std::string refusal_text(const ClientProof& proof, Right right, BytesView bucket) {
+  const std::string verb =
+      right == Right::script ? "run scripts in" : std::string(right_name(right));
+  const std::string refusal = name_of(proof) + " may not " +
+                              (right == Right::admin ? "administer the cluster"
+                               : bucket.empty()      ? verb + " all buckets"
+                                                     : verb + " the bucket " + printable(bucket));
+  const BytesView user = proof.user.empty() && !proof.names.empty() ? BytesView(proof.names.front())
+                                                                    : BytesView(proof.user);
+  const std::string command = grant_command(user, right, right == Right::admin ? "" : bucket);
+  const std::string advised = refusal + "; an admin can allow it with: " + command;
+  // A truncated command would grant something else.
+  if (!command.empty() && advised.size() <= kErrorTextBytesMax) return advised;
+  return refusal + "; ask an admin for that right";
+}
+
 /// A change from a client with an outdated layout does not count: that client retries it.
 bool removes_last_user(const Layout* layout, const LayoutChange& change) {
   if (layout == nullptr || layout->users.empty() || has_users(change.layout)) return false;
@@ -101,15 +141,7 @@ Status check_right(const Layout* layout, const ClientProof& proof, const NeededR
                          : is_allowed(proof.user)) {
     return {};
   }
-  const std::string user = name_of(proof);
-  const std::string what(right_name(*needed.right));
-  const std::string verb = *needed.right == Right::script ? "run scripts in" : what;
-  return fail(ErrorCode::auth, user + " may not " +
-                                   (*needed.right == Right::admin ? "administer the cluster"
-                                    : bucket.empty()              ? verb + " all buckets"
-                                                     : verb + " the bucket " + printable(bucket)) +
-                                   "; an admin can allow it with: dynakv user grant " + user + " " +
-                                   what);
+  return fail(ErrorCode::auth, refusal_text(proof, *needed.right, bucket));
 }
 
 Status check_right(const Layout* layout, const ClientProof& proof, const Body& body) {
@@ -124,6 +156,27 @@ Status check_right(const Layout* layout, const ClientProof& proof, const Body& b
   return fail(ErrorCode::invalid_argument,
               "the last admin cannot be removed, because a cluster without users gives every "
               "certificate all rights; grant admin to another user first");
+}
+
+bool LoginChanges::follow(const Layout* layout) {
+  if (layout == nullptr || std::exchange(version_, layout->version) == layout->version ||
+      layout->users == users_) {
+    return false;
+  }
+  earlier_users_ = std::exchange(users_, layout->users);
+  return true;
+}
+
+bool LoginChanges::has_revoked(const ClientProof& proof) const {
+  if (!proof.user.empty()) {
+    const auto user = users_.find(proof.user);
+    return user == users_.end() || user->second.password_digest != proof.password_digest;
+  }
+  const auto is_among = [&proof](const Users& users) {
+    return std::ranges::any_of(proof.names,
+                               [&users](const Bytes& name) { return users.contains(name); });
+  };
+  return is_among(earlier_users_) && !is_among(users_);
 }
 
 }  // namespace dynakv

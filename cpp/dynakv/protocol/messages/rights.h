@@ -41,4 +41,18 @@ Status check_right(const Layout* layout, const ClientProof& proof, const NeededR
 /// who they are, and for the removal of the last user.
 Status check_right(const Layout* layout, const ClientProof& proof, const Body& body);
 
+/// Finds the open connections whose user or password a new layout has removed.
+class LoginChanges {
+ public:
+  /// Returns whether the users differ from those of the last call. `layout` may be null.
+  bool follow(const Layout* layout);
+  /// Whether that change has removed the password, or the user of the login or certificate.
+  bool has_revoked(const ClientProof& proof) const;
+
+ private:
+  LayoutVersion version_{};
+  Users earlier_users_;
+  Users users_;
+};
+
 }  // namespace dynakv

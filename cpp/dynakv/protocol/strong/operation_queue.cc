@@ -127,6 +127,12 @@ OperationQueue::List& OperationQueue::run(Operation& operation, Executor& execut
     draft.tidy();
     return executed_;
   }
+  if (operation.is_cancelled && get_as<WriteRequest>(operation.request).kind == WriteKind::lock) {
+    // It leaves no receipt, because its client may still retry it through another node.
+    operation.reply = refused(ErrorCode::not_ready, "the waiter's connection was lost");
+    get_as<ErrorReply>(operation.reply).in_doubt = operation.may_be_applied;
+    return executed_;
+  }
   auto reply = executor.execute(operation.request, {operation.name, now < operation.wait_until,
                                                     operation.has_waited, operation.is_cancelled});
   if (!reply) return executor.awaited_keys().empty() ? waiting_ : blocked_;
@@ -139,6 +145,10 @@ void OperationQueue::cancel_waits(const std::function<bool(const Operation&)>& i
   for (auto at = blocked_.begin(); at != blocked_.end();) {
     const auto waiter = at++;
     if (is_chosen(*waiter)) unblock(waiter, queued_.end());
+  }
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    const auto waiter = at++;
+    if (is_chosen(*waiter)) queued_.splice(queued_.end(), waiting_, waiter);
   }
   // An executed one runs again if its round is abandoned.
   for (List* list : {&queued_, &executed_}) {

@@ -94,7 +94,7 @@ class OperationQueue {
   void refuse_all(const ErrorReply& error, Outbox& out);
   /// Ends the operations whose deadline has passed, and queues those whose wait is over.
   void follow_time(Now now, Outbox& out);
-  /// Ends the waits for keys of the chosen operations, which then run no more.
+  /// Ends the waits of the chosen operations, which then run no more.
   void cancel_waits(const std::function<bool(const Operation&)>& is_chosen);
   /// Passes the queued requests on, except those that were delegated to this node.
   void delegate(Now now, const NodeId& to, Outbox& out);

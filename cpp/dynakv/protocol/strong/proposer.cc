@@ -70,7 +70,7 @@ void Proposer::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
       std::min(wait_time_of(body), (std::min(start_by, deadline) - now.steady) / 2);
   const bool explains = head.explain;
   Active& partition = activate(std::move(location.partition));
-  if (write != nullptr && write->wait.cancels) {
+  if (write != nullptr && write->wait.cancels && write->wait.waiter != 0) {
     partition.operations.cancel_waits([waiter = write->wait.waiter](const Operation& each) {
       return get_as<WriteRequest>(each.request).wait.waiter == waiter;
     });
@@ -404,12 +404,14 @@ void Proposer::announce(Active& partition) {
   }
 }
 
-// Otherwise an element would be popped for a client that cannot receive it.
-void Proposer::handle_peer_down(Now, const NodeId& peer, Outbox&) {
+// Otherwise an element or a lock would go to a client that cannot receive it.
+void Proposer::handle_peer_down(Now, const NodeId& peer, Outbox&) { cancel_waits_of(peer); }
+
+void Proposer::cancel_waits_of(const NodeId& origin) {
   if (replies_.waiter_count == 0) return;
   for (auto& [name, partition] : active_) {
     partition.operations.cancel_waits(
-        [&peer](const Operation& each) { return each.origin.node == peer; });
+        [&origin](const Operation& each) { return each.origin.node == origin; });
     mark_ready(partition);
   }
 }

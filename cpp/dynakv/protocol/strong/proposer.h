@@ -44,6 +44,8 @@ class Proposer final : public Machine {
   void flush(Now now, Outbox& out);
   /// Requests that another owner should propose.
   std::vector<Delegated> take_delegated() { return std::exchange(replies_.delegated, {}); }
+  /// The requests of this client or node that wait for a lock or for keys take nothing any more.
+  void cancel_waits_of(const NodeId& origin);
 
   MachineInputs inputs() const override;
   void handle_request(Now now, RoutedRequest&& request, Outbox& out) override;

@@ -1,0 +1,46 @@
+// Whether the client of an HTTP request is still there, so that one that has left gets no lock.
+#pragma once
+
+#include <cstdint>
+
+#include "dynakv/node/frontend/data_service.h"
+
+namespace dynakv::api {
+
+/// In the order in which a connection passes through them.
+enum class ClientState : std::uint8_t {
+  present,
+  /// It sends nothing more. Usually it has closed the connection, but it may still read.
+  has_ended_input,
+  gone,
+};
+
+class Presence {
+ public:
+  ClientState state() const { return state_; }
+
+  /// Withdraws the write in flight, if there is one.
+  void leave(DataService& service, ClientState state) {
+    state_ = state;
+    if (waiter_ == 0) return;
+    const bool gets_time = !waits_ && state == ClientState::has_ended_input;
+    service.withdraw_at(waiter_,
+                        service.now().steady + (gets_time ? kLastAttemptTime : Duration{}));
+  }
+
+  /// Returns the name for DataService::run_as_waiter() of the write that starts next. Unless it
+  /// `waits`, it takes only what is free.
+  std::uint64_t begin_attempt(DataService& service, bool waits) {
+    waiter_ = service.random().next() | 1U;
+    waits_ = waits;
+    if (state_ != ClientState::present) leave(service, state_);
+    return waiter_;
+  }
+
+ private:
+  ClientState state_ = ClientState::present;
+  std::uint64_t waiter_ = 0;
+  bool waits_ = false;
+};
+
+}  // namespace dynakv::api
