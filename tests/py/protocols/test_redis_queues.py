@@ -15,6 +15,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.resp_client import RespClient
+
 APPS = Path(__file__).resolve().parents[2] / "redis_apps"
 PYTHON = sys.executable
 
@@ -31,11 +33,11 @@ COMMANDS = {
 class Application:
     """A producer and a worker, each in its own process group."""
 
-    def __init__(self, library, directory, stack, producer_address, worker_address):
+    def __init__(self, library, directory, stack, producer_address, worker_address, *options):
         self._directory, self._stack = directory, stack
         (directory / "runs").touch()
         producer, worker = COMMANDS[library]
-        self._worker = self._start(worker, worker_address)
+        self._worker = self._start([*worker, *options], worker_address)
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
         self._producer = self._start(producer, producer_address, **pipes)
 
@@ -121,3 +123,28 @@ def test_every_job_runs_once_while_the_proposer_is_killed(failover, start, wait_
         failover.cluster.restart(victim)
     assert application.results() == [number * number for number in range(1000)]
     assert application.runs() == [0, *range(1000)]
+
+
+@pytest.mark.slow
+@pytest.mark.extended
+@pytest.mark.parametrize("survivor", ["proposer", "acceptor"])
+@pytest.mark.parametrize(
+    ("library", "options"), [("celery", []), ("rq", []), ("rq", ["--worker-ttl", "18"])]
+)
+def test_an_idle_worker_outlives_an_outage(failover, start, wait_until, options, survivor):
+    cluster = failover.cluster
+    kept = (failover.proposer() + (survivor == "acceptor")) % 3
+    address, lost = cluster.resp_addresses[kept], {0, 1, 2} - {kept}
+    with RespClient(address) as observer:
+        application = start(address, address, *options)
+        wait_until(lambda: b"blocked_clients:1" in observer.value("INFO", "clients"), timeout_s=90)
+        for index in lost:
+            cluster.kill(index)
+        for _ in range(4):  # each takes 10 s
+            assert observer("GET", "k")[1].startswith(b"TRYAGAIN")
+            assert application.runs() == []
+        for index in lost:
+            cluster.nodes[index].start()
+        wait_until(lambda: observer("SET", "k", 1)[0] == "+", timeout_s=60)
+    application.enqueue([1, 2])
+    wait_until(lambda: application.runs() == [1, 2], timeout_s=120)

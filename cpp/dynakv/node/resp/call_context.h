@@ -7,6 +7,7 @@
 #include "dynakv/adapters/lua/lua_engine.h"
 #include "dynakv/node/resp/publication.h"
 #include "dynakv/node/resp/scan_cursors.h"
+#include "dynakv/node/resp/time_source.h"
 #include "dynakv/protocol/containers/key_table.h"
 
 namespace dynakv::resp {
@@ -22,6 +23,7 @@ struct Runtime {
   Duration script_timeout;
   /// Measures scripts, so that slow ones end a batch. Null in the simulator.
   Now (*clock)() = nullptr;
+  TimeSource time;
   LuaEngine lua;
   ScanCursors cursors;
 };

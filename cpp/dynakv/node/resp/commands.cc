@@ -50,6 +50,28 @@ void admit(const Session& session, const Command* command, const Arguments& argu
   }
 }
 
+/// The right to the selected database that suffices, so that a refusal recommends that one.
+std::optional<Right> needed_right(const Command& command) {
+  return command.has(kScript) ? Right::script : command.right();
+}
+
+/// Ends the connection of a worker instead of reporting an outage; see worker_hosts.h.
+void drop_worker_in_outage(Session& session, const RequestFailed& failed, Instant begun) {
+  const DataService& service = session.caller.service();
+  if (!is_outage(failed.error) ||
+      kind_of_database(service, bucket_of_database(session.database)) == DatabaseKind::eventual) {
+    return;
+  }
+  const Instant now = service.now().steady;
+  WorkerHosts& hosts = session.server.worker_hosts;
+  if (!session.is_worker && !hosts.has_reconnected(session.address, session.connected_at, now)) {
+    return;
+  }
+  hosts.note_outage(session.address, std::max(begun, now - kStrongTimeout), now);
+  ++session.server.errors;
+  throw ConnectionDropped();
+}
+
 /// A missing right must fail the whole transaction, not one of its commands.
 void require_rights(const Session& session, Batch& batch, const Command& command,
                     const Arguments& arguments) {
@@ -57,9 +79,8 @@ void require_rights(const Session& session, Batch& batch, const Command& command
     const std::int64_t index = parse_integer(arguments[1]).value_or(-1);
     if (index >= 0 && index < kDatabaseCount) batch.database = static_cast<int>(index);
   }
-  if (const auto right = command.right()) {
-    session.caller.require(command.has(kScript) ? Right::script : *right,
-                           bucket_of_database(batch.database));
+  if (const auto right = needed_right(command)) {
+    session.caller.require(*right, bucket_of_database(batch.database));
   }
   const Layout* layout = session.caller.service().layout();
   for (int index = 0; command.name == "flushall" && index < kDatabaseCount; ++index) {
@@ -118,6 +139,7 @@ Task<> run_on_data(Session& session, const Database& database, const Command& co
 /// The replies to the first few commands, which may be the error of their whole program.
 Task<ShortList<Bytes>> run_or_refuse(Session& session, const Database& database,
                                      std::span<const QueuedCommand* const> commands) {
+  const Instant begun = session.caller.service().now().steady;
   for (;; commands = commands.first(1)) {
     StrongExecutor executor(session, database, session.is_resp3);
     try {
@@ -128,6 +150,7 @@ Task<ShortList<Bytes>> run_or_refuse(Session& session, const Database& database,
       const bool is_of_one =
           !failed.in_doubt && (!error_is_retryable(code) || code == ErrorCode::disk_full);
       if (is_of_one && commands.size() > 1) continue;
+      drop_worker_in_outage(session, failed, begun);
       RespWriter refusal;
       refusal.error(error_text(failed, {}));
       co_return ShortList<Bytes>(commands.size(), refusal.bytes);
@@ -160,9 +183,13 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
     const bool is_lookup = command->has(kRead) && command->has_keys();
     const Database database(session.caller, session.database, execution.pacer,
                             is_lookup ? &session.server.lookups : nullptr);
-    if (const auto right = command->right()) session.caller.require(*right, database.bucket());
+    if (const auto right = needed_right(*command))
+      session.caller.require(*right, database.bucket());
     if (command->has(kScript)) co_await attach_script(session, *command, arguments);
     const DatabaseKind kind = command->right() ? database.kind() : DatabaseKind::eventual;
+    if (kind != DatabaseKind::eventual && command->has(kBlocking)) {
+      session.is_worker = session.is_worker || may_block(*command, views_of(arguments));
+    }
     if (kind == DatabaseKind::uncreated) {
       co_await database.settle(command->has(kWrite) && !command->name.starts_with("flush"));
     }
@@ -178,6 +205,7 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
   } catch (const CommandError& failed) {
     error = failed.what();
   } catch (const RequestFailed& failed) {
+    drop_worker_in_outage(session, failed, begun);
     error = error_text(failed, command->group);
   }
   if (has_run) note_duration(session.server, *command, begun);
@@ -200,7 +228,7 @@ bool joins_sequence(const Session& session, const Command* command, std::size_t 
 Task<std::string> prepare(Session& session, QueuedCommand& queued) {
   const Command& command = *queued.command;
   try {
-    session.caller.require(command.right().value_or(Right::read),
+    session.caller.require(needed_right(command).value_or(Right::read),
                            bucket_of_database(session.database));
     if (command.has(kScript)) co_await attach_script(session, command, queued.arguments);
   } catch (const CommandError& failed) {

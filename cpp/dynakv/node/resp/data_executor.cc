@@ -51,21 +51,28 @@ Task<> DataExecutor::run() {
   part_count_ = parts.size();
   if (writes && !database_.exists()) co_await caller.create_typed_bucket(database_.bucket());
   Pacer::Charge charge(database_.pacer());
+  std::size_t count = kOperationWindow;
   for (std::span<const std::size_t> rest = parts; !rest.empty();) {
     if (writes && part_count_ > 1) co_await database_.pacer().pace();
-    const auto window = rest.first(std::min(rest.size(), kOperationWindow));
-    rest = rest.subspan(window.size());
+    const auto window = rest.first(std::min(rest.size(), count));
     std::vector<AnyOperation> requests;
     requests.reserve(window.size());
     for (const std::size_t part : window) requests.push_back(request_for(part));
-    std::vector<Outcome> outcomes = co_await caller.service().run(caller.proof, requests);
+    std::vector<Outcome> outcomes;
+    if (writes) {
+      outcomes = co_await caller.service().run(caller.proof, requests);
+    } else {
+      outcomes = co_await database_.read_some(requests);
+    }
+    rest = rest.subspan(outcomes.size());
+    count = next_read_window(outcomes.size());
     if (has_read_ && is_left_here(outcomes.front())) co_return co_await run_here();
     if (writes && std::ranges::any_of(outcomes, is_unknown_operation)) {
       co_await send_as_steps(window, outcomes);
     }
     if (writes) check_writes(outcomes);
     charge.set(read_bytes_in(outcomes));
-    for (std::size_t i = 0; i < window.size(); ++i) {
+    for (std::size_t i = 0; i < outcomes.size(); ++i) {
       if (!writes) co_await database_.pacer().pace();
       take(window[i], outcomes[i]);
     }
@@ -131,16 +138,19 @@ AnyOperation DataExecutor::request_for(std::size_t part) const {
   Bytes operation = encode_command(arguments_for(part), reply_.is_resp3, seed_);
   if (!command_.has(kWrite)) {
     if (operation.size() > kReadOperationBytesMax || command_.has(kScript)) release(operation);
-    return GetOperation{database_.bucket(), Bytes(arguments_[part]), {}, std::move(operation)};
+    return GetOperation{database_.bucket(), Bytes(arguments_[part]), database_.options(),
+                        std::move(operation)};
   }
   if (operation.size() > kOperationBytesMax)
-    throw RequestFailed(typed_limit_error(), has_changed_any_);
-  return WriteOperation{.bucket = database_.bucket(),
-                        .key = Bytes(arguments_[part]),
-                        .kind = WriteKind::execute,
-                        .value = std::move(operation),
-                        .dependence = dependence_,
-                        .runs_scripts = command_.has(kScript)};
+    throw RequestFailed(operation_size_error(), has_changed_any_);
+  return WriteOperation{
+      .bucket = database_.bucket(),
+      .key = Bytes(arguments_[part]),
+      .kind = WriteKind::execute,
+      .value = std::move(operation),
+      .options = dependence_ == Dependence::majority ? OperationOptions() : database_.options(),
+      .dependence = dependence_,
+      .runs_scripts = command_.has(kScript)};
 }
 
 Task<> DataExecutor::send_as_steps(std::span<const std::size_t> parts,
@@ -152,7 +162,9 @@ Task<> DataExecutor::send_as_steps(std::span<const std::size_t> parts,
     StepList steps;
     TrialPartition trial(caller.wall(), database_.value_bytes_max(), &steps);
     run_on(trial, arguments_for(parts[i]));
-    requests.emplace_back(typed_write(database_.bucket(), arguments_[parts[i]], steps.operation));
+    WriteOperation write = typed_write(database_.bucket(), arguments_[parts[i]], steps.operation);
+    write.options = database_.options();
+    requests.emplace_back(std::move(write));
   }
   std::vector<Outcome> answers = co_await caller.service().run(caller.proof, requests);
   auto answer = answers.begin();
@@ -224,7 +236,7 @@ Task<> DataExecutor::run_here() {
   const DataService& service = database_.caller().service();
   const Instant deadline = service.now().steady + kServiceTimeout;
   const ArgumentViews keys = command_.keys_in(arguments_);
-  OperationOptions options;
+  OperationOptions options = database_.options();
   if (command_.has(kStrict))
     options = {.quorum = QuorumSize::majority(), .mode = QuorumMode::strict};
   std::map<BytesView, Object> objects;

@@ -61,9 +61,21 @@ void Database::count_lookup(bool is_found) const {
   if (lookups_ != nullptr) ++(is_found ? lookups_->hits : lookups_->misses);
 }
 
+Task<std::vector<Outcome>> Database::read_some(std::span<AnyOperation> gets) const {
+  std::vector<Outcome> outcomes = co_await caller_->service().read_some(caller_->proof, gets);
+  if (pacer_->defers(read_bytes_in(outcomes))) {
+    outcomes.clear();
+    co_await pacer_->pace();
+  }
+  co_return outcomes;
+}
+
 Task<Object> Database::fetch(BytesView key, OperationOptions options) const {
-  AnyOperation get = GetOperation{bucket_, Bytes(key), options};
-  std::vector<Outcome> outcomes = co_await caller_->service().run(caller_->proof, {&get, 1});
+  std::vector<Outcome> outcomes;
+  do {
+    AnyOperation get = GetOperation{bucket_, Bytes(key), options};
+    outcomes = co_await read_some({&get, 1});
+  } while (outcomes.empty());
   const Pacer::Charge charge(*pacer_, read_bytes_in(outcomes));
   co_await pacer_->pace();
   co_return object_or_throw(outcomes.front());
@@ -75,15 +87,16 @@ std::unique_ptr<ObjectSnapshot> Database::snapshot(BytesView key, Object object)
 }
 
 Task<> Database::read_each(std::span<const Bytes> keys, const TakeKey& take) const {
-  while (!keys.empty()) {
-    const auto window = keys.first(std::min(keys.size(), kOperationWindow));
-    keys = keys.subspan(window.size());
+  for (std::size_t count = kOperationWindow; !keys.empty();) {
+    const auto window = keys.first(std::min(keys.size(), count));
     std::vector<AnyOperation> gets;
     gets.reserve(window.size());
-    for (const Bytes& key : window) gets.emplace_back(GetOperation{bucket_, key});
-    std::vector<Outcome> outcomes = co_await caller_->service().run(caller_->proof, gets);
+    for (const Bytes& key : window) gets.emplace_back(GetOperation{bucket_, key, options()});
+    std::vector<Outcome> outcomes = co_await read_some(gets);
+    keys = keys.subspan(outcomes.size());
+    count = next_read_window(outcomes.size());
     const Pacer::Charge charge(*pacer_, read_bytes_in(outcomes));
-    for (std::size_t i = 0; i < window.size(); ++i) {
+    for (std::size_t i = 0; i < outcomes.size(); ++i) {
       co_await pacer_->pace();
       const auto read = snapshot(window[i], object_or_throw(outcomes[i]));
       const Key stored(read->partition(), window[i]);
@@ -96,6 +109,7 @@ Task<> Database::read_each(std::span<const Bytes> keys, const TakeKey& take) con
 Task<bool> Database::write(BytesView key, const TypedOperation& operation,
                            const Context* seen) const {
   WriteOperation write = typed_write(bucket_, key, operation);
+  if (operation.condition == TypedCondition::none) write.options = options();
   if (seen != nullptr) {
     write.has_context = true;
     write.context = *seen;

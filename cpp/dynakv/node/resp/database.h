@@ -53,8 +53,15 @@ class Database {
   Task<> settle(bool writes) const;
   void count_lookup(bool is_found) const;
 
+  /// Of its reads and writes, unless a command needs a majority.
+  OperationOptions options() const { return {.quorum = caller_->quorum}; }
+
+  /// Returns the outcomes of the first few gets, maybe none, as the connection's memory allows. The
+  /// caller asks for the others again.
+  Task<std::vector<Outcome>> read_some(std::span<AnyOperation> gets) const;
   /// Reads a whole key.
-  Task<Object> fetch(BytesView key, OperationOptions options = {}) const;
+  Task<Object> fetch(BytesView key) const { return fetch(key, options()); }
+  Task<Object> fetch(BytesView key, OperationOptions options) const;
   std::unique_ptr<ObjectSnapshot> snapshot(BytesView key, Object object) const;
   /// Passes each key's content to `take`, in order. Only a few are in memory at a time.
   using TakeKey = std::function<void(BytesView name, const Key& stored)>;

@@ -118,6 +118,7 @@ Bytes encode_command(std::span<const BytesView> arguments, bool is_resp3, std::u
 std::unique_ptr<Interpreter> make_interpreter(Duration script_timeout) {
   auto runtime = std::make_unique<Runtime>(script_timeout);
   runtime->clock = system_now;
+  runtime->time.wall_microseconds = system_wall_microseconds;
   return std::make_unique<CommandInterpreter>(std::move(runtime));
 }
 

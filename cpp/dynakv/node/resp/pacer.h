@@ -15,6 +15,9 @@
 
 namespace dynakv::resp {
 
+/// What a command may keep of its reads while earlier commands of its connection are unanswered.
+inline constexpr std::size_t kReadAheadBytesMax = std::size_t{3} << 19;
+
 class Pacer {
  public:
   struct Pause {
@@ -42,10 +45,21 @@ class Pacer {
     std::size_t bytes_ = 0;
   };
 
-  explicit Pacer(std::function<bool()> may_continue) : may_continue_(std::move(may_continue)) {}
+  /// `is_first` says whether the connection has sent the replies to all earlier commands.
+  explicit Pacer(std::function<bool()> may_continue, std::function<bool()> is_first = nullptr)
+      : may_continue_(std::move(may_continue)), is_first_(std::move(is_first)) {}
 
   /// Throws CommandError after cancel().
   Pause pace() { return {*this}; }
+
+  /// Whether a read should drop this much data, and repeat after pace(). That then waits until the
+  /// command is the first, so a pipeline holds the large values of only one command.
+  bool defers(std::size_t read_bytes) {
+    if (read_bytes <= kReadAheadBytesMax || !is_first_ || is_first_()) return false;
+    is_deferred_ = true;
+    return true;
+  }
+  bool is_deferred() const { return is_deferred_; }
 
   bool is_suspended() const { return static_cast<bool>(suspended_); }
   /// REQUIRES: is_suspended().
@@ -55,9 +69,11 @@ class Pacer {
 
  private:
   std::function<bool()> may_continue_;
+  std::function<bool()> is_first_;
   std::coroutine_handle<> suspended_;
   std::size_t charged_bytes_ = 0;
   bool is_cancelled_ = false;
+  bool is_deferred_ = false;
 };
 
 }  // namespace dynakv::resp

@@ -43,6 +43,13 @@ void Pipeline::end_input() {
   end_wait(session_, WaitEnd::timeout);
 }
 
+void Pipeline::close() {
+  session_.is_closing = true;
+  session_.server.broker.leave(session_.subscriber);
+  discard_input();
+  end_wait(session_, WaitEnd::timeout);
+}
+
 void Pipeline::feed(BytesView received) {
   if (has_ended_) return;
   if (backlog_.empty() && parser_.unread_bytes() < kInputPieceBytes) return parser_.feed(received);
@@ -129,7 +136,8 @@ void Pipeline::emit_replies(Bytes& output) {
 }
 
 bool Pipeline::has_memory_for(const Job& job) const {
-  return room_ > 0 && (&job == &running_.front() || reply_bytes_ <= kRunningBytesMax);
+  const bool may_run_ahead = reply_bytes_ <= kRunningBytesMax && !job.pacer.is_deferred();
+  return room_ > 0 && (&job == &running_.front() || may_run_ahead);
 }
 
 void Pipeline::count_reply(Job& job) {
@@ -251,6 +259,10 @@ Task<> Pipeline::run(Job& job) {
     } else {
       co_await execute_sequence(execution, std::move(job.sequence));
     }
+  } catch (const ConnectionDropped&) {
+    // A sequence holds only the complete replies to its earlier commands.
+    if (!job.is_sequence) release(job.reply.bytes);
+    session_.is_closing = true;
   } catch (const std::exception& thrown) {
     release(job.reply.bytes);
     job.reply.error("INDOUBT internal error; the connection is closed");

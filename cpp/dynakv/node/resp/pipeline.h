@@ -43,6 +43,9 @@ class Pipeline {
   void advance(Bytes& output, std::size_t room);
   /// The client sends nothing more. It uses the DataService.
   void end_input();
+  /// Takes no more commands or messages, and ends a wait for keys. Other commands in flight still
+  /// get their replies. It uses the DataService.
+  void close();
   /// Discards the input, and ends the commands in flight at their next pause; end_input() must
   /// follow.
   void cancel();
@@ -60,7 +63,8 @@ class Pipeline {
  private:
   struct Job {
     explicit Job(Pipeline& pipeline)
-        : pacer([this, &pipeline] { return pipeline.handle_pause(*this); }) {}
+        : pacer([this, &pipeline] { return pipeline.handle_pause(*this); },
+                [this, &pipeline] { return this == &pipeline.running_.front(); }) {}
 
     RespRequest request;
     const Command* command = nullptr;

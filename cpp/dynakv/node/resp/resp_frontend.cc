@@ -33,6 +33,7 @@ RespFrontend::RespFrontend(const FrontendContext& context)
            .allows_late_readers = true,
            .full_reply = kTooManyClients},
           *this)) {
+  server_.runtime.time.wall_microseconds = context.platform.wall_microseconds;
   if (context.tls != nullptr) transport_->set_filters(*context.tls, "-ERR use TLS\r\n");
   context.service->peers().set_handler(
       [this](BytesView request) { return resp::answer_peer(server_, request); });
@@ -61,6 +62,9 @@ void RespFrontend::handle_open(ConnectionId connection, bool) {
                         .address = transport_->remote_address(connection),
                         .connected_at = now,
                         .is_encrypted = is_encrypted_};
+  if (server_.context.options.resp_uses_local_quorum) {
+    session.caller.quorum = QuorumSize::local_majority();
+  }
   if (session.is_encrypted) login_deadlines_.set(connection, now + kLoginTimeout);
   clients_.try_emplace(connection, std::move(session), [this, connection] { wake(connection); });
 }
@@ -107,7 +111,16 @@ void RespFrontend::wake(ConnectionId connection) {
   }
 }
 
+void RespFrontend::close_revoked_logins() {
+  for (auto& [connection, client] : clients_) {
+    if (!logins_.has_revoked(client.pipeline.session().caller.proof)) continue;
+    client.pipeline.close();
+    wake(connection);
+  }
+}
+
 void RespFrontend::serve() {
+  if (is_encrypted_ && logins_.follow(server_.context.service.layout())) close_revoked_logins();
   // A client that has more to do joins the end of the queue, so all take turns.
   for (std::size_t count = ready_.size(); count > 0; --count) {
     const ConnectionId connection = ready_.front();

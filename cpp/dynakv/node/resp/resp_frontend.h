@@ -67,11 +67,13 @@ class RespFrontend final : public Frontend, private TransportHandler {
   /// Keeps the login deadline and the transport informed; RESET logs a client out.
   void follow_login(ConnectionId connection, Client& client);
   void disconnect(ConnectionId connection, Client& client);
+  void close_revoked_logins();
   void evict_largest();
 
   const std::function<Now()> now_;
   resp::Server server_;
   const bool is_encrypted_;
+  LoginChanges logins_;
   std::unordered_map<ConnectionId, Client> clients_;
   std::deque<ConnectionId> ready_;
   /// When a client must have authenticated.

@@ -65,7 +65,7 @@ Task<CursorPage> list_from(const Database& database, std::uint64_t cursor, ScanF
     // One more, because the key at the new cursor belongs to the next call.
     question.count_max =
         static_cast<std::uint32_t>(count - std::min(count, listed.keys.size()) + 1);
-    KeyPage page = co_await database.caller().list(question);
+    KeyPage page = co_await database.caller().list(question, database.options());
     for (Bytes& key : page.keys) listed.keys.push_back(std::move(key));
     listed.next = page.next.empty() ? 0 : cursor_before(database.bucket(), page.next);
     const bool has_enough = listed.keys.size() >= count || pages >= kPagesPerScanMax;

@@ -12,8 +12,9 @@
 namespace dynakv::resp {
 namespace {
 
-/// Of all messages that one operation publishes, which its receipt holds.
-constexpr std::size_t kPublicationBytesMax = std::size_t{8} << 20;
+/// Of all messages that one operation publishes, which its receipt holds. It leaves room for a
+/// value of the default limit.
+constexpr std::size_t kPublicationBytesMax = std::size_t{12} << 20;
 
 class CommandHost final : public ScriptHost {
  public:
@@ -139,10 +140,8 @@ void ping_in_script(DataCall& call) {
 void echo_in_script(DataCall& call) { call.reply.bulk(call.arguments[1]); }
 
 void time_in_script(DataCall& call) {
-  const std::int64_t ms = call.wall().milliseconds;
-  call.reply.array(2);
-  call.reply.bulk(std::to_string(ms / 1000));
-  call.reply.bulk(std::to_string(ms % 1000 * 1000));
+  if (call.context == nullptr) throw CommandError(kSyntaxError);
+  call.context->runtime.time.write(call.wall(), call.reply);
 }
 
 void publish_in_script(DataCall& call) {
@@ -152,7 +151,7 @@ void publish_in_script(DataCall& call) {
       sizeof(Publication) + call.arguments[1].size() + call.arguments[2].size();
   if (context.publication_bytes > kPublicationBytesMax) {
     throw RequestFailed(ErrorCode::value_too_large,
-                        "a script can publish 8 MiB; nothing was changed");
+                        "a script can publish 12 MiB; nothing was changed");
   }
   context.publications.push_back({call.name == "spublish",
                                   Bytes(channel_argument(call.arguments[1])),

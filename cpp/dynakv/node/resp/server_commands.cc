@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/node/resp/command_keys.h"
 #include "dynakv/node/resp/commands.h"
 #include "dynakv/node/resp/glob.h"
 #include "dynakv/node/resp/handlers.h"
@@ -86,6 +87,15 @@ void set_settings(Call& call) {
   call.reply.ok();
 }
 
+/// A lower bound on the replicas of a key in any datacenter.
+int fewest_local_owners(const Layout& layout, int n) {
+  std::map<std::string, int> member_counts;
+  for (const Member& member : layout.members) ++member_counts[datacenter_of(member.zone)];
+  int fewest = n / static_cast<int>(std::max<std::size_t>(member_counts.size(), 1));
+  for (const auto& [datacenter, count] : member_counts) fewest = std::min(fewest, count);
+  return fewest;
+}
+
 void describe_command(const Command& described, RespWriter& reply) {
   constexpr int kUnusedFieldCount = 4;  // ACL categories, tips, key specifications, subcommands
   reply.array(6 + kUnusedFieldCount);
@@ -99,31 +109,13 @@ void describe_command(const Command& described, RespWriter& reply) {
   for (const auto& [flag, name] : kReportedFlags) {
     if (described.has(flag) && flag != hidden) flags.emplace_back(name);
   }
-  if (described.keys.count_at != 0 || described.name.starts_with("sort") ||
-      described.name == "xread")
-    flags.emplace_back("movablekeys");
+  if (has_movable_keys(described)) flags.emplace_back("movablekeys");
   reply.set(flags.size());
   for (const BytesView flag : flags) reply.status(flag);
   reply.integer(described.keys.first);
   reply.integer(described.keys.last);
   reply.integer(described.keys.step);
   for (int i = 0; i < kUnusedFieldCount; ++i) reply.set(0);
-}
-
-void report_keys(Call& call) {
-  const ArgumentViews arguments = views_of(call.from(2));
-  const Command* asked = find_command(arguments.front());
-  if (asked == nullptr) throw CommandError("ERR Invalid command specified");
-  if (!asked->accepts(arguments.size())) {
-    throw CommandError("ERR Invalid number of arguments specified for command");
-  }
-  ArgumentViews found = asked->keys_in(arguments);
-  for (std::size_t i = arguments.size() - 1; asked->name == "sort" && i > 2 && found.size() == 1;
-       --i) {
-    if (is_keyword(arguments[i - 1], "store")) found.push_back(arguments[i]);
-  }
-  if (found.empty()) throw CommandError("ERR The command has no key arguments");
-  call.reply.bulks(found);
 }
 
 }  // namespace
@@ -147,7 +139,7 @@ Task<> command(Call& call) {
       if (reply.is_pause_due()) co_await call.pacer().pace();
     }
   } else if (is_subcommand(call, "getkeys", 3, kAnyCount)) {
-    report_keys(call);
+    reply.bulks(reported_keys(views_of(call.from(2))));
   } else {
     throw unknown_subcommand(call);
   }
@@ -163,10 +155,7 @@ Task<> role(Call& call) {
 }
 
 Task<> server_time(Call& call) {
-  const std::int64_t ms = call.wall().milliseconds;
-  call.reply.array(2);
-  call.reply.bulk(std::to_string(ms / 1000));
-  call.reply.bulk(std::to_string(ms % 1000 * 1000));
+  call.session.server.runtime.time.write(call.wall(), call.reply);
   co_return;
 }
 
@@ -179,9 +168,11 @@ Task<> wait_for_replicas(Call& call) {
   const BucketProperties* bucket =
       layout != nullptr ? &layout->properties_of(call.database.bucket()) : nullptr;
   const bool is_strong = bucket != nullptr && bucket->is_strong();
-  call.reply.integer(is_strong           ? bucket->n / 2
-                     : bucket != nullptr ? bucket->w.count_of(bucket->n) - 1
-                                         : 0);
+  const bool is_local = call.session.caller.quorum.is_by_datacenter();
+  call.reply.integer(bucket == nullptr ? 0
+                     : is_strong       ? bucket->n / 2
+                     : is_local        ? fewest_local_owners(*layout, bucket->n) / 2
+                                       : bucket->w.count_of(bucket->n) - 1);
   co_return;
 }
 

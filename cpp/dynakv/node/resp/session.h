@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <exception>
 #include <functional>
 #include <map>
 #include <optional>
@@ -18,6 +19,7 @@
 #include "dynakv/node/resp/database.h"
 #include "dynakv/node/resp/resp_writer.h"
 #include "dynakv/node/resp/script_cache.h"
+#include "dynakv/node/resp/worker_hosts.h"
 
 namespace dynakv::resp {
 
@@ -56,6 +58,7 @@ struct Server {
   Runtime runtime{context.options.script_timeout};
   ScriptCache scripts;
   Broker broker;
+  WorkerHosts worker_hosts;
   /// Connections whose command may be waiting for keys.
   std::uint64_t blocked_count = 0;
   /// See strong::KeyWait::rank.
@@ -120,8 +123,10 @@ struct Session {
   Instant connected_at;
   bool is_encrypted = false;
   bool is_resp3 = false;
-  /// QUIT was received.
+  /// It ends after the replies to the commands in flight.
   bool is_closing = false;
+  /// It has run a blocking command; see worker_hosts.h.
+  bool is_worker = false;
   int failed_login_count = 0;
   /// After a failed login, no command continues before this time.
   Instant delayed_until;
@@ -134,6 +139,9 @@ struct Session {
   bool has_ended_input = false;
   Subscriber subscriber;
 };
+
+/// Thrown by a command to end its connection without a reply.
+class ConnectionDropped : public std::exception {};
 
 /// One execution of a command.
 struct Call {

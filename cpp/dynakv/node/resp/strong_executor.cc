@@ -65,6 +65,10 @@ std::int64_t timeout_of(const Command& command, std::span<const BytesView> argum
   }
 }
 
+bool has_wait_ended(const Session& session) {
+  return session.wait && session.wait->end != WaitEnd::none;
+}
+
 /// Registers a wait with its session for as long as it lives.
 class WaitScope {
  public:
@@ -95,7 +99,8 @@ void StrongExecutor::add(const Command& command, std::span<const BytesView> argu
 
 Task<Bytes> StrongExecutor::run(const Command& command, std::span<const BytesView> arguments) {
   add(command, arguments);
-  if (command.has(kBlocking)) co_return co_await wait_for_keys(timeout_of(command, arguments));
+  if (may_block(command, arguments))
+    co_return co_await wait_for_keys(timeout_of(command, arguments));
   ProgramResult result = co_await send(ProgramMode::sequence);
   co_return std::move(result.replies.front());
 }
@@ -130,6 +135,7 @@ Task<ProgramResult> StrongExecutor::send(ProgramMode mode, strong::KeyWait wait)
     co_await database_.settle(true);
   }
   const Instant deadline = service.now().steady + wait.time + kStrongTimeout;
+  if (has_wait_ended(session_)) co_return ProgramResult{ProgramStatus::waiting};
   for (;;) {
     AnyOperation request = WriteOperation{.bucket = database_.bucket(),
                                           .kind = WriteKind::program,
@@ -142,16 +148,18 @@ Task<ProgramResult> StrongExecutor::send(ProgramMode mode, strong::KeyWait wait)
       throw RequestFailed(ErrorCode::value_too_large,
                           "a command or transaction in a strong database can have 16 MiB");
     }
-    std::vector<Outcome> outcomes = co_await service.run(caller.proof, {&request, 1});
+    const bool is_last_attempt = wait.waiter != 0 && session_.has_ended_input;
+    if (is_last_attempt) service.withdraw_at(wait.waiter, service.now().steady + kLastAttemptTime);
+    std::vector<Outcome> outcomes =
+        co_await service.run_as_waiter(caller.proof, request, wait.waiter);
     const auto* failed = get_if<ErrorReply>(&outcomes.front());
     const bool may_repeat = failed != nullptr && error_is_retryable(failed->error.code) &&
-                            !failed->in_doubt && failed->error.code != ErrorCode::disk_full;
+                            !failed->in_doubt && failed->error.code != ErrorCode::disk_full &&
+                            !is_last_attempt;
     if (may_repeat && service.now().steady + kRefusalBackoff * 2 < deadline) {
       co_await service.pause(kRefusalBackoff);
       co_await database_.pacer().pace();
-      if (session_.wait && session_.wait->end != WaitEnd::none)
-        co_return ProgramResult{ProgramStatus::waiting};
-      continue;
+      if (!has_wait_ended(session_)) continue;
     }
     const Bytes& encoded = reply_or_throw<WriteReply>(outcomes.front()).result;
     // The wait was cancelled.
@@ -183,14 +191,23 @@ Task<Bytes> StrongExecutor::wait_for_keys(std::int64_t timeout_ms) {
   rank = std::max(rank + 1, static_cast<std::uint64_t>(service.now().wall.milliseconds) << 10);
   strong::KeyWait wait{.waiter = service.random().next() | 1U, .rank = rank};
   const WaitScope scope(session_, wait.waiter);
+  const auto may_go_on = [&] {
+    return scope.end() == WaitEnd::none && !session_.has_ended_input && service.now().steady < end;
+  };
   do {
     wait.time = session_.has_ended_input ? Duration{}
                 : timeout_ms == 0        ? strong::kWaitSlice
                                          : std::min(strong::kWaitSlice, end - service.now().steady);
-    ProgramResult result = co_await send(ProgramMode::blocking, wait);
-    if (result.status == ProgramStatus::done) co_return std::move(result.replies.front());
-    wait.is_renewal = true;
-  } while (scope.end() == WaitEnd::none && !session_.has_ended_input && service.now().steady < end);
+    try {
+      ProgramResult result = co_await send(ProgramMode::blocking, wait);
+      if (result.status == ProgramStatus::done) co_return std::move(result.replies.front());
+      wait.is_renewal = true;
+    } catch (const RequestFailed& failed) {
+      // An outage only prolongs a wait that has certainly taken nothing.
+      if (!is_outage(failed.error) || failed.in_doubt || !may_go_on()) throw;
+    }
+  } while (may_go_on());
+  if (session_.is_closing) throw ConnectionDropped();
   RespWriter reply;
   reply.is_resp3 = is_resp3_;
   // As in Redis, what a client has sent after an abandoned wait is not run.
@@ -200,14 +217,20 @@ Task<Bytes> StrongExecutor::wait_for_keys(std::int64_t timeout_ms) {
   co_return std::move(reply.bytes);
 }
 
+bool may_block(const Command& command, std::span<const BytesView> arguments) {
+  if (command.name != "xread") return command.has(kBlocking) && command.has(kStrongOnly);
+  return StreamRead(arguments).timeout_ms.has_value();
+}
+
+bool is_outage(const Error& error) {
+  return error_is_retryable(error.code) && error.code != ErrorCode::disk_full &&
+         error.code != ErrorCode::storage && error.code != ErrorCode::corruption;
+}
+
 void end_wait(Session& session, WaitEnd reason) {
   if (!session.wait || session.wait->end != WaitEnd::none) return;
   session.wait->end = reason;
-  session.caller.service().start_unawaited(
-      WriteOperation{.bucket = bucket_of_database(session.database),
-                     .kind = WriteKind::program,
-                     .is_read_only = true,
-                     .wait = {.waiter = session.wait->waiter, .cancels = true}});
+  session.caller.service().withdraw(session.wait->waiter);
 }
 
 }  // namespace dynakv::resp

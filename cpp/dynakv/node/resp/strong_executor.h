@@ -34,6 +34,7 @@ class StrongExecutor {
  private:
   void add(const Command& command, std::span<const BytesView> arguments);
   Task<ProgramResult> send(ProgramMode mode, strong::KeyWait wait = {});
+  /// `timeout_ms`: 0 is none.
   Task<Bytes> wait_for_keys(std::int64_t timeout_ms);
 
   Session& session_;
@@ -43,6 +44,11 @@ class StrongExecutor {
   bool writes_ = false;
   bool runs_scripts_ = false;
 };
+
+/// Whether the command waits if its keys are empty. Throws if the options of XREAD are invalid.
+bool may_block(const Command& command, std::span<const BytesView> arguments);
+/// Whether the database was unreachable or too busy, as opposed to a fault of a disk or a request.
+bool is_outage(const Error& error);
 
 /// Ends the wait of the session's blocking command, if it has one. It may still return an element
 /// that was popped already.
