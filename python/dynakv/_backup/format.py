@@ -24,7 +24,7 @@ CHUNK_FOLDER = "chunks"
 CHUNK_NAME = re.compile(r"([0-9]{8})-([0-9a-f]{64})\.gz")
 # Limits for reading, far above what is written; they keep a foreign file from filling the memory.
 DOCUMENT_BYTES_MAX = 128 << 20
-CHUNK_BYTES_MAX = 96 << 20
+CHUNK_BYTES_MAX = 160 << 20  # a chunk may end with the largest object that a node can send
 
 _GZIP = 31  # zlib's window size for a gzip container
 _SAMPLE_BYTES = 64 << 10

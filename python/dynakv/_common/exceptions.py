@@ -313,7 +313,7 @@ class LockLost(DynakvError):
 
 
 class TooManySiblings(DynakvError):
-    """The put would exceed a key's limit on siblings: ``sibling_count_max``, or 8 MiB in total.
+    """The put would exceed a key's limit on siblings: ``sibling_count_max``, or 32 MiB in total.
 
     Nothing was written. Read the key, merge its siblings, and put the merged value with the context
     of the read; `Bucket.update` with a resolver does this in one call.
@@ -332,7 +332,7 @@ class KeyTooLarge(DynakvError, ValueError):
 
 
 class ValueTooLarge(DynakvError, ValueError):
-    """The value exceeds the node's ``value_bytes_max``: 1 MiB by default and at most 16 MiB.
+    """The value exceeds the node's ``value_bytes_max``: 8 MiB by default and at most 16 MiB.
 
     Nothing was written. Split the value, or raise ``value_bytes_max`` on all nodes. A set or map
     that would exceed 10,000 entries or 1 MiB raises it too; store such data in a collection.

@@ -201,7 +201,7 @@ def test_other_buckets_take_only_what_they_can_hold(new_database, run_cli):
         ("list", [], 2),
         ("list", [1], 2),
         ("list", "ab", 2),
-        ("list", ["x" * (1 << 20) + "x"], 1),
+        ("list", ["x" * (8 << 20) + "x"], 1),
         ("sorted-set", [["a", "nan"]], 2),
         ("sorted-set", [["a", True]], 2),
         ("sorted-set", ["ab"], 2),

@@ -24,7 +24,7 @@ def typed(kind, value, bucket="typed"):
 
 @pytest.fixture(scope="module")
 def limited():
-    limits = {"value_bytes_max": 3 << 20, "sibling_count_max": 4}
+    limits = {"value_bytes_max": 12 << 20, "sibling_count_max": 4}
     with dynakv.LocalCluster(1, storage="memory", buckets=BUCKETS, **limits) as cluster:
         yield cluster
 
@@ -39,9 +39,9 @@ REFUSED = {
     "64-bit": (1, typed("map", [["field", 2**63]])),
     "10,001 entries": (1, typed("set", list(map(str, range(10_001))))),
     "1,048,577 bytes": (1, typed("map", [["f", "x" * (2**20 - 9)], ["n", 1]])),
-    "value_bytes_max is 3145728": (1, [{"value": "x" * (3 * 2**20 + 1)}]),
+    "value_bytes_max is 12582912": (1, [{"value": "x" * (12 * 2**20 + 1)}]),
     "sibling limit": (1, [{"value": str(number)} for number in range(5)]),
-    "more values for this key": (1, [{"value": letter * (3 << 20)} for letter in "abc"]),
+    "more values for this key": (1, [{"value": letter * (11 << 20)} for letter in "abc"]),
 }
 
 
@@ -56,8 +56,8 @@ def test_a_refusal_comes_before_the_first_write(limited, run_cli, words):
 
 
 def test_records_at_the_limits_are_imported(limited, run_cli):
-    records = [{"key": "large", "value": "x" * (3 << 20)}]
-    records += [{"value": str(number) * (2 << 20)} for number in range(4)]
+    records = [{"key": "large", "value": "x" * (12 << 20)}]
+    records += [{"value": str(number) * (8 << 20)} for number in range(4)]
     records += typed("map", [["f", "x" * (2**20 - 10)], ["n", 1]])
     records += [typed("set", list(map(str, range(10_000))))[0] | {"key": "set"}]
     done = run_cli("import", "--at", limited.addresses[0], "--timeout", 60, stdin=lines(records))

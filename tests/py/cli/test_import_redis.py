@@ -79,7 +79,7 @@ def test_a_database_is_copied_and_the_import_can_be_repeated(source, copy, load,
 
 
 def test_what_cannot_be_copied_is_listed(source, copy, load):
-    too_large = b"x" * ((1 << 20) + 1)
+    too_large = b"x" * ((8 << 20) + 1)
     source.value("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
     source.value("MSET", "good", 1, "", 1, "k" * 4097, 1, "string", too_large)
     add_elements(source, "list", "RPUSH", 3000)

@@ -19,7 +19,7 @@ from dynakv._server.process import ProcessNode
         (lambda kv: kv.get(""), dynakv.ConfigError, "1 to 4096 bytes"),
         (lambda kv: kv.put("", b"v"), dynakv.ConfigError, "1 to 4096 bytes"),
         (lambda kv: kv.get("k" * 4097), dynakv.KeyTooLarge, "4097"),
-        (lambda kv: kv.put("k", bytes((1 << 20) + 1)), dynakv.ValueTooLarge, "value_bytes_max"),
+        (lambda kv: kv.put("k", bytes((8 << 20) + 1)), dynakv.ValueTooLarge, "value_bytes_max"),
         (lambda kv: kv.get(7), dynakv.ArgumentTypeError, "use str"),
         (lambda kv: kv.put("k", "text"), dynakv.ArgumentTypeError, "str_codec"),
         (lambda kv: kv.put("k", 7), TypeError, "bytes, not int"),

@@ -18,6 +18,7 @@ from tests.releases import FOLDER, INTERFACE_FILE, interface, python_interface, 
 # Differences that the snapshot reports, but that break no program; each has a test below.
 COMPATIBLE = {
     "dynakv.PeerStatus: lost connected@6",
+    "dynakv.NodeConfig: lost value_bytes_max=1048576",
 }
 
 
@@ -41,6 +42,17 @@ def test_peer_status_takes_the_arguments_of_each_release():
     later = dynakv.PeerStatus(*first, "dc1", 2.0, True, 3.0, 4.0)  # noqa: FBT003
     assert (later.zone, later.capacity, later.connected) == ("dc1", 2.0, True)
     assert (later.equal_ago, later.silent_for) == (3.0, 4.0)
+
+
+def test_the_higher_default_limit_takes_the_values_of_each_release(kv, key):
+    assert dynakv.NodeConfig(storage="memory").value_bytes_max == 8 << 20
+    kv.put(key, bytes(1 << 20))
+    assert len(kv.get(key).value) == 1 << 20
+    with (
+        dynakv.LocalCluster(1, storage="memory", value_bytes_max=1 << 20) as earlier,
+        pytest.raises(dynakv.ValueTooLarge),
+    ):
+        earlier.client().put(key, bytes((1 << 20) + 1))
 
 
 def described(function):

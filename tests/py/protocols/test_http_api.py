@@ -193,7 +193,7 @@ def test_a_batch_has_an_outcome_for_each_operation(api, key):
         ("PUT", "/buckets/b/keys/k?ttl=nan", {}, 400, "ttl"),
         ("PUT", "/buckets/b/keys/k", {"headers": {CONTEXT: "!"}}, 400, "malformed"),
         ("PUT", "/buckets/b/keys/k", {"headers": {"If-Match": '"1"'}}, 400, "entity tags"),
-        ("PUT", "/buckets/b/keys/k", {"content": b"v" * (2 << 20)}, 413, "value_bytes_max"),
+        ("PUT", "/buckets/b/keys/k", {"content": b"v" * (9 << 20)}, 413, "value_bytes_max"),
         ("PUT", "/buckets/b/keys/k", {"headers": {"Origin": "http://evil.test"}}, 403, "origins"),
         ("PUT", "/buckets/b/keys/k", {"headers": {"Host": "evil.test"}}, 403, "Host"),
         ("POST", "/batch", {"content": b"[" * 100_000}, 400, "nested"),

@@ -148,9 +148,9 @@ def test_malformed_input_is_named_and_ends_the_connection(resp, sent, words):
 
 
 def test_oversized_commands_are_refused_at_their_header(resp):
-    resp.socket.sendall(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000000\r\n")
+    resp.socket.sendall(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9000000\r\n")
     assert b"value_bytes_max" in resp.read()[1]
-    resp.socket.sendall(b"v" * 2_000_000 + b"\r\n")
+    resp.socket.sendall(b"v" * 9_000_000 + b"\r\n")
     assert resp("EXISTS", "k") == (":", 0)
     assert b"10,000 entries" in resp("SADD", "s", *range(10_001))[1]
     assert resp("MSET", "k", "v", "k" * 5000, "v")[0] == "-"

@@ -255,9 +255,9 @@ def test_work_that_grows_with_the_arguments_is_bounded(strong):
     strong.value("SADD", "b", *range(30, 60))
     assert b"examine 1048576 records" in strong("SDIFF", "a", *["b"] * 199_000)[1]
     assert b"4,096 keys" in strong("BLPOP", *range(4097), 0)[1]
-    pushes = "return redis.call('rpush', 'l', string.rep('x', 2e6))"
+    pushes = "return redis.call('rpush', 'l', string.rep('x', 9e6))"
     assert b"value_bytes_max" in strong("EVAL", pushes, 0)[1]
-    assert b"value_bytes_max" in strong("XADD", "x", "*", *["f", "v" * 600_000] * 2)[1]
+    assert b"value_bytes_max" in strong("XADD", "x", "*", *["f", "v" * 4_200_000] * 2)[1]
     assert strong.value("EXISTS", "l", "x") == 0
 
 

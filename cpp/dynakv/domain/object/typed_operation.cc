@@ -73,7 +73,7 @@ Result<Bytes> encode_operation(const TypedOperation& operation) {
     out.string(step.name);
     out.string(step.value);
     out.fixed(static_cast<std::uint64_t>(step.number));
-    if (bytes.size() > kOperationBytesMax) return fail(typed_limit_error());
+    if (bytes.size() > kOperationBytesMax) return fail(operation_size_error());
   }
   return bytes;
 }
@@ -83,7 +83,8 @@ Result<TypedOperation> decode_operation(BytesView bytes) {
   TypedOperation operation;
   operation.condition = static_cast<TypedCondition>(in.fixed<std::uint8_t>());
   const std::size_t count = in.count(kStepBytesMin);
-  if (count > kStepCountMax || bytes.size() > kOperationBytesMax) return fail(typed_limit_error());
+  if (count > kStepCountMax) return fail(typed_limit_error());
+  if (bytes.size() > kOperationBytesMax) return fail(operation_size_error());
   operation.steps.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
     TypedStep& step = operation.steps.emplace_back();
@@ -101,6 +102,11 @@ Error wrong_type_error(DataType held, DataType wanted) {
   return {ErrorCode::wrong_type, "the key holds " + article_and_name(held) + ", not " +
                                      article_and_name(wanted) +
                                      "; delete it first, or use another key"};
+}
+
+Error operation_size_error() {
+  return {ErrorCode::value_too_large,
+          "an operation on one key can have 16 MiB, including its names and options; split it"};
 }
 
 Error typed_limit_error() {

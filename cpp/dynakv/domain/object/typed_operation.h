@@ -24,9 +24,10 @@ namespace dynakv {
 /// The limits of a set or map, which an operation may not grow it beyond. A join may.
 inline constexpr std::size_t kTypedCountMax = 10'000;
 inline constexpr std::size_t kTypedBytesMax = std::size_t{1} << 20;
-/// The limits of one encoded operation; enough to fill a map and set its expiry.
+/// The limits of one encoded operation: enough steps to fill a map and set its expiry, and as many
+/// bytes as a request can carry, so that only `value_bytes_max` limits a value.
 inline constexpr std::size_t kStepCountMax = 2 * kTypedCountMax + 16;
-inline constexpr std::size_t kOperationBytesMax = 4 * kTypedBytesMax;
+inline constexpr std::size_t kOperationBytesMax = std::size_t{16} << 20;
 
 /// The values are on the wire. Each comment ends with the step's result.
 enum class StepKind : std::uint8_t {
@@ -131,6 +132,8 @@ Result<TypedOperation> decode_operation(BytesView bytes);
 
 /// The error for a set or map that would exceed its limits.
 Error typed_limit_error();
+/// The error for an operation beyond kOperationBytesMax.
+Error operation_size_error();
 Error wrong_type_error(DataType held, DataType wanted);
 
 }  // namespace dynakv

@@ -22,15 +22,14 @@ inline constexpr std::size_t kContentTypeBytesMax = 255;
 inline constexpr std::size_t kReadOperationBytesMax = 2 * kKeyBytesMax;
 
 inline constexpr std::size_t kFrameHeaderBytes = 24;
-/// Largest body of one frame: a value of the default limit, with its key, context and a sibling
-/// beside it. Larger messages travel in parts.
+/// Largest body of one frame. Larger messages travel in parts.
 inline constexpr std::size_t kFrameBodyBytesMax = 2u << 20;
 /// Body of a part but the last. What passes a large message waits for no more than this.
 inline constexpr std::size_t kPartBytes = 256u << 10;
 /// Largest message of a client, bytes: the largest value with its key and context.
 inline constexpr std::size_t kClientMessageBytesMax = kValueBytesHardMax + (1u << 20);
 /// Largest message of a node, bytes. Joins may make an object larger than any limit for puts (B42):
-/// this is what eight sides of a partition may write.
+/// this is what four sides of a partition may write.
 inline constexpr std::size_t kMessageBytesMax = 8 * kClientMessageBytesMax;
 /// Largest body before the other side's Hello was accepted (I26); with its header 16 KiB.
 inline constexpr std::size_t kFirstFrameBodyBytesMax = (16u << 10) - kFrameHeaderBytes;
@@ -43,8 +42,8 @@ inline constexpr std::size_t kPathBytesMax = 4096;
 
 /// What a node accepts from clients (Admission).
 struct AdmissionOptions {
-  /// Largest value a client may put, bytes. 1 MiB: larger ones belong in a blob store.
-  std::size_t value_bytes_max = 1u << 20;
+  /// Largest value a client may put, bytes. Enough for the result of a task in a job queue.
+  std::size_t value_bytes_max = 8u << 20;
   /// Requests that one node coordinates or forwards at a time; beyond it, `overloaded`.
   std::size_t in_flight_max = 16384;
   /// How long they may take on average. When they take longer, because there are too many, the node
@@ -66,8 +65,8 @@ struct AdmissionOptions {
 /// How requests are coordinated (GetCoordinator, WriteCoordinator).
 struct CoordinatorOptions {
   /// A put is refused when it would leave several siblings with more bytes than this together: one
-  /// message must be able to carry an object, even the join of two such objects (I23).
-  std::size_t object_bytes_max = 8u << 20;
+  /// message must be able to carry an object, even the join of four such objects (I23).
+  std::size_t object_bytes_max = 32u << 20;
   /// A put that would leave more siblings than this is refused (I8): blind writers are unbounded.
   std::size_t sibling_count_max = 100;
   /// Requests that have had their reply and still wait for late owners. Beyond this, the oldest is
@@ -124,7 +123,7 @@ struct HintOptions {
   /// likewise.
   Duration patience_max = seconds(30);
   /// Refused hints of one owner that each have a pause of their own. A pass over the hints reads
-  /// them too, which may be 1 MiB each; more than this are tried again with each pass.
+  /// them too, which may be large; more than this are tried again with each pass.
   std::size_t refused_count_max = 256;
 };
 

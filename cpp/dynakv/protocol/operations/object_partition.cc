@@ -1,5 +1,6 @@
 #include "dynakv/protocol/operations/object_partition.h"
 
+#include <string>
 #include <utility>
 
 #include "dynakv/domain/object/object_kinds.h"
@@ -8,9 +9,14 @@
 namespace dynakv {
 
 Status validate_step(const TypedStep& step, std::size_t value_bytes_max) {
-  if (step.kind == StepKind::put &&
-      (step.value.size() > value_bytes_max || step.name.size() > kContentTypeBytesMax)) {
-    return fail(ErrorCode::value_too_large, "a value or its content type exceeds its size limit");
+  static_assert(kOperationBytesMax == kValueBytesHardMax);
+  if (step.kind == StepKind::put && step.value.size() > value_bytes_max) {
+    return fail(ErrorCode::value_too_large, "the value has " + std::to_string(step.value.size()) +
+                                                " bytes, and value_bytes_max is " +
+                                                std::to_string(value_bytes_max));
+  }
+  if (step.kind == StepKind::put && step.name.size() > kContentTypeBytesMax) {
+    return fail(ErrorCode::value_too_large, "a content type must have at most 255 bytes");
   }
   return validate_step(step);
 }

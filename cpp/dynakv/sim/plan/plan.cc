@@ -62,6 +62,7 @@ void draw_cluster(Plan& plan, const PlanLimits& limits, Random random) {
   }
   options.client.timeout = milliseconds(random.between(300, 5000));
   // Small memory, so that some reads go to the disk.
+  options.protocol.admission.value_bytes_max = 1u << 20;  // so that exceeding it is cheap
   options.protocol.objects.cache_bytes = random.chance(1, 2) ? 4096 : 64u << 20;
   // Simulated objects have about 100 bytes. So some or all of them count as large.
   if (random.chance(1, 3)) {
