@@ -135,7 +135,7 @@ def test_an_idle_worker_outlives_an_outage(failover, start, wait_until, options,
     cluster = failover.cluster
     kept = (failover.proposer() + (survivor == "acceptor")) % 3
     address, lost = cluster.resp_addresses[kept], {0, 1, 2} - {kept}
-    with RespClient(address) as observer:
+    with RespClient(address, source="127.0.0.2") as observer:
         application = start(address, address, *options)
         wait_until(lambda: b"blocked_clients:1" in observer.value("INFO", "clients"), timeout_s=90)
         for index in lost:

@@ -23,10 +23,11 @@ def test_a_worker_gets_no_error_reply_and_other_clients_do(failover, wait_until)
     address, others = cluster.resp_addresses[proposer], {0, 1, 2} - {proposer}
     with ExitStack() as stack:
 
-        def connect():
-            return stack.enter_context(RespClient(address, timeout=60))
+        def connect(host=None):
+            return stack.enter_context(RespClient(address, timeout=60, source=host))
 
-        endless, timed, reader, idle, ordinary, plain_reader = (connect() for _ in range(6))
+        endless, timed, reader, idle = (connect() for _ in range(4))
+        ordinary, plain_reader = connect("127.0.0.2"), connect("127.0.0.2")
         assert idle.value("BRPOP", "other", 0.01) is None
         endless.send("BLPOP", "jobs", 0)
         wait_until(lambda: b"blocked_clients:1" in ordinary.value("INFO", "clients"))
@@ -68,6 +69,6 @@ def test_a_wait_outlasts_the_time_after_which_other_commands_fail(failover, wait
         with pytest.raises(ConnectionError):
             timed("BLPOP", "jobs", 1)
         cluster.nodes[others.pop()].start()
-        with RespClient(address, timeout=60) as producer:
-            producer.value("RPUSH", "jobs", "job")
+        with RespClient(address, timeout=60, source="127.0.0.2") as producer:
+            wait_until(lambda: producer("RPUSH", "jobs", "job")[0] == ":", timeout_s=60)
         assert plain(endless.read()) == [b"jobs", b"job"]

@@ -56,7 +56,7 @@ std::optional<Right> needed_right(const Command& command) {
 }
 
 /// Ends the connection of a worker instead of reporting an outage; see worker_hosts.h.
-void drop_worker_in_outage(Session& session, const RequestFailed& failed, Instant begun) {
+void drop_worker_in_outage(Session& session, const RequestFailed& failed) {
   const DataService& service = session.caller.service();
   if (!is_outage(failed.error) ||
       kind_of_database(service, bucket_of_database(session.database)) == DatabaseKind::eventual) {
@@ -64,10 +64,8 @@ void drop_worker_in_outage(Session& session, const RequestFailed& failed, Instan
   }
   const Instant now = service.now().steady;
   WorkerHosts& hosts = session.server.worker_hosts;
-  if (!session.is_worker && !hosts.has_reconnected(session.address, session.connected_at, now)) {
-    return;
-  }
-  hosts.note_outage(session.address, std::max(begun, now - kStrongTimeout), now);
+  if (!session.is_worker && !hosts.contains(session.address, now)) return;
+  hosts.add(session.address, now);
   ++session.server.errors;
   throw ConnectionDropped();
 }
@@ -139,7 +137,6 @@ Task<> run_on_data(Session& session, const Database& database, const Command& co
 /// The replies to the first few commands, which may be the error of their whole program.
 Task<ShortList<Bytes>> run_or_refuse(Session& session, const Database& database,
                                      std::span<const QueuedCommand* const> commands) {
-  const Instant begun = session.caller.service().now().steady;
   for (;; commands = commands.first(1)) {
     StrongExecutor executor(session, database, session.is_resp3);
     try {
@@ -150,7 +147,7 @@ Task<ShortList<Bytes>> run_or_refuse(Session& session, const Database& database,
       const bool is_of_one =
           !failed.in_doubt && (!error_is_retryable(code) || code == ErrorCode::disk_full);
       if (is_of_one && commands.size() > 1) continue;
-      drop_worker_in_outage(session, failed, begun);
+      drop_worker_in_outage(session, failed);
       RespWriter refusal;
       refusal.error(error_text(failed, {}));
       co_return ShortList<Bytes>(commands.size(), refusal.bytes);
@@ -205,7 +202,7 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
   } catch (const CommandError& failed) {
     error = failed.what();
   } catch (const RequestFailed& failed) {
-    drop_worker_in_outage(session, failed, begun);
+    drop_worker_in_outage(session, failed);
     error = error_text(failed, command->group);
   }
   if (has_run) note_duration(session.server, *command, begun);

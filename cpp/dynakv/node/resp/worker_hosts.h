@@ -2,8 +2,8 @@
 //
 // A *worker* is a connection that has run a blocking command. Job queues take an error reply for a
 // bug and exit, but they reconnect after a lost connection. So a worker's connection is closed
-// where another would get TRYAGAIN or INDOUBT. Its next connection begins with ordinary commands,
-// such as a heartbeat, and is recognized by its host.
+// where another would get TRYAGAIN or INDOUBT. Its program then sends ordinary commands, such as a
+// heartbeat, on other connections, which are recognized by their host.
 #pragma once
 
 #include <cstddef>
@@ -21,18 +21,14 @@ inline constexpr std::size_t kWorkerHostCountMax = 10'000;
 
 class WorkerHosts {
  public:
-  /// A command of a worker at this "host:port" has failed, in an outage that began at `since`.
-  void note_outage(std::string_view address, Instant since, Instant now);
-  /// Whether a connection from this "host:port" may be the successor of such a worker's.
-  bool has_reconnected(std::string_view address, Instant connected_at, Instant now) const;
+  /// An outage has ended the connection of a worker at this "host:port".
+  void add(std::string_view address, Instant now);
+  /// Whether that has lately happened to a worker on the same host.
+  bool contains(std::string_view address, Instant now) const;
 
  private:
-  struct Outage {
-    Instant since;
-    Instant forgotten_at;
-  };
-
-  std::map<std::string, Outage, std::less<>> outages_;
+  /// When each is forgotten.
+  std::map<std::string, Instant, std::less<>> hosts_;
 };
 
 }  // namespace dynakv::resp

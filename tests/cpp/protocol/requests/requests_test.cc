@@ -227,19 +227,19 @@ TEST(Requests, TooManySiblingsAreRefusedAndNothingIsLost) {
 
 TEST(Requests, I23SiblingsThatNoMessageCouldCarryAreRefused) {
   CoreCluster cluster(3);
-  const Bytes large(1u << 20, 'v');
+  const Bytes large(8u << 20, 'v');
   int accepted = 0;
   while (accepted < 20 && !CoreCluster::error_of(cluster.put(0, "k", large))) ++accepted;
-  EXPECT_EQ(accepted, 8);
+  EXPECT_EQ(accepted, 4);
   EXPECT_EQ(CoreCluster::error_of(cluster.put(0, "k", large)), ErrorCode::too_many_siblings);
-  EXPECT_EQ(CoreCluster::object_of(cluster.get(1, "k")).siblings().size(), 8u);
+  EXPECT_EQ(CoreCluster::object_of(cluster.get(1, "k")).siblings().size(), 4u);
 }
 
 TEST(Requests, BadRequestsAreRefusedWithTheirReason) {
   CoreCluster cluster(3);
   EXPECT_EQ(CoreCluster::error_of(cluster.put(0, "", "v")), ErrorCode::invalid_argument);
   EXPECT_EQ(CoreCluster::error_of(cluster.put(0, Bytes(4097, 'k'), "v")), ErrorCode::key_too_large);
-  EXPECT_EQ(CoreCluster::error_of(cluster.put(0, "k", Bytes((1u << 20) + 1, 'v'))),
+  EXPECT_EQ(CoreCluster::error_of(cluster.put(0, "k", Bytes((8u << 20) + 1, 'v'))),
             ErrorCode::value_too_large);
   OperationOptions four;
   four.quorum = QuorumSize::count(4);
