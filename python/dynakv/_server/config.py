@@ -31,6 +31,7 @@ _CHOICES = {
     "durability": ("group", "os"),
     "storage": ("rocksdb", "memory"),
     "resp_consistency": ("eventual", "strong"),
+    "resp_quorum": ("bucket", "local_quorum"),
     "conflict": ("siblings", "lww", "crdt", "strong"),
     "log_level": ("debug", "info", "warning", "error", "off"),
     "log_format": ("text", "json"),
@@ -134,6 +135,10 @@ class NodeConfig:
         What the first write through this node makes of a Redis database: a ``crdt`` bucket, which
         stays writable during a partition, or a strong one, which has lists, sorted sets, blocking
         commands and atomic transactions. An existing database keeps its kind.
+    resp_quorum : "bucket" or "local_quorum"
+        The read and write quorum of this node's Redis clients in eventual databases: the bucket's
+        `r` and `w`, or a majority of the replicas in the node's datacenter. Commands that need a
+        majority of all replicas, and strong databases, are not affected.
     script_timeout : float, seconds
         The CPU time that a Lua script may take, during which its node does nothing else. At most
         2; 0 disables scripts. Give all nodes the same value.
@@ -274,7 +279,7 @@ class NodeConfig:
     shards: int | None = None
     durability: Literal["group", "os"] = "group"
     storage: Literal["rocksdb", "memory"] = "rocksdb"
-    value_bytes_max: int = 1 << 20
+    value_bytes_max: int = 8 << 20
     in_flight_bytes_max: int = 512 << 20
     sibling_count_max: int = 100
     compaction_rate_max: int = 64_000_000
@@ -286,6 +291,7 @@ class NodeConfig:
     custom_memtable: bool = True
     resp_consistency: Literal["eventual", "strong"] = "eventual"
     script_timeout: float = 0.5
+    resp_quorum: Literal["bucket", "local_quorum"] = "bucket"
 
     def __post_init__(self) -> None:
         self.validate()

@@ -119,6 +119,7 @@ class Node:
                 "resp": self._bound.get(("resp", config.resp), config.resp),
                 "tls": os.fsencode(config.tls),
                 "resp_consistency": config.resp_consistency,
+                "resp_quorum": config.resp_quorum,
                 "zone": config.zone,
                 "durability": config.durability,
                 "storage": config.storage,

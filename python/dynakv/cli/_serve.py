@@ -306,6 +306,13 @@ def serve(
     resp_consistency: Annotated[
         Literal["eventual", "strong"] | None, typer.Option(help=_RESP_CONSISTENCY)
     ] = None,
+    resp_quorum: Annotated[
+        Literal["bucket", "local_quorum"] | None,
+        typer.Option(
+            help="Quorum of Redis commands in eventual databases: the bucket's r and w, or a "
+            "majority in this node's datacenter. Default: bucket."
+        ),
+    ] = None,
     as_json: Json = False,
 ) -> None:
     """Run a node until Ctrl-C or SIGTERM.
@@ -322,6 +329,7 @@ def serve(
         "http_api": http_api or None,
         "resp": resp,
         "resp_consistency": resp_consistency,
+        "resp_quorum": resp_quorum,
         "tls": tls,
         "members": parse_members(member or []),
         "contact_points": tuple(contact) if contact else None,

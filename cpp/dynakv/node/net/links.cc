@@ -113,6 +113,9 @@ void Links::run_timers(Instant now) {
     ++counters_.handshakes_timed_out;
     hang_up(*connection, "timed out waiting for Hello");
   }
+  while (const auto connection = revoked_.take_due(now)) {
+    hang_up(*connection, "its user or password was removed");
+  }
   while (const auto id = redials_.take_due(now)) {
     const auto found = peers_.find(*id);
     if (found == peers_.end() || found->second.address.empty()) continue;
@@ -128,7 +131,8 @@ void Links::run_timers(Instant now) {
 }
 
 Instant Links::next_timer() const {
-  return std::min({handshakes_.next(), redials_.next(), contact_at_, faults_.next()});
+  return std::min(
+      {handshakes_.next(), revoked_.next(), redials_.next(), contact_at_, faults_.next()});
 }
 
 void Links::handle_open(ConnectionId connection, bool dialled) {
@@ -374,6 +378,14 @@ std::size_t Links::hang_up_largest_clients(std::size_t bytes_max, const std::str
   return count;
 }
 
+void Links::close_revoked(const LoginChanges& logins) {
+  for (const auto& [number, link] : links_) {
+    if (link->is_client && logins.has_revoked(link->proof)) {
+      revoked_.set(link->connection, handler_.link_now().steady + kRevokedLoginLinger);
+    }
+  }
+}
+
 void Links::hang_up(ConnectionId connection, const std::string& reason) {
   transport_.close(connection);
   forget(connection, reason);
@@ -395,6 +407,7 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
   links_.erase(found);
   count_input(*link, 0);
   handshakes_.cancel(connection);
+  revoked_.cancel(connection);
   if (const auto at = peers_.find(link->peer()); at != peers_.end()) {
     Peer& peer = at->second;
     std::erase(peer.accepted, connection);

@@ -56,6 +56,9 @@ inline constexpr Duration kRedialPauseMax = seconds(1);
 /// kRedialPauseMax.
 inline constexpr Duration kContactPause = milliseconds(100);
 
+/// Lets the reply to a change of the client's own password leave. New requests are refused already.
+inline constexpr Duration kRevokedLoginLinger = seconds(1);
+
 /// Messages that are decoded before the first of them is handled. RocksDB looks up so many
 /// together.
 inline constexpr std::size_t kMessagesAheadMax = 32;
@@ -164,6 +167,9 @@ class Links final : private TransportHandler {
   /// Ends the connections of those clients that hold the most of them, until the others hold no
   /// more than this together. Returns how many there were.
   std::size_t hang_up_largest_clients(std::size_t bytes_max, const std::string& reason);
+  /// Closes the connections of the clients whose login the last change has revoked, after
+  /// kRevokedLoginLinger.
+  void close_revoked(const LoginChanges& logins);
   bool is_up(const NodeId& peer) const;
   std::size_t up_count() const { return up_count_; }
   /// True when no target is being dialled for the first time.
@@ -265,6 +271,7 @@ class Links final : private TransportHandler {
   std::map<NodeId, Peer> peers_;
   std::size_t up_count_ = 0;
   TimerQueue<ConnectionId> handshakes_;
+  TimerQueue<ConnectionId> revoked_;
   TimerQueue<NodeId> redials_;
   std::vector<std::string> contacts_;
   Instant contact_at_ = Instant::far_future();

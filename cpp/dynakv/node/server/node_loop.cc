@@ -275,6 +275,7 @@ void NodeLoop::finish_step() {
   store_->note_busy(link_now().steady, core().is_busy(link_now()));
   follow_peers();
   access_.follow_users(core().layout());
+  if (logins_.follow(core().layout())) links_.close_revoked(logins_);
   monitor_.follow_disk(*store_, *runner_);
   monitor_.follow_placement(core());
 }

@@ -167,6 +167,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
 
   AsioReactor reactor_{{}, *this};
   AccessControl access_{options_, log_};
+  LoginChanges logins_;
   Links links_;
   std::optional<ClusterFinder> finder_;
   Backpressure backpressure_{options_, links_};

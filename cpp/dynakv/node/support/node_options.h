@@ -77,6 +77,8 @@ struct NodeOptions {
   std::string resp;
   /// The first write to a Redis database creates it as a strong bucket instead of a `crdt` one.
   bool creates_strong_databases = false;
+  /// R and W of the Redis port's commands in `crdt` databases are a majority in one datacenter.
+  bool resp_uses_local_quorum = false;
   /// The CPU time of one Lua script, during which the node does nothing else. Zero: no scripts.
   Duration script_timeout = milliseconds(500);
   /// Allows other addresses than loopback without `tls`.

@@ -19,6 +19,14 @@
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv {
+namespace {
+
+/// A proposer of an earlier wire version runs no operation on a partition whose head, with its
+/// value and receipts, has 4 MiB.
+constexpr std::uint8_t kLargeStrongValuesSince = 11;
+constexpr std::size_t kOlderStrongValueBytesMax = (4U << 20) - (64U << 10);
+
+}  // namespace
 
 Status validate_write(const WriteRequest& request, const KeyRef& key,
                       const AdmissionOptions& options) {
@@ -87,6 +95,9 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
   }
   if (Status good = check_head(head, in_flight); !good) return good;
   if (const BucketProperties* bucket = view_.strong_properties_of(head.bucket)) {
+    if (write != nullptr) {
+      if (Status fits = check_strong_value(*write, *bucket); !fits) return fits;
+    }
     return route_strong(head, write, *bucket, admitted);
   }
   if (write != nullptr && (needs_strong_bucket(kind) || write->is_read_only)) {
@@ -196,6 +207,20 @@ Status Admission::check_head(RequestHead& head, const InFlight& in_flight) {
   return {};
 }
 
+Status Admission::check_strong_value(const WriteRequest& write,
+                                     const BucketProperties& bucket) const {
+  const bool is_in_head = !bucket.is_single_partition && !is_item_keyspace(write.head.bucket);
+  if (!is_in_head || write.value.size() <= kOlderStrongValueBytesMax) return {};
+  for (const NodeId& node : small_value_nodes_) {
+    if (!view_.has_member(node)) continue;
+    return fail(ErrorCode::value_too_large,
+                "node " + name_in(&view_.layout(), node) +
+                    " runs an older release that cannot serve a value of about 4 MiB or more in a "
+                    "strong bucket; upgrade all nodes first");
+  }
+  return {};
+}
+
 Status Admission::check_collections(BytesView keyspace) const {
   const KindTraits kind = traits_of(view_.layout().properties_of(keyspace).kind);
   if (!kind.is_reaped) {
@@ -235,6 +260,12 @@ void Admission::handle_peer_up(Now, const Hello& hello, Outbox&) {
     outdated_.insert(hello.sender);
   } else {
     outdated_.erase(hello.sender);
+  }
+  if (!hello.padding.empty() &&
+      decode_padding(hello.padding).wire_version < kLargeStrongValuesSince) {
+    small_value_nodes_.insert(hello.sender);
+  } else {
+    small_value_nodes_.erase(hello.sender);
   }
 }
 

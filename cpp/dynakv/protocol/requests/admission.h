@@ -94,6 +94,8 @@ class Admission final : public Machine {
   Status route_strong(const RequestHead& head, const WriteRequest* write,
                       const BucketProperties& bucket, std::optional<Admitted>& admitted);
   Status check_head(RequestHead& head, const InFlight& in_flight);
+  /// Whether every member could propose for the key afterwards.
+  Status check_strong_value(const WriteRequest& write, const BucketProperties& bucket) const;
   /// Whether the bucket and all members support collections.
   [[gnu::noinline]] Status check_collections(BytesView keyspace) const;
 
@@ -105,6 +107,8 @@ class Admission final : public Machine {
   LoadLimit load_;
   /// Nodes whose last Hello came from a release without collections.
   std::set<NodeId> outdated_;
+  /// Nodes that cannot propose for a key with a large value.
+  std::set<NodeId> small_value_nodes_;
   bool is_closed_ = false;
   std::uint64_t get_count_ = 0;
   std::uint64_t write_count_ = 0;

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/domain/strong/lock_request.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/write_request.h"
@@ -54,9 +55,25 @@ void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
   waiter_count_ += flight.is_waiter ? 1 : 0;
   const RequestId flight_id = ids_.next(identity_.progress());
   in_flight_.emplace(flight_id, flight);
+  if (flight.is_waiter && write->kind == WriteKind::lock && write->ticket.client != 0) {
+    WriteRequest& withdrawal = withdrawals_.emplace(flight_id, *write).first->second;
+    withdrawal.value = strong::encode_lock_request(strong::kLockWithdrawal);
+    withdrawal.ticket.is_retry = true;
+  }
   deadlines_.add(flight.deadline, flight_id, out);
   out.send(owner, flight_id, std::move(message.body));
   out.allow_early();
+}
+
+void Forwarder::withdraw_waits_of(const NodeId& client, Outbox& out) {
+  for (auto at = withdrawals_.begin(); at != withdrawals_.end();) {
+    const auto current = at++;
+    const Flight& flight = in_flight_.at(current->first);
+    if (flight.client.node != client) continue;
+    out.send(flight.owner, ids_.next(identity_.progress()), std::move(current->second));
+    out.allow_early();
+    withdrawals_.erase(current);
+  }
 }
 
 void Forwarder::pass_back(const Origin& from, Body reply, Outbox& out) {
@@ -70,6 +87,7 @@ void Forwarder::pass_back(const Origin& from, Body reply, Outbox& out) {
 void Forwarder::end_flight(std::map<RequestId, Flight>::iterator flight) {
   waiter_count_ -= flight->second.is_waiter ? 1 : 0;
   deadlines_.remove(flight->second.deadline, flight->first);
+  if (flight->second.is_waiter) withdrawals_.erase(flight->first);
   in_flight_.erase(flight);
 }
 

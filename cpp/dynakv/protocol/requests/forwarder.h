@@ -15,6 +15,7 @@
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/reachability.h"
 
@@ -34,6 +35,8 @@ class Forwarder final : public Machine {
 
   /// Fails the requests for strong buckets that wait for a suspect, so that their clients retry.
   void fail_strong_at_suspects(Outbox& out);
+  /// The client is gone, so its requests that wait for locks must not get them.
+  void withdraw_waits_of(const NodeId& client, Outbox& out);
 
   /// Replies of the owner.
   void handle_message(Now now, const Origin& from, GetReply reply, Outbox& out);
@@ -64,6 +67,8 @@ class Forwarder final : public Machine {
   RequestIds ids_{Waiter::forwarder};
   std::map<RequestId, Flight> in_flight_;
   std::size_t waiter_count_ = 0;
+  /// For each pending request that waits for a lock, the request that ends that wait.
+  std::map<RequestId, WriteRequest> withdrawals_;
   PeerClocks clocks_;
   Deadlines deadlines_{TimerKind::forward_deadline};
 };

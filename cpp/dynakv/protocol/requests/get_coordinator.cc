@@ -360,7 +360,10 @@ void GetCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
 
 void GetCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
-  set_bytes(flight, flight.phase.bytes() + flight.repairs.shown().size() +
+  // The reply will be a second copy, which matters for a large object.
+  const std::size_t read = flight.phase.bytes();
+  const bool reserves = flight.stage == Stage::reading && read > kFrameBodyBytesMax;
+  set_bytes(flight, (reserves ? 2 : 1) * read + flight.repairs.shown().size() +
                         (flight.reply ? flight.reply->object.size() : 0));
   if (flight.stage == Stage::repairing) return continue_repairing(now, at, out);
   if (flight.stage == Stage::reading) {
