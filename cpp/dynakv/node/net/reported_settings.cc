@@ -5,6 +5,7 @@
 #include <charconv>
 #include <utility>
 
+#include "dynakv/base/shell_word.h"
 #include "dynakv/protocol/messages/hello_padding.h"
 
 namespace dynakv {
@@ -22,17 +23,6 @@ NodeSettings with_placement(NodeSettings settings, const std::string& zone,
   settings.emplace_back("zone", zone);
   settings.emplace_back("capacity", capacity_text(capacity_percent));
   return settings;
-}
-
-/// NAME=VALUE as one word of a shell command.
-std::string shell_assignment(const std::string& name, const std::string& value) {
-  std::string word = printable(name + "=" + value, 2 * kNameBytesMax + 1);
-  constexpr const char* kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_=/.:-";
-  if (word.find_first_not_of(kPlain) == std::string::npos) return word;
-  std::string quoted = "'";
-  for (const char each : word) quoted += each == '\'' ? "'\\''" : std::string(1, each);
-  return quoted + "'";
 }
 
 }  // namespace
@@ -85,7 +75,8 @@ std::string placement_warning(const NodeOptions& options, const Member& in_layou
     const std::string label = (configured.empty() ? "" : " and ") + name + " ";
     configured += label + printable(own, kNameBytesMax);
     actual += label + printable(kept, kNameBytesMax);
-    command += " --" + name + " " + shell_assignment(options.name, own);
+    command +=
+        " --" + name + " " + shell_word(printable(options.name + "=" + own, 2 * kNameBytesMax + 1));
   };
   compare("zone", options.zone, in_layout.zone);
   compare("capacity", capacity_text(options.capacity_percent),

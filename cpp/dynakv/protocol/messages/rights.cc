@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/base/shell_word.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/messages/hello_messages.h"
@@ -64,16 +65,6 @@ bool has_given_password(const Layout* layout, const ClientProof& proof) {
 std::string name_of(const ClientProof& proof) {
   if (!proof.user.empty()) return printable(proof.user);
   return proof.names.empty() ? "(anonymous)" : printable(proof.names.front());
-}
-
-/// As one word of a POSIX shell.
-std::string shell_word(BytesView text) {
-  constexpr BytesView kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/@";
-  if (text.find_first_not_of(kPlain) == BytesView::npos) return std::string(text);
-  std::string word = "'";
-  for (const char each : text) word += each == '\'' ? R"('\'')" : std::string(1, each);
-  return word + "'";
 }
 
 /// The command that grants exactly this right. Empty if there is none: a name cannot be typed, or
