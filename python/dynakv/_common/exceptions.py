@@ -313,7 +313,7 @@ class LockLost(DynakvError):
 
 
 class TooManySiblings(DynakvError):
-    """The put would exceed a key's limit on siblings: ``sibling_count_max``, or 24 MiB in total.
+    """The put would exceed a key's limit on siblings: ``sibling_count_max``, or 20 MiB in total.
 
     Nothing was written. Read the key, merge its siblings, and put the merged value with the context
     of the read; `Bucket.update` with a resolver does this in one call.

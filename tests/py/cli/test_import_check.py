@@ -57,7 +57,7 @@ def test_a_refusal_comes_before_the_first_write(limited, run_cli, words):
 
 def test_records_at_the_limits_are_imported(limited, run_cli):
     records = [{"key": "large", "value": "x" * (12 << 20)}]
-    records += [{"value": str(number) * (6 << 20)} for number in range(4)]
+    records += [{"value": str(number) * (5 << 20)} for number in range(4)]
     records += typed("map", [["f", "x" * (2**20 - 10)], ["n", 1]])
     records += [typed("set", list(map(str, range(10_000))))[0] | {"key": "set"}]
     done = run_cli("import", "--at", limited.addresses[0], "--timeout", 60, stdin=lines(records))

@@ -14,6 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 from tests.resp_client import RespClient, encode, plain
 
 LIMIT = 8 << 20
+SIBLING_BYTES = 5 << 20
 VALUE = os.urandom(LIMIT)
 BUCKETS = {
     "siblings": {"conflict": "siblings"},
@@ -137,13 +138,13 @@ def test_a_strong_key_gets_no_value_that_an_older_member_could_not_serve(monkeyp
         kv.bucket("strong").put("k", bytes(3 << 20))
 
 
-def test_a_key_holds_three_of_the_largest_siblings():
+def test_a_key_holds_20_mib_of_siblings():
     with new_cluster(1) as cluster, cluster.client(options=PATIENT) as kv:
-        for number in range(3):
-            kv.session().put("k", bytes([number]) * LIMIT)
+        for number in range(4):
+            kv.session().put("k", bytes([number]) * SIBLING_BYTES)
         with pytest.raises(dynakv.TooManySiblings):
             kv.session().put("k", b"!")
-        assert len(kv.get("k").values) == 3
+        assert len(kv.get("k").values) == 4
 
 
 @pytest.mark.extended
@@ -155,8 +156,8 @@ def test_a_replica_that_missed_large_values_gets_them(loss):
             cluster.kill(2)
         for name in BUCKETS:
             kv.bucket(name).put("k", VALUE)
-        for number in range(3):
-            kv.session().put("k", bytes([number]) * LIMIT)
+        for number in range(4):
+            kv.session().put("k", bytes([number]) * SIBLING_BYTES)
         if loss == "disk":
             cluster.wait_until("converged", timeout=120)
             cluster.kill(2)
@@ -169,7 +170,7 @@ def test_a_replica_that_missed_large_values_gets_them(loss):
         cluster.kill(1)
         for name in ("siblings", "lww", "db0"):
             assert kv.bucket(name).get("k", r=1).value == VALUE
-        assert len(kv.get("k", r=1).values) == 3
+        assert len(kv.get("k", r=1).values) == 4
 
 
 @pytest.mark.extended
@@ -182,11 +183,11 @@ def test_the_join_of_three_full_objects_is_backed_up_and_restored(tmp_path):
         cluster.partition([1], [2])
         for node in range(3):
             with cluster.client(via=node, options=PATIENT) as side:
-                for number in range(3):
-                    side.session().put("k", bytes([node, number]) + VALUE[2:], w=1)
+                for number in range(4):
+                    side.session().put("k", bytes([node, number]) + VALUE[2:SIBLING_BYTES], w=1)
         cluster.heal()
         cluster.wait_until("converged", timeout=300)
-        assert len(kv.get("k").values) == 9
+        assert len(kv.get("k").values) == 12
         kv.admin.backup_to(tmp_path / "safe", "large", timeout=120)
         for node in cluster.nodes:
             status = Path(f"/proc/{node.pid}/status").read_text()
@@ -196,4 +197,4 @@ def test_the_join_of_three_full_objects_is_backed_up_and_restored(tmp_path):
     with new_cluster(1) as cluster, cluster.client(options=PATIENT) as kv:
         kv.admin.restore(tmp_path / "safe", timeout=120)
         assert all(kv.bucket(name).get("k").value == VALUE for name in BUCKETS)
-        assert len(kv.get("k").values) == 9
+        assert len(kv.get("k").values) == 12

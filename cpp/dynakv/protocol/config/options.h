@@ -29,7 +29,7 @@ inline constexpr std::size_t kPartBytes = 256u << 10;
 /// Largest message of a client, bytes: the largest value with its key and context.
 inline constexpr std::size_t kClientMessageBytesMax = kValueBytesHardMax + (1u << 20);
 /// Largest message of a node, bytes. Joins may make an object larger than any limit for puts (B42):
-/// this is what four sides of a partition may write.
+/// this is what six sides of a partition may write.
 inline constexpr std::size_t kMessageBytesMax = 8 * kClientMessageBytesMax;
 /// Largest body before the other side's Hello was accepted (I26); with its header 16 KiB.
 inline constexpr std::size_t kFirstFrameBodyBytesMax = (16u << 10) - kFrameHeaderBytes;
@@ -65,8 +65,9 @@ struct AdmissionOptions {
 /// How requests are coordinated (GetCoordinator, WriteCoordinator).
 struct CoordinatorOptions {
   /// A put is refused when it would leave several siblings with more bytes than this together: one
-  /// message must be able to carry an object, even the join of four such objects (I23).
-  std::size_t object_bytes_max = 32u << 20;
+  /// message must be able to carry an object, even the join of six such objects (I23). With
+  /// more, a node that joins three of them needs over 1 GiB of memory.
+  std::size_t object_bytes_max = 20u << 20;
   /// A put that would leave more siblings than this is refused (I8): blind writers are unbounded.
   std::size_t sibling_count_max = 100;
   /// Requests that have had their reply and still wait for late owners. Beyond this, the oldest is

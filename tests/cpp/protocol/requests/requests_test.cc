@@ -230,9 +230,9 @@ TEST(Requests, I23SiblingsThatNoMessageCouldCarryAreRefused) {
   const Bytes large(8u << 20, 'v');
   int accepted = 0;
   while (accepted < 20 && !CoreCluster::error_of(cluster.put(0, "k", large))) ++accepted;
-  EXPECT_EQ(accepted, 3);
+  EXPECT_EQ(accepted, 2);
   EXPECT_EQ(CoreCluster::error_of(cluster.put(0, "k", large)), ErrorCode::too_many_siblings);
-  EXPECT_EQ(CoreCluster::object_of(cluster.get(1, "k")).siblings().size(), 3u);
+  EXPECT_EQ(CoreCluster::object_of(cluster.get(1, "k")).siblings().size(), 2u);
 }
 
 TEST(Requests, BadRequestsAreRefusedWithTheirReason) {
