@@ -33,7 +33,9 @@ class RespClient:
     """Replies are pairs of the type's character and the content, such as ``(":", 1)``."""
 
     def __init__(self, address, timeout=30, tls=None, source=None):
-        self.socket = socket.create_connection(host_and_port(address), timeout, source and (source, 0))
+        self.socket = socket.create_connection(
+            host_and_port(address), timeout, source and (source, 0)
+        )
         if tls is not None:
             self.socket = tls.wrap_socket(self.socket)
         self._input = self.socket.makefile("rb")

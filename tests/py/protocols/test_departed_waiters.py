@@ -2,6 +2,7 @@
 
 import base64
 import http.client
+import itertools
 import socket
 import ssl
 from concurrent.futures import ThreadPoolExecutor
@@ -15,10 +16,10 @@ from tests.resp_client import RespClient, encode, host_and_port, plain
 BUCKETS = {"locks": {"conflict": "strong"}}
 OPTIONS = {"buckets": BUCKETS, "resp": True, "resp_consistency": "strong", "http_api": True}
 POPS = [
-    ("BLPOP", "list", 0),
-    ("BLMOVE", "list", "taken", "LEFT", "LEFT", 0),
-    ("BLMPOP", 0, 1, "list", "LEFT"),
-    ("BZPOPMIN", "scored", 0),
+    "BLPOP list{} 0",
+    "BLMOVE list{} taken LEFT LEFT 0",
+    "BLMPOP 0 1 list{} LEFT",
+    "BZPOPMIN scored{} 0",
 ]
 
 
@@ -80,17 +81,21 @@ def test_no_element_is_popped_for_a_client_that_left_while_the_proposer_hung(wai
         with ExitStack() as waiters:
             for node in healthy:
                 for pop in POPS:
-                    waiters.enter_context(RespClient(cluster.resp_addresses[node])).send(*pop)
+                    waiter = waiters.enter_context(RespClient(cluster.resp_addresses[node]))
+                    waiter.send(*pop.format(node).split())
             wait_until(lambda: blocked() == [len(POPS)] * 2)
             cluster.pause(proposer)
-        # It overtakes the retries of the other node's waiters.
-        pusher = clients[healthy[0]]
-        pusher.socket.sendall(encode("RPUSH", "list", *range(9)) + encode("ZADD", "scored", 1, "m"))
-        assert [plain(pusher.read()), plain(pusher.read())] == [9, 1]
+        # The node that first suspects the proposer pushes before the other one retries its waiters.
+        for node, other in (healthy, reversed(healthy)):
+            pushes = [("RPUSH", f"list{other}", *range(9)), ("ZADD", f"scored{other}", 1, "m")]
+            clients[node].socket.sendall(b"".join(encode(*each) for each in pushes))
+        for node in healthy:
+            assert [plain(clients[node].read()), plain(clients[node].read())] == [9, 1]
         cluster.resume(proposer)
         wait_until(lambda: blocked() == [0, 0], timeout_s=30)
-        for client in clients:
-            assert (client.value("LLEN", "list"), client.value("ZCARD", "scored")) == (9, 1)
+        for client, node in itertools.product(clients, healthy):
+            assert client.value("LLEN", f"list{node}") == 9
+            assert client.value("ZCARD", f"scored{node}") == 1
 
 
 def test_a_client_that_has_only_ended_its_input_gets_a_free_lock(shared):
