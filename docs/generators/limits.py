@@ -315,7 +315,7 @@ INTERNAL = frozenset(
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
-    kReadOnlyReplyBytesMax
+    kReadOnlyReplyBytesMax kReadAheadBytesMax
     """.split()  # noqa: SIM905
 )
 

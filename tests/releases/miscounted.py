@@ -22,6 +22,12 @@ FLUSHED = [f"flushed:{number}" for number in range(500)]
 KEYS = ("hash", "list", "set", "stream", "zset")
 
 
+def extract(folder: Path) -> None:
+    careful = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}  # since 3.11.4
+    with tarfile.open(ARCHIVE) as archive:
+        archive.extractall(folder, **careful)
+
+
 def open_cluster(folder: Path) -> dynakv.LocalCluster:
     return dynakv.LocalCluster(
         1, data_dir=folder / "cluster", listen=LISTEN, resp=True, resp_consistency="strong"

@@ -112,7 +112,9 @@ def _has_writes(node: Node) -> bool:
     layout, counters = node.layout, node.metrics()
     if layout is None:
         return False
-    if layout.version > 1 or counters["writes"] or counters["replica_puts"]:
+    # The first counter includes refused writes, and the second some reads.
+    has_acknowledged = counters["writes"] and counters["node.write_replies"]
+    if layout.version > 1 or has_acknowledged or counters["replica_puts"]:
         return True
     if not _is_on_disk(node):
         return False

@@ -137,7 +137,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     """Show the state of each node.
 
     The output also reports pending hints, low disk space, membership changes in progress,
-    under-replicated slots, and settings that differ between nodes or from the cluster's.
+    under-replicated slots, and settings that differ between members or from the cluster's.
     """
     with connect(at, timeout) as client:
         nodes = sorted(client.admin.status(timeout=timeout), key=lambda node: by_name(node.name))

@@ -112,10 +112,9 @@ class HealthyCluster {
       simulation_.start(client, std::move(operation));
     }
     for (const char* database : {"0", "1"}) {
-      exchange(
-          client, frontend_sim::Protocol::redis,
-          "SELECT " + Bytes(database) + "\r\nINCR " + key + "\r\nEXISTS " + key + "\r\nQUIT\r\n",
-          ":1\r\n+OK\r\n");
+      Bytes commands = "SELECT " + Bytes(database);
+      commands.append("\r\nINCR " + key).append("\r\nEXISTS " + key).append("\r\nQUIT\r\n");
+      exchange(client, frontend_sim::Protocol::redis, commands, ":1\r\n+OK\r\n");
     }
     exchange(client, frontend_sim::Protocol::redis,
              "SELECT 1\r\nRPUSH jobs j\r\nBLPOP jobs 5\r\nQUIT\r\n", "j\r\n+OK\r\n");

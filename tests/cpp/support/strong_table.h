@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/domain/strong/transaction.h"
 #include "dynakv/protocol/containers/key_table.h"
 #include "dynakv/protocol/messages/write_reply.h"

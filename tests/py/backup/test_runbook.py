@@ -17,6 +17,8 @@ import dynakv
 import pytest
 import yaml
 
+from tests.releases import miscounted
+
 CliRunner = pytest.importorskip("typer.testing").CliRunner
 
 from dynakv.cli._app import app  # noqa: E402
@@ -190,6 +192,17 @@ def test_the_backup_guide(site, s3):
             site.assert_whole(*FIRST)
             restores.append(line)
     assert restores
+
+
+@pytest.mark.extended
+def test_a_key_has_fewer_elements_than_it_counts(tmp_path, monkeypatch, free_ports, wait_until):
+    monkeypatch.chdir(tmp_path)
+    miscounted.extract(tmp_path)
+    with miscounted.open_cluster(tmp_path) as cluster:
+        site = Site(free_ports(3), wait_until)
+        site.at["n1"] = cluster.addresses[0]
+        site.follow("A key has fewer elements than it counts")
+        assert cluster.client().admin.recount("db0", dry_run=True, timeout=60).agreed
 
 
 def test_every_procedure_has_a_test():

@@ -113,6 +113,14 @@ MODULES = sorted(
 )
 
 
+@pytest.fixture(scope="module")
+def cluster():
+    """Replace the shared one, because the examples change the layout."""
+    buckets = {"votes": {"conflict": "lww"}, "typed": {"conflict": "crdt"}}
+    with dynakv.LocalCluster(3, storage="memory", buckets=buckets) as own:
+        yield own
+
+
 @pytest.mark.parametrize("name", MODULES)
 def test_examples_run(name: str, cluster: dynakv.LocalCluster, kv: dynakv.Client) -> None:
     module = importlib.import_module(f"dynakv.{name}")

@@ -4,7 +4,6 @@ import asyncio
 import json
 import subprocess
 import sys
-import tarfile
 
 import dynakv
 import pytest
@@ -24,9 +23,7 @@ READS = {
 
 @pytest.fixture
 def damaged(tmp_path):
-    careful = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}  # since 3.11.4
-    with tarfile.open(miscounted.ARCHIVE) as archive:
-        archive.extractall(tmp_path, **careful)
+    miscounted.extract(tmp_path)
     with miscounted.open_cluster(tmp_path) as cluster:
         yield cluster
 
@@ -56,7 +53,7 @@ def test_every_reply_ends_and_none_invents_an_element(redis):
     assert redis.value("RPOP", "list") == b"pushed later"
     for command in ("LRANGE list 0 -1", "RPOP list", "LINDEX list 999", "BZPOPMIN zset 1"):
         kind, text = redis(*command.split())
-        assert (kind, text.endswith(b"dynakv bucket recount")) == ("-", True), (command, text)
+        assert (kind, text[:4], text[-21:]) == ("-", b"ERR ", b"dynakv bucket recount"), command
     assert redis.value("LLEN", "list") == 1000
 
 

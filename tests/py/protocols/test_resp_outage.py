@@ -72,3 +72,30 @@ def test_a_wait_outlasts_the_time_after_which_other_commands_fail(failover, wait
         with RespClient(address, timeout=60, source="127.0.0.2") as producer:
             wait_until(lambda: producer("RPUSH", "jobs", "job")[0] == ":", timeout_s=60)
         assert plain(endless.read()) == [b"jobs", b"job"]
+
+
+@pytest.mark.slow
+@pytest.mark.extended
+@pytest.mark.parametrize(
+    ("commands", "is_repeatable"),
+    [
+        (["INCR n"], False),
+        (["ZADD z INCR 1 m"], False),
+        (["MULTI", "HSET h at 1", "RPUSH jobs job", "EXEC"], False),
+        (["MULTI", "HSET h at 1", "EXPIRE h 60", "EXEC"], True),
+    ],
+)
+def test_a_worker_is_not_led_to_apply_a_write_twice(failover, commands, is_repeatable):
+    cluster, proposer = failover.cluster, failover.proposer()
+    with RespClient(cluster.resp_addresses[proposer], timeout=60) as worker:
+        assert worker.value("BRPOP", "other", 0.01) is None
+        *queued, last = (command.split() for command in commands)
+        for words in queued:
+            worker.value(*words)
+        for index in {0, 1, 2} - {proposer}:
+            cluster.pause(index)
+        if is_repeatable:
+            with pytest.raises(ConnectionError):
+                worker(*last)
+        else:
+            assert worker(*last)[1].startswith(b"INDOUBT")

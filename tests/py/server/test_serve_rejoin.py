@@ -103,6 +103,36 @@ def test_a_founder_that_has_accepted_a_write_exits_and_names_the_remedy(machines
 
 
 @extended
+@pytest.mark.parametrize("is_acknowledged", [False, True])
+def test_only_an_acknowledged_write_keeps_a_founder_out(machines, is_acknowledged):
+    machines.configure("a", n=1)
+    machines.start("a")
+    cluster = grow(machines, ["a"], ["b"])
+    machines.processes["b"].send_signal(signal.SIGSTOP)
+    machines.lose_disk("a")
+    machines.start("a")
+    with machines.connect("a") as kv:
+        with pytest.raises(dynakv.ConfigError, match="out of range"):
+            kv.put("new", VALUE, w=2)
+        if is_acknowledged:
+            kv.delete("stores nothing")
+    machines.processes["b"].send_signal(signal.SIGCONT)
+    if is_acknowledged:
+        assert machines.exit_code("a") == 2
+    else:
+        assert_back(machines, "a", "b", cluster)
+
+
+@extended
+def test_a_start_in_memory_warns_of_the_unused_directory(machines):
+    machines.configure("a", n=1)
+    machines.start("a")
+    machines.kill("a")
+    machines.start("a", options=["--storage", "memory"])
+    assert f"starts without its data in {machines.directory / 'a'}" in machines.log("a")
+
+
+@extended
 def test_all_initial_members_rejoin_after_losing_their_disks_together(machines):
     machines.form("a", "b", n=2)
     cluster = grow(machines, ["a", "b"], ["c", "d", "e"])

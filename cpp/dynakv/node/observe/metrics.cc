@@ -167,6 +167,8 @@ constexpr MetricRow kRows[] = {
      "Event loop iterations in which input was paused to wait for WAL syncs."},
     {"node.requests_skipped", "dynakv_requests_skipped_total",
      "Requests dropped unread at the memory limit."},
+    {"node.write_replies", "dynakv_write_replies_total",
+     "Successful replies to writes, transactions and commands of strong Redis databases."},
     {"node.sends_dropped", "dynakv_sends_dropped_total", "Messages that could not be sent."},
     {"node.frames_too_large", "dynakv_frames_too_large_total",
      "Messages that exceeded the size limit."},

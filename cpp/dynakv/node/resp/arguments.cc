@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/entry.h"
+#include "dynakv/protocol/containers/container.h"
 
 namespace dynakv::resp {
 namespace {
@@ -51,6 +52,8 @@ CommandError needs_strong_error(const std::string& what) {
 std::string error_text(const RequestFailed& failed, BytesView group) {
   const auto& [code, message] = failed.error;
   if (failed.in_doubt) return "INDOUBT " + message;
+  // Unlike a corrupt replica, this lasts until a recount.
+  if (message == strong::missing_elements_error().message) return "ERR " + message;
   switch (code) {
     case ErrorCode::wrong_type:
       return kWrongType;

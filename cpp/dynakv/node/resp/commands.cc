@@ -55,10 +55,14 @@ std::optional<Right> needed_right(const Command& command) {
   return command.has(kScript) ? Right::script : command.right();
 }
 
+bool is_queued_idempotent(const QueuedCommand& queued) {
+  return is_idempotent(*queued.command, queued.arguments);
+}
+
 /// Ends the connection of a worker instead of reporting an outage; see worker_hosts.h.
-void drop_worker_in_outage(Session& session, const RequestFailed& failed) {
+void drop_worker_in_outage(Session& session, const RequestFailed& failed, bool is_repeatable) {
   const DataService& service = session.caller.service();
-  if (!is_outage(failed.error) ||
+  if (!is_outage(failed.error) || (failed.in_doubt && !is_repeatable) ||
       kind_of_database(service, bucket_of_database(session.database)) == DatabaseKind::eventual) {
     return;
   }
@@ -147,7 +151,8 @@ Task<ShortList<Bytes>> run_or_refuse(Session& session, const Database& database,
       const bool is_of_one =
           !failed.in_doubt && (!error_is_retryable(code) || code == ErrorCode::disk_full);
       if (is_of_one && commands.size() > 1) continue;
-      drop_worker_in_outage(session, failed);
+      const auto is_repeatable = [](const QueuedCommand* it) { return is_queued_idempotent(*it); };
+      drop_worker_in_outage(session, failed, std::ranges::all_of(commands, is_repeatable));
       RespWriter refusal;
       refusal.error(error_text(failed, {}));
       co_return ShortList<Bytes>(commands.size(), refusal.bytes);
@@ -164,6 +169,7 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
   const Instant begun = session.caller.service().now().steady;
   std::string error;
   bool has_run = false;
+  bool is_batch_repeatable = true;
   reply.is_resp3 = session.is_resp3;
   try {
     admit(session, command, arguments);
@@ -174,6 +180,9 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
       co_return;
     }
     has_run = true;
+    if (session.batch) {
+      is_batch_repeatable = std::ranges::all_of(session.batch->commands, is_queued_idempotent);
+    }
     ++session.server.commands;
     // The reply to a write must not fail once the write is applied.
     reply.bytes_max = command->has(kWrite) ? SIZE_MAX : kResponseBytesMax;
@@ -202,7 +211,9 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
   } catch (const CommandError& failed) {
     error = failed.what();
   } catch (const RequestFailed& failed) {
-    drop_worker_in_outage(session, failed);
+    // A repeated blocking command takes another element, which an error would not prevent.
+    const bool is_repeatable = command->has(kBlocking) || is_idempotent(*command, arguments);
+    drop_worker_in_outage(session, failed, is_repeatable && is_batch_repeatable);
     error = error_text(failed, command->group);
   }
   if (has_run) note_duration(session.server, *command, begun);

@@ -3,21 +3,27 @@
 // A *worker* is a connection that has run a blocking command. Job queues take an error reply for a
 // bug and exit, but they reconnect after a lost connection. So a worker's connection is closed
 // where another would get TRYAGAIN or INDOUBT. Its program then sends ordinary commands, such as a
-// heartbeat, on other connections, which are recognized by their host.
+// heartbeat, on other connections, which are recognized by their host. Clients repeat a command
+// after a lost connection, so one that may have been applied must be safe to repeat.
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "dynakv/base/time.h"
+#include "dynakv/node/resp/command_table.h"
 
 namespace dynakv::resp {
 
 /// Twice the longest backoff of RQ between its attempts to connect.
 inline constexpr Duration kWorkerHostTime = seconds(120);
 inline constexpr std::size_t kWorkerHostCountMax = 10'000;
+
+/// Whether running it twice leaves the same data as running it once.
+bool is_idempotent(const Command& command, std::span<const Bytes> arguments);
 
 class WorkerHosts {
  public:

@@ -72,6 +72,10 @@ Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   if (Status listening = listen(); !listening) return listening;
   if (const Status valid = validate_advertised(address_); !valid) return valid;
   if (Status started = start_core(evidence, random); !started) return started;
+  if (!options_.cluster_on_disk.is_nil()) {
+    log_.write(LogLevel::warning, "storage is 'memory', so this node starts without its data in " +
+                                      printable(options_.data_dir, 1024));
+  }
   if (Status written = runner_->end_step(link_now()); !written) return written;
   if (runner_->has_held_batch()) {
     return fail(ErrorCode::disk_full, "the disk is full; free some space and restart the node");
@@ -291,6 +295,7 @@ void NodeLoop::release() {
 
 void NodeLoop::send(Send& effect) {
   if (auto* status = get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
+  write_replies_ += holds_alternative<WriteReply>(effect.message.body) ? 1U : 0U;
   const ExplainRecord record =
       meter_ == nullptr ? nullptr : meter_->take_record(effect.to.front(), effect.message);
   if (service_ != nullptr && effect.to.size() == 1 && effect.to.front() == service_->id()) {
@@ -473,7 +478,7 @@ NodeStatus NodeLoop::status() const {
 
 std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
   const LoopCounters counted{disk_ != nullptr ? disk_->sync_count() : 0, sender_.too_large_count(),
-                             requests_skipped_};
+                             requests_skipped_, write_replies_};
   auto values =
       monitor_.counters({counted, reactor_, links_, access_, backpressure_, *runner_, *store_});
   values["node.last_backup_time"] = backups_.last_backup().started_at();

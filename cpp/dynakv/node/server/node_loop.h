@@ -160,6 +160,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   /// The addresses that are dialled without a known ID.
   std::vector<std::string> contacts_;
   std::uint64_t requests_skipped_ = 0;
+  std::uint64_t write_replies_ = 0;
 
   Mailbox mailbox_;
   std::atomic<End> end_{End::none};

@@ -58,6 +58,7 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   count("connections_closed_stalled", transport.closed_stalled);
   count("reads_held", transport.reads_held);
   count("requests_skipped", sources.loop.requests_skipped);
+  count("write_replies", sources.loop.write_replies);
   count("connections_closed_full", pressure.connections_closed_full);
   count("requests_denied", sources.access.requests_denied());
   for (const auto& [name, value] : store.gauges()) count(name.c_str(), value);

@@ -21,6 +21,7 @@ struct LoopCounters {
   std::uint64_t syncs = 0;
   std::uint64_t frames_too_large = 0;
   std::uint64_t requests_skipped = 0;
+  std::uint64_t write_replies = 0;
 };
 
 class NodeMonitor final : public ConnectionProblems {

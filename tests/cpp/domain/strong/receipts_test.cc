@@ -46,9 +46,9 @@ TEST(Receipts, AWriteThatWaitsDoesNotKeepTheLaterOnes) {
 TEST(Receipts, OutlastTheirTicketUnderAFasterClock) {
   Receipts receipts;
   receipts.add(ticket_of(1), "one");
-  receipts.advance(9000, true);
+  receipts.advance(16'000, true);
   EXPECT_NE(receipts.find(ticket_of(1)), nullptr);
-  receipts.advance(9200, true);
+  receipts.advance(16'200, true);
   EXPECT_TRUE(receipts.empty());
   EXPECT_EQ(receipts.bytes(), 0U);
 }
@@ -59,9 +59,9 @@ TEST(Receipts, AnotherClockResumesFromTheStoredLifetime) {
   head.receipts.advance(5000, true);
   Receipts inherited = decode_head(encode_head(head)).value().receipts;
   inherited.advance(1'000'000, false);
-  inherited.advance(1'004'000, true);
+  inherited.advance(1'011'000, true);
   EXPECT_NE(inherited.find(ticket_of(1)), nullptr);
-  inherited.advance(1'004'200, true);
+  inherited.advance(1'011'200, true);
   EXPECT_TRUE(inherited.empty());
 }
 

@@ -63,7 +63,10 @@ TEST(Rights, WhoMayNotIsToldWhoCanAllowIt) {
     const Status refused = check_right(&layout, proof, get);
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, ErrorCode::auth);
-    EXPECT_NE(refused.error().message.find("dynakv user grant"), std::string::npos);
+    // No command can grant a right to a client without a name.
+    const char* advice =
+        proof.names.empty() ? "ask an admin" : "dynakv user grant bob read --buckets carts";
+    EXPECT_NE(refused.error().message.find(advice), std::string::npos) << refused.error().message;
   }
 }
 

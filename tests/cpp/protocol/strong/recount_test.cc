@@ -111,6 +111,7 @@ void check_recount(std::uint64_t seed) {
   };
   RecountResult found = data.count(write);
   std::vector<std::string> summary;
+  summary.reserve(found.miscounts.size());
   for (const Miscount& each : found.miscounts) {
     summary.push_back(each.key + " " + std::to_string(each.found) + "/" +
                       std::to_string(each.recorded) + " " + std::to_string(each.unindexed));
