@@ -107,8 +107,9 @@ def test_a_founder_that_has_accepted_a_write_exits_and_names_the_remedy(machines
 def test_only_an_acknowledged_write_keeps_a_founder_out(machines, is_acknowledged):
     machines.configure("a", n=1)
     machines.start("a")
-    cluster = grow(machines, ["a"], ["b"])
-    machines.processes["b"].send_signal(signal.SIGSTOP)
+    cluster = grow(machines, ["a"], ["b", "c"])
+    for name in "bc":
+        machines.processes[name].send_signal(signal.SIGSTOP)
     machines.lose_disk("a")
     machines.start("a")
     with machines.connect("a") as kv:
@@ -116,7 +117,8 @@ def test_only_an_acknowledged_write_keeps_a_founder_out(machines, is_acknowledge
             kv.put("new", VALUE, w=2)
         if is_acknowledged:
             kv.delete("stores nothing")
-    machines.processes["b"].send_signal(signal.SIGCONT)
+    for name in "bc":
+        machines.processes[name].send_signal(signal.SIGCONT)
     if is_acknowledged:
         assert machines.exit_code("a") == 2
     else:

@@ -137,10 +137,13 @@ Task<ProgramResult> StrongExecutor::send(ProgramMode mode, strong::KeyWait wait)
   const Instant deadline = service.now().steady + wait.time + kStrongTimeout;
   if (has_wait_ended(session_)) co_return ProgramResult{ProgramStatus::waiting};
   for (;;) {
+    // A wait goes on after the deadline, so an attempt must not end in doubt because of it.
+    const Duration timeout =
+        wait.waiter != 0 ? wait.time + kStrongTimeout : deadline - service.now().steady;
     AnyOperation request = WriteOperation{.bucket = database_.bucket(),
                                           .kind = WriteKind::program,
                                           .value = encode_program(program_),
-                                          .options = {.timeout = deadline - service.now().steady},
+                                          .options = {.timeout = timeout},
                                           .is_read_only = !writes_,
                                           .runs_scripts = runs_scripts_,
                                           .wait = wait};
