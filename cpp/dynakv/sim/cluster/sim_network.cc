@@ -61,9 +61,9 @@ Instant SimNetwork::put_on(Link& way, std::size_t bytes) {
   return way.busy_until;
 }
 
-void SimNetwork::send(int from, int to, std::shared_ptr<const Bytes> frame,
+void SimNetwork::send(int from, const NodeId& sender, int to, std::shared_ptr<const Bytes> frame,
                       bool ends_with_process) {
-  Cargo cargo{std::move(frame), ends_with_process};
+  Cargo cargo{sender, std::move(frame), ends_with_process};
   ++counters_.sent;
   counters_.bytes += cargo.frame->size();
   Link& way = link(from, to);
@@ -110,7 +110,7 @@ void SimNetwork::carry(int from, int to, Cargo cargo, Link& way) {
       return;
     }
     ++counters_.delivered;
-    deliver_(to, from, *cargo.frame);
+    deliver_(to, from, cargo.sender, *cargo.frame);
   });
 }
 

@@ -20,6 +20,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/time.h"
+#include "dynakv/base/types.h"
 #include "dynakv/sim/cluster/event_queue.h"
 
 namespace dynakv {
@@ -54,13 +55,15 @@ struct NetworkCounters {
 class SimNetwork {
  public:
   /// A frame arrives at `to`.
-  using Deliver = std::function<void(int to, int from, const Bytes& frame)>;
+  using Deliver = std::function<void(int to, int from, const NodeId& sender, const Bytes& frame)>;
 
   SimNetwork(EventQueue& events, Random random, NetworkOptions options, Deliver deliver)
       : events_(events), random_(random), options_(options), deliver_(std::move(deliver)) {}
 
-  /// `ends_with_process`: it is lost when either process ends before it arrives.
-  void send(int from, int to, std::shared_ptr<const Bytes> frame, bool ends_with_process = false);
+  /// `sender`: the host may have another ID when the frame arrives. `ends_with_process`: it is lost
+  /// when either process ends before it arrives.
+  void send(int from, const NodeId& sender, int to, std::shared_ptr<const Bytes> frame,
+            bool ends_with_process = false);
 
   /// The process of a host has ended.
   void end_process(int host) { ++ends_[host]; }
@@ -106,6 +109,7 @@ class SimNetwork {
   /// When a message of this size is on its way.
   Instant put_on(Link& link, std::size_t bytes);
   struct Cargo {
+    NodeId sender;
     std::shared_ptr<const Bytes> frame;
     bool ends_with_process = false;
   };

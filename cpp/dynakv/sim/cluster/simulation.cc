@@ -28,7 +28,9 @@ Simulation::Simulation(SimulationOptions options)
       random_(options_.seed),
       events_(random_.stream("events")),
       network_(events_, random_.stream("network"), options_.network,
-               [this](int to, int from, const Bytes& frame) { deliver(to, from, frame); }),
+               [this](int to, int from, const NodeId& sender, const Bytes& frame) {
+                 deliver(to, from, sender, frame);
+               }),
       connections_({*this, *this, network_}, random_.stream("connections"), options_.node_count) {
   DYNAKV_CHECK(options_.node_count >= 1);
   clocks_.resize(static_cast<std::size_t>(options_.node_count));
@@ -239,7 +241,7 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
       frame = std::make_shared<Bytes>();
       DYNAKV_CHECK(encode_message(message, *frame, kMessageBytesMax, version));
     }
-    network_.send(from, host, frame, is_request);
+    network_.send(from, id_of(from), host, frame, is_request);
     if (connections_.draw_reset()) {
       events_.schedule_in({}, [this, from, host] { reset_connection(from, host); });
     }
@@ -260,7 +262,7 @@ void Simulation::answer_unknown(int from, int to, const Message& message) {
   DYNAKV_CHECK(encode_message(Message{message.id, answer->body}, frame));
   events_.schedule_in({}, [this, from, to, frame = std::move(frame)] {
     const bool is_there = is_client(from) || node(from).is_running();
-    if (is_there && connections_.is_up(from, to)) deliver(from, to, frame);
+    if (is_there && connections_.is_up(from, to)) deliver(from, to, id_of(to), frame);
   });
 }
 
@@ -275,8 +277,7 @@ void Simulation::remark_repair(int from, int to, const Message& message) {
           "request " + std::to_string(to_number(message.id))});
 }
 
-void Simulation::deliver(int to, int from, const Bytes& frame) {
-  const NodeId sender = id_of(from);
+void Simulation::deliver(int to, int from, const NodeId& sender, const Bytes& frame) {
   FrameReader reader;
   reader.accept(sender_of(is_client(from) ? Role::client : Role::node));
   reader.feed(frame);

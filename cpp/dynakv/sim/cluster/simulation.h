@@ -190,7 +190,7 @@ class Simulation final : private SimWorld, private SimEndpoints {
 
   bool is_client(int host) const { return host >= node_count(); }
   void put_into(int host, const std::string& datacenter);
-  void deliver(int to, int from, const Bytes& frame);
+  void deliver(int to, int from, const NodeId& sender, const Bytes& frame);
   /// All nodes and clients share the rings of layouts with the same places.
   RingSource shared_ring();
   void take_client_effects(int client, Outbox& out);
