@@ -137,16 +137,16 @@ def test_an_idle_worker_outlives_an_outage(failover, start, wait_until, options,
     address, lost = cluster.resp_addresses[kept], {0, 1, 2} - {kept}
     with RespClient(address, source="127.0.0.2") as observer:
         application = start(address, address, *options)
-        application.enqueue([0])  # Celery also blocks while it starts
-        wait_until(lambda: application.runs() == [0], timeout_s=90)
+        application.enqueue([3])  # Celery also blocks while it starts
+        wait_until(lambda: application.runs() == [3], timeout_s=90)
         wait_until(lambda: b"blocked_clients:1" in observer.value("INFO", "clients"), timeout_s=90)
         for index in lost:
             cluster.kill(index)
         for _ in range(4):  # each takes 10 s
             assert observer("GET", "k")[1].startswith(b"TRYAGAIN")
-            assert application.runs() == [0]
+            assert application.runs() == [3]
         for index in lost:
             cluster.nodes[index].start()
         wait_until(lambda: observer("SET", "k", 1)[0] == "+", timeout_s=60)
     application.enqueue([1, 2])
-    wait_until(lambda: application.runs() == [0, 1, 2], timeout_s=120)
+    wait_until(lambda: application.runs() == [1, 2, 3], timeout_s=120)
