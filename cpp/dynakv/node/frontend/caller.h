@@ -21,7 +21,7 @@ namespace dynakv {
 
 /// Operations of one request that run at a time.
 inline constexpr std::size_t kOperationWindow = 32;
-/// The number of gets for the next DataService::read_some(), after one that has yielded so many.
+/// The number of gets for the next DataService::read_some(), given the yield of the last one.
 inline std::size_t next_read_window(std::size_t yielded) {
   return std::min(yielded + 1, kOperationWindow);
 }
