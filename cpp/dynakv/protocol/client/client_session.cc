@@ -7,7 +7,6 @@
 
 #include "dynakv/domain/object/merkle_tree.h"
 #include "dynakv/domain/strong/ticket.h"
-#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/item_range_messages.h"
 #include "dynakv/protocol/messages/layout_messages.h"
@@ -29,13 +28,6 @@ constexpr std::uint64_t kClientLayoutTimer = 3;
 /// No answer comes sooner. Who allows less time gets the same error each time, and not now and then
 /// an answer.
 constexpr Duration kTimeoutMin = microseconds(1);
-
-ErrorReply behind_its_flow() {
-  sometimes(Sometimes::read_went_stale);
-  return refused(ErrorCode::stale,
-                 "the owners that answered have older data than this session has seen; retry when "
-                 "more owners are up");
-}
 
 ErrorReply wrong_kind_of_reply() {
   return refused(ErrorCode::protocol, "the node sent an unexpected reply type");
@@ -272,7 +264,7 @@ void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {
   }
   pending.deadline = now.steady + timeout;
   deadlines_.add(pending.deadline, as_request(pending.operation), out);
-  budget_.note_request();
+  retry_policy_.note_request();
   selector_.note_started(operations_.size());
   arm_silence_timer(now, out);
   attempt(now, pending, out);
@@ -307,7 +299,7 @@ void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
 }
 
 void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out) {
-  if (pending.attempts > 0) budget_.note_retry();
+  if (pending.attempts > 0) retry_policy_.note_retry();
   ++pending.attempts;
   pending.sent_at = now.steady;
   pending.layout = view_.version();
@@ -403,7 +395,7 @@ void ClientSession::look_for_silence(Now now, Outbox& out) {
     if (pending.target.is_nil() || !is_overdue(pending.sent_at)) continue;
     if (pending.is_strong) watch_strong(now, pending, out);
     if (!pending.is_read() || pending.is_strong) continue;
-    if (!may_try_again(pending) || view_.up().size() < 2) continue;
+    if (!retry_policy_.may_try_again(pending) || view_.up().size() < 2) continue;
     // A node that speaks, and owes much, is busy with this client's own burst (B48).
     if (pacer_.is_busy(pending.target) && !silence_.is_silent(now.steady, pending.target)) continue;
     sometimes(Sometimes::slow_read_tried_elsewhere);
@@ -432,7 +424,7 @@ void ClientSession::watch_strong(Now now, PendingOperation& pending, Outbox& out
   }
   requests_.erase(pending.request);
   strong_.supersede(pending);
-  retry_strong(now, pending, {pending.target, ErrorCode::timeout}, out);
+  wait_and_retry(now, pending, retry_policy_.after_silence(pending), out);
 }
 
 PendingOperation* ClientSession::take_asker(Now now, const Origin& answer) {
@@ -545,11 +537,7 @@ void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetRepl
       pending.target = {};
       return attempt(now, pending, out);
     case SessionGuarantees::ReadVerdict::stale:
-      if (pending.ask_all || !may_try_again(pending))
-        return finish(pending, behind_its_flow(), out);
-      pending.ask_all = true;
-      sometimes(Sometimes::read_asked_all);
-      return wait_and_retry(now, pending, Duration{}, out);
+      return follow(now, pending, retry_policy_.after_stale_read(pending), out);
   }
 }
 
@@ -566,97 +554,22 @@ void ClientSession::handle_expired(Now now, PendingOperation& pending, const Clo
 
 void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorReply error,
                                    Outbox& out) {
-  const NodeId target = std::exchange(pending.target, NodeId{});
-  const ErrorCode code = error.error.code;
-  pending.waits_for_layout = code == ErrorCode::stale_layout;
-  if (pending.waits_for_layout) {
-    // One of the two is behind: the answer shows which, also to operations that come later.
-    layouts_.request_from(now, target, out);
-    // It costs no try, however often: nothing is wrong at the node, and it has done no work.
-    --pending.attempts;
-  }
-  if (pending.is_strong && !pending.changes_data()) error.in_doubt = false;
-  const bool is_unknown = error.in_doubt || code == ErrorCode::quorum_timeout;
-  if (pending.is_strong && !error.is_decided && error_is_retryable(code) &&
-      (is_unknown || pending.maybe_applied || pending.superseded_count != 0)) {
-    pending.last_error = std::make_unique<ErrorReply>(std::move(error));
-    return retry_strong(now, pending, {target, code}, out);
-  }
-  if (pending.ask_all &&
-      (code == ErrorCode::quorum_unavailable || code == ErrorCode::quorum_timeout)) {
-    return finish(pending, behind_its_flow(), out);
-  }
-  // In the midst of an upgrade, another node may know the request. But a key's operations must stay
-  // with its first owner, so their sender falls back to steps.
-  const bool is_temporary = error_is_retryable(code) ||
-                            (code == ErrorCode::version_mismatch && !pending.is_interpreted());
-  const bool may_repeat =
-      !error.in_doubt && !error.is_decided && is_temporary && code != ErrorCode::timeout;
-  if (may_repeat && (pending.waits_for_layout || may_try_again(pending))) {
-    sometimes(Sometimes::client_retried_refusal);
-    pending.node_errors.push_back({target, code});
-    pending.last_error = std::make_unique<ErrorReply>(std::move(error));
-    pending.failed_targets.push_back(target);
-    // It goes on when the node has shown its layout, or has been silent.
-    if (pending.waits_for_layout) return wait_and_retry(now, pending, options_.silent_after, out);
-    const std::int64_t factor = std::int64_t{1} << std::min(pending.attempts - 1, 6);
-    return wait_and_retry(now, pending, options_.retry_pause * factor, out);
-  }
-  pending.admit_doubt(error);
-  error.node_errors.insert(error.node_errors.begin(), pending.node_errors.begin(),
-                           pending.node_errors.end());
-  finish(pending, std::move(error), out);
-}
-
-void ClientSession::retry_strong(Now now, PendingOperation& pending, const NodeError& failure,
-                                 Outbox& out) {
-  constexpr std::size_t kFailuresKept = 8;
-  constexpr int kDoublingsMax = 3;
-  // Only a refusal with `in_doubt` unset says that the attempt was not applied.
-  const bool is_refusal =
-      pending.target.is_nil() && pending.last_error && !pending.last_error->in_doubt;
-  pending.maybe_applied = pending.maybe_applied || (pending.changes_data() && !is_refusal);
-  if (pending.node_errors.size() < kFailuresKept) pending.node_errors.push_back(failure);
-  if (pending.failed_targets.size() >= view_.up().size()) pending.failed_targets.clear();
-  if (!pending.waits_for_layout) pending.failed_targets.push_back(failure.node);
-  // An unanswered attempt has waited long enough.
-  const int doublings =
-      pending.target.is_nil() || failure.code != ErrorCode::timeout
-          ? std::clamp(pending.attempts - pending.superseded_count - 1, 0, kDoublingsMax)
-          : 0;
-  const std::int64_t factor = (std::int64_t{1} << doublings) - 1;
-  wait_and_retry(now, pending,
-                 pending.waits_for_layout ? options_.silent_after : options_.retry_pause * factor,
-                 out);
+  // One of the two is behind: the answer shows which, also to operations that come later.
+  if (error.error.code == ErrorCode::stale_layout) layouts_.request_from(now, pending.target, out);
+  follow(now, pending, retry_policy_.after_error(pending, std::move(error)), out);
 }
 
 void ClientSession::handle_lost_target(Now now, PendingOperation& pending, Outbox& out) {
   requests_.erase(pending.request);
-  if (pending.is_strong) {
-    return retry_strong(now, pending, {pending.target, ErrorCode::no_nodes_available}, out);
+  follow(now, pending, retry_policy_.after_lost_connection(pending), out);
+}
+
+void ClientSession::follow(Now now, PendingOperation& pending, RetryPolicy::Verdict verdict,
+                           Outbox& out) {
+  if (const auto* pause = std::get_if<Duration>(&verdict)) {
+    return wait_and_retry(now, pending, *pause, out);
   }
-  const NodeId target = std::exchange(pending.target, NodeId{});
-  pending.failed_targets.push_back(target);
-  pending.node_errors.push_back({target, ErrorCode::no_nodes_available});
-  const auto* write = std::get_if<WriteOperation>(&pending.what);
-  sometimes(Sometimes::connection_lost_under_read, write == nullptr);
-  sometimes(Sometimes::connection_lost_under_write, write != nullptr);
-  if (write != nullptr) pending.maybe_applied = true;
-  // A condition that the first try may itself have changed must not be asked again.
-  const bool is_conditional = write != nullptr && (write->precondition == Precondition::if_absent ||
-                                                   write->precondition == Precondition::if_context);
-  sometimes(Sometimes::conditional_not_retried, is_conditional);
-  // A second coordinator would count an increment again, or reorder the key's operations.
-  const bool is_typed = pending.is_typed_write(view_) && !canary(Canary::increment_is_retried);
-  if (!is_conditional && !is_typed && may_try_again(pending)) {
-    return wait_and_retry(now, pending, Duration{}, out);
-  }
-  ErrorReply error =
-      refused(write != nullptr ? ErrorCode::quorum_timeout : ErrorCode::no_nodes_available,
-              "the connection was lost before the reply");
-  error.in_doubt = write != nullptr;
-  error.node_errors = pending.node_errors;
-  finish(pending, std::move(error), out);
+  finish(pending, std::get<ErrorReply>(std::move(verdict)), out);
 }
 
 void ClientSession::finish(PendingOperation& pending, Reply::Outcome&& outcome, Outbox& out) {

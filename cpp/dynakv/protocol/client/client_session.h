@@ -12,7 +12,7 @@
 // delayed write cannot remove a later one (I28). For siblings it names what it removes by a
 // context; other writes that depend on the stored state carry a deadline in their receiver's clock.
 //
-// This class schedules attempts and retries. LayoutTracker, ReplicaSelector, ClientPacer,
+// This class schedules attempts. RetryPolicy, LayoutTracker, ReplicaSelector, ClientPacer,
 // DirectReads, SessionGuarantees and StrongRequests make the other decisions.
 //
 // Threads: one strand. The driver's contract is NodeCore's, without a store.
@@ -34,7 +34,7 @@
 #include "dynakv/protocol/client/node_silence.h"
 #include "dynakv/protocol/client/pending_operation.h"
 #include "dynakv/protocol/client/replica_selector.h"
-#include "dynakv/protocol/client/retry_budget.h"
+#include "dynakv/protocol/client/retry_policy.h"
 #include "dynakv/protocol/client/session_guarantees.h"
 #include "dynakv/protocol/client/strong_requests.h"
 #include "dynakv/protocol/config/options.h"
@@ -112,9 +112,6 @@ class ClientSession final : public Greeter {
   void send_waiting(Now now, const NodeId& node, Outbox& out);
   /// Chooses a node again for operations that were taken from a queue.
   void place_again(Now now, const std::vector<OperationId>& line, Outbox& out);
-  bool may_try_again(const PendingOperation& pending) const {
-    return pending.attempts < options_.attempts_max && budget_.allows();
-  }
   void wait_and_retry(Now now, PendingOperation& pending, Duration pause, Outbox& out);
   /// Retries operations that waited for a node's layout. Those that were already sent under the
   /// newest layout back off first, so that the node can catch up.
@@ -141,10 +138,8 @@ class ClientSession final : public Greeter {
   void handle_failure(Now now, PendingOperation& pending, ErrorReply error, Outbox& out);
   /// An attempt in a strong bucket is overdue.
   void watch_strong(Now now, PendingOperation& pending, Outbox& out);
-  /// An attempt in a strong bucket has no known outcome. The ticket makes a retry safe, so it is
-  /// retried until the deadline.
-  void retry_strong(Now now, PendingOperation& pending, const NodeError& failure, Outbox& out);
   void handle_lost_target(Now now, PendingOperation& pending, Outbox& out);
+  void follow(Now now, PendingOperation& pending, RetryPolicy::Verdict verdict, Outbox& out);
   void finish(PendingOperation& pending, Reply::Outcome&& outcome, Outbox& out);
   void finish_at_deadline(PendingOperation& pending, Outbox& out);
 
@@ -156,7 +151,7 @@ class ClientSession final : public Greeter {
   SessionGuarantees sessions_{view_, options_.session_context_count_max};
   NodeSilence silence_{options_.silent_after};
   ClientPacer pacer_{options_.window_bytes};
-  RetryBudget budget_{options_.retry_percent, options_.retry_burst};
+  RetryPolicy retry_policy_{options_, view_};
   PeerClocks clocks_;
   StrongRequests strong_{random_.stream("tickets").next()};
   ReplicaSelector selector_{layouts_, silence_, pacer_};

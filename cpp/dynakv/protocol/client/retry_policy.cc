@@ -1,0 +1,120 @@
+#include "dynakv/protocol/client/retry_policy.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/request_error.h"
+
+namespace dynakv {
+namespace {
+
+constexpr int kRefusalDoublingsMax = 6;
+constexpr int kStrongDoublingsMax = 3;
+constexpr std::size_t kStrongFailuresKept = 8;
+
+ErrorReply behind_its_flow() {
+  sometimes(Sometimes::read_went_stale);
+  return refused(ErrorCode::stale,
+                 "the owners that answered have older data than this session has seen; retry when "
+                 "more owners are up");
+}
+
+}  // namespace
+
+RetryPolicy::Verdict RetryPolicy::after_error(PendingOperation& pending, ErrorReply error) const {
+  const NodeId target = std::exchange(pending.target, NodeId{});
+  const ErrorCode code = error.error.code;
+  pending.waits_for_layout = code == ErrorCode::stale_layout;
+  // It costs no try, however often: nothing is wrong at the node, and it has done no work.
+  if (pending.waits_for_layout) --pending.attempts;
+  if (pending.is_strong && !pending.changes_data()) error.in_doubt = false;
+  const bool is_unknown = error.in_doubt || code == ErrorCode::quorum_timeout;
+  if (pending.is_strong && !error.is_decided && error_is_retryable(code) &&
+      (is_unknown || pending.maybe_applied || pending.superseded_count != 0)) {
+    pending.last_error = std::make_unique<ErrorReply>(std::move(error));
+    return strong_pause(pending, {target, code});
+  }
+  if (pending.ask_all &&
+      (code == ErrorCode::quorum_unavailable || code == ErrorCode::quorum_timeout)) {
+    return behind_its_flow();
+  }
+  // In the midst of an upgrade, another node may know the request. But a key's operations must stay
+  // with its first owner, so their sender falls back to steps.
+  const bool is_temporary = error_is_retryable(code) ||
+                            (code == ErrorCode::version_mismatch && !pending.is_interpreted());
+  const bool may_repeat =
+      !error.in_doubt && !error.is_decided && is_temporary && code != ErrorCode::timeout;
+  if (may_repeat && (pending.waits_for_layout || may_try_again(pending))) {
+    sometimes(Sometimes::client_retried_refusal);
+    pending.node_errors.push_back({target, code});
+    pending.last_error = std::make_unique<ErrorReply>(std::move(error));
+    pending.failed_targets.push_back(target);
+    // It goes on when the node has shown its layout, or has been silent.
+    if (pending.waits_for_layout) return options_.silent_after;
+    const int doublings = std::min(pending.attempts - 1, kRefusalDoublingsMax);
+    return options_.retry_pause * (std::int64_t{1} << doublings);
+  }
+  pending.admit_doubt(error);
+  error.node_errors.insert(error.node_errors.begin(), pending.node_errors.begin(),
+                           pending.node_errors.end());
+  return error;
+}
+
+RetryPolicy::Verdict RetryPolicy::after_lost_connection(PendingOperation& pending) const {
+  if (pending.is_strong) {
+    return strong_pause(pending, {pending.target, ErrorCode::no_nodes_available});
+  }
+  const NodeId target = std::exchange(pending.target, NodeId{});
+  pending.failed_targets.push_back(target);
+  pending.node_errors.push_back({target, ErrorCode::no_nodes_available});
+  const auto* write = std::get_if<WriteOperation>(&pending.what);
+  sometimes(Sometimes::connection_lost_under_read, write == nullptr);
+  sometimes(Sometimes::connection_lost_under_write, write != nullptr);
+  if (write != nullptr) pending.maybe_applied = true;
+  // A condition that the first try may itself have changed must not be asked again.
+  const bool is_conditional = write != nullptr && (write->precondition == Precondition::if_absent ||
+                                                   write->precondition == Precondition::if_context);
+  sometimes(Sometimes::conditional_not_retried, is_conditional);
+  // A second coordinator would count an increment again, or reorder the key's operations.
+  const bool is_typed = pending.is_typed_write(view_) && !canary(Canary::increment_is_retried);
+  if (!is_conditional && !is_typed && may_try_again(pending)) return Duration{};
+  ErrorReply error =
+      refused(write != nullptr ? ErrorCode::quorum_timeout : ErrorCode::no_nodes_available,
+              "the connection was lost before the reply");
+  error.in_doubt = write != nullptr;
+  error.node_errors = pending.node_errors;
+  return error;
+}
+
+Duration RetryPolicy::after_silence(PendingOperation& pending) const {
+  return strong_pause(pending, {pending.target, ErrorCode::timeout});
+}
+
+RetryPolicy::Verdict RetryPolicy::after_stale_read(PendingOperation& pending) const {
+  if (pending.ask_all || !may_try_again(pending)) return behind_its_flow();
+  pending.ask_all = true;
+  sometimes(Sometimes::read_asked_all);
+  return Duration{};
+}
+
+Duration RetryPolicy::strong_pause(PendingOperation& pending, const NodeError& failure) const {
+  // Only a refusal with `in_doubt` unset says that the attempt was not applied.
+  const bool is_refusal =
+      pending.target.is_nil() && pending.last_error && !pending.last_error->in_doubt;
+  pending.maybe_applied = pending.maybe_applied || (pending.changes_data() && !is_refusal);
+  if (pending.node_errors.size() < kStrongFailuresKept) pending.node_errors.push_back(failure);
+  if (pending.failed_targets.size() >= view_.up().size()) pending.failed_targets.clear();
+  if (pending.waits_for_layout) return options_.silent_after;
+  pending.failed_targets.push_back(failure.node);
+  // An unanswered attempt has waited long enough.
+  if (!pending.target.is_nil() && failure.code == ErrorCode::timeout) return {};
+  const int doublings =
+      std::clamp(pending.attempts - pending.superseded_count - 1, 0, kStrongDoublingsMax);
+  return options_.retry_pause * ((std::int64_t{1} << doublings) - 1);
+}
+
+}  // namespace dynakv

@@ -1,0 +1,45 @@
+// Decides whether a client operation is tried again after an attempt has failed, and when.
+//
+// An ordinary write is repeated only if no attempt can have been applied, or if its write ID makes
+// the repetition harmless. A strong write has a ticket, so it is repeated until its deadline.
+#pragma once
+
+#include <variant>
+
+#include "dynakv/protocol/client/pending_operation.h"
+#include "dynakv/protocol/client/retry_budget.h"
+#include "dynakv/protocol/config/options.h"
+
+namespace dynakv {
+
+class RetryPolicy {
+ public:
+  /// The pause before the next attempt, or the error that ends the operation.
+  using Verdict = std::variant<Duration, ErrorReply>;
+
+  RetryPolicy(const ClientOptions& options, const ClusterView& view)
+      : options_(options), view_(view), budget_(options.retry_percent, options.retry_burst) {}
+
+  void note_request() { budget_.note_request(); }
+  void note_retry() { budget_.note_retry(); }
+  bool may_try_again(const PendingOperation& pending) const {
+    return pending.attempts < options_.attempts_max && budget_.allows();
+  }
+
+  // Each of these records the failure of the present attempt in `pending`.
+  Verdict after_error(PendingOperation& pending, ErrorReply error) const;
+  Verdict after_lost_connection(PendingOperation& pending) const;
+  /// REQUIRES: the operation is strong.
+  Duration after_silence(PendingOperation& pending) const;
+  /// The reply to a read is older than what its session has seen.
+  Verdict after_stale_read(PendingOperation& pending) const;
+
+ private:
+  Duration strong_pause(PendingOperation& pending, const NodeError& failure) const;
+
+  const ClientOptions& options_;
+  const ClusterView& view_;
+  RetryBudget budget_;
+};
+
+}  // namespace dynakv
