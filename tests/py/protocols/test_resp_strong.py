@@ -221,9 +221,10 @@ def test_an_operation_beyond_the_limits_fails_whole(strong):
 
 @pytest.mark.extended
 def test_an_operation_stays_beyond_the_limits_when_its_last_write_shrinks(strong):
+    # 60,002 tombstones of about 340 bytes pass the limit of bytes, but not that of records.
     for start in range(0, 40_000, 5000):
         strong.value(
-            "ZADD", "z", *(w for i in range(start, start + 5000) for w in (i, f"{i:0200}"))
+            "ZADD", "z", *(w for i in range(start, start + 5000) for w in (i, f"{i:0300}"))
         )
     for command in (
         ["MULTI"],
