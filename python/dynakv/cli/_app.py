@@ -32,20 +32,16 @@ from dynakv.cli import (
     _shell,
     _sim,
     _typed,
+    _up,
     _users,
     _verify,
     _watch,
 )
+from dynakv.cli._connecting import use_certificate, use_user
+from dynakv.cli._errors import FAILED
 from dynakv.cli._help import RootGroup
-from dynakv.cli._output import (
-    FAILED,
-    Certificate,
-    User,
-    drop_output,
-    open_streams,
-    use_certificate,
-    use_user,
-)
+from dynakv.cli._options import Certificate, User
+from dynakv.cli._output import drop_output, open_streams
 
 __all__ = ["app", "run"]
 
@@ -91,7 +87,7 @@ _RUN, _LOOK, _USE, _KEEP, _TEST = (
     "Testing and benchmarking",
 )
 app.command(rich_help_panel=_RUN)(_serve.serve)
-app.command(rich_help_panel=_RUN)(_serve.up)
+app.command(rich_help_panel=_RUN)(_up.up)
 app.add_typer(_certs.app, name="certs", rich_help_panel=_RUN)
 app.add_typer(_users.app, name="user", rich_help_panel=_RUN)
 app.add_typer(_config.app, name="config", rich_help_panel=_RUN)

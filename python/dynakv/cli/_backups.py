@@ -12,7 +12,9 @@ from rich import filesize
 
 from dynakv import BackupInfo, BackupStore
 from dynakv._common.reading import counted
-from dynakv.cli._output import FAILED, Json, print_data, print_table, reports_errors, say
+from dynakv.cli._errors import FAILED, reports_errors
+from dynakv.cli._options import Json
+from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._progress import Progress
 
 __all__ = ["Endpoint", "app", "info_as_data", "summary_of"]

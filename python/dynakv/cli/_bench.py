@@ -10,16 +10,10 @@ from typing import Annotated, NamedTuple
 import typer
 
 import dynakv
-from dynakv.cli._output import (
-    At,
-    Json,
-    certificate_in_use,
-    login_in_use,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-)
+from dynakv.cli._connecting import certificate_in_use, login_in_use
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._options import At, Json
+from dynakv.cli._output import print_data, print_table, say
 
 __all__ = ["bench"]
 

@@ -11,7 +11,9 @@ import typer
 
 from dynakv import _core
 from dynakv._server.certificates import AUTHORITY_DAYS, DAYS, certify, hosts_of, make_authority
-from dynakv.cli._output import Json, print_data, reports_errors, say
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._options import Json
+from dynakv.cli._output import print_data, say
 
 __all__ = ["app"]
 

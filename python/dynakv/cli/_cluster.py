@@ -16,22 +16,12 @@ from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.mismatches import mismatches
 from dynakv._admin.ownership import Ownership, fair_shares, ownership
 from dynakv._common.reading import by_name, counted
+from dynakv.cli._connecting import certificate_in_use, connect
 from dynakv.cli._doctor import examine
-from dynakv.cli._output import (
-    FAILED,
-    At,
-    Json,
-    Timeout,
-    bytes_as_data,
-    certificate_in_use,
-    connect,
-    console,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-    text_as_bytes,
-)
+from dynakv.cli._encodings import bytes_as_data, text_as_bytes
+from dynakv.cli._errors import FAILED, reports_errors
+from dynakv.cli._options import At, Json, Timeout
+from dynakv.cli._output import console, print_data, print_table, say
 
 __all__ = ["doctor", "ring", "status", "where"]
 

@@ -7,19 +7,11 @@ from typing import Annotated
 
 import typer
 
-from dynakv.cli._output import (
-    At,
-    Json,
-    Null,
-    Timeout,
-    bytes_as_data,
-    connect,
-    print_data,
-    print_fields,
-    reports_errors,
-    say,
-    text_as_bytes,
-)
+from dynakv.cli._connecting import connect
+from dynakv.cli._encodings import bytes_as_data, text_as_bytes
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._options import At, Json, Null, Timeout
+from dynakv.cli._output import print_data, print_fields, say
 from dynakv.cli._quorums import ReadQuorum, as_quorum
 from dynakv.cli._scan import after_option, print_key, start_key, values_as_data
 

@@ -8,8 +8,10 @@ from typing import Annotated
 import typer
 
 import dynakv
-from dynakv.cli._output import Json, print_data, print_table, reports_errors
-from dynakv.cli._serve import node_config
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._node_settings import node_config
+from dynakv.cli._options import Json
+from dynakv.cli._output import print_data, print_table
 
 __all__ = ["app"]
 

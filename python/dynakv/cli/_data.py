@@ -12,27 +12,18 @@ import typer
 import dynakv
 from dynakv._common.reading import counted
 from dynakv.cli._buckets import stats_if_available
-from dynakv.cli._escapes import printable, quoted
-from dynakv.cli._output import (
-    CONFLICT,
-    FAILED,
-    At,
-    Json,
-    Null,
-    Timeout,
+from dynakv.cli._connecting import connect
+from dynakv.cli._encodings import (
     bytes_as_data,
-    connect,
     context_from_token,
     context_token,
     keys_in,
-    print_data,
-    print_fields,
-    print_table,
-    reports_errors,
-    say,
-    sibling_advice,
     text_as_bytes,
 )
+from dynakv.cli._errors import CONFLICT, FAILED, reports_errors, sibling_advice
+from dynakv.cli._escapes import printable, quoted
+from dynakv.cli._options import At, Json, Null, Timeout
+from dynakv.cli._output import print_data, print_fields, print_table, say
 from dynakv.cli._quorums import Mode, PriorQuorum, ReadQuorum, WriteQuorum, as_quorum
 from dynakv.cli._scan import delete_all
 from dynakv.cli._typed_json import printed_value

@@ -258,7 +258,7 @@ def check_settings(at: str | None, listen: str) -> Iterator[Finding]:
     """The configurations of a running cluster's nodes agree with it, and with each other."""
     from dynakv import DynakvError
     from dynakv._admin.mismatches import mismatches
-    from dynakv.cli._output import connect
+    from dynakv.cli._connecting import connect
 
     if at is None and next(check_port(listen)).state != "warn":
         return

@@ -7,19 +7,12 @@ from typing import Annotated
 import typer
 
 import dynakv
+from dynakv.cli._connecting import connect
 from dynakv.cli._data import BucketOption, CollectionOption, KeyArgument
-from dynakv.cli._output import (
-    At,
-    Json,
-    Timeout,
-    connect,
-    keys_in,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-    text_as_bytes,
-)
+from dynakv.cli._encodings import keys_in, text_as_bytes
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._options import At, Json, Timeout
+from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._quorums import Mode, PriorQuorum, ReadQuorum, WriteQuorum, as_quorum
 
 __all__ = ["app", "show_failure", "show_trace"]

@@ -14,10 +14,13 @@ from dynakv._common.arguments import bucket_name
 from dynakv._common.expiry import expiry_of
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
+from dynakv.cli._connecting import connect
+from dynakv.cli._errors import reports_errors
 from dynakv.cli._escapes import printable, quoted
 from dynakv.cli._import_check import ImportCheck
 from dynakv.cli._importer import Counts, Importer
-from dynakv.cli._output import At, Json, Timeout, connect, print_data, reports_errors, say
+from dynakv.cli._options import At, Json, Timeout
+from dynakv.cli._output import print_data, say
 from dynakv.cli._progress import Progress
 from dynakv.cli._records import Record, Schema, read_records
 from dynakv.cli._redis_source import is_redis_url

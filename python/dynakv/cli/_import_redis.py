@@ -12,8 +12,10 @@ import dynakv
 from dynakv import DynakvError, StorageError
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
+from dynakv.cli._encodings import bytes_as_data
+from dynakv.cli._errors import FAILED
 from dynakv.cli._escapes import quoted
-from dynakv.cli._output import FAILED, bytes_as_data, print_data, say
+from dynakv.cli._output import print_data, say
 from dynakv.cli._progress import Progress
 from dynakv.cli._redis_copy import RedisCopy
 from dynakv.cli._redis_source import RedisSource, open_redis

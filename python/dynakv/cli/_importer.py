@@ -30,8 +30,8 @@ from dynakv._data.key_operations import KeyOperations
 from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART
 from dynakv._data.size_estimate import SizeEstimate
 from dynakv._data.steps import ALWAYS, ONLY_IF_ABSENT
+from dynakv.cli._encodings import raw_bucket
 from dynakv.cli._import_values import ValueChoice, ValuesOf, about, is_container, joined
-from dynakv.cli._output import raw_bucket
 from dynakv.cli._records import Record
 from dynakv.cli._typed_json import KINDS, elements_of, holds_same, steps_for
 

@@ -14,8 +14,12 @@ from typing import Annotated
 import typer
 
 import dynakv
+from dynakv.cli._connecting import connect
+from dynakv.cli._encodings import text_as_bytes
+from dynakv.cli._errors import reports_errors
 from dynakv.cli._escapes import printable
-from dynakv.cli._output import At, Timeout, connect, reports_errors, say, text_as_bytes
+from dynakv.cli._options import At, Timeout
+from dynakv.cli._output import say
 from dynakv.cli._process_tree import ProcessTree
 
 __all__ = ["lock"]

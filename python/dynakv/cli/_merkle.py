@@ -9,18 +9,11 @@ import typer
 
 import dynakv
 from dynakv._common.reading import by_name
-from dynakv.cli._output import (
-    FAILED,
-    At,
-    Json,
-    Timeout,
-    connect,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-    text_as_bytes,
-)
+from dynakv.cli._connecting import connect
+from dynakv.cli._encodings import text_as_bytes
+from dynakv.cli._errors import FAILED, reports_errors
+from dynakv.cli._options import At, Json, Timeout
+from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._verify import print_uneven, uneven_as_data
 
 __all__ = ["merkle"]

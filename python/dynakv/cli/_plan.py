@@ -19,16 +19,10 @@ from dynakv._admin.member_changes import copy_bytes, plan_change, unfinished_wor
 from dynakv._admin.obstacles import down_members, listed, obstacles
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name
-from dynakv.cli._output import (
-    At,
-    Json,
-    Timeout,
-    connect,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-)
+from dynakv.cli._connecting import connect
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._options import At, Json, Timeout
+from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._repair_progress import Estimate
 
 __all__ = ["app"]

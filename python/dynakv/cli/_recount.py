@@ -9,8 +9,11 @@ import typer
 
 import dynakv
 from dynakv._common.reading import counted
+from dynakv.cli._connecting import connect
+from dynakv.cli._errors import FAILED, reports_errors
 from dynakv.cli._escapes import printable, quoted
-from dynakv.cli._output import FAILED, At, Json, Timeout, connect, print_data, reports_errors, say
+from dynakv.cli._options import At, Json, Timeout
+from dynakv.cli._output import print_data, say
 
 __all__ = ["recount"]
 

@@ -13,15 +13,10 @@ import dynakv
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name
 from dynakv._server.status import equal_ago_of_pairs
-from dynakv.cli._output import (
-    At,
-    Json,
-    connect,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-)
+from dynakv.cli._connecting import connect
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._options import At, Json
+from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._repair_progress import Progress
 
 __all__ = ["repair"]

@@ -1,85 +1,34 @@
-"""serve and up: nodes that run until they are told to stop."""
+"""serve: a node that runs until it is told to stop."""
 
 from __future__ import annotations
 
 import os
-import signal
-import socket
 import threading
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Annotated, Any, Literal
+from typing import Annotated, Literal
 
 import typer
 
 import dynakv
-from dynakv._common.arguments import bucket_name
-from dynakv._server.cluster_config import ClusterNode
 from dynakv._server.formation import form_cluster, join_other_shards, rejoin_former_cluster
-from dynakv.cli._output import (
-    FAILED,
-    Certificate,
-    Json,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-    unheard_is_fine,
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._node_settings import (
+    RESP_CONSISTENCY_HELP,
+    explicit_settings,
+    node_config,
+    overridden_settings,
+    parse_members,
 )
+from dynakv.cli._options import Certificate, Json
+from dynakv.cli._output import print_data, say, unheard_is_fine
+from dynakv.cli._service import LOOK_EVERY_S, tell_service_manager, told_to_stop
 
-__all__ = ["parse_members", "serve", "up"]
+__all__ = ["serve"]
 
-_LOOK_EVERY_S = 0.2
-# In which all nodes hear that another one has left.
-_NEWS_S = 10.0
 # The shards of one machine form their cluster before their addresses are printed.
 _FORMING_S = 1.0
-
-_RESP_CONSISTENCY = (
-    "Kind of a new Redis database. strong has lists, sorted sets and atomic transactions; eventual "
-    "stays writable during a partition."
-)
-
-
-@contextmanager
-def _told_to_stop() -> Iterator[threading.Event]:
-    """Give an event that Ctrl-C and SIGTERM set; the old handlers come back afterwards."""
-    event = threading.Event()
-    signals = (signal.SIGINT, signal.SIGTERM)
-    before = [signal.signal(number, lambda *_: event.set()) for number in signals]
-    try:
-        yield event
-    finally:
-        for number, handler in zip(signals, before, strict=True):
-            signal.signal(number, handler)
-
-
-def parse_members(texts: list[str]) -> dict[str, str]:
-    """Read ``NAME=HOST:PORT`` for each first member.
-
-    Raises
-    ------
-    typer.BadParameter
-        One is malformed, or a name comes twice.
-
-    Examples
-    --------
-    >>> parse_members(["n1=127.0.0.1:7401", "n2=127.0.0.1:7402"])
-    {'n1': '127.0.0.1:7401', 'n2': '127.0.0.1:7402'}
-    """
-    members: dict[str, str] = {}
-    for text in texts:
-        name, equals, address = text.partition("=")
-        host, colon, port = address.rpartition(":")
-        if not (name and equals and host and colon and port.isdecimal()):
-            raise typer.BadParameter(
-                f"invalid member {text!r}; use NAME=HOST:PORT", param_hint="--member"
-            )
-        if name in members:
-            raise typer.BadParameter(f"duplicate member name {name!r}", param_hint="--member")
-        members[name] = address
-    return members
 
 
 def _beside(first: dynakv.Node, shard: dynakv.NodeConfig) -> dynakv.NodeConfig:
@@ -103,47 +52,6 @@ def _start_without_peers(nodes: list[dynakv.Node], settings: dynakv.NodeConfig) 
     for node in nodes:
         with suppress(dynakv.DynakvError):  # _watch goes on waiting, or reports the failure
             node.wait_ready(_FORMING_S)
-
-
-def _explicit_settings(path: Path | None, given: Mapping[str, Any]) -> dict[str, Any]:
-    content = {name: value for name, value in given.items() if value not in (None, {})}
-    return content if path is None else dynakv.NodeConfig.read_toml(path) | content
-
-
-def _overridden_settings(explicit: Mapping[str, Any], layout: dynakv.Layout) -> list[str]:
-    """Return a warning for each configured bucket property that differs from the cluster's."""
-    warnings = []
-    for bucket, wanted in (("", explicit), *explicit.get("buckets", {}).items()):
-        for name, actual in layout.properties(bucket_name(bucket) if bucket else b"").items():
-            if name in wanted and str(wanted[name]) != str(actual):
-                where = f" of bucket {bucket!r}" if bucket else ""
-                given, kept = (f"{name} = {value}".lower() for value in (wanted[name], actual))
-                warnings.append(
-                    f"warning: the setting {given}{where} is ignored; it applies only to a new "
-                    f"cluster, and this one has {kept}. Change it with dynakv bucket"
-                )
-    return warnings
-
-
-def node_config(path: Path | None, given: Mapping[str, Any]) -> dynakv.NodeConfig:
-    """Combine a configuration file with the options that were given; options win.
-
-    A node that is one of ``members`` listens on its address there unless ``listen`` says otherwise.
-
-    Raises
-    ------
-    ConfigError
-        The file or a value cannot be used.
-    """
-    content = _explicit_settings(path, given)
-    own = content.get("members", {}).get(content.get("name"))
-    if own is not None:
-        content.setdefault("listen", own)
-    content.setdefault("log_level", "info")  # a server says what happens to it
-    n = content.get("n", 3)
-    for name in ("r", "w"):
-        content.setdefault(name, min(2, n) if isinstance(n, int) else 2)
-    return dynakv.NodeConfig.from_fields(content, origin=str(path or "dynakv serve"))
 
 
 @reports_errors
@@ -304,7 +212,7 @@ def serve(
         ),
     ] = None,
     resp_consistency: Annotated[
-        Literal["eventual", "strong"] | None, typer.Option(help=_RESP_CONSISTENCY)
+        Literal["eventual", "strong"] | None, typer.Option(help=RESP_CONSISTENCY_HELP)
     ] = None,
     resp_quorum: Annotated[
         Literal["bucket", "local_quorum"] | None,
@@ -347,9 +255,9 @@ def serve(
         "accept_backup": accept_backup or None,
     }
     settings = node_config(config, given)
-    explicit = _explicit_settings(config, given)
+    explicit = explicit_settings(config, given)
     configs = [settings] if settings.shards is None else settings.for_shards()
-    with _told_to_stop() as stop, ExitStack() as running:
+    with told_to_stop() as stop, ExitStack() as running:
         nodes = [running.enter_context(dynakv.Node(configs[0]))]
         for each in configs[1:]:
             nodes.append(running.enter_context(dynakv.Node(_beside(nodes[0], each))))
@@ -379,7 +287,7 @@ def serve(
         def announce() -> None:
             tell_service_manager("STATUS=ready")
             if layout := nodes[0].layout:
-                for warning in _overridden_settings(explicit, layout):
+                for warning in overridden_settings(explicit, layout):
                     say(warning, stderr=True)
             if not as_json:
                 say(f"{settings.name} is ready; press Ctrl-C to stop it")
@@ -397,17 +305,6 @@ def serve(
                 raise node.failure
 
 
-def tell_service_manager(state: str) -> None:
-    """Tell systemd how it goes (sd_notify); does nothing where no such manager has started it."""
-    address = os.environ.get("NOTIFY_SOCKET", "")
-    if not address:
-        return
-    if address.startswith("@"):  # an address without a file
-        address = "\0" + address[1:]
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, suppress(OSError):
-        manager.sendto(state.encode(), address)
-
-
 def _watch(nodes: list[dynakv.Node], stop: threading.Event, announce: Callable[[], None]) -> None:
     """Return when the nodes are told to stop, one has failed, or all have left the cluster."""
 
@@ -417,7 +314,7 @@ def _watch(nodes: list[dynakv.Node], stop: threading.Event, announce: Callable[[
         return have_left and len(failures) < len(nodes)
 
     is_announced = False
-    while not stop.wait(_LOOK_EVERY_S):
+    while not stop.wait(LOOK_EVERY_S):
         if not go_on():
             if not rejoin_former_cluster(nodes):
                 return
@@ -429,131 +326,3 @@ def _watch(nodes: list[dynakv.Node], stop: threading.Event, announce: Callable[[
             is_announced = True
             with unheard_is_fine():
                 announce()
-
-
-@reports_errors
-def up(
-    nodes: Annotated[int, typer.Argument(metavar="N", min=1, max=64, help="Number of nodes.")] = 3,
-    *,
-    process: Annotated[
-        bool,
-        typer.Option("--process", help="Run each node in its own process instead of a thread."),
-    ] = False,
-    directory: Annotated[
-        Path | None,
-        typer.Option(
-            "--dir",
-            metavar="D",
-            help="Data directory. Default: a temporary directory that is removed on exit.",
-        ),
-    ] = None,
-    durability: Annotated[
-        str,
-        typer.Option(
-            metavar="group|os",
-            help="Acknowledge a write after fsync (group), or once the operating system has it "
-            "(os), which does not survive a power loss.",
-        ),
-    ] = "group",
-    dashboard: Annotated[
-        bool,
-        typer.Option(
-            "--dashboard",
-            help="Serve a live status page from each node. Cannot be combined with --process.",
-        ),
-    ] = False,
-    resp: Annotated[
-        bool, typer.Option("--resp", help="Serve the Redis protocol from each node, on free ports.")
-    ] = False,
-    resp_port: Annotated[
-        int | None,
-        typer.Option(
-            metavar="PORT",
-            min=1,
-            max=65535,
-            help="Serve the Redis protocol on consecutive ports from this one on, such as 6379.",
-        ),
-    ] = None,
-    resp_consistency: Annotated[
-        Literal["eventual", "strong"], typer.Option(help=_RESP_CONSISTENCY)
-    ] = "eventual",
-    http_api: Annotated[
-        bool, typer.Option("--http-api", help="Serve the HTTP API from each node, on free ports.")
-    ] = False,
-    as_json: Json = False,
-) -> None:
-    """Run a local development cluster until Ctrl-C."""
-    if dashboard and process:
-        raise typer.BadParameter("--dashboard cannot be combined with --process")
-    mode: Literal["thread", "process"] = "process" if process else "thread"
-    http = "127.0.0.1:0" if dashboard else ""
-    with (
-        _told_to_stop() as stop,
-        dynakv.LocalCluster(
-            nodes,
-            mode=mode,
-            data_dir=directory,
-            durability=durability,
-            http=http,
-            http_api=http_api,
-            resp=f"127.0.0.1:{resp_port}" if resp_port else resp,
-            resp_consistency=resp_consistency,
-        ) as cluster,
-    ):
-        with unheard_is_fine():
-            if as_json:
-                named = [_addresses_of(node) for node in cluster.nodes]
-                print_data({"nodes": named, "mode": mode, "data_dir": str(cluster.data_dir)})
-            else:
-                _introduce(cluster, temporary=directory is None)
-        gone: set[str] = set()
-        while not stop.wait(_LOOK_EVERY_S):
-            ended = {node.name for node in cluster.nodes if not node.running} - gone
-            if not ended:
-                continue
-            names = ", ".join(sorted(ended))
-            if not _have_left(cluster, ended, stop):
-                say(f"dynakv: {names} stopped unexpectedly", stderr=True)
-                raise typer.Exit(FAILED)
-            gone |= ended
-            with unheard_is_fine():
-                say(f"{names} left the cluster; data handover is complete", stderr=as_json)
-    if not as_json:
-        say("all nodes stopped")
-
-
-def _have_left(cluster: dynakv.LocalCluster, names: set[str], stop: threading.Event) -> bool:
-    """Return whether nodes that ended are no members any more; the others hear that soon after."""
-    for _ in range(round(_NEWS_S / _LOOK_EVERY_S)):
-        if not any(cluster.running):
-            return False
-        if names.isdisjoint(member.name for member in cluster.layout().members):
-            return True
-        if stop.wait(_LOOK_EVERY_S):
-            return True  # all nodes stop now
-    return False
-
-
-def _addresses_of(node: ClusterNode) -> dict[str, str]:
-    ports = {"resp": node.resp_address, "http": node.http_address if node.config.http_api else ""}
-    own = {"name": node.name, "address": node.address}
-    return own | {protocol: address for protocol, address in ports.items() if address}
-
-
-def _introduce(cluster: dynakv.LocalCluster, *, temporary: bool) -> None:
-    members = [node.member for node in cluster.nodes]
-    rows = [_addresses_of(node) for node in cluster.nodes]
-    print_table(["node", *list(rows[0])[1:]], [list(row.values()) for row in rows])
-    say("")
-    at = ",".join(each.address for each in members)
-    say(f"try      dynakv status --at {members[0].address}")
-    say(f"         dynakv put hello world --at {members[0].address}")
-    say(f'Python   dynakv.connect("{at}")')
-    if "resp" in rows[0]:
-        say(f"Redis    redis-cli -u redis://{rows[0]['resp']}")
-    if "http" in rows[0]:
-        say(f"HTTP     curl -X PUT -d world http://{rows[0]['http']}/v1/buckets/default/keys/hello")
-    if pages := cluster.http_addresses:
-        say("web      " + " ".join(f"http://{page}/" for page in pages))
-    say(f"data     {cluster.data_dir}" + (" (removed on exit)" if temporary else ""))
-    say("Press Ctrl-C to stop all nodes.")

@@ -13,7 +13,10 @@ from typing import Any
 import typer
 
 import dynakv
-from dynakv.cli._output import FAILED, At, Timeout, connect, reports_errors, say
+from dynakv.cli._connecting import connect
+from dynakv.cli._errors import FAILED, reports_errors
+from dynakv.cli._options import At, Timeout
+from dynakv.cli._output import say
 
 __all__ = ["shell"]
 

@@ -9,7 +9,9 @@ from typing import Annotated, Any
 import typer
 
 from dynakv import sim
-from dynakv.cli._output import FAILED, Json, print_data, reports_errors, say
+from dynakv.cli._errors import FAILED, reports_errors
+from dynakv.cli._options import Json
+from dynakv.cli._output import print_data, say
 
 __all__ = ["app"]
 

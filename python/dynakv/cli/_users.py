@@ -8,16 +8,10 @@ import typer
 
 from dynakv._admin.users import Grant, Right, describe_grants, users_in
 from dynakv._common.reading import readable
-from dynakv.cli._output import (
-    At,
-    Json,
-    Timeout,
-    connect,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-)
+from dynakv.cli._connecting import connect
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._options import At, Json, Timeout
+from dynakv.cli._output import print_data, print_table, say
 
 __all__ = ["app"]
 

@@ -10,15 +10,10 @@ import typer
 
 import dynakv
 from dynakv._common.reading import readable
-from dynakv.cli._output import (
-    FAILED,
-    Json,
-    bytes_as_data,
-    print_data,
-    print_table,
-    reports_errors,
-    say,
-)
+from dynakv.cli._encodings import bytes_as_data
+from dynakv.cli._errors import FAILED, reports_errors
+from dynakv.cli._options import Json
+from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._progress import Progress
 
 __all__ = ["print_uneven", "uneven_as_data", "verify"]

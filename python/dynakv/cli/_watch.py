@@ -15,16 +15,10 @@ from rich.live import Live
 import dynakv
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name
-from dynakv.cli._output import (
-    At,
-    Json,
-    Timeout,
-    connect,
-    console,
-    make_table,
-    reports_errors,
-    say,
-)
+from dynakv.cli._connecting import connect
+from dynakv.cli._errors import reports_errors
+from dynakv.cli._options import At, Json, Timeout
+from dynakv.cli._output import console, make_table, say
 
 __all__ = ["changes", "events", "rates", "top"]
 

@@ -23,7 +23,7 @@ from dynakv import __main__ as entry
 typer_testing = pytest.importorskip("typer.testing")
 pytest.importorskip("rich")
 
-from dynakv.cli import _cluster, _doctor, _output, _serve  # noqa: E402
+from dynakv.cli import _cluster, _doctor, _node_settings  # noqa: E402
 from dynakv.cli._app import app  # noqa: E402
 
 WaitUntil = Callable[..., None]
@@ -274,8 +274,7 @@ def test_where_names_the_owners(cli: Cli, cluster: dynakv.LocalCluster, key: str
 
 
 def test_names_are_sorted_as_people_do() -> None:
-    assert doctest.testmod(_output).failed == 0
-    assert doctest.testmod(_serve).failed == 0
+    assert doctest.testmod(_node_settings) == (0, 1)
     assert doctest.testmod(_cluster).failed == 0
 
 
@@ -597,13 +596,13 @@ def test_shards_take_the_next_ports() -> None:
 def test_node_config_takes_the_file_and_lets_options_win(tmp_path: Path) -> None:
     path = tmp_path / "node.toml"
     path.write_text('name = "a"\ndata_dir = "d"\ndurability = "os"\nn = 1\n')
-    config = _serve.node_config(path, {"name": "b", "durability": None, "insecure": False})
+    config = _node_settings.node_config(path, {"name": "b", "durability": None, "insecure": False})
     assert (config.name, config.durability, config.n, config.w) == ("b", "os", 1, 1)
     assert config.log_level == "info"
     path.write_text('name = "a"\ndata_dir = "d"\nlog_level = "error"\n')
-    assert _serve.node_config(path, {"log_level": None}).log_level == "error"
+    assert _node_settings.node_config(path, {"log_level": None}).log_level == "error"
     with pytest.raises(dynakv.ConfigError, match="cannot read"):
-        _serve.node_config(tmp_path / "absent.toml", {})
+        _node_settings.node_config(tmp_path / "absent.toml", {})
 
 
 # ------------------------------------------------------------------ doctor
