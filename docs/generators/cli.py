@@ -67,7 +67,7 @@ def _row(parameter: Any) -> Row:
     sentences = [prose(parameter.help or "")]
     if parameter.multiple and "repeat" not in sentences[0].lower():
         sentences.append("Repeatable.")
-    if default := _default(parameter):
+    if parameter.show_default and (default := _default(parameter)):
         sentences.append(f"Default: `{default}`.")
     if parameter.envvar:
         sentences.append(f"Environment: `{parameter.envvar}`.")

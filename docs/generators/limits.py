@@ -255,12 +255,12 @@ LIMITS = {
         Limit("Command or transaction", size, _OPTIONS, "kValueBytesHardMax"),
         Limit("Records that it changes", count, _RECORDS, "kOperationChangesMax",
               "An element is one, and a member of a sorted set two."),
-        Limit("Their size", size, _RECORDS, "kOperationEffectBytesMax",
+        Limit("Size of the records that it changes", size, _RECORDS, "kOperationEffectBytesMax",
               "With about 90 bytes of overhead for each."),
         Limit("Records that it examines", count, _RECORDS, "kOperationRecordsMax",
               "Tombstones count. Use `HSCAN` and the like for larger keys."),
         Limit("Bytes that it examines", size, _RECORDS, "kOperationWorkBytesMax"),
-        Limit("Its reply, if it writes", size, "protocol/strong/executor.h",
+        Limit("Reply of a command that writes", size, "protocol/strong/executor.h",
               "kProgramReplyBytesMax"),
         Limit("Time for which it is retried", duration, "node/resp/strong_executor.h",
               "kStrongTimeout", "`TRYAGAIN` or `INDOUBT`; a worker is disconnected."),
@@ -285,7 +285,7 @@ LIMITS = {
     "Watches": [
         Limit("Watches registered at a node", count, "protocol/requests/watch_registry.h",
               "kWatchCountMax", "Further watchers poll."),
-        Limit("Those of one client", count, "protocol/requests/watch_registry.h",
+        Limit("Watches of one client at a node", count, "protocol/requests/watch_registry.h",
               "kClientWatchCountMax",
               "Further watchers poll. A registration causes one notice of a change, however "
               "slow its client is."),

@@ -132,9 +132,10 @@ class NodeConfig:
         The address at which the node serves the Redis protocol, as "host:port". Port 0 selects a
         free port. If empty, the protocol is disabled.
     resp_consistency : "eventual" or "strong"
-        What the first write through this node makes of a Redis database: a ``crdt`` bucket, which
-        stays writable during a partition, or a strong one, which has lists, sorted sets, blocking
-        commands and atomic transactions. An existing database keeps its kind.
+        The kind of a Redis database that is created by a write through this node. An eventual one
+        is a ``crdt`` bucket, and needs any R or W nodes. A strong one needs a majority of its
+        owners, and has lists, sorted sets, blocking commands and atomic transactions. An existing
+        database keeps its kind.
     resp_quorum : "bucket" or "local_quorum"
         The read and write quorum of this node's Redis clients in eventual databases: the bucket's
         `r` and `w`, or a majority of the replicas in the node's datacenter. Commands that need a

@@ -268,7 +268,7 @@ class GetResult(Generic[V]):
         SiblingsError
             If the key has siblings and there is no resolver. The error carries this result.
         WrongType
-            If the key holds a set, map, list or sorted set.
+            If the key holds a set, map, list, sorted set or stream.
         """
         if self._siblings is None and isinstance(self._got, _core.Got):  # most reads want only this
             raw = self._got.only_value()

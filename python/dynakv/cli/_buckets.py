@@ -248,7 +248,8 @@ def accept_loss(
 ) -> None:
     """Let a strong bucket resume after a majority of some partitions' owners lost their data.
 
-    Those partitions continue with what their owners have left. Start or remove all nodes first.
+    Those partitions continue with what their owners have left. First start every member that
+    is down, or declare it dead.
     """
     _require_terminal(yes=yes)
     with connect(at, timeout) as client:

@@ -161,7 +161,7 @@ def get(
     """Read a key and print its value.
 
     If the key has several siblings, all of them are printed and the exit code is 4. If the key has
-    no value, the exit code is 1. A set, map, list or sorted set is printed as JSON.
+    no value, the exit code is 1. A set, map, list, sorted set or stream is printed as JSON.
     """
     with connect(at, timeout) as client:
         values = keys_in(client.bucket(bucket), collection)

@@ -69,7 +69,9 @@ def backup(
             "--timeout",
             metavar="SECONDS",
             min=0.001,
-            help="Timeout of a snapshot; with --to, of a request, and 10 by default.",
+            help="Seconds to wait for a snapshot, 600 by default. With --to, seconds to wait for "
+            "each request, 10 by default.",
+            show_default=False,
         ),
     ] = _SNAPSHOT_TIMEOUT_S,
     as_json: Json = False,

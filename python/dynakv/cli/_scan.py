@@ -97,7 +97,7 @@ def scan(
     timeout: Timeout = 5.0,
     as_json: Json = False,
 ) -> None:
-    """List the keys of a bucket in hash order.
+    """List the keys of a bucket in hash order, or of a single-partition bucket in byte order.
 
     If more than --limit keys match, the option that continues the scan is printed on standard
     error.
