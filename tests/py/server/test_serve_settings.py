@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import json
+import shutil
 
 import dynakv
 import pytest
@@ -39,6 +40,7 @@ def test_the_settings_of_a_single_node(machines):
         script_timeout=0,
         value_bytes_max=5000,
         sibling_count_max=2,
+        slow_request=1e-6,
         backup_dir="snapshots",
         log_format="json",
         conflict="lww",
@@ -68,6 +70,7 @@ def test_the_settings_of_a_single_node(machines):
             client.eval("return 1", 0)
     lines = [json.loads(line) for line in machines.log("a").splitlines() if line.startswith("{")]
     assert {line["node"] for line in lines} == {"a"}
+    assert any(line["message"].startswith("slow put in bucket carts") for line in lines)
 
 
 @pytest.mark.extended
@@ -102,6 +105,92 @@ def test_quorums(machines, sloppy):
         else:
             with pytest.raises(dynakv.QuorumError):
                 kv.put(key, b"new")
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("is_changed", [False, True])
+def test_the_settings_of_storage_and_memory(machines, is_changed):
+    changes = {"durability": "os", "custom_memtable": False, "in_flight_bytes_max": 34 << 20}
+    settings = changes if is_changed else {}
+    machines.configure("a", n=1, resp=machines.resp("a"), value_bytes_max=16 << 20, **settings)
+    machines.start("a")
+    with machines.connect("a") as kv:
+        for number in range(100):
+            kv.put(f"k{number}", VALUE)
+        [node] = kv.admin.status()
+    assert (node.counters["node.syncs"] < 100) == is_changed
+    assert "slow put" not in machines.log("a")
+    store = machines.directory / "a" / "db"
+    assert ("SlotMemtableFactory" in max(store.glob("OPTIONS-*")).read_text()) != is_changed
+    with redis_at(machines, "a") as client:
+        try:  # the port holds a quarter of in_flight_bytes_max
+            is_stored = client.set("large", b"v" * (12 << 20))
+        except redis.RedisError:
+            is_stored = False
+    assert is_stored != is_changed
+
+
+@pytest.mark.extended
+def test_tls(machines):
+    machines.run("a", "certs", "init", "ca")
+    machines.run("a", "certs", "node", "ca", "a")
+    machines.run("a", "certs", "client", "ca", "app")
+    machines.configure("a", n=1, tls="ca/a")
+    machines.start("a")
+    with machines.connect("a", tls=machines.directory / "ca/app") as kv:
+        kv.put("k", VALUE)
+    with pytest.raises(dynakv.NoNodesAvailable):
+        dynakv.connect(machines.address("a"), connect_timeout=1)
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize(("insecure", "error"), [(False, "insecure"), (True, "cannot listen")])
+def test_only_insecure_gets_as_far_as_binding_another_address(machines, insecure, error):
+    unassigned = f"192.0.2.1:{machines.port('a')}"  # RFC 5737
+    machines.configure("a", n=1, listen=unassigned, insecure=insecure)
+    machines.launch("a")
+    assert machines.exit_code("a") == (1 if insecure else 2)
+    assert error in machines.log("a")
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize(("read_repair", "repairs"), [("off", 0), ("blocking", 1)])
+def test_read_repair_without_anti_entropy(machines, read_repair, repairs):
+    machines.form("a", "b", "c", read_repair=read_repair, anti_entropy=False)
+    machines.wait_until_whole("a")
+    with machines.connect("a") as kv:
+        coordinator, informed, stale = kv.layout.owners(b"k")
+        machines.kill(stale)
+        kv.put("k", VALUE)
+    machines.kill(coordinator)  # with the hint
+    machines.start(stale)
+    with machines.connect(informed) as kv:
+
+        def statuses():
+            return kv.admin.status()
+
+        machines.wait(lambda: sum(bool(node.connected) for node in statuses()) == 2)
+        assert kv.get("k").value == VALUE
+        assert sum(node.counters.get("read_repairs", 0) for node in statuses()) == repairs
+        assert {peer.equal_ago for node in statuses() for peer in node.peers} == {None}
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("accepts", [False, True])
+def test_accept_backup(machines, accepts):
+    machines.form("a", "b", n=2, accept_backup=accepts)
+    with machines.connect("a") as kv:
+        kv.put("k", VALUE)
+        machines.kill("b")
+        shutil.copytree(machines.directory / "b", machines.directory / "backup")
+        machines.start("b")
+        machines.wait_until_whole("a")
+        kv.delete("k")
+        machines.wait(lambda: not kv.admin.explain_tombstone("k").holders)
+    machines.lose_disk("b")
+    shutil.copytree(machines.directory / "backup", machines.directory / "b")
+    machines.launch("b")
+    machines.wait_for_log("b", "is ready" if accepts else "start the node with an empty directory")
 
 
 @pytest.mark.extended
