@@ -289,13 +289,19 @@ void HintTable::erase_if_unchanged(Now now, const NodeId& owner, const Hint& hin
 SlotSet HintTable::slots_of(BytesView bucket) {
   SlotSet slots;
   if (totals_.empty()) return slots;
-  const auto records = store_.scan(Space::hints, {}, {}, kLoadPage);
-  if (!records || records->has_more()) return slots.set();
-  for (const auto& [key, value] : *records) {
-    const auto parts = parse_hint_key(key);
-    if (parts && parts->bucket == bucket) slots.set(to_number(KeyRef(bucket, parts->key).slot()));
+  ScanLimit budget = kLoadPage;
+  for (Bytes first; !budget.is_reached();) {
+    const auto records = store_.scan(Space::hints, first, {}, budget);
+    if (!records) break;
+    for (const auto& record : *records) {
+      budget.take(record);
+      const auto parts = parse_hint_key(record.first);
+      if (parts && parts->bucket == bucket) slots.set(to_number(KeyRef(bucket, parts->key).slot()));
+    }
+    if (!records->has_more()) return slots;
+    first = records->next();
   }
-  return slots;
+  return slots.set();
 }
 
 void HintTable::note_erased(const ScanLimit::Record& stored) {
