@@ -48,9 +48,11 @@ class FreshnessChecker final : public Checker {
     }
     if (bucket.read_repair != ReadRepair::blocking || !reply.is_strict) return;
     if (cluster().was_resized(started.key.bucket) && !started.planned.quorum.is_default()) return;
+    // A local quorum whose coordinator is no owner is a majority of all owners.
+    const int counted = r == 0 && in.empty() ? n / 2 + 1 : r;
     for (const Shown& shown : shown_[started.key]) {
       const bool must_include =
-          shown.in.empty() ? in.empty() && r >= shown.r : have_common(shown.in, in);
+          shown.in.empty() ? in.empty() && counted >= shown.r : have_common(shown.in, in);
       if (shown.at >= started.at || !must_include) continue;
       if (faults().counted_a_forgetful_copy(started, reply, shown.r > default_r)) continue;
       if (!history().has_reached(started.key, object, shown.reached)) {
@@ -58,7 +60,7 @@ class FreshnessChecker final : public Checker {
       }
     }
     shown_[started.key].push_back(
-        {simulation().now(), r, in, reached_by_read(started.key, object)});
+        {simulation().now(), counted, in, reached_by_read(started.key, object)});
   }
 
   void on_item_listed(const Started& started, const GetReply& reply, const Object& item) override {
