@@ -135,7 +135,12 @@ bool StrongWorkload::may_have_lost_majority() const {
 
 bool StrongWorkload::are_all_members_running() const {
   return std::ranges::all_of(cluster_.placed().members, [this](const Member& member) {
-    return cluster_.whole_owner(member.id) >= 0;
+    // Not whole_owner(): a member that waits for a loss to be accepted counts as recovering.
+    const int host = simulation_.host_of(member.id);
+    if (host < 0) return false;
+    const SimNode& node = simulation_.node(host);
+    return node.is_running() && node.id() == member.id &&
+           node.core().counters().at("slots_to_copy") == 0;
   });
 }
 
