@@ -166,6 +166,8 @@ class Shrinker {
       fault.amount &= all;
       return fault.amount == 0 || fault.amount == all;
     });
+    std::erase_if(plan.layout_changes,
+                  [count](const PlannedChange& change) { return change.dead >= count; });
     return plan;
   }
 
