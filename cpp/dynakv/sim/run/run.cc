@@ -31,6 +31,8 @@ constexpr Duration kMovesMax = seconds(1800);
 constexpr Duration kFinalReadTimeoutMin = seconds(2);
 /// Of the many keys of some plans, every few are read at the end.
 constexpr int kFinalReadsMax = 24;
+/// In bytes per second.
+constexpr std::int64_t kFinalLinkRate = 100'000'000;
 /// No suspicion without a reason lasts longer.
 constexpr Duration kSuspicionMax = seconds(30);
 /// After the last reads: repairs and late hints arrive.
@@ -388,6 +390,9 @@ void Run::let_clients_learn() {
 // that still differ, and the second finds nothing left to repair (I7, I19).
 void Run::final_reads() {
   is_reading_at_end_ = true;
+  // A layout that is chosen late would fill a slow link for longer than a read waits for an owner.
+  std::int64_t& link_rate = simulation_.network().options().bytes_per_second;
+  if (link_rate != 0) link_rate = kFinalLinkRate;
   let_clients_learn();
   read_all_keys();
   let_moves_end();
