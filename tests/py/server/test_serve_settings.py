@@ -40,7 +40,6 @@ def test_the_settings_of_a_single_node(machines):
         script_timeout=0,
         value_bytes_max=5000,
         sibling_count_max=2,
-        slow_request=1e-6,
         backup_dir="snapshots",
         log_format="json",
         conflict="lww",
@@ -70,7 +69,6 @@ def test_the_settings_of_a_single_node(machines):
             client.eval("return 1", 0)
     lines = [json.loads(line) for line in machines.log("a").splitlines() if line.startswith("{")]
     assert {line["node"] for line in lines} == {"a"}
-    assert any(line["message"].startswith("slow put in bucket carts") for line in lines)
 
 
 @pytest.mark.extended
@@ -128,6 +126,14 @@ def test_the_settings_of_storage_and_memory(machines, is_changed):
         except redis.RedisError:
             is_stored = False
     assert is_stored != is_changed
+
+
+@pytest.mark.extended
+def test_slow_request(machines):
+    machines.form("a", "b", n=2, slow_request=1e-6)  # less than a round trip
+    with machines.connect("a") as kv:
+        kv.put("k", VALUE)
+    machines.wait(lambda: "slow put in bucket default" in machines.log("a") + machines.log("b"))
 
 
 @pytest.mark.extended
