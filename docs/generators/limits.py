@@ -40,13 +40,13 @@ _BUCKET = "domain/bucket/bucket.h"
 _ITEM_KEY = "domain/object/item_key.h"
 _TYPES = "domain/object/typed_operation.h"
 _TRANSACTION = "domain/strong/transaction.h"
-_BROKER = "node/resp/broker.h"
+_BROKER = "node/resp/pubsub/broker.h"
 _RECORDS = "protocol/containers/records.h"
 _USERS = "domain/bucket/users.h"
 _LAYOUT = "domain/layout/layout.h"
 _HTTP = "node/http/http_door.h"
 _HTTP_CONNECTION = "node/http/http_connection.h"
-_RESP_PARSER = "node/resp/resp_parser.h"
+_RESP_PARSER = "node/resp/connection/resp_parser.h"
 _CERTIFICATES = "adapters/openssl/openssl_certificates.h"
 _CONFIG = "_server/config.py"
 _OVERLOADED = "`Overloaded`."
@@ -222,7 +222,7 @@ LIMITS = {
               "kTimeoutSecondsMax"),
     ],
     "Redis protocol": [
-        Limit("Connections", count, "node/resp/session.h", "kConnectionCountMax",
+        Limit("Connections", count, "node/resp/connection/session.h", "kConnectionCountMax",
               "The largest are closed if all hold a quarter of `in_flight_bytes_max`. The HTTP "
               "API has an equal budget."),
         Limit("Words in a command", count, _RESP_PARSER, "kRespArgumentCountMax",
@@ -231,24 +231,24 @@ LIMITS = {
         Limit("Inline command", size, _RESP_PARSER, "kRespLineBytesMax"),
         Limit("Reply", size, "node/frontend/caller.h", "kResponseBytesMax"),
         Limit("Pattern", size, "node/resp/arguments.cc", "kPatternBytesMax"),
-        Limit("Keys of one connection in flight", count, "node/resp/pipeline.h",
+        Limit("Keys of one connection in flight", count, "node/resp/connection/pipeline.h",
               "kPipelineDepth", "Further ones wait."),
-        Limit("Time to authenticate", duration, "node/resp/resp_frontend.cc", "kLoginTimeout"),
-        Limit("Delay after a failed login", duration, "node/resp/connection_commands.cc",
+        Limit("Time to authenticate", duration, "node/resp/connection/resp_frontend.cc", "kLoginTimeout"),
+        Limit("Delay after a failed login", duration, "node/resp/connection/connection_commands.cc",
               "kLoginDelayFirst", "Doubles with each failure of the connection, up to five times."),
         Limit("Time in which a client neither reads its replies nor sends", duration,
-              "node/resp/resp_frontend.cc", "kReplyStallTimeout", "The connection is closed."),
+              "node/resp/connection/resp_frontend.cc", "kReplyStallTimeout", "The connection is closed."),
         Limit("Subscriptions of a connection", count, _BROKER, "kSubscriptionCountMax"),
-        Limit("Channel name", size, "node/resp/publication.h", "kChannelBytesMax"),
+        Limit("Channel name", size, "node/resp/pubsub/publication.h", "kChannelBytesMax"),
         Limit("Distinct patterns subscribed to at a node", count, _BROKER, "kPatternCountMax",
               "Each counts once for every 64 bytes."),
         Limit("Messages waiting for a subscriber, beyond its output buffer", size, _BROKER,
               "kInboxBytesMax", "The connection is closed."),
-        Limit("Memory of a script; its reply", size, "node/resp/call_context.h", "kScriptBytesMax",
+        Limit("Memory of a script; its reply", size, "node/resp/data/call_context.h", "kScriptBytesMax",
               "Its time is limited by `script_timeout`."),
-        Limit("Messages that a script publishes", size, "node/resp/script_runner.cc",
+        Limit("Messages that a script publishes", size, "node/resp/scripts/script_runner.cc",
               "kPublicationBytesMax"),
-        Limit("Scripts that a node remembers", size, "node/resp/script_cache.h",
+        Limit("Scripts that a node remembers", size, "node/resp/scripts/script_cache.h",
               "kScriptCacheBytesMax", "The least recently used are forgotten."),
     ],
     "Strong Redis databases": [
@@ -262,24 +262,24 @@ LIMITS = {
         Limit("Bytes that it examines", size, _RECORDS, "kOperationWorkBytesMax"),
         Limit("Reply of a command that writes", size, "protocol/strong/executor.h",
               "kProgramReplyBytesMax"),
-        Limit("Time for which it is retried", duration, "node/resp/strong_executor.h",
+        Limit("Time for which it is retried", duration, "node/resp/execution/strong_executor.h",
               "kStrongTimeout", "`TRYAGAIN` or `INDOUBT`; a worker is disconnected."),
         Limit("Time for which a worker's host is remembered in an outage", duration,
-              "node/resp/worker_hosts.h", "kWorkerHostTime"),
-        Limit("Such hosts", count, "node/resp/worker_hosts.h", "kWorkerHostCountMax",
+              "node/resp/connection/worker_hosts.h", "kWorkerHostTime"),
+        Limit("Such hosts", count, "node/resp/connection/worker_hosts.h", "kWorkerHostCountMax",
               "Workers of further ones may get `TRYAGAIN` after they reconnect."),
         Limit("Key that Python or HTTP reads at once", size, "protocol/containers/shown.h",
               "kShownContainerBytesMax", "With 64 bytes for each element. `ValueTooLarge`."),
         Limit("`COUNT` of a scan", count, "node/resp/arguments.h", "kScanPageCountMax",
               "A larger one is lowered."),
-        Limit("Scan cursors that a node remembers", size, "node/resp/scan_cursors.h",
+        Limit("Scan cursors that a node remembers", size, "node/resp/data/scan_cursors.h",
               "kCursorBytesMax", "A scan with a forgotten one starts again."),
-        Limit("Watched keys of a connection", count, "node/resp/session.h", "kWatchedKeyCountMax"),
+        Limit("Watched keys of a connection", count, "node/resp/connection/session.h", "kWatchedKeyCountMax"),
         Limit("Blocked clients", count, "domain/strong/key_wait.h", "kWaiterCountMax",
               "For all databases of one proposer. Further ones retry."),
-        Limit("Keys that one command waits for", count, "node/resp/data_commands.h",
+        Limit("Keys that one command waits for", count, "node/resp/data/data_commands.h",
               "kAwaitedKeyCountMax"),
-        Limit("Product of the lengths in `LCS`", count, "node/resp/lcs_command.cc",
+        Limit("Product of the lengths in `LCS`", count, "node/resp/data/lcs_command.cc",
               "kLcsCellCountMax"),
     ],
     "Watches": [

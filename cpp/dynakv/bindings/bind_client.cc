@@ -13,7 +13,7 @@
 #include "dynakv/bindings/results.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_operation.h"
-#include "dynakv/node/resp/interpreter.h"
+#include "dynakv/node/resp/execution/interpreter.h"
 #include "dynakv/node/support/resources.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/storage/store_keys.h"

@@ -13,7 +13,7 @@
 #include "dynakv/bindings/bind_layout.h"
 #include "dynakv/bindings/sim_handle.h"
 #include "dynakv/bindings/sim_history.h"
-#include "dynakv/node/resp/interpreter.h"
+#include "dynakv/node/resp/execution/interpreter.h"
 
 namespace dynakv {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/typed_value.h"
-#include "dynakv/node/resp/interpreter.h"
+#include "dynakv/node/resp/execution/interpreter.h"
 #include "dynakv/sim/linearizability/linearizability.h"
 #include "dynakv/sim/linearizability/models.h"
 #include "dynakv/sim/sim_sometimes.h"

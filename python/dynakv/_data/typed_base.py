@@ -108,7 +108,7 @@ class TypedKey:
         return found if result is None else self._parsed(result)
 
     def _parsed(self, result: bytes) -> bytes | int | None:
-        """Decode a status and a reply in RESP2 (node/resp/interpreter.h)."""
+        """Decode a status and a reply in RESP2 (node/resp/execution/interpreter.h)."""
         if result.startswith(b"eWRONGTYPE"):
             raise WrongType(f"key {self._shown_key()} holds another type, not a {self._type}")
         line, _, rest = result[1:].partition(b"\r\n")

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
-#include "dynakv/node/resp/interpreter.h"
-#include "dynakv/node/resp/pipeline.h"
+#include "dynakv/node/resp/connection/pipeline.h"
+#include "dynakv/node/resp/execution/interpreter.h"
 #include "tests/cpp/fuzz/single_node.h"
 
 namespace dynakv::fuzz {

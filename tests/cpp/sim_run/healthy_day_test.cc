@@ -11,7 +11,7 @@
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/strong/lock_request.h"
 #include "dynakv/domain/strong/transaction.h"
-#include "dynakv/node/resp/interpreter.h"
+#include "dynakv/node/resp/execution/interpreter.h"
 #include "sim_run/frontends/frontend_process.h"
 #include "tests/cpp/support/seeds.h"
 

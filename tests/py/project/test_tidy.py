@@ -87,7 +87,7 @@ LAYERS = {
         headers=uses(
             "dynakv/adapters/transport.h",
             "dynakv/node/frontend/data_service.h",
-            "dynakv/node/resp/interpreter.h",
+            "dynakv/node/resp/execution/interpreter.h",
             "dynakv/node/server/frontends.h",
         ),
         third_party=("nlohmann/",),

@@ -4,8 +4,8 @@
 #include <unordered_map>
 #include <utility>
 
-#include "dynakv/node/resp/data_commands.h"
-#include "dynakv/node/resp/handlers.h"
+#include "dynakv/node/resp/connection/handlers.h"
+#include "dynakv/node/resp/data/data_commands.h"
 
 namespace dynakv::resp {
 namespace {

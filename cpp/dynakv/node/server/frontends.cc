@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "dynakv/node/http/http_frontend.h"
-#include "dynakv/node/resp/resp_frontend.h"
+#include "dynakv/node/resp/connection/resp_frontend.h"
 
 namespace dynakv {
 namespace {

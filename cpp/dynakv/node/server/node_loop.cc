@@ -12,7 +12,7 @@
 #include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/net/reported_settings.h"
 #include "dynakv/node/observe/slow_requests.h"
-#include "dynakv/node/resp/interpreter.h"
+#include "dynakv/node/resp/execution/interpreter.h"
 #include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/peer_call_messages.h"
 #include "dynakv/protocol/messages/status_messages.h"

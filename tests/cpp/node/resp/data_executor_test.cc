@@ -1,13 +1,13 @@
 // A data command gives the same reply wherever it runs: at its owners, or at the front end because
 // they are of an older release.
-#include "dynakv/node/resp/data_executor.h"
+#include "dynakv/node/resp/execution/data_executor.h"
 
 #include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "dynakv/node/resp/interpreter.h"
+#include "dynakv/node/resp/execution/interpreter.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/seeds.h"

@@ -1,5 +1,5 @@
 // The check that a reply has the length that it announces.
-#include "dynakv/node/resp/resp_writer.h"
+#include "dynakv/node/resp/connection/resp_writer.h"
 
 #include <gtest/gtest.h>
 
