@@ -124,6 +124,8 @@ PYTHON_PACKAGES = [
     "_client",
     "_local",
     "_sim",
+    "_import",
+    "cli",
 ]
 
 # An adapter is one folder. No adapter includes another one's header, except these: header -> why.
@@ -209,7 +211,8 @@ def includes(path: Path) -> Iterator[tuple[int, bool, str]]:
 def layer_and_feature(path: str) -> tuple[str, str]:
     """Split the folder of a path below cpp/; the feature is empty at the top of a layer."""
     folder = path.rpartition("/")[0]
-    layer, _, feature = folder.rpartition("/")
+    parts = folder.split("/")
+    layer, feature = "/".join(parts[:2]), "".join(parts[2:3])  # a feature may have folders
     return (layer, feature) if feature in FEATURES.get(layer, "").split() else (folder, "")
 
 
