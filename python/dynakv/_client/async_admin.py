@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial as partial_call
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from dynakv import _core
 from dynakv._admin.admin import Admin
@@ -47,18 +47,26 @@ from dynakv._client.cancellable import run_cancellable
 from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
 from dynakv._common.exceptions import DynakvError
 from dynakv._core import Layout
-from dynakv._data.requests import BucketProperties
+from dynakv._data.loop import Wakeup
+from dynakv._data.requests import BucketProperties, Connection
 from dynakv._server.config import BucketChanges
 from dynakv._server.status import NodeStatus, Placement, members_near, node_status, placement
 
-if TYPE_CHECKING:
-    from dynakv._client.async_client import AsyncClient
+
+class _Connected(Protocol):
+    """What `AsyncAdmin` needs of an `AsyncClient`."""
+
+    _connection: Connection
+    _wakeup: Wakeup
+
+    @property
+    def layout(self) -> Layout: ...
 
 
 class AsyncAdmin:
     """The administrative API for asyncio; see `Admin`."""
 
-    def __init__(self, client: AsyncClient) -> None:
+    def __init__(self, client: _Connected) -> None:
         self._client = client
 
     async def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:
