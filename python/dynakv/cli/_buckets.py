@@ -12,11 +12,11 @@ from rich.filesize import decimal
 
 import dynakv
 from dynakv._admin.obstacles import obstacles
+from dynakv._common.escapes import printable
 from dynakv._common.names import name_bytes
 from dynakv._common.reading import by_name, counted
 from dynakv.cli._connecting import connect
 from dynakv.cli._errors import FAILED, reports_errors
-from dynakv.cli._escapes import printable
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._progress import Progress

@@ -10,7 +10,9 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
+from dynakv._common.escapes import printable, quoted
 from dynakv._common.reading import counted
+from dynakv._import.typed_json import printed_value
 from dynakv.cli._buckets import stats_if_available
 from dynakv.cli._connecting import connect
 from dynakv.cli._encodings import (
@@ -21,12 +23,10 @@ from dynakv.cli._encodings import (
     text_as_bytes,
 )
 from dynakv.cli._errors import CONFLICT, FAILED, reports_errors, sibling_advice
-from dynakv.cli._escapes import printable, quoted
 from dynakv.cli._options import At, Json, Null, Timeout
 from dynakv.cli._output import print_data, print_fields, print_table, say
 from dynakv.cli._quorums import Mode, PriorQuorum, ReadQuorum, WriteQuorum, as_quorum
 from dynakv.cli._scan import delete_all
-from dynakv.cli._typed_json import printed_value
 
 __all__ = [
     "BucketOption",

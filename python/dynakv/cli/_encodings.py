@@ -19,7 +19,6 @@ __all__ = [
     "context_token",
     "expiry_as_data",
     "keys_in",
-    "raw_bucket",
     "text_as_bytes",
 ]
 
@@ -47,11 +46,6 @@ def keys_in(
 ) -> dynakv.Bucket[bytes] | dynakv.Collection[bytes]:
     """Return the collection that --collection names, or else the bucket."""
     return bucket if collection is None else bucket.collection(text_as_bytes(collection))
-
-
-def raw_bucket(client: dynakv.Client, name: str, content_type: str) -> dynakv.Bucket[bytes]:
-    """Return a handle that writes bytes unchanged, with this content type."""
-    return client.bucket(name, codec=dynakv.Codec("bytes", content_type, bytes, bytes))
 
 
 def context_token(context: Context) -> str:

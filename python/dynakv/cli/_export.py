@@ -18,19 +18,19 @@ from dynakv import ConfigError, DynakvError, StorageError, _core
 from dynakv._backup.containers import Containers
 from dynakv._backup.elements import Part
 from dynakv._backup.requests import Requests
+from dynakv._common.escapes import json_text
 from dynakv._common.expiry import as_datetime
 from dynakv._common.item_keys import KeyName, item_key, item_keyspace
 from dynakv._common.names import name_bytes
 from dynakv._common.reading import counted
+from dynakv._import.typed_json import CONTENT_TYPES, elements_json, is_typed, typed_json
 from dynakv.cli._connecting import connect
 from dynakv.cli._encodings import bytes_as_data, context_token, expiry_as_data
 from dynakv.cli._errors import reports_errors
-from dynakv.cli._escapes import json_text
 from dynakv.cli._options import At, Timeout
 from dynakv.cli._output import say
 from dynakv.cli._progress import Progress
 from dynakv.cli._replacement import is_stream, partial_path, replacing
-from dynakv.cli._typed_json import CONTENT_TYPES, elements_json, is_typed, typed_json
 
 __all__ = ["export"]
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from typer.core import TyperGroup
 
-from dynakv.cli._escapes import printable
+from dynakv._common.escapes import printable
 
 __all__ = ["RootGroup"]
 

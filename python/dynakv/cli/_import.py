@@ -11,23 +11,23 @@ import typer
 
 from dynakv import ConfigError, DynakvError
 from dynakv._common.arguments import bucket_name
+from dynakv._common.escapes import printable, quoted
 from dynakv._common.expiry import expiry_of
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
+from dynakv._import.check import ImportCheck
+from dynakv._import.importer import Counts, Importer
+from dynakv._import.records import Record, Schema, read_records
+from dynakv._import.redis_source import is_redis_url
+from dynakv._import.text_input import LineError, open_text
 from dynakv.cli._connecting import connect
 from dynakv.cli._errors import reports_errors
-from dynakv.cli._escapes import printable, quoted
-from dynakv.cli._import_check import ImportCheck
-from dynakv.cli._importer import Counts, Importer
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, say
 from dynakv.cli._progress import Progress
-from dynakv.cli._records import Record, Schema, read_records
-from dynakv.cli._redis_source import is_redis_url
-from dynakv.cli._text_input import LineError, open_text
 
 if TYPE_CHECKING:
-    from dynakv.cli._staging import Staging
+    from dynakv._import.staging import Staging
 
 __all__ = ["load"]
 
@@ -249,7 +249,7 @@ def load(
     A redis:// or rediss:// URL copies and verifies a database of a running Redis. The password is
     in the URL or in REDISCLI_AUTH. The exit code is 1 if any key was not copied.
     """
-    from dynakv.cli._staging import staged  # the other commands work without sqlite3
+    from dynakv._import.staging import staged  # the other commands work without sqlite3
 
     if whole_record and value_column != "value":
         raise typer.BadParameter("--whole-record and --value-column are mutually exclusive")
@@ -274,7 +274,13 @@ def load(
     with connect(at, timeout, sessions=False) as client, ExitStack() as stack:
         with _reading(name), open_text(file, encoding) as text:
             records = read_records(
-                file, text, schema, kind=kind, delimiter=separator, quotes=not no_quotes
+                file,
+                text,
+                schema,
+                kind=kind,
+                delimiter=separator,
+                quotes=not no_quotes,
+                notify=lambda text: say(f"dynakv: {text}", stderr=True),
             )
             with Progress("checking", unit="records") as progress:
                 staging = stack.enter_context(staged(_counted(records, progress)))

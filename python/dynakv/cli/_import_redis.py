@@ -10,16 +10,16 @@ import typer
 
 import dynakv
 from dynakv import DynakvError, StorageError
+from dynakv._common.escapes import quoted
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
+from dynakv._import.redis_copy import RedisCopy
+from dynakv._import.redis_source import RedisSource, open_redis
+from dynakv._import.redis_target import RedisTarget
 from dynakv.cli._encodings import bytes_as_data
 from dynakv.cli._errors import FAILED
-from dynakv.cli._escapes import quoted
 from dynakv.cli._output import print_data, say
 from dynakv.cli._progress import Progress
-from dynakv.cli._redis_copy import RedisCopy
-from dynakv.cli._redis_source import RedisSource, open_redis
-from dynakv.cli._redis_target import RedisTarget
 
 __all__ = ["import_redis"]
 
@@ -41,7 +41,8 @@ def _check(source: RedisSource, target: RedisTarget) -> int:
                         target.check_type(key.type)
                     obstacles[target.obstacle(key)] += 1
                 progress(obstacles.total())
-        target.create()
+        if target.create():
+            say(f"created {target.name} as a strong database", stderr=True)
     except DynakvError as error:
         raise reworded(error, f"{error.message}. Nothing was imported.") from None
     for obstacle, count in obstacles.items():

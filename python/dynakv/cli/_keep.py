@@ -8,12 +8,12 @@ import typer
 
 from dynakv import BackupStore, DynakvError, RestoreReport
 from dynakv._admin.snapshot_source import is_snapshot
+from dynakv._common.escapes import quoted
 from dynakv._common.reading import by_name, counted
 from dynakv.cli._backups import Endpoint, info_as_data, summary_of
 from dynakv.cli._connecting import connect
 from dynakv.cli._encodings import bytes_as_data, text_as_bytes
 from dynakv.cli._errors import FAILED, error_as_data, reports_errors
-from dynakv.cli._escapes import quoted
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._progress import Progress

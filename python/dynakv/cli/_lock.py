@@ -14,10 +14,10 @@ from typing import Annotated
 import typer
 
 import dynakv
+from dynakv._common.escapes import printable
 from dynakv.cli._connecting import connect
 from dynakv.cli._encodings import text_as_bytes
 from dynakv.cli._errors import reports_errors
-from dynakv.cli._escapes import printable
 from dynakv.cli._options import At, Timeout
 from dynakv.cli._output import say
 from dynakv.cli._process_tree import ProcessTree

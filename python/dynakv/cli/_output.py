@@ -23,7 +23,7 @@ from rich.text import Text
 from dynakv import (
     ConfigError,
 )
-from dynakv.cli._escapes import json_text, printable, quoted
+from dynakv._common.escapes import json_text, printable, quoted
 
 __all__ = [
     "console",

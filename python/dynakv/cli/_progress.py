@@ -11,7 +11,7 @@ from typing import Self
 from rich import progress as bars
 
 from dynakv._common.clock import monotonic
-from dynakv.cli._escapes import printable
+from dynakv._common.escapes import printable
 from dynakv.cli._output import console, say
 
 __all__ = ["Progress"]

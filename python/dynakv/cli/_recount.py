@@ -8,10 +8,10 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
+from dynakv._common.escapes import printable, quoted
 from dynakv._common.reading import counted
 from dynakv.cli._connecting import connect
 from dynakv.cli._errors import FAILED, reports_errors
-from dynakv.cli._escapes import printable, quoted
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, say
 

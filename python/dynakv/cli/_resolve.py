@@ -7,9 +7,10 @@ from typing import Annotated
 import typer
 
 from dynakv._common.reading import counted
+from dynakv._import.importer import raw_bucket
 from dynakv.cli._connecting import connect
 from dynakv.cli._data import BucketOption, CollectionOption, KeyArgument, show_siblings
-from dynakv.cli._encodings import bytes_as_data, keys_in, raw_bucket, text_as_bytes
+from dynakv.cli._encodings import bytes_as_data, keys_in, text_as_bytes
 from dynakv.cli._errors import CONFLICT, FAILED, reports_errors
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, say

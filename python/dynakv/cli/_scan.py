@@ -9,15 +9,15 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
+from dynakv._common.escapes import is_plain
+from dynakv._import.typed_json import printed_value
 from dynakv.cli._connecting import connect
 from dynakv.cli._encodings import bytes_as_data, expiry_as_data, text_as_bytes
 from dynakv.cli._errors import reports_errors
-from dynakv.cli._escapes import is_plain
 from dynakv.cli._options import At, Json, Null, Timeout
 from dynakv.cli._output import print_data, print_fields, say, writes_utf8
 from dynakv.cli._progress import Progress
 from dynakv.cli._quorums import ReadQuorum, as_quorum
-from dynakv.cli._typed_json import printed_value
 
 __all__ = ["after_option", "delete_all", "print_key", "scan", "start_key", "values_as_data"]
 

@@ -9,6 +9,7 @@ import typer
 
 import dynakv
 from dynakv._data.strong_requests import waited
+from dynakv._import.typed_json import typed_json
 from dynakv.cli._connecting import connect
 from dynakv.cli._data import KeyArgument
 from dynakv.cli._encodings import bytes_as_data, text_as_bytes
@@ -17,7 +18,6 @@ from dynakv.cli._explain import show_failure, show_trace
 from dynakv.cli._options import At, Json, Null, Timeout
 from dynakv.cli._output import print_data, print_fields, say
 from dynakv.cli._quorums import Mode, ReadQuorum, WriteQuorum, as_quorum
-from dynakv.cli._typed_json import typed_json
 
 __all__ = ["counter_app", "expire", "map_app", "set_app"]
 

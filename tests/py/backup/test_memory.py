@@ -17,7 +17,7 @@ def test_large_values_need_less_than_256_mib(s3_server, tmp_path):
 
 
 def test_an_import_does_not_collect_all_values_of_a_key(run_cli, kv, key, monkeypatch):
-    monkeypatch.setattr("dynakv.cli._import_values._KEY_BYTES_MAX", 2000)
+    monkeypatch.setattr("dynakv._import.values._KEY_BYTES_MAX", 2000)
     lines = "\n".join(json.dumps({"key": key, "value": str(i)}) for i in range(20)).encode()
     assert "--repeated" in run_cli("import", "--bucket", "b", stdin=lines, exits=1).stderr
     assert not kv.bucket("b").get(key).exists

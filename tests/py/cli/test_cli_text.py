@@ -15,8 +15,8 @@ import pytest
 
 typer = pytest.importorskip("typer")
 
+from dynakv._common.escapes import quoted  # noqa: E402
 from dynakv.cli import _output, _watch  # noqa: E402
-from dynakv.cli._escapes import quoted  # noqa: E402
 
 HOSTILE = "\x1b]0;title\x07\x9b2J\u202e\r"
 ODD_KEYS = [

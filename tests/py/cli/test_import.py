@@ -13,7 +13,10 @@ import pytest
 
 pytest.importorskip("typer")
 
-from dynakv.cli import _import_check, _importer, _records, _text_input
+from dynakv._import import check as _import_check
+from dynakv._import import importer as _importer
+from dynakv._import import records as _records
+from dynakv._import import text_input as _text_input
 
 CONTENT = {b"a": ['Köln, "old"'.encode()], b"007": [b"1.50"]}
 JSONL = '{"key": "a", "value": "Köln, \\"old\\""}\n{"key": "007", "value": "1.50"}\n'
@@ -38,7 +41,9 @@ def records(tmp_path, data):
     path.write_bytes(data.encode() if isinstance(data, str) else data)
     with _text_input.open_text(str(path), None) as text:
         schema = _records.Schema(bucket="b")
-        yield from _records.read_records("", text, schema, kind="auto", delimiter=None, quotes=True)
+        yield from _records.read_records(
+            "", text, schema, kind="auto", delimiter=None, quotes=True, notify=print
+        )
 
 
 TEXTS = {

@@ -16,7 +16,7 @@ from tests.redis_data import add_elements, dump, fill
 from tests.resp_client import RespClient, redis_server
 
 pytest.importorskip("redis")
-RedisSource = pytest.importorskip("dynakv.cli._redis_source").RedisSource
+RedisSource = pytest.importorskip("dynakv._import.redis_source").RedisSource
 pytestmark = pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server")
 
 PASSWORD = "s3cret"
@@ -264,7 +264,7 @@ def test_keys_that_the_source_no_longer_has_are_kept_with_a_warning(source, copy
 def test_large_elements_are_read_a_few_at_a_time(source, copy, load, monkeypatch, rights):
     module = sys.modules[RedisSource.__module__]
     limit, element = 100_000, b"x" * 1000
-    for each in (module, sys.modules["dynakv.cli._redis_copy"]):
+    for each in (module, sys.modules["dynakv._import.redis_copy"]):
         monkeypatch.setattr(each, "BATCH_BYTES", limit, raising=False)
     source.value("ACL", "SETUSER", "reader", rights)
     for number in range(200):

@@ -12,7 +12,7 @@ from urllib.parse import unquote, urlsplit
 
 from dynakv import AuthError, ConfigError, DynakvError
 from dynakv._backup.elements import Element, entry, field, scored
-from dynakv.cli._escapes import printable
+from dynakv._common.escapes import printable
 
 __all__ = ["KeyChanged", "RedisSource", "SourceKey", "is_redis_url", "open_redis"]
 

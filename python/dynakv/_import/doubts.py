@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from collections.abc import Iterator
 
+from dynakv._common.escapes import quoted
 from dynakv._common.reading import counted
-from dynakv.cli._escapes import quoted
-from dynakv.cli._output import say
 
 __all__ = ["Doubts"]
 
@@ -47,7 +47,7 @@ class Doubts:
             what = f"the key {shown!r} begins or ends with a space"
             self._add(line, what, "spaces are part of a key")
 
-    def warn(self) -> None:
+    def warnings(self) -> Iterator[str]:
         line, key = self._last_key
         if _TOTAL.fullmatch(key.strip()):
             advice = "if it is a row of totals, delete that key"
@@ -55,7 +55,7 @@ class Doubts:
         for advice, example in self._examples.items():
             more = self._counts[advice] - 1
             others = f" (and likewise in {counted(more, 'more record')})" if more else ""
-            say(f"dynakv: warning: {example}{others}; {advice}", stderr=True)
+            yield f"{example}{others}; {advice}"
 
     def _add(self, line: int, what: str, advice: str) -> None:
         self._examples.setdefault(advice, f"line {line}: {what}")

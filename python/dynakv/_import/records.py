@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
@@ -14,15 +14,15 @@ from typing import Any, NamedTuple
 
 from dynakv import ConfigError, DynakvError, json_codec
 from dynakv._common.arguments import bucket_name, checked_value, encode_key
+from dynakv._common.escapes import quoted
 from dynakv._common.expiry import PERMANENT, Expiry, expiry_of, unix_milliseconds
 from dynakv._common.item_keys import encode_partition_key, encode_sort_key
 from dynakv._common.names import name_from
-from dynakv.cli._escapes import quoted
-from dynakv.cli._import_doubts import Doubts
-from dynakv.cli._json_input import BLANK, Number, compact_json, json_objects, kind_of
-from dynakv.cli._table_input import DELIMITERS, Row, TableFormat, table_rows
-from dynakv.cli._text_input import LineError
-from dynakv.cli._typed_json import is_typed
+from dynakv._import.doubts import Doubts
+from dynakv._import.json_input import BLANK, Number, compact_json, json_objects, kind_of
+from dynakv._import.table_input import DELIMITERS, Row, TableFormat, table_rows
+from dynakv._import.text_input import LineError
+from dynakv._import.typed_json import is_typed
 
 __all__ = ["Record", "Schema", "read_records"]
 
@@ -282,8 +282,11 @@ def read_records(
     kind: str,
     delimiter: str | None,
     quotes: bool,
+    notify: Callable[[str], None],
 ) -> Iterator[Record]:
     """Yield the records of a text of that kind: "json", "jsonl", "csv", "tsv" or "auto".
+
+    `notify` is told of skipped lines and of doubtful records.
 
     Raises
     ------
@@ -293,13 +296,15 @@ def read_records(
     if kind == "auto" and delimiter is None:
         kind, pieces = _detect_format(file, pieces)
     table = TableFormat(
-        delimiter or ("\t" if kind == "tsv" else DELIMITERS), quotes, schema.missing
+        delimiter or ("\t" if kind == "tsv" else DELIMITERS), quotes, schema.missing, notify
     )
     rows = json_objects(pieces) if kind in ("json", "jsonl") else table_rows(pieces, table)
-    return _records(rows, schema)
+    return _records(rows, schema, notify)
 
 
-def _records(rows: Iterable[tuple[int, Mapping[str, Any]]], schema: Schema) -> Iterator[Record]:
+def _records(
+    rows: Iterable[tuple[int, Mapping[str, Any]]], schema: Schema, notify: Callable[[str], None]
+) -> Iterator[Record]:
     doubts = Doubts()
     for line, fields in rows:
         record = schema.record(line, fields)
@@ -311,4 +316,5 @@ def _records(rows: Iterable[tuple[int, Mapping[str, Any]]], schema: Schema) -> I
                 line, _Fields(fields).text("ttl").strip(), record.expiry.ttl, delimiter
             )
         yield record
-    doubts.warn()
+    for warning in doubts.warnings():
+        notify(f"warning: {warning}")

@@ -30,10 +30,9 @@ from dynakv._data.key_operations import KeyOperations
 from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART
 from dynakv._data.size_estimate import SizeEstimate
 from dynakv._data.steps import ALWAYS, ONLY_IF_ABSENT
-from dynakv.cli._encodings import raw_bucket
-from dynakv.cli._import_values import ValueChoice, ValuesOf, about, is_container, joined
-from dynakv.cli._records import Record
-from dynakv.cli._typed_json import KINDS, elements_of, holds_same, steps_for
+from dynakv._import.records import Record
+from dynakv._import.typed_json import KINDS, elements_of, holds_same, steps_for
+from dynakv._import.values import ValueChoice, ValuesOf, about, is_container, joined
 
 __all__ = ["Counts", "Importer"]
 
@@ -57,6 +56,11 @@ class Counts:
     @property
     def keys(self) -> int:
         return self.written + self.there_already + self.left_alone + self.expired
+
+
+def raw_bucket(client: dynakv.Client, name: str, content_type: str) -> dynakv.Bucket[bytes]:
+    """Return a handle that writes bytes unchanged, with this content type."""
+    return client.bucket(name, codec=dynakv.Codec("bytes", content_type, bytes, bytes))
 
 
 class Importer:

@@ -13,12 +13,11 @@ from dynakv._backup.elements import Element, in_parts, largest_element
 from dynakv._backup.requests import Requests
 from dynakv._common.arguments import KEY_BYTES_MAX, VALUE_BYTES_MAX, bucket_name
 from dynakv._common.expiry import Expiry
-from dynakv.cli._import_check import node_limits
-from dynakv.cli._importer import Importer
-from dynakv.cli._output import say
-from dynakv.cli._records import Record
-from dynakv.cli._redis_source import SourceKey
-from dynakv.cli._typed_json import CONTENT_TYPES, ENTRIES_MAX, elements_json, steps_for
+from dynakv._import.check import node_limits
+from dynakv._import.importer import Importer
+from dynakv._import.records import Record
+from dynakv._import.redis_source import SourceKey
+from dynakv._import.typed_json import CONTENT_TYPES, ENTRIES_MAX, elements_json, steps_for
 
 __all__ = ["RedisTarget"]
 
@@ -85,13 +84,13 @@ class RedisTarget:
             return too_large
         return too_large if source.size > ENTRIES_MAX else None
 
-    def create(self) -> None:
-        """Create the bucket, if it is to be created."""
+    def create(self) -> bool:
+        """Create the bucket if it is to be created, and return whether it was."""
         if self._is_new:
             self._client.admin.create_bucket(
                 self.name, exist_ok=True, conflict="strong", single_partition=True
             )
-            say(f"created {self.name} as a strong database", stderr=True)
+        return self._is_new
 
     def held(self, keys: Sequence[bytes]) -> list[Held | None]:
         if self.has_containers:

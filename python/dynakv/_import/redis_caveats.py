@@ -6,8 +6,8 @@ import sqlite3
 from collections.abc import Iterator, Sequence
 
 from dynakv._backup.elements import Element, score_in
+from dynakv._common.escapes import quoted
 from dynakv._common.reading import counted
-from dynakv.cli._escapes import quoted
 
 __all__ = ["EXPIRING_FIELDS", "SURPLUS", "Caveats", "caveat_of"]
 

@@ -18,9 +18,9 @@ from dynakv._admin.snapshots import probe
 from dynakv._backup.elements import largest_element
 from dynakv._common.expiry import as_datetime, as_milliseconds
 from dynakv._data import steps
-from dynakv.cli._import_values import ValueChoice, ValuesOf, about, is_container, joined
-from dynakv.cli._records import Record
-from dynakv.cli._typed_json import KINDS, elements_of, steps_for
+from dynakv._import.records import Record
+from dynakv._import.typed_json import KINDS, elements_of, steps_for
+from dynakv._import.values import ValueChoice, ValuesOf, about, is_container, joined
 
 __all__ = ["ImportCheck"]
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any, NoReturn
 
 from dynakv._common.arguments import VALUE_BYTES_MAX
-from dynakv.cli._text_input import PIECE_CHARS, LineError
+from dynakv._import.text_input import PIECE_CHARS, LineError
 
 __all__ = ["BLANK", "Number", "compact_json", "json_objects", "kind_of"]
 

@@ -13,8 +13,8 @@ from typing import Any
 from dynakv import StorageError
 from dynakv._common.expiry import Expiry
 from dynakv._common.names import name_bytes, name_from
-from dynakv.cli._records import Record
-from dynakv.cli._text_input import LineError
+from dynakv._import.records import Record
+from dynakv._import.text_input import LineError
 
 __all__ = ["Staging", "staged"]
 

@@ -11,8 +11,8 @@ from contextlib import contextmanager
 import dynakv
 from dynakv import DynakvError, TooManySiblings, ValueTooLarge
 from dynakv._data.requests import reworded
-from dynakv.cli._records import Record
-from dynakv.cli._typed_json import ENTRIES_MAX, KINDS
+from dynakv._import.records import Record
+from dynakv._import.typed_json import ENTRIES_MAX, KINDS
 
 __all__ = ["ValueChoice", "ValuesOf", "about", "is_container", "joined"]
 

@@ -9,9 +9,8 @@ from dataclasses import dataclass
 from itertools import islice
 
 from dynakv._common.arguments import VALUE_BYTES_MAX
-from dynakv.cli._json_input import BLANK
-from dynakv.cli._output import say
-from dynakv.cli._text_input import LineError
+from dynakv._import.json_input import BLANK
+from dynakv._import.text_input import LineError
 
 __all__ = ["DELIMITERS", "Row", "TableFormat", "table_rows"]
 
@@ -31,6 +30,8 @@ class TableFormat:
     quotes: bool
     missing: Callable[[Sequence[str]], Sequence[str]]
     """Given a line's cells, returns the required columns that are not among them."""
+    notify: Callable[[str], None]
+    """Is told of each line that is skipped."""
 
 
 class Row(dict[str, str]):
@@ -152,13 +153,13 @@ def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, 
     if twice := [name for at, name in enumerate(names) if name and name in names[:at]]:
         raise LineError(header.line, f"the header has the column {twice[0]!r} twice")
     if header.line > 1:
-        say(f"dynakv: the header is in line {header.line}; skipped the lines above it", stderr=True)
+        form.notify(f"the header is in line {header.line}; skipped the lines above it")
     for number, cells in _rows(lines, header, quotes=form.quotes):
         trimmed = _names(cells)
         if not trimmed or (number == header.line + 1 and _RULE.fullmatch("".join(cells))):
             continue
         if trimmed == names:
-            say(f"dynakv: skipped line {number}, which repeats the header", stderr=True)
+            form.notify(f"skipped line {number}, which repeats the header")
             continue
         if len(cells) < len(names) or len(trimmed) > len(names):
             raise LineError(

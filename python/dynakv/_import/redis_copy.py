@@ -15,9 +15,15 @@ from itertools import islice
 
 from dynakv._backup.containers import Content, Held
 from dynakv._backup.elements import Digest, Element, in_parts
-from dynakv.cli._redis_caveats import EXPIRING_FIELDS, SURPLUS, Caveats, caveat_of
-from dynakv.cli._redis_source import BATCH_BYTES, PAGE_ELEMENTS, KeyChanged, RedisSource, SourceKey
-from dynakv.cli._redis_target import RedisTarget
+from dynakv._import.redis_caveats import EXPIRING_FIELDS, SURPLUS, Caveats, caveat_of
+from dynakv._import.redis_source import (
+    BATCH_BYTES,
+    PAGE_ELEMENTS,
+    KeyChanged,
+    RedisSource,
+    SourceKey,
+)
+from dynakv._import.redis_target import RedisTarget
 
 __all__ = ["RedisCopy"]
 

@@ -1,0 +1,1 @@
+"""Imports of files and of a running Redis. Nothing here prints."""
