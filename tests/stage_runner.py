@@ -1,8 +1,9 @@
 """Runs the stages of the release checks in order, and resumes an interrupted run.
 
 The stages are defined by a program, ``tests/stages.sh``. With ``--list`` it prints a line for each:
-its name, the stages that it needs and a description, separated by ``|``. With a name it runs that
-stage. A stage that passed is not run again until the content of the work tree changes.
+its name, the stages that it needs, a description and its inputs, separated by ``|``. With a name it
+runs that stage. The inputs are git pathspecs, and include those of the stages that it needs. A
+stage that passed is not run again until their content changes.
 """
 
 from __future__ import annotations
@@ -34,6 +35,7 @@ class Stage:
     name: str
     needs: list[str]
     description: str
+    inputs: frozenset[str]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,10 +51,11 @@ def read_stages(program: Path) -> dict[str, Stage]:
     listed = subprocess.run([program, "--list"], stdout=subprocess.PIPE, text=True, check=True)
     stages = {}
     for line in listed.stdout.splitlines():
-        name, needs, description = (part.strip() for part in line.split("|"))
+        name, needs, description, own = (part.strip() for part in line.split("|"))
         if not set(needs.split()) <= stages.keys():
             raise SystemExit(f"{program}: {name} needs a stage that is not listed before it")
-        stages[name] = Stage(name, needs.split(), description)
+        inputs = frozenset(own.split()).union(*(stages[each].inputs for each in needs.split()))
+        stages[name] = Stage(name, needs.split(), description, inputs)
     return stages
 
 
@@ -65,9 +68,10 @@ def with_needs(stages: dict[str, Stage], names: list[str]) -> list[Stage]:
     return [stage for stage in stages.values() if stage.name in wanted]
 
 
-def tree_digest() -> str:
-    """Hash the name, executable bit and content of every file that git does not ignore."""
+def input_digest(stage: Stage) -> str:
+    """Hash the name, executable bit and content of each input that git does not ignore."""
     command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    command += ["--", *stage.inputs]
     listed = subprocess.run(command, stdout=subprocess.PIPE, check=False)
     if listed.returncode != 0:
         raise SystemExit("the stages need a git work tree, to tell whether it has changed")
@@ -87,23 +91,22 @@ def tree_digest() -> str:
 class Records:
     """The last outcome and the log of each stage."""
 
-    def __init__(self, folder: Path, tree: str) -> None:
+    def __init__(self, folder: Path) -> None:
         self._folder = folder
-        self._tree = tree
 
     def log(self, name: str) -> Path:
         return self._folder / f"{name}.log"
 
-    def load(self, name: str) -> Outcome | None:
-        """Return the stage's outcome for this tree, if it has one."""
+    def load(self, name: str, digest: str) -> Outcome | None:
+        """Return the stage's outcome for these inputs, if it has one."""
         with suppress(OSError, ValueError, KeyError, TypeError):
             record = json.loads((self._folder / f"{name}.json").read_text())
-            if record["tree"] == self._tree:
+            if record["inputs"] == digest:
                 return Outcome(**record["outcome"])
         return None
 
-    def save(self, name: str, outcome: Outcome) -> None:
-        record = {"tree": self._tree, "outcome": dataclasses.asdict(outcome)}
+    def save(self, name: str, digest: str, outcome: Outcome) -> None:
+        record = {"inputs": digest, "outcome": dataclasses.asdict(outcome)}
         (self._folder / f"{name}.json").write_text(json.dumps(record))
 
     def forget(self, name: str) -> None:
@@ -149,26 +152,27 @@ def execute(program: Path, name: str, log: Path) -> Outcome:
 
 
 def run(program: Path, stages: list[Stage], again: list[str], folder: Path) -> dict[str, Outcome]:
-    tree = tree_digest()
-    records = Records(folder, tree)
+    digests = {stage.name: input_digest(stage) for stage in stages}
+    records = Records(folder)
     outcomes: dict[str, Outcome] = {}
     for stage in stages:
-        earlier = None if stage.name in again else records.load(stage.name)
+        digest = digests[stage.name]
+        earlier = None if stage.name in again else records.load(stage.name, digest)
         unmet = [name for name in stage.needs if outcomes[name].result != PASSED]
         if earlier is not None and earlier.result == PASSED:
             outcome = dataclasses.replace(earlier, note="in an earlier run")
         elif unmet:
             outcome = Outcome(NOT_RUN, note=f"needs {', '.join(unmet)}")
-        elif tree_digest() != tree:
-            outcome = Outcome(NOT_RUN, note="the work tree changed")
+        elif input_digest(stage) != digest:
+            outcome = Outcome(NOT_RUN, note="its inputs changed")
         else:
             print(f"==== {stage.name}: {stage.description}", flush=True)
             records.forget(stage.name)
             outcome = execute(program, stage.name, records.log(stage.name))
-            if tree_digest() == tree:
-                records.save(stage.name, outcome)
+            if input_digest(stage) == digest:
+                records.save(stage.name, digest, outcome)
             elif outcome.result == PASSED:
-                outcome = Outcome(NOT_RUN, outcome.seconds, note="the work tree changed during it")
+                outcome = Outcome(NOT_RUN, outcome.seconds, note="its inputs changed during it")
         outcomes[stage.name] = outcome
     return outcomes
 
@@ -206,9 +210,10 @@ def main() -> int:
         if name not in stages:
             parser.error(f"no stage {name!r}; there are: {' '.join(stages)}")
     if arguments.list:
-        records = Records(folder, tree_digest())
+        records = Records(folder)
         for name in names:
-            print(row(name, records.load(name), stages[name].description))
+            outcome = records.load(name, input_digest(stages[name]))
+            print(row(name, outcome, stages[name].description))
         return 0
     folder.mkdir(parents=True, exist_ok=True)
     for number in (signal.SIGTERM, signal.SIGHUP):

@@ -2,8 +2,8 @@
 # The stages of ./dev test --all, which tests/stage_runner.py runs. Each is a row of the table and a
 # function stage_<name>, and should take at most 30 minutes on two cores.
 #
-# A stage that runs tests repeats the builds that it needs. They have nothing to do unless the build
-# folder was used for another tree in between.
+# A stage that runs tests repeats the builds that it needs. Except for the wheels and the Debian
+# package, they have nothing to do unless the build folder was used for another tree in between.
 set -euo pipefail
 # shellcheck source=../dev
 source "$(dirname "${BASH_SOURCE[0]}")/../dev"
@@ -12,47 +12,56 @@ LAST_RELEASE=424fa51f
 SEEDS_IN_ALL=1100 # enough to require that every rare situation is reached
 STRONG_SEEDS_IN_ALL=10000
 
+# What the results depend on. The Python tests read most of the tree, the manual included.
+SCRIPTS="dev tests/stages.sh pyproject.toml"
+CORE="$SCRIPTS CMakeLists.txt cmake cpp/dynakv"
+CPP="$CORE CMakePresets.json cpp tests/cpp"
+PACKAGE="$CORE python"
+PACKAGES_TO_SHIP="$PACKAGE packaging deploy LICENSE README.md CHANGELOG.md"
+LOADS="tests/chaos tests/releases :(glob)tests/*.py"
+
+# Name | the stages that it needs | description | its inputs, beyond those of these stages
 list_stages() {
   cat <<TABLE
-package            |                    | build and install the wheel
-build              |                    | build the C++ libraries, tests and programs
-lint               |                    | formatting, ruff, mypy and clang-tidy
-cpp                | build              | C++ tests
-cpp-extended       | build              | C++ suites named *Extended
-injected-bugs      | build              | the tests must find each injected bug
-seeds              | build              | $SEEDS_IN_ALL simulated clusters
-small-ring-build   |                    | build the simulator with 256 slots
-strong-seeds       | small-ring-build   | $STRONG_SEEDS_IN_ALL clusters that use strong buckets
-strong-injected-bugs | small-ring-build | those clusters must reveal each injected bug
-instructions       | build              | instruction counts against the recorded ones
-python             | package            | Python tests, except those of python-servers
-python-servers     | package            | Python tests of administration, backups and protocols
-python-extended    | package            | Python tests marked extended, except those of install
-install            | package            | pip install of the wheel, the sdist and a git URL
-wheels-build       |                    | build a wheel for each Python
-wheels             | wheels-build       | install and run each wheel in a clean Debian root
-deb-build          |                    | build the Debian package
-deb                | deb-build          | install, upgrade and remove it in a clean Debian root
-chaos              | package            | five processes under load, with faults and without
-upgrade-build      |                    | build release $LAST_RELEASE
-upgrade            | package upgrade-build | a rolling upgrade from $LAST_RELEASE and back
-asan-build         |                    | build the libraries with ASan and UBSan
-asan-seeds         | asan-build         | $SEEDS_IN_ASAN simulated clusters under ASan and UBSan
-asan-build-module  | asan-build         | build the Python extension with ASan and UBSan
-asan-protocols     | asan-build-module  | Redis and HTTP tests against sanitized nodes
-asan-protocols-extended | asan-build-module | those of them that are marked extended
-asan-build-core    | asan-build         | build the domain and protocol tests with ASan and UBSan
-asan-build-tests   | asan-build-core    | build the other C++ tests with ASan and UBSan
-asan               | asan-build-tests   | C++ tests under ASan and UBSan, except the simulator's
-asan-sim           | asan-build-tests   | the simulator's tests under ASan and UBSan
-tsan-build         |                    | build the tests that use threads with TSan
-tsan               | tsan-build         | C++ tests that use threads, under TSan
-fuzz-build         |                    | build the fuzzer
-fuzz               | fuzz-build         | each fuzz target for 60 seconds
-debian-13-build    |                    | build the storage and node tests on Debian 13
-debian-13          | debian-13-build    | storage and node tests on Debian 13
-conda-forge-build  |                    | build the storage and node tests with conda-forge packages
-conda-forge        | conda-forge-build  | storage and node tests with conda-forge packages
+package            |                    | build and install the wheel | $PACKAGE
+build              |                    | build the C++ libraries, tests and programs | $CPP
+lint               |                    | formatting, ruff, mypy and clang-tidy | .
+cpp                | build              | C++ tests |
+cpp-extended       | build              | C++ suites named *Extended |
+injected-bugs      | build              | the tests must find each injected bug |
+seeds              | build              | $SEEDS_IN_ALL simulated clusters |
+small-ring-build   |                    | build the simulator with 256 slots | $CPP
+strong-seeds       | small-ring-build   | $STRONG_SEEDS_IN_ALL clusters that use strong buckets |
+strong-injected-bugs | small-ring-build | those clusters must reveal each injected bug |
+instructions       | build              | instruction counts against the recorded ones |
+python             | package            | Python tests, except those of python-servers | .
+python-servers     | package            | Python tests of administration, backups and protocols | .
+python-extended    | package            | Python tests marked extended, except those of install | .
+install            | package            | pip install of the wheel, the sdist and a git URL | .
+wheels-build       |                    | build a wheel for each Python | $PACKAGES_TO_SHIP
+wheels             | wheels-build       | run each wheel in a clean Debian root | tests/packages
+deb-build          |                    | build the Debian package | $PACKAGES_TO_SHIP
+deb                | deb-build          | install, upgrade and remove it | tests/packages
+chaos              | package            | five processes, with faults and without | $LOADS
+upgrade-build      |                    | build release $LAST_RELEASE | $SCRIPTS
+upgrade            | package upgrade-build | a rolling upgrade from $LAST_RELEASE and back | $LOADS
+asan-build         |                    | build the libraries with ASan and UBSan | $CPP
+asan-seeds         | asan-build         | $SEEDS_IN_ASAN simulated clusters under ASan and UBSan |
+asan-build-module  | asan-build         | build the Python extension with ASan and UBSan | $PACKAGE
+asan-protocols     | asan-build-module  | Redis and HTTP tests against sanitized nodes | .
+asan-protocols-extended | asan-build-module | those of them that are marked extended | .
+asan-build-core    | asan-build         | build the domain and protocol tests with ASan and UBSan |
+asan-build-tests   | asan-build-core    | build the other C++ tests with ASan and UBSan |
+asan               | asan-build-tests   | C++ tests under ASan and UBSan, except the simulator's |
+asan-sim           | asan-build-tests   | the simulator's tests under ASan and UBSan |
+tsan-build         |                    | build the tests that use threads with TSan | $CPP
+tsan               | tsan-build         | C++ tests that use threads, under TSan |
+fuzz-build         |                    | build the fuzzer | $CPP
+fuzz               | fuzz-build         | each fuzz target for 60 seconds |
+debian-13-build    |                    | build the tests on Debian 13 | $CPP tests/platforms.sh
+debian-13          | debian-13-build    | storage and node tests on Debian 13 |
+conda-forge-build  |                    | build the tests with conda-forge | $CPP tests/platforms.sh
+conda-forge        | conda-forge-build  | storage and node tests with conda-forge packages |
 TABLE
 }
 
@@ -117,8 +126,12 @@ stage_instructions() { stage_build; count_instructions; }
 
 SERVER_TESTS=(tests/py/{admin,backup,protocols,server})
 INSTALL_TESTS=tests/py/project/test_install.py
-stage_python() { python_tests -m "not extended" "${SERVER_TESTS[@]/#/--ignore=}"; }
-stage_python_servers() { python_tests -m "not extended" "${SERVER_TESTS[@]}"; }
+stage_python() {
+  python_tests "${PYTEST_WORKERS[@]}" -m "not extended" "${SERVER_TESTS[@]/#/--ignore=}"
+}
+stage_python_servers() {
+  python_tests "${PYTEST_WORKERS[@]}" -m "not extended" "${SERVER_TESTS[@]}"
+}
 stage_python_extended() { python_tests -m extended --ignore="$INSTALL_TESTS"; }
 stage_install() { python_tests -m extended "$INSTALL_TESTS"; }
 

@@ -12,7 +12,10 @@ import pytest
 ROOT = Path(__file__).resolve().parents[3]
 # A stage notes that it ran, and then does what the file build/NAME.sh says, if there is one.
 PROGRAM = """#!/bin/sh
-if [ "$1" = --list ]; then printf 'build||\\nlint||\\nunit|build|\\nlast|unit|\\n'; exit; fi
+if [ "$1" = --list ]; then
+  printf 'build|||%s\\nlint|||.\\nunit|build||\\nlast|unit||%s\\n' "${BUILD:-.}" "${LAST:-}"
+  exit
+fi
 echo "$1" >>build/ran
 if [ -e "build/$1.sh" ]; then . "build/$1.sh"; fi
 """
@@ -60,6 +63,22 @@ def test_stages_run_in_order_after_those_that_they_need(tree: Tree) -> None:
     assert tree.output.endswith("\n10 passed, 0 failed\n")
     assert tree.run("unit", "--again") == ["unit"]
     assert tree.run("nuit", exits=2) == []
+
+
+def test_a_result_depends_only_on_the_inputs_of_its_stage_and_of_those_that_it_needs(
+    tree: Tree, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("BUILD", "source")
+    monkeypatch.setenv("LAST", "data")
+    tree.script("build", "touch page")
+    assert tree.run("last") == ["build", "unit", "last"]
+    assert tree.run() == ["lint"]
+    tree.shell("echo text >page")
+    assert tree.run() == ["lint"]
+    tree.shell("touch data")
+    assert tree.run() == ["lint", "last"]
+    tree.shell("echo two >source")
+    assert tree.run() == ALL
 
 
 @pytest.mark.parametrize("name", ["TERM", "KILL"])
