@@ -1,4 +1,4 @@
-"""What a command that runs until it is stopped hears from, and tells, whoever started it."""
+"""Stop signals and systemd notifications for commands that run until they are stopped."""
 
 from __future__ import annotations
 
