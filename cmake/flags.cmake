@@ -40,11 +40,14 @@ set(CMAKE_UNITY_BUILD ${DYNAKV_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 
 # The ring has 2^14 slots, which is part of the stored format. With 2^8, a simulated cluster costs
-# far less and its keys share slots more often. That build also contains the injected bugs.
+# far less and its keys share slots more often.
 if(DYNAKV_SMALL_RING)
-  add_compile_definitions(DYNAKV_SLOT_BITS=8 DYNAKV_CANARIES)
+  add_compile_definitions(DYNAKV_SLOT_BITS=8)
 else()
   add_compile_definitions(DYNAKV_SLOT_BITS=14)
+endif()
+if(DYNAKV_CANARIES)
+  add_compile_definitions(DYNAKV_CANARIES)
 endif()
 if(DYNAKV_ASSERTIONS)
   add_compile_definitions(_GLIBCXX_ASSERTIONS)
@@ -63,6 +66,9 @@ if(DYNAKV_SANITIZE)
   if(DYNAKV_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-Wno-tsan)  # one warning for each fence inside Asio
   endif()
+endif()
+if(DYNAKV_FUZZ)
+  add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
 # A program that never touches RocksDB must not load it only because an adapter is in the archive.

@@ -9,14 +9,12 @@
 #include <fstream>
 #include <string>
 
+#include "tests/cpp/support/sanitizers.h"
+
 namespace dynakv {
 
 /// Sanitizers keep what was freed.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-inline constexpr bool kFreedIsGivenBack = false;
-#else
-inline constexpr bool kFreedIsGivenBack = true;
-#endif
+inline constexpr bool kFreedIsGivenBack = !kIsSanitized;
 
 /// Bytes; 0 where the system does not say.
 inline std::size_t resident_bytes() {

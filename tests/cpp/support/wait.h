@@ -6,15 +6,12 @@
 #include <thread>
 
 #include "dynakv/base/time.h"
+#include "tests/cpp/support/sanitizers.h"
 
 namespace dynakv {
 
-#ifdef __SANITIZE_THREAD__
-/// Hints of 7 MiB took 36 s to come home here, and over a minute beside a build.
-inline constexpr Duration kTestTimeout = seconds(180);
-#else
-inline constexpr Duration kTestTimeout = seconds(20);
-#endif
+/// Under a sanitizer and beside a build, hints of 7 MiB take over a minute to come home.
+inline constexpr Duration kTestTimeout = seconds(kIsSanitized ? 180 : 20);
 
 /// Asks again and again until it is true or the time is over.
 inline bool wait_until(const std::function<bool()>& is_true, Duration timeout = kTestTimeout) {

@@ -399,19 +399,8 @@ def check_hashes(root: Path) -> list[str]:
     ]
 
 
-def check_canaries(root: Path) -> list[str]:
-    """Only sources ask for planted bugs: the build compiles those once more, and no others."""
-    return [
-        finding(root, path, number, "a header asks for a planted bug")
-        for path in files(root, "cpp", suffixes=(".h",))
-        for number, _, header in includes(path)
-        if header.endswith("/canary.h") and path.name != "canary.h"
-    ]
-
-
 CHECKS = [
     check_hashes,
-    check_canaries,
     check_layers,
     check_python_packages,
     check_adapters,
@@ -441,12 +430,6 @@ def test_shared_adapter_headers_exist_and_have_a_reason() -> None:
 # path, content, check that must object, words of the objection
 PLANTED = [
     ("cpp/dynakv/protocol/a.cc", "x = token_of_key(key);\n", check_hashes, "hashes a key"),
-    (
-        "cpp/dynakv/sim/a.h",
-        '#include "dynakv/protocol/config/canary.h"\n',
-        check_canaries,
-        "asks for a planted bug",
-    ),
     (
         "cpp/dynakv/base/a.h",
         '#include "dynakv/domain/layout/ring.h"\n',
