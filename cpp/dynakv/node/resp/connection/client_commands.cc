@@ -52,7 +52,6 @@ std::vector<std::uint64_t> selected_clients(const Call& call) {
 }
 
 Task<> list_clients(Call& call) {
-  call.session.caller.require(Right::admin, {});
   const auto& sessions = call.session.server.sessions;
   const std::vector<std::uint64_t> ids = selected_clients(call);
   std::string lines;
@@ -69,7 +68,6 @@ Task<> list_clients(Call& call) {
 }
 
 void unblock_client(Call& call) {
-  call.session.caller.require(Right::admin, {});
   const bool is_error = call.arguments.size() == 4 && is_keyword(call.arguments[3], "error");
   if (call.arguments.size() == 4 && !is_error && !is_keyword(call.arguments[3], "timeout")) {
     throw CommandError("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");

@@ -37,7 +37,7 @@ Task<> log_in(Call& call, BytesView user, BytesView password) {
 }  // namespace
 
 Task<> ping(Call& call) {
-  if (call.arguments.size() > 2) throw arity_error(call.name);
+  if (call.arguments.size() > 2) throw arity_error(call.command.name);
   if (call.session.is_only_subscribed()) {
     call.reply.array(2);
     call.reply.bulk("pong");

@@ -8,13 +8,13 @@ void Call::limit_arguments(std::size_t count) const {
 
 CommandError unknown_subcommand(const Call& call) {
   return CommandError("ERR unknown subcommand '" + printable(call.arguments[1]) +
-                      "'; DynaKV does not support it for '" + std::string(call.name) + "'");
+                      "'; DynaKV does not support it for '" + std::string(call.command.name) + "'");
 }
 
 bool is_subcommand(const Call& call, BytesView name, std::size_t count_min, std::size_t count_max) {
   if (!is_keyword(call.arguments[1], name)) return false;
   if (call.arguments.size() >= count_min && call.arguments.size() <= count_max) return true;
-  throw arity_error(std::string(call.name) + "|" + std::string(name));
+  throw arity_error(std::string(call.command.name) + "|" + std::string(name));
 }
 
 }  // namespace dynakv::resp

@@ -2,8 +2,7 @@
 // those that span partitions. data_commands.h has the others; command_table.cc maps names to both.
 //
 // A handler writes exactly one reply, or throws CommandError or RequestFailed. Its arity and the
-// caller's right to the selected database have been checked. Several commands share a handler where
-// they differ only in an option; it then looks at Call::name.
+// caller's rights have been checked. Commands that differ only in their variant share a handler.
 #pragma once
 
 #include "dynakv/node/frontend/task.h"
@@ -34,8 +33,8 @@ Task<> unwatch(Call& call);
 
 // script_commands.cc
 Task<> script(Call& call);
-/// Replaces the script or digest of EVAL and its relatives by both. Throws NOSCRIPT, or if the
-/// caller may not run it, or it does not compile.
+/// Replaces the script or digest of EVAL and its relatives by both. Throws NOSCRIPT, or if it
+/// does not compile.
 Task<> attach_script(Session& session, const Command& command, Arguments& arguments);
 
 // pubsub_commands.cc

@@ -106,7 +106,7 @@ void Pipeline::advance(Bytes& output, std::size_t room) {
 void Pipeline::emit_replies(Bytes& output) {
   // The reply to EXEC may confirm a subscription.
   const bool is_in_exec = !running_.empty() && running_.front().command != nullptr &&
-                          running_.front().command->name == "exec";
+                          running_.front().command->has(kRunsQueued);
   if (session_.subscriber.has_messages() && !is_in_exec) {
     room_ -= std::min(room_, session_.subscriber.take_messages(output, room_, session_.is_resp3));
   }
@@ -198,7 +198,7 @@ bool Pipeline::parse_next() {
   job_bytes_ += job.bytes;
   job.command = is_command ? find_command(arguments.front()) : nullptr;
   if (job.command == nullptr || !job.command->accepts(arguments.size())) return true;
-  if (job.command->has(kBlocking) || job.command->has(kScript) || job.command->name == "watch" ||
+  if (job.command->has(kBlocking) || job.command->has(kScript) || job.command->has(kWatches) ||
       kind_of_database(session_.caller.service(), bucket_of_database(session_.database)) !=
           DatabaseKind::eventual) {
     return true;

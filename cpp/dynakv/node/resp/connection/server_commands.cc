@@ -102,9 +102,9 @@ void describe_command(const Command& described, RespWriter& reply) {
   reply.bulk(described.name);
   reply.integer(described.arity);
   // Redis reports neither of these, although the commands need that right.
-  const CommandFlag hidden = described.has(kScript)      ? kWrite
-                             : described.name == "watch" ? kRead
-                                                         : kNone;
+  const CommandFlag hidden = described.has(kScript)    ? kWrite
+                             : described.has(kWatches) ? kRead
+                                                       : kNone;
   std::vector<BytesView> flags;
   for (const auto& [flag, name] : kReportedFlags) {
     if (described.has(flag) && flag != hidden) flags.emplace_back(name);
@@ -183,7 +183,6 @@ Task<> config(Call& call) {
   } else if (is_subcommand(call, "set", 4, kAnyCount)) {
     set_settings(call);
   } else if (is_subcommand(call, "resetstat", 2, 2)) {
-    call.session.caller.require(Right::admin, {});
     server.commands = server.errors = 0;
     server.lookups = {};
     call.reply.ok();
@@ -200,7 +199,6 @@ Task<> slowlog(Call& call) {
   if (is_subcommand(call, "len", 2, 2)) {
     reply.count(slow.size());
   } else if (is_subcommand(call, "reset", 2, 2)) {
-    call.session.caller.require(Right::admin, {});
     slow.clear();
     reply.ok();
   } else if (is_subcommand(call, "get", 2, 3)) {

@@ -157,8 +157,7 @@ struct Call {
   const Bytes& key() const { return arguments[1]; }
 
   Session& session;
-  /// In lower case.
-  BytesView name;
+  const Command& command;
   /// The first is the command's name.
   const Arguments& arguments;
   const Database& database;

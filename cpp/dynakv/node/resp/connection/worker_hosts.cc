@@ -7,12 +7,6 @@
 namespace dynakv::resp {
 namespace {
 
-constexpr std::string_view kIdempotentWrites[] = {
-    "del",    "expire", "expireat", "hdel",    "hmset",
-    "hset",   "hsetnx", "persist",  "pexpire", "pexpireat",
-    "psetex", "sadd",   "set",      "setex",   "setnx",
-    "srem",   "unlink", "zadd",     "zrem",    "zremrangebyscore"};
-
 std::string_view host_of_address(std::string_view address) {
   return address.substr(0, address.rfind(':'));
 }
@@ -22,8 +16,8 @@ std::string_view host_of_address(std::string_view address) {
 bool is_idempotent(const Command& command, std::span<const Bytes> arguments) {
   if (!command.has(kWrite) && !command.has(kScript)) return true;
   const auto is_increment = [](const Bytes& word) { return is_keyword(word, "incr"); };
-  if (command.name == "zadd" && std::ranges::any_of(arguments, is_increment)) return false;
-  return std::ranges::count(kIdempotentWrites, command.name) != 0;
+  if (command.has(kMayIncrement) && std::ranges::any_of(arguments, is_increment)) return false;
+  return command.has(kIdempotent);
 }
 
 void WorkerHosts::add(std::string_view address, Instant now) {

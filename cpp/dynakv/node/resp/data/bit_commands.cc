@@ -227,7 +227,7 @@ void bitop(DataCall& call) {
 void bitfield(DataCall& call) {
   const std::vector<BitField> fields = bit_fields(call.from(2));
   const auto writes = [](const BitField& field) { return field.operand.has_value(); };
-  if (call.name == "bitfield_ro" && std::ranges::any_of(fields, writes)) {
+  if (!call.command.has(kWrite) && std::ranges::any_of(fields, writes)) {
     throw CommandError("ERR BITFIELD_RO only supports the GET subcommand");
   }
   const Bytes before = call.key().string().value_or("");

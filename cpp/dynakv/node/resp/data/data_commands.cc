@@ -5,7 +5,7 @@
 namespace dynakv::resp {
 
 strong::KeyTable& DataCall::table() const {
-  if (table_if_any() == nullptr) throw needs_strong_error("'" + std::string(name) + "'");
+  if (table_if_any() == nullptr) throw needs_strong_error("'" + std::string(command.name) + "'");
   return *context->table;
 }
 
@@ -14,9 +14,9 @@ void DataCall::check_limits() const {
   if (keys != nullptr && keys->records().is_exhausted()) value_or_throw(keys->commit());
 }
 
-void DataCall::run(void (*command)(DataCall&)) {
+void DataCall::run() {
   const std::size_t start = reply.bytes.size();
-  command(*this);
+  command.code.on_partition(*this);
   strong::KeyTable* keys = table_if_any();
   if (keys != nullptr) value_or_throw(keys->commit());
   const BytesView written = BytesView(reply.bytes).substr(start);
@@ -50,7 +50,7 @@ bool DataCall::wait_for(std::span<const BytesView> keys) const {
 }
 
 MultiPop::MultiPop(const DataCall& call, std::array<BytesView, 2> ends) {
-  const bool blocks = call.name.starts_with('b');
+  const bool blocks = call.command.has(kBlocking);
   auto rest = call.from(blocks ? 2 : 1);
   const std::size_t key_count = count_argument(rest[0], 1, "ERR numkeys should be greater than 0");
   if (key_count >= rest.size() - 1) throw CommandError(kSyntaxError);

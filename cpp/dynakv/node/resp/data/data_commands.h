@@ -15,6 +15,7 @@
 
 #include "dynakv/base/random.h"
 #include "dynakv/node/resp/arguments.h"
+#include "dynakv/node/resp/command_table.h"
 #include "dynakv/node/resp/connection/resp_writer.h"
 #include "dynakv/node/resp/data/call_context.h"
 #include "dynakv/node/resp/data/key.h"
@@ -41,9 +42,9 @@ struct DataCall {
   strong::KeyTable& table() const;
   /// Throws once the operation has exceeded its limits. Until its end, reads then find nothing.
   void check_limits() const;
-  /// Runs a command and commits its changes. Throws if its reply does not have the length that it
+  /// Runs the command and commits its changes. Throws if its reply does not have the length that it
   /// announces, for which a client would wait in vain.
-  void run(void (*command)(DataCall&));
+  void run();
   /// Empty if the key is absent. Throws WRONGTYPE.
   strong::Container& container(BytesView key, DataType type) const;
   /// For a blocking command: whether it can pop from the key. A wrong type is an error only until
@@ -53,8 +54,8 @@ struct DataCall {
   /// write the reply for the case that none comes.
   bool wait_for(std::span<const BytesView> keys) const;
 
-  /// In lower case. Commands that differ only in a unit or an option share a function.
-  BytesView name;
+  /// Commands that differ only in their variant share a function.
+  const Command& command;
   /// The first is the command's name.
   std::span<const BytesView> arguments;
   Partition& partition;

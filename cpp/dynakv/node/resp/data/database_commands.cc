@@ -127,7 +127,7 @@ BytesView encoding_of(const Key& key) {
 
 CommandError unsupported_subcommand(const DataCall& call) {
   return CommandError("ERR unknown subcommand '" + printable(call.arguments[1]) +
-                      "'; DynaKV does not support it for '" + std::string(call.name) + "'");
+                      "'; DynaKV does not support it for '" + std::string(call.command.name) + "'");
 }
 
 }  // namespace

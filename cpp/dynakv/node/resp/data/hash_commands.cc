@@ -7,12 +7,12 @@
 namespace dynakv::resp {
 
 void hset(DataCall& call) {
-  if (call.arguments.size() % 2 != 0) throw arity_error(call.name);
+  if (call.arguments.size() % 2 != 0) throw arity_error(call.command.name);
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.arguments.size(); i += 2) {
     added += call.key().apply({StepKind::put_field, call.arguments[i], call.arguments[i + 1]});
   }
-  call.name == "hset" ? call.reply.integer(added) : call.reply.ok();
+  call.command.has(kRepliesOk) ? call.reply.ok() : call.reply.integer(added);
 }
 
 void hsetnx(DataCall& call) {
@@ -39,10 +39,12 @@ void hmget(DataCall& call) {
 
 void hgetall(DataCall& call) {
   const Key::Elements fields = call.key().elements(DataType::map);
-  call.name == "hgetall" ? call.reply.map(fields.size()) : call.reply.array(fields.size());
+  const bool has_fields = !call.command.has(kOnlyValues);
+  const bool has_values = !call.command.has(kOnlyFields);
+  has_fields&& has_values ? call.reply.map(fields.size()) : call.reply.array(fields.size());
   for (const auto& [field, value] : fields) {
-    if (call.name != "hvals") call.reply.bulk(field);
-    if (call.name != "hkeys") call.reply.bulk(value);
+    if (has_fields) call.reply.bulk(field);
+    if (has_values) call.reply.bulk(value);
   }
 }
 

@@ -4,9 +4,8 @@
 namespace dynakv::resp {
 namespace {
 
-/// Of the EXPIRE and TTL families: names with a leading P count milliseconds.
-TimeUnit unit_of_command(BytesView name) {
-  return {!name.starts_with('p'), name.ends_with("at") || name.ends_with("time")};
+TimeUnit unit_of_command(const Command& command) {
+  return {!command.has(kInMilliseconds), command.has(kAbsoluteTime)};
 }
 
 struct ExpireCondition {
@@ -61,7 +60,7 @@ void exists(DataCall& call) {
 void type(DataCall& call) { call.reply.status(call.key().type_name()); }
 
 void rename_key(DataCall& call) {
-  const bool replaces = call.name == "rename";
+  const bool replaces = !call.command.has(kIfAbsent);
   const Key source = call.key(1);
   const Key target = call.key(2);
   if (!source.exists()) throw CommandError("ERR no such key");
@@ -87,8 +86,9 @@ void copy_key(DataCall& call) {
 
 void expire(DataCall& call) {
   const ExpireCondition condition = expire_condition(call.from(3));
-  const std::int64_t wanted_ms = storable_deadline(deadline_of(
-      integer_argument(call.arguments[2]), unit_of_command(call.name), call.wall(), call.name));
+  const std::int64_t wanted_ms =
+      storable_deadline(deadline_of(integer_argument(call.arguments[2]),
+                                    unit_of_command(call.command), call.wall(), call.command.name));
   const Key key = call.key();
   if (!call.from(3).empty() &&
       !(key.exists() && condition.is_met(key.expires_at_ms(), wanted_ms))) {
@@ -102,7 +102,7 @@ void expire(DataCall& call) {
 void ttl(DataCall& call) {
   const std::int64_t deadline_ms = call.key().expires_at_ms();
   if (deadline_ms == 0) return call.reply.integer(call.key().exists() ? -1 : -2);
-  const TimeUnit unit = unit_of_command(call.name);
+  const TimeUnit unit = unit_of_command(call.command);
   const std::int64_t ms = deadline_ms - (unit.is_absolute ? 0 : call.wall().milliseconds);
   call.reply.integer(unit.is_seconds ? (ms + 500) / 1000 : ms);
 }

@@ -18,9 +18,8 @@ strong::List list_at(const DataCall& call, BytesView key) {
 
 strong::List list_of(const DataCall& call) { return list_at(call, call.arguments[1]); }
 
-/// By the L or R of the command's name.
-ListEnd end_in_name(BytesView name) {
-  return name[name.starts_with('b') ? 1 : 0] == 'l' ? ListEnd::head : ListEnd::tail;
+ListEnd end_of(const Command& command) {
+  return command.has(kFromEnd) ? ListEnd::tail : ListEnd::head;
 }
 
 ListEnd end_argument(BytesView argument) {
@@ -61,20 +60,20 @@ std::size_t magnitude(std::int64_t number) {
 
 void push(DataCall& call) {
   const strong::List list = list_of(call);
-  if (list.size() > 0 || !call.name.ends_with('x')) {
-    for (const BytesView element : call.from(2)) list.push(end_in_name(call.name), element);
+  if (list.size() > 0 || !call.command.has(kIfPresent)) {
+    for (const BytesView element : call.from(2)) list.push(end_of(call.command), element);
   }
   call.reply.count(list.size());
 }
 
 void pop(DataCall& call) {
-  if (call.arguments.size() > 3) throw arity_error(call.name);
+  if (call.arguments.size() > 3) throw arity_error(call.command.name);
   const bool has_count = call.arguments.size() == 3;
   const std::size_t count = has_count ? count_argument(call.arguments[2]) : 1;
   const strong::List list = list_of(call);
   if (list.size() == 0) return has_count ? call.reply.null_array() : call.reply.null();
-  if (has_count) return pop_several(call, list, end_in_name(call.name), count);
-  call.reply.bulk(list.pop(end_in_name(call.name)));
+  if (has_count) return pop_several(call, list, end_of(call.command), count);
+  call.reply.bulk(list.pop(end_of(call.command)));
 }
 
 void blocking_pop(DataCall& call) {
@@ -84,7 +83,7 @@ void blocking_pop(DataCall& call) {
     if (!call.can_pop(key, DataType::list)) continue;
     call.reply.array(2);
     call.reply.bulk(key);
-    return call.reply.bulk(list_at(call, key).pop(end_in_name(call.name)));
+    return call.reply.bulk(list_at(call, key).pop(end_of(call.command)));
   }
   call.wait_for(keys);
   call.reply.null_array();
@@ -99,16 +98,16 @@ void lmpop(DataCall& call) {
     return pop_several(call, list_at(call, key),
                        asked.is_second_end ? ListEnd::tail : ListEnd::head, asked.count);
   }
-  if (call.name == "blmpop") call.wait_for(asked.keys);
+  if (call.command.has(kBlocking)) call.wait_for(asked.keys);
   call.reply.null_array();
 }
 
 /// Also RPOPLPUSH, and the blocking forms of both.
 void lmove(DataCall& call) {
-  const bool names_ends = call.name.ends_with("move");
+  const bool names_ends = !call.command.has(kTailToHead);
   const ListEnd from = names_ends ? end_argument(call.arguments[3]) : ListEnd::tail;
   const ListEnd to = names_ends ? end_argument(call.arguments[4]) : ListEnd::head;
-  const bool blocks = call.name.starts_with('b');
+  const bool blocks = call.command.has(kBlocking);
   if (blocks) timeout_argument(call.arguments.back());
   if (!call.can_pop(call.arguments[1], DataType::list)) {
     const bool waits = blocks && call.wait_for(call.from(1).first(1));

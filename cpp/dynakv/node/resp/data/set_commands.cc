@@ -40,7 +40,7 @@ std::vector<Bytes> common_members(DataCall& call, std::span<const BytesView> nam
 }  // namespace
 
 void change_members(DataCall& call) {
-  const StepKind kind = call.name == "sadd" ? StepKind::add_member : StepKind::remove_member;
+  const StepKind kind = call.command.has(kRemoves) ? StepKind::remove_member : StepKind::add_member;
   std::int64_t changed = 0;
   for (const BytesView member : call.from(2)) changed += call.key().apply({kind, member});
   call.reply.integer(changed);
@@ -53,7 +53,7 @@ void smembers(DataCall& call) {
 }
 
 void sismember(DataCall& call) {
-  if (call.name == "smismember") call.reply.array(call.from(2).size());
+  if (call.command.has(kRepliesArray)) call.reply.array(call.from(2).size());
   for (const BytesView member : call.from(2)) {
     call.reply.integer(call.key().has_member(member) ? 1 : 0);
   }
@@ -112,9 +112,9 @@ void smove(DataCall& call) {
 /// HSCAN, SSCAN and ZSCAN.
 void scan_elements(DataCall& call) {
   std::uint64_t cursor = cursor_argument(call.arguments[2]);
-  const DataType type = call.name == "hscan"   ? DataType::map
-                        : call.name == "sscan" ? DataType::set
-                                               : DataType::sorted_set;
+  const DataType type = call.command.has(kOfHash)  ? DataType::map
+                        : call.command.has(kOfSet) ? DataType::set
+                                                   : DataType::sorted_set;
   const std::size_t size = call.key().size(type);
   const ScanFilter filter = size == 0 ? ScanFilter{} : filter_argument(call.from(3), false);
   Key::Elements page;
@@ -148,13 +148,13 @@ void scan_elements(DataCall& call) {
 }
 
 void combine_members(DataCall& call) {
-  const bool stores = call.name.ends_with("store");
+  const bool stores = call.command.has(kStoresResult);
   const auto sources = call.from(stores ? 2 : 1);
   std::vector<Bytes> members;
-  if (call.name.starts_with("sinter")) {
+  if (call.command.has(kIntersects)) {
     members = common_members(call, sources, SIZE_MAX);
   } else {
-    const bool is_union = call.name.starts_with("sunion");
+    const bool is_union = !call.command.has(kSubtracts);
     std::set<Bytes> result;
     for (std::size_t i = 0; i < sources.size(); ++i) {
       call.check_limits();

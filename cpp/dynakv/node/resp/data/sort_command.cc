@@ -12,7 +12,7 @@ namespace dynakv::resp {
 namespace {
 
 struct SortOptions {
-  SortOptions(BytesView name, std::span<const BytesView> words) {
+  SortOptions(const Command& command, std::span<const BytesView> words) {
     for (std::size_t i = 0; i < words.size(); ++i) {
       const std::size_t left = words.size() - i - 1;
       if (is_keyword(words[i], "asc") || is_keyword(words[i], "desc")) {
@@ -22,7 +22,7 @@ struct SortOptions {
       } else if (is_keyword(words[i], "limit") && left >= 2) {
         offset = integer_argument(words[++i]);
         count = integer_argument(words[++i]);
-      } else if (is_keyword(words[i], "store") && left >= 1 && name == "sort") {
+      } else if (is_keyword(words[i], "store") && left >= 1 && command.has(kWrite)) {
         target = words[++i];
       } else if (is_keyword(words[i], "by") && left >= 1) {
         by = words[++i];
@@ -115,7 +115,7 @@ void sort_by_weights(DataCall& call, const SortOptions& options, std::vector<Byt
 }  // namespace
 
 void sort(DataCall& call) {
-  const SortOptions options(call.name, call.from(2));
+  const SortOptions options(call.command, call.from(2));
   std::vector<Bytes> elements = sort_input(call);
   if (!options.keeps_order) sort_by_weights(call, options, elements);
   if (options.is_descending) std::ranges::reverse(elements);

@@ -50,8 +50,8 @@ class SortedSetAlgebra {
     const auto own = call.from(stores_ ? 2 : 1);
     const std::int64_t count = integer_argument(own[0]);
     if (count < 1) {
-      throw CommandError("ERR at least 1 input key is needed for '" + std::string(call.name) +
-                         "' command");
+      throw CommandError("ERR at least 1 input key is needed for '" +
+                         std::string(call.command.name) + "' command");
     }
     if (std::cmp_greater_equal(count, own.size())) throw CommandError(kSyntaxError);
     for (const BytesView key : own.subspan(1, static_cast<std::size_t>(count))) {
@@ -65,7 +65,8 @@ class SortedSetAlgebra {
 
   void run() {
     if (!is_difference_) std::ranges::stable_sort(inputs_, {}, &WeightedInput::size);
-    std::vector<Scored> result = call_.name.starts_with("zunion") ? united() : filtered();
+    const bool filters = is_difference_ || call_.command.has(kIntersects);
+    std::vector<Scored> result = filters ? filtered() : united();
     if (counts_) return call_.reply.count(result.size());
     std::ranges::sort(result, [](const Scored& a, const Scored& b) {
       return std::tie(a.score, a.member) < std::tie(b.score, b.member);
@@ -133,9 +134,9 @@ class SortedSetAlgebra {
   }
 
   DataCall& call_;
-  const bool stores_ = call_.name.ends_with("store");
-  const bool counts_ = call_.name == "zintercard";
-  const bool is_difference_ = call_.name.starts_with("zdiff");
+  const bool stores_ = call_.command.has(kStoresResult);
+  const bool counts_ = call_.command.has(kCountsResult);
+  const bool is_difference_ = call_.command.has(kSubtracts);
   std::vector<WeightedInput> inputs_;
   Aggregate how_ = Aggregate::sum;
   bool has_scores_ = false;

@@ -11,7 +11,8 @@ namespace {
 
 struct AddOptions {
   /// Takes them from the front of `rest`.
-  AddOptions(BytesView command, std::span<const BytesView>& rest) : incr(command == "zincrby") {
+  AddOptions(const Command& command, std::span<const BytesView>& rest)
+      : incr(command.has(kIncrements)) {
     for (; !rest.empty(); rest = rest.subspan(1)) {
       bool* flag = is_keyword(rest[0], "nx")     ? &nx
                    : is_keyword(rest[0], "xx")   ? &xx
@@ -69,7 +70,7 @@ void reply_with_pair(RespWriter& reply, const Scored& popped) {
 /// Also ZINCRBY.
 void zadd(DataCall& call) {
   auto pairs = call.from(2);
-  const AddOptions options(call.name, pairs);
+  const AddOptions options(call.command, pairs);
   ShortList<double> given;
   for (std::size_t i = 0; i < pairs.size(); i += 2) given.push_back(score_argument(pairs[i]));
   const strong::SortedSet set = sorted_set_at(call, call.arguments[1]);
@@ -98,7 +99,7 @@ void zcard(DataCall& call) { call.reply.count(sorted_set_at(call, call.arguments
 /// Also ZMSCORE.
 void zscore(DataCall& call) {
   const strong::SortedSet set = sorted_set_at(call, call.arguments[1]);
-  if (call.name == "zmscore") call.reply.array(call.from(2).size());
+  if (call.command.has(kRepliesArray)) call.reply.array(call.from(2).size());
   for (const BytesView member : call.from(2)) {
     const std::optional<double> score = set.score(member);
     score ? call.reply.real(*score) : call.reply.null();
@@ -107,7 +108,7 @@ void zscore(DataCall& call) {
 
 void zrank(DataCall& call) {
   const auto rank =
-      sorted_set_at(call, call.arguments[1]).rank(call.arguments[2], call.name == "zrevrank");
+      sorted_set_at(call, call.arguments[1]).rank(call.arguments[2], call.command.has(kFromEnd));
   rank ? call.reply.count(*rank) : call.reply.null();
 }
 
@@ -115,7 +116,7 @@ void zpop(DataCall& call) {
   call.limit_arguments(3);
   const bool has_count = call.arguments.size() == 3;
   const std::size_t count = has_count ? count_argument(call.arguments[2]) : 1;
-  const auto popped = pop_members(call, call.arguments[1], call.name == "zpopmax", count);
+  const auto popped = pop_members(call, call.arguments[1], call.command.has(kFromEnd), count);
   if (has_count || popped.empty()) return reply_with_members(call.reply, popped, true);
   call.reply.array(2);
   reply_with_pair(call.reply, popped.front());
@@ -128,7 +129,7 @@ void blocking_zpop(DataCall& call) {
     if (!call.can_pop(key, DataType::sorted_set)) continue;
     call.reply.array(3);
     call.reply.bulk(key);
-    for (const Scored& each : pop_members(call, key, call.name == "bzpopmax", 1)) {
+    for (const Scored& each : pop_members(call, key, call.command.has(kFromEnd), 1)) {
       reply_with_pair(call.reply, each);
     }
     return;
@@ -151,7 +152,7 @@ void zmpop(DataCall& call) {
     }
     return;
   }
-  if (call.name == "bzmpop") call.wait_for(asked.keys);
+  if (call.command.has(kBlocking)) call.wait_for(asked.keys);
   call.reply.null_array();
 }
 

@@ -12,9 +12,9 @@ namespace {
 
 enum class RangeKind : std::uint8_t { rank, score, member };
 
-RangeKind kind_in_name(BytesView name) {
-  if (name.ends_with("score") || name == "zcount") return RangeKind::score;
-  return name.ends_with("lex") || name == "zlexcount" ? RangeKind::member : RangeKind::rank;
+RangeKind range_kind_of(const Command& command) {
+  if (command.has(kByScore)) return RangeKind::score;
+  return command.has(kByMember) ? RangeKind::member : RangeKind::rank;
 }
 
 /// The score, and whether it is excluded.
@@ -91,12 +91,12 @@ class MemberSelection {
 };
 
 struct RangeOptions {
-  RangeOptions(BytesView name, std::span<const BytesView> words)
-      : kind(kind_in_name(name)), is_reversed(name.starts_with("zrev")) {
-    const bool is_general = name == "zrange" || name == "zrangestore";
+  RangeOptions(const Command& command, std::span<const BytesView> words)
+      : kind(range_kind_of(command)), is_reversed(command.has(kFromEnd)) {
+    const bool is_general = command.has(kRangeOptions);
     for (std::size_t i = 0; i < words.size(); ++i) {
       const bool may_choose = is_general && kind == RangeKind::rank;
-      if (is_keyword(words[i], "withscores") && name != "zrangestore") {
+      if (is_keyword(words[i], "withscores") && !command.has(kStoresResult)) {
         has_scores = true;
       } else if (is_keyword(words[i], "limit") && i + 2 < words.size()) {
         offset = integer_argument(words[++i]);
@@ -131,9 +131,9 @@ struct RangeOptions {
 
 /// All forms of ZRANGE and ZREVRANGE.
 void zrange(DataCall& call) {
-  const bool stores = call.name == "zrangestore";
+  const bool stores = call.command.has(kStoresResult);
   const auto own = call.from(stores ? 2 : 1);
-  const RangeOptions options(call.name, own.subspan(3));
+  const RangeOptions options(call.command, own.subspan(3));
   const bool is_max_first = options.is_reversed && options.kind != RangeKind::rank;
   const MemberSelection selection(options.kind, own[is_max_first ? 2 : 1],
                                   own[is_max_first ? 1 : 2]);
@@ -145,7 +145,8 @@ void zrange(DataCall& call) {
 
 /// Also ZLEXCOUNT.
 void zcount(DataCall& call) {
-  const MemberSelection selection(kind_in_name(call.name), call.arguments[2], call.arguments[3]);
+  const MemberSelection selection(range_kind_of(call.command), call.arguments[2],
+                                  call.arguments[3]);
   const strong::SortedSet set = sorted_set_at(call, call.arguments[1]);
   if (selection.is_everything()) return call.reply.count(set.size());
   std::size_t count = 0;
@@ -154,7 +155,8 @@ void zcount(DataCall& call) {
 }
 
 void zremrange(DataCall& call) {
-  const MemberSelection selection(kind_in_name(call.name), call.arguments[2], call.arguments[3]);
+  const MemberSelection selection(range_kind_of(call.command), call.arguments[2],
+                                  call.arguments[3]);
   const strong::SortedSet set = sorted_set_at(call, call.arguments[1]);
   if (selection.is_everything()) {
     call.reply.count(set.size());

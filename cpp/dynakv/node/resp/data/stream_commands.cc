@@ -148,7 +148,7 @@ void xadd(DataCall& call) {
   const TrimOptions options(rest, true);
   const WantedId wanted(rest.empty() ? "*" : rest.front());
   options.validate(true);
-  if (rest.size() < 3 || rest.size() % 2 == 0) throw arity_error(call.name);
+  if (rest.size() < 3 || rest.size() % 2 == 0) throw arity_error(call.command.name);
   if (wanted.has_sequence && wanted.id == StreamId{}) {
     throw CommandError("ERR The ID specified in XADD must be greater than 0-0");
   }
@@ -196,7 +196,7 @@ void xsetid(DataCall& call) {
 
 /// Also XREVRANGE.
 void xrange(DataCall& call) {
-  const bool is_reversed = call.name == "xrevrange";
+  const bool is_reversed = call.command.has(kFromEnd);
   const std::pair range{range_bound(call.arguments[is_reversed ? 3 : 2], false),
                         range_bound(call.arguments[is_reversed ? 2 : 3], true)};
   std::size_t count = SIZE_MAX;

@@ -20,7 +20,7 @@ struct SetOptions {
 
   /// 0 without an expiry.
   std::int64_t deadline_ms(const DataCall& call) const {
-    return expiry != nullptr ? positive_deadline(*expiry, unit, call.wall(), call.name) : 0;
+    return expiry != nullptr ? positive_deadline(*expiry, unit, call.wall(), call.command.name) : 0;
   }
 };
 
@@ -71,9 +71,9 @@ void set(DataCall& call) { set_with(call, set_options(call.from(3), true)); }
 void getset(DataCall& call) { set_with(call, {.returns_old = true}); }
 
 void setex(DataCall& call) {
-  const TimeUnit unit{.is_seconds = call.name == "setex"};
+  const TimeUnit unit{.is_seconds = !call.command.has(kInMilliseconds)};
   call.key().set_string(call.arguments[3],
-                        positive_deadline(call.arguments[2], unit, call.wall(), call.name));
+                        positive_deadline(call.arguments[2], unit, call.wall(), call.command.name));
   call.reply.ok();
 }
 
@@ -92,7 +92,7 @@ void mget(DataCall& call) {
 }
 
 void mset(DataCall& call) {
-  if (call.arguments.size() % 2 == 0) throw arity_error(call.name);
+  if (call.arguments.size() % 2 == 0) throw arity_error(call.command.name);
   for (std::size_t i = 1; i < call.arguments.size(); i += 2) {
     call.key(i).check_length(call.arguments[i + 1].size());
     call.key(i).set_string(call.arguments[i + 1]);
@@ -101,7 +101,7 @@ void mset(DataCall& call) {
 }
 
 void set_all_if_absent(DataCall& call) {
-  if (call.arguments.size() % 2 == 0) throw arity_error(call.name);
+  if (call.arguments.size() % 2 == 0) throw arity_error(call.command.name);
   for (std::size_t i = 1; i < call.arguments.size(); i += 2) {
     if (call.key(i).exists()) return call.reply.integer(0);
   }
@@ -165,7 +165,7 @@ void append(DataCall& call) {
 
 void incr(DataCall& call) {
   std::int64_t amount = call.arguments.size() > 2 ? integer_argument(call.arguments[2]) : 1;
-  if (call.name.starts_with("decr")) {
+  if (call.command.has(kDecrements)) {
     if (amount == std::numeric_limits<std::int64_t>::min()) {
       throw CommandError("ERR decrement would overflow");
     }

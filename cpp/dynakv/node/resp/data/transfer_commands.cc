@@ -86,9 +86,14 @@ void import_key(DataCall& call) {
     throw CommandError(kSyntaxError);
   if (call.arguments[2] != "1" && call.key().exists()) return call.reply.integer(0);
   call.key().apply({StepKind::clear});
-  RespWriter ignored;
-  DataCall inner{name, arguments, call.partition, ignored, call.seed, call.context};
-  is_known ? find_command(name)->code.on_partition(inner) : import_stream(call, call.from(5));
+  if (is_known) {
+    RespWriter ignored;
+    DataCall inner{*find_command(name), arguments,   call.partition, ignored,
+                   call.seed,           call.context};
+    inner.command.code.on_partition(inner);
+  } else {
+    import_stream(call, call.from(5));
+  }
   if (expires_at_ms != 0) call.key().apply({.kind = StepKind::expire_at, .number = expires_at_ms});
   call.reply.integer(1);
 }

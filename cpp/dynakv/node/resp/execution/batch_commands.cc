@@ -16,17 +16,17 @@ namespace {
 constexpr std::size_t kWatchedKeyBytes = 96;
 
 bool leaves_database(const QueuedCommand& queued, int database) {
-  const BytesView name = queued.command->name;
-  if (name == "select") return queued.arguments[1] != std::to_string(database);
-  if (name == "copy") {
+  const Command& command = *queued.command;
+  if (command.has(kSelects)) return queued.arguments[1] != std::to_string(database);
+  if (command.has(kDatabaseOption)) {
     return std::any_of(queued.arguments.begin() + 3, queued.arguments.end(),
                        [](const Bytes& word) { return is_keyword(word, "db"); });
   }
-  return name == "move";
+  return command.has(kOtherDatabase);
 }
 
 bool is_in_program(const Command& command) {
-  return command.code.on_partition != nullptr && command.right().has_value();
+  return command.code.on_partition != nullptr && command.uses_data();
 }
 
 /// Runs the commands of one EXEC. Client libraries raise the first error of its reply for the whole
@@ -83,7 +83,7 @@ class BatchRunner {
       } else if (replies && is_in_program(*part[i].command)) {
         execution_.reply.bytes += (*replies)[reply_count++];
         has_written_ = has_written_ || part[i].command->has(kWrite);
-        if (part[i].command->name == "flushall") co_await flush_others(database);
+        if (part[i].command->has(kAllDatabases)) co_await flush_others(database);
       } else {
         co_await run_alone(part[i]);
       }

@@ -50,11 +50,6 @@ void admit(const Session& session, const Command* command, const Arguments& argu
   }
 }
 
-/// The right to the selected database that suffices, so that a refusal recommends that one.
-std::optional<Right> needed_right(const Command& command) {
-  return command.has(kScript) ? Right::script : command.right();
-}
-
 bool is_queued_idempotent(const QueuedCommand& queued) {
   return is_idempotent(*queued.command, queued.arguments);
 }
@@ -74,21 +69,29 @@ void drop_worker_in_outage(Session& session, const RequestFailed& failed, bool i
   throw ConnectionDropped();
 }
 
-/// A missing right must fail the whole transaction, not one of its commands.
-void require_rights(const Session& session, Batch& batch, const Command& command,
+void require_rights(const Caller& caller, const Database& selected, const Command& command,
                     const Arguments& arguments) {
-  if (command.name == "select") {
+  const std::optional<Right> right = command.right();
+  if (right) caller.require(*right, selected.bucket());
+  for (int index = 0; right && command.has(kAllDatabases) && index < kDatabaseCount; ++index) {
+    const Database other = selected.other(index);
+    if (other.exists()) caller.require(*right, other.bucket());
+  }
+  if (command.uses_data() || arguments.size() < 2) return;
+  const Subcommand* subcommand = find_subcommand(command, arguments[1]);
+  if (subcommand != nullptr && subcommand->right) caller.require(*subcommand->right, {});
+}
+
+/// A missing right to data must fail the whole transaction, not one of its commands.
+void admit_to_batch(const Execution& execution, Batch& batch, const Command& command,
+                    const Arguments& arguments) {
+  if (command.has(kSelects)) {
     const std::int64_t index = parse_integer(arguments[1]).value_or(-1);
     if (index >= 0 && index < kDatabaseCount) batch.database = static_cast<int>(index);
   }
-  if (const auto right = needed_right(command)) {
-    session.caller.require(*right, bucket_of_database(batch.database));
-  }
-  const Layout* layout = session.caller.service().layout();
-  for (int index = 0; command.name == "flushall" && index < kDatabaseCount; ++index) {
-    const Bytes bucket = bucket_of_database(index);
-    if (layout->buckets.contains(bucket)) session.caller.require(Right::write, bucket);
-  }
+  if (!command.uses_data()) return;
+  const Caller& caller = execution.session.caller;
+  require_rights(caller, Database(caller, batch.database, execution.pacer), command, arguments);
 }
 
 void queue(Batch& batch, const Command* command, Arguments arguments) {
@@ -174,7 +177,7 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
   try {
     admit(session, command, arguments);
     if (session.batch && !command->has(kNoQueue)) {
-      require_rights(session, *session.batch, *command, arguments);
+      admit_to_batch(execution, *session.batch, *command, arguments);
       queue(*session.batch, command, std::move(arguments));
       reply.status("QUEUED");
       co_return;
@@ -189,15 +192,14 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
     const bool is_lookup = command->has(kRead) && command->has_keys();
     const Database database(session.caller, session.database, execution.pacer,
                             is_lookup ? &session.server.lookups : nullptr);
-    if (const auto right = needed_right(*command))
-      session.caller.require(*right, database.bucket());
+    require_rights(session.caller, database, *command, arguments);
     if (command->has(kScript)) co_await attach_script(session, *command, arguments);
-    const DatabaseKind kind = command->right() ? database.kind() : DatabaseKind::eventual;
+    const DatabaseKind kind = command->uses_data() ? database.kind() : DatabaseKind::eventual;
     if (kind != DatabaseKind::eventual && command->has(kBlocking)) {
       session.is_worker = session.is_worker || may_block(*command, views_of(arguments));
     }
     if (kind == DatabaseKind::uncreated) {
-      co_await database.settle(command->has(kWrite) && !command->name.starts_with("flush"));
+      co_await database.settle(command->has(kWrite) && !command->has(kFlushes));
     }
     const bool is_handled = command->has(kHandled) || !runs_as_program(*command, database.kind());
     if (command->code.at_front_end == nullptr ||
@@ -205,7 +207,7 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
       const ArgumentViews views = views_of(arguments);
       co_await run_on_data(session, database, *command, views, reply);
     } else {
-      Call call{session, command->name, arguments, database, reply};
+      Call call{session, *command, arguments, database, reply};
       co_await command->code.at_front_end(call);
     }
   } catch (const CommandError& failed) {
@@ -236,7 +238,7 @@ bool joins_sequence(const Session& session, const Command* command, std::size_t 
 Task<std::string> prepare(Session& session, QueuedCommand& queued) {
   const Command& command = *queued.command;
   try {
-    session.caller.require(needed_right(command).value_or(Right::read),
+    session.caller.require(command.right().value_or(Right::read),
                            bucket_of_database(session.database));
     if (command.has(kScript)) co_await attach_script(session, command, queued.arguments);
   } catch (const CommandError& failed) {

@@ -197,8 +197,8 @@ void DataExecutor::take(std::size_t part, Outcome& outcome) {
   database_.count_lookup(Key(snapshot->partition(), key).exists());
   if (part_count_ > 1) return merge(run_on(snapshot->partition(), arguments_for(part)));
   // Its reply may be large, so it is written in place.
-  DataCall call{command_.name, arguments_, snapshot->partition(), reply_, seed_, context_};
-  call.run(command_.code.on_partition);
+  DataCall call{command_, arguments_, snapshot->partition(), reply_, seed_, context_};
+  call.run();
 }
 
 void DataExecutor::take_result(BytesView result) {
@@ -293,8 +293,8 @@ Bytes DataExecutor::run_on(Partition& partition, std::span<const BytesView> argu
   reply.is_resp3 = reply_.is_resp3;
   reply.bytes_max = reply_.bytes_max;
   if (context_ != nullptr) context_->publications.clear();
-  DataCall call{command_.name, arguments, partition, reply, seed_, context_};
-  call.run(command_.code.on_partition);
+  DataCall call{command_, arguments, partition, reply, seed_, context_};
+  call.run();
   return std::move(reply.bytes);
 }
 

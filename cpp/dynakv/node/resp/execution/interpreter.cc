@@ -81,8 +81,8 @@ class CommandInterpreter final : public Interpreter {
     }
     const bool is_found = partition.type(keys.front()) != DataType::none;
     reply.bytes.push_back(static_cast<char>(is_found ? ResultStatus::done : ResultStatus::missed));
-    DataCall call{command->name, arguments, partition, reply, seed, &context};
-    call.run(command->code.on_partition);
+    DataCall call{*command, arguments, partition, reply, seed, &context};
+    call.run();
     if (context.publications.empty()) return std::move(reply.bytes);
     Bytes result(1, static_cast<char>(ResultStatus::published));
     ByteWriter out(result);

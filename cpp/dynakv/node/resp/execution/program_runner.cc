@@ -79,13 +79,10 @@ class ProgramRunner {
     reply.is_resp3 = program_.is_resp3;
     reply.bytes_max = reply_bytes_max_;
     reply.other_bytes = reply_bytes_;
-    DataCall call{command->name,
-                  arguments,
-                  table_,
-                  reply,
-                  hash64_of_pair(program_.seed, result_.replies.size()),
-                  &context_};
-    run_or_undo(*command, call);
+    DataCall call{
+        *command, arguments, table_, reply, hash64_of_pair(program_.seed, result_.replies.size()),
+        &context_};
+    run_or_undo(call);
     reply_bytes_ += reply.bytes.size();
     result_.replies.push_back(std::move(reply.bytes));
   }
@@ -124,19 +121,19 @@ class ProgramRunner {
 
 }  // namespace
 
-void run_or_undo(const Command& command, DataCall& call) {
+void run_or_undo(DataCall& call) {
   CallContext& context = *call.context;
   const Savepoint start(context);
   const std::size_t reply_start = call.reply.bytes.size();
   std::string error;
   try {
-    call.run(command.code.on_partition);
+    call.run();
     return;
   } catch (const CommandError& failed) {
     error = failed.what();
   } catch (const RequestFailed& failed) {
     if (failed.error.code == ErrorCode::value_too_large) throw;
-    error = error_text(failed, command.group);
+    error = error_text(failed, call.command.group);
   }
   // The error may then come from what it could not read.
   call.check_limits();

@@ -11,7 +11,7 @@ namespace dynakv::resp {
 
 /// Runs one command of a program or script. If it fails, its writes are undone and its reply is the
 /// error. Throws RequestFailed if it exceeds a limit of the whole operation.
-void run_or_undo(const Command& command, DataCall& call);
+void run_or_undo(DataCall& call);
 
 /// REQUIRES: the context has a table. Throws RequestFailed, after which no write must stay.
 ProgramResult run_program(const Program& program, CallContext& context,

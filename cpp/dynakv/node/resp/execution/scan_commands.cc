@@ -222,7 +222,6 @@ Task<bool> flush_other_databases(Session& session, const Database& selected) {
     const Database other = selected.other(index);
     if (other.exists() && index != selected.index()) databases.push_back(other);
   }
-  for (const Database& each : databases) session.caller.require(Right::write, each.bucket());
   bool has_deleted = false;
   try {
     for (const Database& each : databases) co_await flush_database(session, each, has_deleted);
@@ -235,7 +234,7 @@ Task<bool> flush_other_databases(Session& session, const Database& selected) {
 Task<> flush(Call& call) {
   if (!are_flush_options(views_of(call.from(1)))) throw CommandError(kSyntaxError);
   bool has_deleted = false;
-  if (call.name == "flushall")
+  if (call.command.has(kAllDatabases))
     has_deleted = co_await flush_other_databases(call.session, call.database);
   try {
     co_await flush_database(call.session, call.database, has_deleted);

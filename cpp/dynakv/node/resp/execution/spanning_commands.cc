@@ -62,10 +62,10 @@ Task<Bytes> transfer(Call& call, const Database& target, BytesView name, bool re
 }  // namespace
 
 Task<> combine_sets(Call& call) {
-  const Combination how = call.name.starts_with("sinter")  ? Combination::common
-                          : call.name.starts_with("sdiff") ? Combination::only_first
-                                                           : Combination::all;
-  const bool stores = call.name.ends_with("store");
+  const Combination how = call.command.has(kIntersects)  ? Combination::common
+                          : call.command.has(kSubtracts) ? Combination::only_first
+                                                         : Combination::all;
+  const bool stores = call.command.has(kStoresResult);
   const std::span<const Bytes> sources = call.from(stores ? 2 : 1);
   Members members = co_await combine(call.database, sources, how);
   if (!stores) {
@@ -92,7 +92,7 @@ Task<> sintercard(Call& call) {
 }
 
 Task<> msetnx(Call& call) {
-  if (call.arguments.size() % 2 == 0) throw arity_error(call.name);
+  if (call.arguments.size() % 2 == 0) throw arity_error(call.command.name);
   std::vector<Bytes> names;
   for (std::size_t i = 1; i < call.arguments.size(); i += 2) names.push_back(call.arguments[i]);
   bool has_any = false;

@@ -56,7 +56,7 @@ ProgramResult run_without_keys(const Program& program, Session& session) {
 std::int64_t timeout_of(const Command& command, std::span<const BytesView> arguments) {
   try {
     const std::int64_t ms =
-        command.name == "xread"
+        command.keys.search == KeySearch::streams
             ? StreamRead(arguments).timeout_ms.value_or(0)
             : timeout_argument(command.keys.count_at != 0 ? arguments[1] : arguments.back());
     return ms < kWaitMsMax ? ms : 0;
@@ -221,7 +221,8 @@ Task<Bytes> StrongExecutor::wait_for_keys(std::int64_t timeout_ms) {
 }
 
 bool may_block(const Command& command, std::span<const BytesView> arguments) {
-  if (command.name != "xread") return command.has(kBlocking) && command.has(kStrongOnly);
+  if (command.keys.search != KeySearch::streams)
+    return command.has(kBlocking) && command.has(kStrongOnly);
   return StreamRead(arguments).timeout_ms.has_value();
 }
 

@@ -9,17 +9,16 @@
 namespace dynakv::resp {
 namespace {
 
-SubscriptionKind subscription_in_name(BytesView name) {
-  if (name.starts_with('p')) return SubscriptionKind::pattern;
-  return name == "ssubscribe" || name == "sunsubscribe" ? SubscriptionKind::sharded
-                                                        : SubscriptionKind::channel;
+SubscriptionKind subscription_of(const Command& command) {
+  if (command.has(kOfPatterns)) return SubscriptionKind::pattern;
+  return command.has(kOfShardChannels) ? SubscriptionKind::sharded : SubscriptionKind::channel;
 }
 
 void confirm(Call& call, SubscriptionKind kind, const std::optional<Bytes>& name) {
   const Subscriber& subscriber = call.session.subscriber;
   const std::size_t sharded = subscriber.names(SubscriptionKind::sharded).size();
   call.reply.push(3);
-  call.reply.bulk(call.name);
+  call.reply.bulk(call.command.name);
   call.reply.bulk_or_null(name);
   call.reply.count(kind == SubscriptionKind::sharded ? sharded : subscriber.count() - sharded);
 }
@@ -56,8 +55,7 @@ Task<> count_everywhere(Call& call, SubscriptionKind kind) {
 // It never suspends, so no message overtakes its confirmation.
 Task<> subscribe(Call& call) {
   Session& session = call.session;
-  session.caller.require(Right::read, call.database.bucket());
-  const SubscriptionKind kind = subscription_in_name(call.name);
+  const SubscriptionKind kind = subscription_of(call.command);
   std::vector<BytesView> added;
   try {
     for (const Bytes& name : call.from(1)) {
@@ -76,7 +74,7 @@ Task<> subscribe(Call& call) {
 
 Task<> unsubscribe(Call& call) {
   Session& session = call.session;
-  const SubscriptionKind kind = subscription_in_name(call.name);
+  const SubscriptionKind kind = subscription_of(call.command);
   const Subscriber::Names& all = session.subscriber.names(kind);
   const Arguments names = call.from(1).empty()
                               ? Arguments(all.begin(), all.end())
@@ -90,19 +88,16 @@ Task<> unsubscribe(Call& call) {
 }
 
 Task<> publish(Call& call) {
-  call.session.caller.require(Right::write, call.database.bucket());
-  const Publication message{call.name == "spublish", Bytes(channel_argument(call.arguments[1])),
-                            call.arguments[2]};
+  const Publication message{call.command.has(kOfShardChannels),
+                            Bytes(channel_argument(call.arguments[1])), call.arguments[2]};
   const std::uint64_t count = co_await publish_everywhere(call.session, std::span(&message, 1));
   call.reply.count(count);
 }
 
 Task<> pubsub(Call& call) {
-  call.session.caller.require(Right::read, call.database.bucket());
   const bool is_sharded = lower_case(call.arguments[1]).starts_with("shard");
   const SubscriptionKind kind = is_sharded ? SubscriptionKind::sharded : SubscriptionKind::channel;
   if (is_subcommand(call, is_sharded ? "shardchannels" : "channels", 2, 3)) {
-    call.session.caller.require(Right::read, {});
     const BytesView pattern = call.arguments.size() == 3 ? BytesView(call.arguments[2]) : "*";
     const std::set<Bytes> names = co_await names_everywhere(call, kind, pattern);
     call.reply.bulks(names);

@@ -19,7 +19,6 @@ constexpr std::size_t kAskedDigestCountMax = 1024;
 
 void require_scripts(const Session& session) {
   if (session.server.runtime.script_timeout == Duration{}) throw CommandError(kScriptsAreOff);
-  session.caller.require(Right::script, bucket_of_database(session.database));
 }
 
 /// Throws unless it compiles. Returns its digest.
@@ -52,7 +51,7 @@ Task<> tell_peers(Call& call, PeerRequest kind, BytesView content) {
 Task<> attach_script(Session& session, const Command& command, Arguments& arguments) {
   require_scripts(session);
   script_key_count(arguments[2], arguments.size() - 3);
-  if (!command.name.starts_with("evalsha")) {
+  if (!command.has(kByDigest)) {
     arguments[1].insert(0, load_script(session.server, arguments[1]));
     co_return;
   }
@@ -78,8 +77,6 @@ Task<> script(Call& call) {
     if (!are_flush_options(views_of(call.from(2)))) {
       throw CommandError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
-    // The cache serves all databases.
-    call.session.caller.require(Right::script, {});
     server.scripts.clear();
     co_await tell_peers(call, PeerRequest::flush_scripts, {});
     call.reply.ok();

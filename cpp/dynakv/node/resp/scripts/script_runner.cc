@@ -37,9 +37,8 @@ class CommandHost final : public ScriptHost {
       return std::move(reply.bytes);
     }
     if (script_.table_if_any() == nullptr) require_one_key(*command, arguments);
-    DataCall inner{command->name, arguments,      script_.partition,
-                   reply,         random_.next(), script_.context};
-    run_or_undo(*command, inner);
+    DataCall inner{*command, arguments, script_.partition, reply, random_.next(), script_.context};
+    run_or_undo(inner);
     return std::move(reply.bytes);
   }
 
@@ -58,7 +57,7 @@ class CommandHost final : public ScriptHost {
     if (std::ranges::any_of(arguments, [=](BytesView each) { return each.size() > bytes_max; })) {
       return "ERR an argument is longer than value_bytes_max";
     }
-    if (is_read_only_ && (command->has(kWrite) || command->name.ends_with("publish"))) {
+    if (is_read_only_ && (command->has(kWrite) || command->has(kPublishes))) {
       return "ERR Write commands are not allowed from read-only scripts.";
     }
     return nullptr;
@@ -66,7 +65,7 @@ class CommandHost final : public ScriptHost {
 
   /// It ends the script, which may have written with the expectation that this command works.
   void require_one_key(const Command& command, std::span<const BytesView> arguments) const {
-    if (command.has(kStrongOnly) || (command.right() && !command.has_keys())) {
+    if (command.has(kStrongOnly) || (command.uses_data() && !command.has_keys())) {
       throw needs_strong_error("a script that calls '" + std::string(command.name) + "'");
     }
     for (const BytesView key : command.keys_in(arguments)) {
@@ -117,7 +116,7 @@ void eval(DataCall& call) {
   }
   const std::size_t key_count = script_key_count(call.arguments[2], call.from(3).size());
   const ScriptHeader header(call.arguments[1].substr(kScriptDigestBytes));
-  const bool is_read_only = call.name.ends_with("_ro");
+  const bool is_read_only = !call.command.has(kWrite);
   if (is_read_only && header.is_present && !header.forbids_writes) {
     throw CommandError("ERR Can not execute a script with write flag using *_ro command.");
   }
@@ -133,7 +132,7 @@ void eval(DataCall& call) {
 }
 
 void ping_in_script(DataCall& call) {
-  if (call.arguments.size() > 2) throw arity_error(call.name);
+  if (call.arguments.size() > 2) throw arity_error(call.command.name);
   call.arguments.size() == 2 ? call.reply.bulk(call.arguments[1]) : call.reply.status("PONG");
 }
 
@@ -153,7 +152,7 @@ void publish_in_script(DataCall& call) {
     throw RequestFailed(ErrorCode::value_too_large,
                         "a script can publish 12 MiB; nothing was changed");
   }
-  context.publications.push_back({call.name == "spublish",
+  context.publications.push_back({call.command.has(kOfShardChannels),
                                   Bytes(channel_argument(call.arguments[1])),
                                   Bytes(call.arguments[2])});
   // The messages leave after the script, so their receivers are not known yet.
