@@ -111,7 +111,7 @@ struct SeedRun {
 };
 
 SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
-  PlanLimits limits{.strong_percent = 15};
+  PlanLimits limits{.watchers_percent = 25, .strong_percent = 15};
   if (arguments.strong) limits = dynakv::strong_plan_limits();
   if (arguments.fixed_members) {
     limits.slot_moves_percent = limits.resizes_percent = limits.quorum_steps_percent =

@@ -64,6 +64,7 @@ namespace dynakv {
   X(frontend_output_was_full,   "replies waited until a Redis or HTTP client read on")            \
   X(frontend_client_evicted,    "a front end closed a connection to stay within its budget")      \
   X(frontend_counter_linearized, "the counters of a healed cluster were found linearizable")      \
+  X(watcher_was_current,        "a watcher had read after the last change of every owner")        \
   X(copies_differ_at_end,       "the copies of a key still differed when all had healed")         \
   X(acked_write_lost,           "an acknowledged write was lost beyond the loss budget")
 // clang-format on

@@ -12,6 +12,7 @@
 #include "dynakv/sim/linearizability/models.h"
 #include "dynakv/sim/sim_sometimes.h"
 #include "dynakv/sim/workloads/frontend_workload.h"
+#include "sim_run/frontends/frontend_processes.h"
 #include "sim_run/frontends/queue_clients.h"
 #include "sim_run/frontends/sim_client.h"
 
@@ -59,16 +60,18 @@ class FrontendClients final : public FrontendWorkload {
         limits_(draw_frontend_limits(random_.stream("limits"))) {}
 
   void schedule() override;
-  void end_process(int node) override { processes_.erase(node); }
+  void end_process(int node) override { processes_.end(node); }
   bool take(int from, const NodeId& to, const Message& message) override;
+  void take_call(int node, const NodeId& from, const Message& message) override {
+    processes_.take_call(node, from, message);
+  }
+  void lose_peer(int node, const NodeId& peer) override { processes_.lose_peer(node, peer); }
   bool drain() override;
   void check_end() override;
 
  private:
   /// It connects to the first running node from a random one on.
   void add_client(Instant at, SimClient::Script script, Random random);
-  /// Null if the node does not run.
-  FrontendProcess* process_of(int node);
   /// The first connection that is open, or else what a process still holds; empty if nothing.
   std::optional<Violation> unfinished_work() const;
   void read_disks();
@@ -89,8 +92,7 @@ class FrontendClients final : public FrontendWorkload {
   AccessHistory history_;
   CommandSource commands_{history_};
   std::deque<SimClient> clients_;
-  /// By node. Each starts with its first connection. After the clients, whom its end wakes.
-  std::map<int, std::shared_ptr<FrontendProcess>> processes_;
+  FrontendProcesses processes_{simulation_, oracle_, limits_, random_};
   std::uint64_t refusal_count_ = 0;
 };
 
@@ -120,35 +122,22 @@ void FrontendClients::add_client(Instant at, SimClient::Script script, Random ra
   SimClient& client = clients_.emplace_back(simulation_, oracle_, std::move(script), random);
   simulation_.at(at, [this, &client, first, count] {
     for (int i = 0; i < count; ++i) {
-      FrontendProcess* process = process_of((first + i) % count);
+      FrontendProcess* process = processes_.of((first + i) % count);
       if (process != nullptr) return client.connect(*process, limits_);
     }
   });
 }
 
-FrontendProcess* FrontendClients::process_of(int node) {
-  if (!simulation_.node(node).is_running()) return nullptr;
-  std::shared_ptr<FrontendProcess>& process = processes_[node];
-  if (!process) {
-    const Random random =
-        random_.stream(simulation_.node(node).name(), simulation_.node(node).run());
-    process = start_frontends(simulation_, oracle_, node, limits_, random);
-  }
-  return process.get();
-}
-
 bool FrontendClients::take(int from, const NodeId& to, const Message& message) {
-  const auto process = processes_.find(from);
-  if (process == processes_.end() || process->second->service_id() != to) return false;
+  if (!processes_.take(from, to, message)) return false;
   if (holds_alternative<ErrorReply>(message.body)) ++refusal_count_;
-  process->second->receive(message);
   return true;
 }
 
 std::optional<Violation> FrontendClients::unfinished_work() const {
   const auto client = std::ranges::find_if(clients_, &SimClient::is_connected);
   if (client != clients_.end()) return Violation{"liveness", client->describe() + " never ended"};
-  for (const auto& [node, process] : processes_) {
+  for (const auto& [node, process] : processes_.started()) {
     const std::string leftovers = process->leftovers();
     if (leftovers.empty()) continue;
     return Violation{"I23", "all clients have left, but the front ends of " +
@@ -274,6 +263,7 @@ void add_frontends(Plan& plan) {
   if (plan.frontend_connection_count == 0) return;
   if (plan.is_strong_only) {
     plan.frontends = frontend_sim::make_queue_clients;
+    plan.simulation.network.orders_simultaneous = true;
     plan.simulation.interpreters = {&resp::command_interpreter()};
     return;
   }

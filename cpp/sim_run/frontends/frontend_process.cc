@@ -9,6 +9,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/node/frontend/data_service.h"
 #include "dynakv/node/server/frontends.h"
+#include "dynakv/protocol/messages/peer_call_messages.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv::frontend_sim {
@@ -43,6 +44,10 @@ class NodeFrontends final : public FrontendProcess,
     replies_.push_back(message);
     wake_at(simulation_.now());
   }
+  void hear(const NodeId& peer, std::optional<Message> message) override {
+    heard_.emplace_back(peer, std::move(message));
+    wake_at(simulation_.now());
+  }
   void accept(Protocol protocol, std::shared_ptr<SimSocket> socket) override;
   std::string leftovers() const override;
 
@@ -62,6 +67,7 @@ class NodeFrontends final : public FrontendProcess,
                                             TransportHandler& handler);
   void wake_at(Instant at);
   void take_turn();
+  void serve_peers();
   void flush_within_budget();
   std::uint64_t dropped_count() const;
 
@@ -76,6 +82,7 @@ class NodeFrontends final : public FrontendProcess,
   std::vector<SimTransport*> transports_;
   Frontends frontends_;
   std::vector<Message> replies_;
+  std::vector<std::pair<NodeId, std::optional<Message>>> heard_;
   /// How often the front ends may still ask before the time slice of this turn is over.
   std::int64_t slice_left_ = 0;
   Instant next_turn_ = Instant::far_future();
@@ -91,6 +98,8 @@ NodeFrontends::NodeFrontends(Simulation& simulation, Oracle& oracle, int node,
       service_(options_, random.stream("data service"),
                [&simulation](const Layout& layout) { return simulation.ring_of(layout); }) {
   service_.set_slice([this] { return --slice_left_ < 0; });
+  service_.peers().connect({[this] { return simulation_.callable_peers(node_); },
+                            [this](const Send& call) { simulation_.send_call(node_, call); }});
   const FrontendPlatform platform{
       [this](const TransportOptions& options, TransportHandler& handler) {
         return make_transport(options, handler);
@@ -142,6 +151,7 @@ void NodeFrontends::take_turn() {
   frontends_.run_timers(now.steady);
   service_.begin_turn(now, core());
   for (Message& reply : std::exchange(replies_, {})) service_.receive(std::move(reply));
+  serve_peers();
   do {
     service_.advance();
     frontends_.serve();
@@ -154,6 +164,20 @@ void NodeFrontends::take_turn() {
   if (has_input || service_.has_work()) return wake_at(simulation_.now());
   const Instant timer = std::min(frontends_.next_timer(), service_.next_timer());
   if (timer != Instant::far_future()) wake_at(simulation_.when(node_, timer));
+}
+
+void NodeFrontends::serve_peers() {
+  PeerCalls& peers = service_.peers();
+  for (auto& [peer, message] : std::exchange(heard_, {})) {
+    if (!message) {
+      peers.handle_peer_down(peer);
+    } else if (auto* answer = get_if<PeerAnswer>(&message->body)) {
+      peers.handle_answer({peer, message->id}, std::move(answer->payload));
+    } else {
+      const Bytes& payload = get_as<PeerCall>(message->body).payload;
+      simulation_.send_call(node_, Send({peer}, message->id, PeerAnswer{peers.answer(payload)}));
+    }
+  }
 }
 
 std::uint64_t NodeFrontends::dropped_count() const {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "dynakv/sim/oracle/oracle.h"
@@ -34,6 +35,8 @@ class FrontendProcess {
   virtual const NodeId& service_id() const = 0;
   /// A message of the core to service_id().
   virtual void receive(const Message& message) = 0;
+  /// A PeerCall or a PeerAnswer; without a message, the loss of that peer.
+  virtual void hear(const NodeId& peer, std::optional<Message> message) = 0;
   virtual void accept(Protocol protocol, std::shared_ptr<SimSocket> socket) = 0;
   /// What it still holds for any connection; empty if nothing.
   virtual std::string leftovers() const = 0;

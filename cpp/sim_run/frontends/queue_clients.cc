@@ -4,20 +4,20 @@
 #include <array>
 #include <deque>
 #include <functional>
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "dynakv/domain/object/entry.h"
 #include "dynakv/sim/linearizability/linearizability.h"
-#include "sim_run/frontends/frontend_process.h"
+#include "sim_run/frontends/frontend_processes.h"
+#include "sim_run/frontends/pubsub_clients.h"
 #include "sim_run/frontends/queue_model.h"
+#include "sim_run/frontends/redis_connection.h"
 
 namespace dynakv::frontend_sim {
 namespace {
 
 using QueueVerb = QueueModel::Verb;
-using RedisCommands = std::vector<std::vector<Bytes>>;
 
 /// Fresh keys keep the histories short.
 constexpr int kConnectionsPerGroup = 4;
@@ -26,98 +26,27 @@ constexpr int kManyJobCount = 35;
 constexpr int kFinalTryCount = 3;
 constexpr Duration kQueueDrainTime = seconds(300);
 
-/// Consumes one reply, and appends its words. False if it is incomplete.
-bool take_words(BytesView& input, std::string& words) {
-  const std::size_t end = input.find("\r\n");
-  if (end == BytesView::npos) return false;
-  const char type = input.front();
-  const Bytes line(input.substr(1, end - 1));
-  input.remove_prefix(end + 2);
-  const std::int64_t size = parse_integer(line).value_or(0);
-  if (type != '$' && type != '*') {
-    words += (type == '-' ? "-" : "") + line + " ";
-  } else if (size < 0) {
-    words += "nil ";
-  } else if (type == '$') {
-    if (std::ssize(input) < size + 2) return false;
-    words.append(input.substr(0, static_cast<std::size_t>(size))).push_back(' ');
-    input.remove_prefix(static_cast<std::size_t>(size) + 2);
-  }
-  for (std::int64_t i = 0; type == '*' && i < size; ++i) {
-    if (!take_words(input, words)) return false;
-  }
-  return true;
-}
-
-/// One connection. Each exchange sends its commands at once, and ends with the words of the last
-/// reply, or with nothing if the connection ends first.
-class QueueConnection {
- public:
-  using Done = std::function<void(const std::optional<std::string>& words)>;
-
-  QueueConnection(Simulation& simulation, FrontendProcess& process) {
-    socket_->window_bytes = std::size_t{1} << 20;
-    socket_->wake_client = [this, &simulation] {
-      simulation.at(simulation.now() + microseconds(50), [this] { read(); });
-    };
-    process.accept(Protocol::redis, socket_);
-    send({{"SELECT", Bytes(kStrongDatabase.substr(2))}}, [](const auto&) {});
-  }
-
-  bool is_open() const { return socket_->end == SimSocket::End::none; }
-  void send(const RedisCommands& commands, Done done) {
-    for (const std::vector<Bytes>& command : commands) {
-      socket_->to_server += "*" + std::to_string(command.size()) + "\r\n";
-      for (const Bytes& word : command) {
-        socket_->to_server += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
-      }
-      awaited_.emplace_back();
-    }
-    awaited_.back() = std::move(done);
-    socket_->wake_server();
-  }
-  void close() {
-    if (!is_open()) return;
-    socket_->end = SimSocket::End::reset;
-    socket_->wake_server();
-    socket_->wake_client();
-  }
-
- private:
-  void read() {
-    received_ += std::exchange(socket_->to_client, {});
-    while (!awaited_.empty()) {
-      BytesView rest = received_;
-      std::string words;
-      const bool is_whole = take_words(rest, words);
-      if (!is_whole && is_open()) return;
-      received_.erase(0, is_whole ? received_.size() - rest.size() : received_.size());
-      const Done done = std::move(awaited_.front());
-      awaited_.pop_front();
-      if (done) done(is_whole ? std::optional(words) : std::nullopt);
-    }
-  }
-
-  std::shared_ptr<SimSocket> socket_ = std::make_shared<SimSocket>();
-  Bytes received_;
-  std::deque<Done> awaited_;
-};
-
 class QueueClients final : public FrontendWorkload {
  public:
   QueueClients(const Plan& plan, Simulation& simulation, Oracle& oracle)
       : plan_(plan), simulation_(simulation), oracle_(oracle) {}
 
   void schedule() override;
-  void end_process(int node) override { processes_.erase(node); }
-  bool take(int from, const NodeId& to, const Message& message) override;
+  void end_process(int node) override { processes_.end(node); }
+  bool take(int from, const NodeId& to, const Message& message) override {
+    return processes_.take(from, to, message);
+  }
+  void take_call(int node, const NodeId& from, const Message& message) override {
+    processes_.take_call(node, from, message);
+  }
+  void lose_peer(int node, const NodeId& peer) override { processes_.lose_peer(node, peer); }
   bool drain() override;
   void check_end() override;
   bool delete_all() override;
 
  private:
   struct Client {
-    QueueConnection& connection;
+    RedisConnection& connection;
     int number = 0;
     Bytes group;
   };
@@ -125,12 +54,12 @@ class QueueClients final : public FrontendWorkload {
   using Next = std::function<void(const std::optional<std::string>& result)>;
 
   /// To a running node; null if there is none.
-  QueueConnection* connect();
+  RedisConnection* connect();
   void run_client(const Client& client, std::int64_t left);
   QueueModel::Input draw();
   void perform(const Client& client, const QueueModel::Input& input, const Next& next);
   /// Whether one of a few attempts has succeeded.
-  bool try_at_end(const std::function<void(QueueConnection&, const Next&)>& attempt);
+  bool try_at_end(const std::function<void(RedisConnection&, const Next&)>& attempt);
 
   const Plan& plan_;
   Simulation& simulation_;
@@ -138,12 +67,15 @@ class QueueClients final : public FrontendWorkload {
   Random random_ = Random(plan_.seed).stream("queue clients");
   int job_count_ = 0;
   linearizability::History<QueueModel> history_;
-  std::deque<QueueConnection> connections_;
-  /// By node. After the connections, which the end of a process wakes.
-  std::map<int, std::shared_ptr<FrontendProcess>> processes_;
+  std::deque<RedisConnection> connections_;
+  PubSubClients channels_{plan_, simulation_, oracle_,
+                          [this](int node) { return processes_.of(node); }};
+  FrontendProcesses processes_{
+      simulation_, oracle_, {std::size_t{64} << 20, std::size_t{1} << 20}, random_};
 };
 
 void QueueClients::schedule() {
+  channels_.schedule();
   Instant at;
   for (int i = 0; i < plan_.frontend_connection_count; ++i) {
     at = at + microseconds(random_.between(0, 20'000));
@@ -156,7 +88,7 @@ void QueueClients::schedule() {
       }
     }
     simulation_.at(std::min(at, Instant{} + plan_.length), [this, i] {
-      QueueConnection* connection = connect();
+      RedisConnection* connection = connect();
       if (connection == nullptr) return;
       run_client({*connection, i, std::to_string(i / kConnectionsPerGroup)}, random_.between(2, 8));
       if (!random_.chance(1, 8)) return;
@@ -166,20 +98,14 @@ void QueueClients::schedule() {
   }
 }
 
-QueueConnection* QueueClients::connect() {
+RedisConnection* QueueClients::connect() {
   const int count = simulation_.node_count();
   const auto first = static_cast<int>(random_.between(0, count - 1));
   for (int i = 0; i < count; ++i) {
     const int index = (first + i) % count;
     const SimNode& node = simulation_.node(index);
     if (!node.is_running() || !node.has_layout()) continue;
-    std::shared_ptr<FrontendProcess>& process = processes_[index];
-    if (!process) {
-      process = start_frontends(simulation_, oracle_, index,
-                                {std::size_t{64} << 20, std::size_t{1} << 20},
-                                random_.stream(node.name(), node.run()));
-    }
-    return &connections_.emplace_back(simulation_, *process);
+    return &connections_.emplace_back(simulation_, *processes_.of(index));
   }
   return nullptr;
 }
@@ -237,19 +163,13 @@ void QueueClients::perform(const Client& client, const QueueModel::Input& input,
   });
 }
 
-bool QueueClients::take(int from, const NodeId& to, const Message& message) {
-  const auto process = processes_.find(from);
-  if (process == processes_.end() || process->second->service_id() != to) return false;
-  process->second->receive(message);
-  return true;
-}
-
 bool QueueClients::drain() {
+  channels_.check_end();
   const Instant begun = simulation_.now();
   const auto leftovers = [this] {
     std::string text =
-        std::ranges::any_of(connections_, &QueueConnection::is_open) ? "open connections " : "";
-    for (const auto& process : processes_) text += process.second->leftovers();
+        std::ranges::any_of(connections_, &RedisConnection::is_open) ? "open connections " : "";
+    for (const auto& process : processes_.started()) text += process.second->leftovers();
     return text;
   };
   do {
@@ -259,10 +179,10 @@ bool QueueClients::drain() {
   return true;
 }
 
-bool QueueClients::try_at_end(const std::function<void(QueueConnection&, const Next&)>& attempt) {
+bool QueueClients::try_at_end(const std::function<void(RedisConnection&, const Next&)>& attempt) {
   const auto has_succeeded = std::make_shared<bool>(false);
   for (int i = 0; i < kFinalTryCount && !*has_succeeded; ++i) {
-    QueueConnection* connection = connect();
+    RedisConnection* connection = connect();
     if (connection == nullptr) break;
     attempt(*connection, [has_succeeded, connection](const std::optional<std::string>& result) {
       *has_succeeded = result && !result->starts_with('-');
@@ -276,7 +196,7 @@ bool QueueClients::try_at_end(const std::function<void(QueueConnection&, const N
 void QueueClients::check_end() {
   for (int first = 0; first < plan_.frontend_connection_count; first += kConnectionsPerGroup) {
     const Bytes group = std::to_string(first / kConnectionsPerGroup);
-    const bool is_read = try_at_end([&](QueueConnection& connection, const Next& next) {
+    const bool is_read = try_at_end([&](RedisConnection& connection, const Next& next) {
       perform({connection, -1, group}, {}, next);
     });
     if (!is_read) break;
@@ -288,7 +208,7 @@ void QueueClients::check_end() {
 
 bool QueueClients::delete_all() {
   return try_at_end(
-      [](QueueConnection& connection, const Next& next) { connection.send({{"FLUSHDB"}}, next); });
+      [](RedisConnection& connection, const Next& next) { connection.send({{"FLUSHDB"}}, next); });
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // Redis clients of a strong database, on the real front ends. Their history must be linearizable
-// under QueueModel whatever the faults (I38).
+// under QueueModel whatever the faults (I38). PubSubClients run beside them.
 #pragma once
 
 #include <memory>

@@ -146,6 +146,8 @@ const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(Canary::actor_outlives_early_write),
     &row_of(Canary::early_write_names_its_step),
     &row_of(Canary::journal_not_replayed),
+    &row_of(Canary::change_is_not_noticed),
+    &row_of(Canary::confirmation_needs_no_read),
 };
 
 std::vector<const CanaryRow*> caught_by_runs() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/domain/strong/partition_name.h"
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/watch_messages.h"
 
@@ -119,7 +120,8 @@ void WatchTable::handle_message(Now now, const NodeId& from, const Message& mess
   // A connection keeps messages in order, so the last one tells the owner's state.
   if (const auto* notice = get_if<WatchNotice>(&message.body)) {
     owner->state = notice->is_registered ? State::registered : State::unregistered;
-    watch.must_read = watch.must_read || notice->is_registered;
+    const bool causes_read = notice->is_registered != canary(Canary::confirmation_needs_no_read);
+    watch.must_read = watch.must_read || causes_read;
   } else if (const auto* failed = get_if<ErrorReply>(&message.body)) {
     const ErrorCode code = failed->error.code;
     if (code == ErrorCode::stale_layout) layouts_.request_from(now, from, out);

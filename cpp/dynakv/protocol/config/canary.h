@@ -79,6 +79,8 @@ namespace dynakv {
   X(hints_outlive_clear,        "I29: hints of a cleared bucket are still delivered")             \
   X(clear_erases_new_writes,    "I29: the erasure of a cleared bucket takes later writes")        \
   X(cache_outlives_clear,       "I29: cached objects of a cleared bucket stay")                   \
+  X(change_is_not_noticed,      "I39: an owner stores a watched record without a notice")         \
+  X(confirmation_needs_no_read, "I39: a watcher misses what changed before it was registered")    \
   X(recovery_from_one_copy,     "B31: a recovery ends after the first copy that was merged")
 // clang-format on
 

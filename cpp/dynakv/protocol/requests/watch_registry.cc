@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/messages/watch_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -48,6 +49,7 @@ void WatchRegistry::remove(const Origin& watch) {
 }
 
 void WatchRegistry::note_saved(const KeyRef& key) {
+  if (canary(Canary::change_is_not_noticed)) return;
   for (auto [at, end] = by_key_hash_.equal_range(key.key_hash); at != end;) {
     const Registration& registration = (at++)->second;
     if (registration.bucket == key.bucket) remove(due_.emplace_back(registration.watch));

@@ -94,7 +94,7 @@ void SimNetwork::carry(int from, int to, Cargo cargo, Link& way) {
   arrival = std::max(arrival, way.clogged_until);
   const bool is_stream = options_.model == NetworkModel::stream;
   if (is_stream) {
-    arrival = std::max(arrival, way.last_arrival);
+    arrival = std::max(arrival, way.last_arrival + Duration{options_.orders_simultaneous ? 1 : 0});
     way.last_arrival = arrival;
   }
   const std::uint64_t epoch = way.epoch;

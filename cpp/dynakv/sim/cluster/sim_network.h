@@ -29,6 +29,9 @@ enum class NetworkModel : std::uint8_t { stream, hostile };
 
 struct NetworkOptions {
   NetworkModel model = NetworkModel::stream;
+  /// Otherwise the frames of a stream that arrive at one instant come in any order. The core must
+  /// bear that; watches and published messages rely on the order of a connection.
+  bool orders_simultaneous = false;
   /// Delay of a message: this much at least, plus an exponential part with this mean.
   Duration delay_min = microseconds(50);
   Duration delay_mean = microseconds(300);

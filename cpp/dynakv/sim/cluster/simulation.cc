@@ -9,6 +9,8 @@
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/protocol/client/gather_gets.h"
+#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/peer_call_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
 #include "dynakv/protocol/messages/write_batch.h"
@@ -161,8 +163,24 @@ std::optional<Reply> Simulation::take_reply(OperationId operation) {
   return reply;
 }
 
+void Simulation::await_change(int client, WatchWait wait) {
+  Outbox out;
+  watches(client).wait(now_at(node_count() + client), std::move(wait), out);
+  take_client_effects(client, out);
+}
+
+void Simulation::end_watch(int client, WatchId watch) {
+  Outbox out;
+  watches(client).end(watch, out);
+  take_client_effects(client, out);
+}
+
 void Simulation::take_client_effects(int client, Outbox& out) {
   const int host = node_count() + client;
+  if (session(client).layout() != nullptr) watches(client).follow_layout(now_at(host), out);
+  for (const WatchId watch : watches(client).take_woken()) {
+    events_.schedule_in({}, [this, watch] { on_woken(watch); });
+  }
   std::vector<Effect> effects = out.take();
   // Clients here seldom read many keys at once. So every other one sends single gets in this way.
   gather_gets(
@@ -196,7 +214,8 @@ void Simulation::schedule_client_timer(int client, TimerId timer, Instant at) {
     if (now_at(host).steady < at) return schedule_client_timer(client, timer, at);
     timers.erase(set_now);
     Outbox out;
-    session(client).handle_timer(now_at(host), timer, out);
+    timer.kind == TimerKind::watch ? watches(client).handle_timer(timer, out)
+                                   : session(client).handle_timer(now_at(host), timer, out);
     take_client_effects(client, out);
   });
 }
@@ -287,11 +306,33 @@ void Simulation::deliver(int to, int from, const NodeId& sender, const Bytes& fr
       hash64(frame));
   if (is_client(to)) {
     Outbox out;
-    session(to - node_count()).handle_message(now_at(to), sender, std::move(**message), out);
-    take_client_effects(to - node_count(), out);
+    const int client = to - node_count();
+    if (WatchTable::is_for_watch((*message)->id)) {
+      watches(client).handle_message(now_at(to), sender, **message, out);
+    } else {
+      session(client).handle_message(now_at(to), sender, std::move(**message), out);
+    }
+    take_client_effects(client, out);
+  } else if (holds_alternative<PeerCall>((*message)->body) ||
+             holds_alternative<PeerAnswer>((*message)->body)) {
+    if (on_call) on_call(to, sender, **message);
   } else {
     node(to).deliver(sender, std::move(**message));
   }
+}
+
+ShortList<NodeId> Simulation::callable_peers(int i) const {
+  ShortList<NodeId> peers;
+  if (!node(i).has_layout()) return peers;
+  for (const auto& [id, state] : node(i).core().membership().states()) {
+    const int host = host_of(id);
+    const bool is_up = host >= 0 && connections_.is_up(i, host) && node(host).id() == id;
+    if (is_up && !node(i).core().is_suspect(id) &&
+        std::min(wire_version_of(i), wire_version_of(host)) >= kPeerCallsSince) {
+      peers.push_back(id);
+    }
+  }
+  return peers;
 }
 
 int Simulation::host_of(const NodeId& id) const {
@@ -325,6 +366,9 @@ Status Simulation::restart(int i) {
     if (member.name != node(i).name()) others.push_back(member.address);
   }
   node(i).set_contact_points(std::move(others));
+  if (options_.upgrades_at_restart && random_.chance(1, 2)) {
+    options_.wire_versions.at(static_cast<std::size_t>(i)) = kWireVersion;
+  }
   const Status started = node(i).start();
   trace({now(), started ? "start" : "start refused", i, -1,
          started ? std::string() : started.error().message});
@@ -467,18 +511,24 @@ void Simulation::refused(int host, const Refusal& refusal) {
 }
 
 void Simulation::peer_up(int host, Hello hello) {
+  if (const int sender = host_of(hello.sender); sender >= 0 && !options_.wire_versions.empty()) {
+    hello.padding = encode_padding({wire_version_of(sender)});
+  }
   if (!is_client(host)) return node(host).peer_up(std::move(hello));
   Outbox out;
   const int client = host - node_count();
   session(client).handle_peer_up(now_at(host), hello, out);
+  watches(client).handle_peer_up(now_at(host), out);
   take_client_effects(client, out);
 }
 
 void Simulation::peer_down(int host, const NodeId& peer) {
+  if (!is_client(host) && on_peer_down) on_peer_down(host, peer);
   if (!is_client(host)) return node(host).peer_down(peer);
   Outbox out;
   const int client = host - node_count();
   session(client).handle_peer_down(now_at(host), peer, out);
+  watches(client).handle_peer_down(now_at(host), peer, out);
   take_client_effects(client, out);
 }
 

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "dynakv/protocol/client/client_session.h"
+#include "dynakv/protocol/client/watch_table.h"
 #include "dynakv/sim/cluster/host_clock.h"
 #include "dynakv/sim/cluster/sim_connections.h"
 #include "dynakv/sim/cluster/sim_network.h"
@@ -45,6 +46,8 @@ struct SimulationOptions {
   /// The version of the protocol that each node speaks, as in the midst of an upgrade; empty: all
   /// the newest.
   std::vector<std::uint8_t> wire_versions;
+  /// An older node has the newest version after half of its restarts.
+  bool upgrades_at_restart = false;
   /// NodeCoreOptions::interpreter of each node; empty: none has one.
   std::vector<const Interpreter*> interpreters;
   /// How long a host takes to notice that a silent peer is gone.
@@ -90,6 +93,10 @@ class Simulation final : private SimWorld, private SimEndpoints {
   OperationId next_operation() const { return static_cast<OperationId>(operation_count_ + 1); }
   /// The reply, once; nothing while the operation is on its way.
   std::optional<Reply> take_reply(OperationId operation);
+  /// As WatchTable::wait() and end(). The end of a wait is passed to `on_woken`.
+  void await_change(int client, WatchWait wait);
+  void end_watch(int client, WatchId watch);
+  std::function<void(WatchId watch)> on_woken;
   /// Called with each reply instead of keeping it.
   std::function<void(int client, const Reply&)> on_reply;
   /// Called with each message that a host sends, before the network has it.
@@ -102,6 +109,15 @@ class Simulation final : private SimWorld, private SimEndpoints {
   /// one whose identity lives on elsewhere, or that of a node that has left the cluster.
   std::function<void(int node)> on_useless_directory;
   std::function<void(int node)> on_start;
+
+  // Calls between front ends, which pass by the cores.
+  /// Called with each PeerCall and PeerAnswer that arrives at a node.
+  std::function<void(int node, const NodeId& from, const Message&)> on_call;
+  /// Called when a node has lost its connection to another.
+  std::function<void(int node, const NodeId& peer)> on_peer_down;
+  /// The nodes that this one would call now.
+  ShortList<NodeId> callable_peers(int node) const;
+  void send_call(int node, const Send& call) { send(node, call.to, call.message); }
 
   // Faults. Each is idempotent; a node's number is 0 to node_count - 1.
   void crash(int node, bool lose_power = false);
@@ -138,6 +154,7 @@ class Simulation final : private SimWorld, private SimEndpoints {
   int node_count() const { return static_cast<int>(nodes_.size()); }
   int host_count() const { return node_count() + static_cast<int>(clients_.size()); }
   int host_of(const NodeId& id) const override;
+  std::uint8_t wire_version_of(int host) const;
   const Layout& layout() const { return layout_; }
   /// Who owns what under a layout that some host has had.
   struct Placement {
@@ -164,6 +181,7 @@ class Simulation final : private SimWorld, private SimEndpoints {
     Client(ClientOptions options, Random random, RingSource rings)
         : session(options, random, std::move(rings)) {}
     ClientSession session;
+    WatchTable watches{session.layouts()};
     std::map<TimerId, Instant> timers;
   };
 
@@ -184,7 +202,6 @@ class Simulation final : private SimWorld, private SimEndpoints {
   void peer_up(int host, Hello hello) override;
   void peer_down(int host, const NodeId& peer) override;
 
-  std::uint8_t wire_version_of(int host) const;
   void answer_unknown(int from, int to, const Message& message);
   void remark_repair(int from, int to, const Message& message);
 
@@ -193,6 +210,7 @@ class Simulation final : private SimWorld, private SimEndpoints {
   void deliver(int to, int from, const NodeId& sender, const Bytes& frame);
   /// All nodes and clients share the rings of layouts with the same places.
   RingSource shared_ring();
+  WatchTable& watches(int client) { return clients_[static_cast<std::size_t>(client)]->watches; }
   void take_client_effects(int client, Outbox& out);
   void schedule_client_timer(int client, TimerId timer, Instant at);
   HostClock& clock(int host) { return clocks_[static_cast<std::size_t>(host)]; }

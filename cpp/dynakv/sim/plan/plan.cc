@@ -456,6 +456,11 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
     plan.frontend_connection_count = limits.operation_count / 30;
   }
   draw_strong_buckets(plan, limits, random.stream("strong buckets"));
+  if (plan.simulation.network.model == NetworkModel::stream &&
+      random.stream("watchers").chance(limits.watchers_percent, 100)) {
+    plan.watcher_count = 6;
+    plan.simulation.network.orders_simultaneous = true;
+  }
   plan.simulation.clients_are_told =
       !random.stream("told").chance(limits.untold_clients_percent, 100);
   plan.simulation.protocol.anti_entropy.is_on =
@@ -515,7 +520,7 @@ std::string describe_setup(const Plan& plan) {
          (plan.clears.empty() ? "" : " clears=" + std::to_string(plan.clears.size())) +
          (plan.typed_operation_count > 0 ? " data types" : "") +
          (plan.strong_operation_count > 0 ? " strong buckets" : "") +
-         (plan.has_frontends() ? " front ends" : "") +
+         (plan.watcher_count > 0 ? " watchers" : "") + (plan.has_frontends() ? " front ends" : "") +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
          (plan.collection_count == 0 ? "" : " ranges=" + std::to_string(plan.ranges.size())) +
          (plan.exceeds_loss_budget ? " beyond the loss budget" : "") + odd;

@@ -195,6 +195,8 @@ struct Plan {
   /// Operations on strong buckets, some of several requests, and the first N of those buckets.
   int strong_operation_count = 0;
   int strong_copies = 0;
+  /// Clients that watch a key each.
+  int watcher_count = 0;
   /// No other bucket is used, so the run skips the long waits for their repair.
   bool is_strong_only = false;
   /// Connections of Redis and HTTP clients. They are made only if `frontends` is set.
@@ -296,7 +298,9 @@ struct PlanLimits {
   std::uint32_t typed_percent = 20;
   /// Of all plans without older releases: how many have Redis and HTTP clients.
   std::uint32_t frontends_percent = 20;
-  /// Of all plans without older releases: how many use strong buckets.
+  /// Of the plans whose connections keep messages in order: how many have watchers.
+  std::uint32_t watchers_percent = 0;
+  /// Of all plans: how many use strong buckets.
   std::uint32_t strong_percent = 0;
   bool is_strong_only = false;
   /// Of all plans: how many are perturbed.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "dynakv/protocol/messages/strong_messages.h"
+
 namespace dynakv {
 
 PlanLimits strong_plan_limits() {
@@ -12,10 +14,10 @@ PlanLimits strong_plan_limits() {
   limits.node_count_max = 5;
   limits.fault_count_mean = 13;
   limits.many_keys_percent = limits.hostile_client_percent = limits.more_buckets_percent = 0;
-  limits.scans_percent = limits.collections_percent = limits.mixed_releases_percent = 0;
+  limits.scans_percent = limits.collections_percent = 0;
   limits.kind_changes_percent = limits.clears_percent = limits.quorum_steps_percent = 0;
   limits.typed_percent = limits.frontends_percent = 0;
-  limits.resizes_percent = 30;
+  limits.resizes_percent = limits.watchers_percent = 30;
   limits.small_thresholds_percent = 67;
   limits.strong_percent = 100;
   limits.is_strong_only = true;
@@ -24,7 +26,12 @@ PlanLimits strong_plan_limits() {
 
 void draw_strong_buckets(Plan& plan, const PlanLimits& limits, Random random) {
   SimulationOptions& simulation = plan.simulation;
-  if (!random.chance(limits.strong_percent, 100) || !simulation.wire_versions.empty()) return;
+  if (!random.chance(limits.strong_percent, 100)) return;
+  // A cluster with strong buckets refuses the releases before them.
+  for (std::uint8_t& version : simulation.wire_versions) {
+    version = std::max(version, kStrongBucketsSince);
+  }
+  simulation.upgrades_at_restart = !simulation.wire_versions.empty();
   plan.strong_operation_count = 300;
   plan.strong_copies = simulation.defaults.n;
   plan.is_strong_only = limits.is_strong_only;

@@ -1,6 +1,7 @@
 #include "dynakv/sim/run/run.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <utility>
 
@@ -16,6 +17,7 @@
 #include "dynakv/sim/workloads/scan_checker.h"
 #include "dynakv/sim/workloads/strong_workload.h"
 #include "dynakv/sim/workloads/typed_workload.h"
+#include "dynakv/sim/workloads/watchers.h"
 
 namespace dynakv {
 namespace {
@@ -91,7 +93,8 @@ class Run {
         typed_(plan_, simulation_, oracle_),
         strong_(plan_, simulation_, oracle_),
         scans_(plan_, simulation_, oracle_),
-        ranges_(plan_, simulation_, oracle_) {
+        ranges_(plan_, simulation_, oracle_),
+        watchers_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
     if (plan_.has_frontends()) frontends_ = plan_.frontends(plan_, simulation_, oracle_);
   }
@@ -130,6 +133,7 @@ class Run {
   StrongWorkload strong_;
   ScanChecker scans_;
   RangeReader ranges_;
+  Watchers watchers_;
   /// Null in most runs.
   std::unique_ptr<FrontendWorkload> frontends_;
   std::vector<SimKey> keys_;
@@ -143,7 +147,8 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   simulation_.on_reply = [this](int, const Reply& reply) {
     const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || clears_.take(reply) ||
                                typed_.take(reply) || strong_.take(reply) || scans_.take(reply) ||
-                               ranges_.take(reply) || questions_.erase(reply.operation) != 0;
+                               ranges_.take(reply) || watchers_.take(reply) ||
+                               questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
   };
   simulation_.on_end = [this](int node, ProcessEnd how) {
@@ -161,6 +166,10 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   simulation_.on_stray = [this](int from, const NodeId& to, const Message& message) {
     if (!frontends_ || !frontends_->take(from, to, message)) hostile_.heard(from, to, message);
   };
+  if (frontends_) {
+    simulation_.on_call = std::bind_front(&FrontendWorkload::take_call, frontends_.get());
+    simulation_.on_peer_down = std::bind_front(&FrontendWorkload::lose_peer, frontends_.get());
+  }
   for (int i = 0; i < plan_.client_count; ++i) {
     simulation_.add_client(plan_.datacenter_count > 0 ? datacenter_name(plan_, i) : "");
   }
@@ -203,6 +212,7 @@ void Run::check_all_buckets() {
   let_moves_end();
   let_rounds_end();
   oracle_.check_settled();
+  watchers_.check_end();
   final_reads();
   kinds_.check_end();
   clears_.read_at_end();
@@ -220,6 +230,8 @@ void Run::check_all_buckets() {
 void Run::check_strong_buckets() {
   simulation_.run_for(kStrongHealTime);
   let_moves_end();
+  strong_.let_requests_end();
+  watchers_.check_end();
   if (frontends_) {
     frontends_->drain();
     frontends_->check_end();
@@ -241,6 +253,7 @@ void Run::schedule() {
   strong_.schedule();
   scans_.schedule();
   ranges_.schedule();
+  watchers_.schedule();
   if (frontends_) frontends_->schedule();
 }
 

@@ -84,6 +84,7 @@ class Shrinker {
     try_plan(std::move(plan));
     halve(&Plan::typed_operation_count);
     halve(&Plan::strong_operation_count);
+    halve(&Plan::watcher_count);
     if (best_.plan.has_frontends()) halve(&Plan::frontend_connection_count);
   }
 

@@ -19,6 +19,9 @@ class FrontendWorkload {
   virtual void end_process(int node) = 0;
   /// A node sends a message to an ID that no host has. True if that is the node's own service.
   virtual bool take(int from, const NodeId& to, const Message& message) = 0;
+  /// As Simulation::on_call and on_peer_down.
+  virtual void take_call(int node, const NodeId& from, const Message& message) = 0;
+  virtual void lose_peer(int node, const NodeId& peer) = 0;
   /// After the faults have healed: runs until the clients have ended. False if they already had.
   virtual bool drain() = 0;
   /// When the cluster has converged.

@@ -144,9 +144,13 @@ bool StrongWorkload::are_all_members_running() const {
   });
 }
 
+void StrongWorkload::let_requests_end() {
+  simulation_.run_until([this] { return caller_.is_idle(); }, kStrongCheckTime * 20);
+}
+
 void StrongWorkload::check_end(const std::function<bool()>& delete_others) {
   if (plan_.strong_operation_count == 0) return;
-  simulation_.run_until([this] { return caller_.is_idle(); }, kStrongCheckTime * 20);
+  let_requests_end();
   if (!caller_.is_idle()) oracle_.report("liveness", "a request to a strong bucket never ended");
   caller_.set_timeout(kStrongCheckTime);
   const std::string unreadable = visit_all(&StrongKeys::read_key, &StrongBank::read_all);

@@ -22,6 +22,8 @@ class StrongWorkload {
   void schedule();
   /// True when the reply is that of one of its operations.
   bool take(const Reply& reply) { return caller_.take(reply); }
+  /// After the faults: runs until the clients have their outcomes.
+  void let_requests_end();
   /// When everything has healed. `delete_others` does the same for the Redis database as this does
   /// for its own partitions.
   void check_end(const std::function<bool()>& delete_others = nullptr);

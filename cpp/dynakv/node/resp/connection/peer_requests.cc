@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/node/canary.h"
+
 namespace dynakv::resp {
 namespace {
 
@@ -62,6 +64,7 @@ Bytes answer_peer(Server& server, BytesView request) {
 
 Task<std::vector<Bytes>> ask_everywhere(Server& server, Bytes request) {
   Bytes own = answer_peer(server, request);
+  if (canary(FrontendCanary::publication_stays_local)) co_return std::vector{own};
   std::vector<Bytes> answers = co_await server.context.service.peers().ask_all(request);
   answers.push_back(std::move(own));
   co_return answers;

@@ -1,7 +1,9 @@
 #include "dynakv/node/resp/pubsub/broker.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "dynakv/node/canary.h"
 #include "dynakv/node/resp/arguments.h"
 #include "dynakv/node/resp/connection/resp_writer.h"
 
@@ -33,6 +35,7 @@ std::shared_ptr<const Bytes> message_head(SubscriptionKind kind, BytesView name)
 
 std::size_t Subscriber::take_messages(Bytes& output, std::size_t room, bool is_resp3) {
   const std::size_t start = output.size();
+  if (canary(FrontendCanary::newest_message_leaves_first)) std::ranges::reverse(inbox_);
   for (; !inbox_.empty() && output.size() - start < room; inbox_.pop_front()) {
     const auto& [head, body, share_bytes] = inbox_.front();
     output.append(1, is_resp3 ? '>' : '*').append(*head).append(*body);
