@@ -69,7 +69,7 @@ install_control_files() {
 
 command -v dpkg-deb >/dev/null || die "deb: this command needs a Debian system"
 cmd_setup
-python_version=$(/usr/bin/python3 -c 'import sys; print("%d.%d" % sys.version_info[:2])')
+python_version=$(python_version /usr/bin/python3)
 if [[ -z $wheel ]]; then
   packaging/wheels.sh "$python_version"
   wheel=$(echo "$PWD"/dist/dynakv-*-"cp${python_version/./}"-*.whl)

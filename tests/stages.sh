@@ -1,67 +1,81 @@
 #!/usr/bin/env bash
-# The stages of ./dev test --all, which tests/stage_runner.py runs. Each is a row of the table and a
-# function stage_<name>, and should take at most 30 minutes on two cores.
+# The stages of ./dev test --all and --nightly, which tests/stage_runner.py runs. Each is a row of
+# the table and a function stage_<name>.
 #
-# A stage that runs tests repeats the builds that it needs. Except for the wheels and the Debian
-# package, they have nothing to do unless the build folder was used for another tree in between.
+# A stage that runs C++ programs repeats their build. It has nothing to do unless the build folder
+# was used for another tree in between.
 set -euo pipefail
 # shellcheck source=../dev
 source "$(dirname "${BASH_SOURCE[0]}")/../dev"
 
+export DYNAKV_WHEEL=release
 LAST_RELEASE=424fa51f
-SEEDS_IN_ALL=1100 # enough to require that every rare situation is reached
-STRONG_SEEDS_IN_ALL=10000
+SEEDS=1100 # enough to require that every rare situation is reached
+STRONG_SEEDS=10000
+STRONG_SEEDS_SHORT=300
+ASAN_SEEDS_SHORT=8
+FUZZ_SECONDS_SHORT=15
 
 # What the results depend on. The Python tests read most of the tree, the manual included.
-SCRIPTS="dev tests/stages.sh pyproject.toml"
-CORE="$SCRIPTS CMakeLists.txt cmake cpp/dynakv"
+SCRIPTS="dev tools/dev tests/stages.sh tests/totals.py pyproject.toml"
+CORE="CMakeLists.txt cmake cpp/dynakv"
 CPP="$CORE CMakePresets.json cpp tests/cpp"
-PACKAGE="$CORE python"
-PACKAGES_TO_SHIP="$PACKAGE packaging deploy LICENSE README.md CHANGELOG.md"
+PACKAGE="$CORE python packaging/wheels.sh"
+SHIPPED="packaging deploy LICENSE README.md CHANGELOG.md"
 LOADS="tests/chaos tests/releases :(glob)tests/*.py"
 
-# Name | the stages that it needs | description | its inputs, beyond those of these stages
+# Name | suite and lane | the stages that it needs | description | its inputs, beyond theirs
+#
+# A stage in the lane "timed" runs on real clocks, or others of that lane wait for it. One in the
+# lane "batch" only computes, in the time that the other lane leaves.
 list_stages() {
   cat <<TABLE
-package            |                    | build and install the wheel | $PACKAGE
-build              |                    | build the C++ libraries, tests and programs | $CPP
-lint               |                    | formatting, ruff, mypy and clang-tidy | .
-cpp                | build              | C++ tests |
-cpp-extended       | build              | C++ suites named *Extended |
-injected-bugs      | build              | the tests must find each injected bug |
-seeds              | build              | $SEEDS_IN_ALL simulated clusters |
-small-ring-build   |                    | build the simulator with 256 slots | $CPP
-strong-seeds       | small-ring-build   | $STRONG_SEEDS_IN_ALL clusters that use strong buckets |
-strong-injected-bugs | small-ring-build | those clusters must reveal each injected bug |
-instructions       | build              | instruction counts against the recorded ones |
-python             | package            | Python tests, except those of python-servers | .
-python-servers     | package            | Python tests of administration, backups and protocols | .
-python-extended    | package            | Python tests marked extended, except those of install | .
-install            | package            | pip install of the wheel, the sdist and a git URL | .
-wheels-build       |                    | build a wheel for each Python | $PACKAGES_TO_SHIP
-wheels             | wheels-build       | run each wheel in a clean Debian root | tests/packages
-deb-build          |                    | build the Debian package | $PACKAGES_TO_SHIP
-deb                | deb-build          | install, upgrade and remove it | tests/packages
-chaos              | package            | five processes, with faults and without | $LOADS
-upgrade-build      |                    | build release $LAST_RELEASE | $SCRIPTS
-upgrade            | package upgrade-build | a rolling upgrade from $LAST_RELEASE and back | $LOADS
-asan-build         |                    | build the libraries with ASan and UBSan | $CPP
-asan-seeds         | asan-build         | $SEEDS_IN_ASAN simulated clusters under ASan and UBSan |
-asan-build-module  | asan-build         | build the Python extension with ASan and UBSan | $PACKAGE
-asan-protocols     | asan-build-module  | Redis and HTTP tests against sanitized nodes | .
-asan-protocols-extended | asan-build-module | those of them that are marked extended | .
-asan-build-core    | asan-build         | build the domain and protocol tests with ASan and UBSan |
-asan-build-tests   | asan-build-core    | build the other C++ tests with ASan and UBSan |
-asan               | asan-build-tests   | C++ tests under ASan and UBSan, except the simulator's |
-asan-sim           | asan-build-tests   | the simulator's tests under ASan and UBSan |
-tsan-build         |                    | build the tests that use threads with TSan | $CPP
-tsan               | tsan-build         | C++ tests that use threads, under TSan |
-fuzz-build         |                    | build the fuzzer | $CPP
-fuzz               | fuzz-build         | each fuzz target for 60 seconds |
-debian-13-build    |                    | build the tests on Debian 13 | $CPP tests/platforms.sh
-debian-13          | debian-13-build    | storage and node tests on Debian 13 |
-conda-forge-build  |                    | build the tests with conda-forge | $CPP tests/platforms.sh
-conda-forge        | conda-forge-build  | storage and node tests with conda-forge packages |
+setup | all timed | | install the packages and tools | $SCRIPTS
+package | all timed | setup | build and install the release wheel | $PACKAGE
+build | all batch | setup | build the C++ libraries, tests and programs | $CPP
+upgrade-build | all batch | setup | install release $LAST_RELEASE |
+asan-build | all batch | setup | build nodes, simulator and fuzzer with ASan and UBSan | $CPP
+python | all timed | package | Python tests, except those of python-servers | .
+python-servers | all timed | package | Python tests of administration, backups and protocols | .
+chaos | all timed | package | five processes, with faults and without | $LOADS
+upgrade | all timed | package upgrade-build | a rolling upgrade and back, under load | $LOADS
+cpp | all timed | build | C++ tests |
+asan-nodes | all timed | asan-build | node and adapter tests under ASan and UBSan |
+fuzz-short | all timed | asan-build | each fuzz target for $FUZZ_SECONDS_SHORT seconds |
+injected-bugs | all batch | build | the tests must find each injected bug |
+lint | all batch | setup | formatting, ruff, mypy and clang-tidy | .
+instructions | all batch | build | instruction counts against the recorded ones |
+asan-seeds-short | all batch | asan-build | a few simulated clusters under ASan and UBSan |
+strong-seeds-short | all batch | build | $STRONG_SEEDS_SHORT clusters that use strong buckets |
+seeds | all batch | build | $SEEDS simulated clusters |
+
+python-extended | nightly timed | package | Python tests marked extended, except install | .
+install | nightly timed | package | pip install of the wheel, the sdist and a git URL | .
+cpp-extended | nightly batch | build | C++ suites named *Extended |
+clang | nightly batch | build | Clang compiles each file alone, and simulates as GCC does |
+small-ring-build | nightly batch | setup | build the simulator with 256 slots | $CPP
+strong-seeds | nightly batch | small-ring-build | $STRONG_SEEDS clusters that use strong buckets |
+strong-injected-bugs | nightly batch | small-ring-build | those must reveal each injected bug |
+wheels-build | nightly batch | package | build a wheel for each Python | $SHIPPED
+wheels | nightly timed | wheels-build | run each wheel in a clean Debian root | tests/packages
+deb-build | nightly batch | package | build the Debian package | $SHIPPED
+deb | nightly timed | deb-build | install, upgrade and remove it | tests/packages
+asan-seeds | nightly batch | asan-build | $SEEDS_IN_ASAN clusters of each kind under ASan and UBSan |
+asan-build-module | nightly batch | asan-build | build the extension with them | $PACKAGE
+asan-protocols | nightly timed | asan-build-module | Redis and HTTP tests on sanitized nodes | .
+asan-protocols-extended | nightly timed | asan-build-module | those marked extended | .
+asan-build-core | nightly batch | asan-build | build the domain and protocol tests with them |
+asan-build-tests | nightly batch | asan-build-core | build the other C++ tests with them |
+asan | nightly batch | asan-build-tests | the C++ tests that asan-nodes and asan-sim leave |
+asan-sim | nightly batch | asan-build-tests | the simulator's tests under ASan and UBSan |
+fuzz-build | nightly batch | asan-build | build the fuzzer |
+fuzz | nightly timed | fuzz-build | each fuzz target for 60 seconds |
+tsan-build | nightly batch | setup | build the tests that use threads with TSan | $CPP
+tsan | nightly timed | tsan-build | C++ tests that use threads, under TSan |
+debian-13-build | nightly batch | setup | build the tests on Debian 13 | $CPP tests/platforms.sh
+debian-13 | nightly timed | debian-13-build | storage and node tests on Debian 13 |
+conda-forge-build | nightly batch | setup | build them with conda-forge | $CPP tests/platforms.sh
+conda-forge | nightly timed | conda-forge-build | storage and node tests with its packages |
 TABLE
 }
 
@@ -87,6 +101,14 @@ cpp_tests() {
   finish "${failed[@]}"
 }
 
+# sharded_tests <program>: its tests in so many processes that all cores stay busy to the end.
+sharded_tests() {
+  local failed=() count=$((JOBS * 6))
+  seq 0 $((count - 1)) | xargs -P "$JOBS" -I {} env GTEST_TOTAL_SHARDS=$count GTEST_SHARD_INDEX={} \
+    timeout 1800 "$1" --gtest_brief=1 --gtest_output="xml:$RESULTS/shard-{}.xml" || failed=("$1")
+  finish "${failed[@]}"
+}
+
 # run_pytest <python> [pytest argument...]: adds to FAILED what no test is to blame for.
 FAILED=()
 run_pytest() {
@@ -98,9 +120,10 @@ run_pytest() {
 install_test_tools() {
   add_test_packages
   add_example_packages
+  add_clang_packages
   cmd_setup
-  install_promtool
-  install_s3_server
+  exclusively setup install_promtool
+  exclusively setup install_s3_server
 }
 
 python_tests() {
@@ -110,19 +133,23 @@ python_tests() {
   finish "${FAILED[@]}"
 }
 
+stage_setup() { install_test_tools; }
 stage_package() { install_python_package; }
 stage_build() { configure_and_build dev; }
 stage_lint() { cmd_lint; }
 
 stage_cpp() { stage_build; cpp_tests dev '-*Extended.*' --label-exclude extended; }
 stage_cpp_extended() { stage_build; cpp_tests dev '*Extended.*' --label-exclude extended; }
-stage_injected_bugs() { stage_build; cpp_tests dev '*' --label-regex extended; }
-stage_seeds() { stage_build; begin_simulation dev "$SEEDS_IN_ALL"; end_simulation dev; }
-stage_small_ring_build() { configure_and_build small-ring dynakv_sim_run; }
-simulate_strong() { ./dev sim --small-ring --strong --jobs "$JOBS" "$@"; }
-stage_strong_seeds() { simulate_strong --seeds "$STRONG_SEEDS_IN_ALL"; }
-stage_strong_injected_bugs() { simulate_strong --seeds "$STRONG_SEEDS_IN_ALL" --inject all; }
+stage_injected_bugs() { stage_build; sharded_tests build/dev/bin/dynakv_canary_tests; }
 stage_instructions() { stage_build; count_instructions; }
+stage_clang() { cmd_clang; }
+
+stage_seeds() { stage_build; begin_simulation dev "$SEEDS"; end_simulation dev; }
+stage_strong_seeds_short() { ./dev sim --strong --jobs "$JOBS" --seeds "$STRONG_SEEDS_SHORT"; }
+stage_small_ring_build() { configure_and_build small-ring dynakv_sim_run; }
+simulate_strong() { ./dev sim --small-ring --strong --jobs "$JOBS" --seeds "$STRONG_SEEDS" "$@"; }
+stage_strong_seeds() { simulate_strong; }
+stage_strong_injected_bugs() { simulate_strong --inject all; }
 
 SERVER_TESTS=(tests/py/{admin,backup,protocols,server})
 INSTALL_TESTS=tests/py/project/test_install.py
@@ -132,7 +159,9 @@ stage_python() {
 stage_python_servers() {
   python_tests "${PYTEST_WORKERS[@]}" -m "not extended" "${SERVER_TESTS[@]}"
 }
-stage_python_extended() { python_tests -m extended --ignore="$INSTALL_TESTS"; }
+stage_python_extended() {
+  python_tests "${PYTEST_WORKERS[@]}" -m extended --ignore="$INSTALL_TESTS"
+}
 stage_install() { python_tests -m extended "$INSTALL_TESTS"; }
 
 need_micromamba() { command -v micromamba >/dev/null || cannot_run "this stage needs micromamba"; }
@@ -148,9 +177,14 @@ clean_root_tests() {
 }
 
 stage_wheels_build() { need_micromamba; ./dev wheel; }
-stage_wheels() { stage_wheels_build; clean_root_tests tests/packages/test_wheels.py; }
-stage_deb_build() { ./dev deb; }
-stage_deb() { stage_deb_build; clean_root_tests tests/packages/test_deb.py; }
+stage_wheels() { clean_root_tests tests/packages/test_wheels.py; }
+stage_deb_build() {
+  local version wheels
+  version=$(python_version /usr/bin/python3)
+  mapfile -t wheels < <(compgen -G "dist/dynakv-*-cp${version/./}-*.whl")
+  ./dev deb "${wheels[@]}"
+}
+stage_deb() { clean_root_tests tests/packages/test_deb.py; }
 
 stage_chaos() { ./dev chaos; ./dev chaos --calm; }
 
@@ -160,22 +194,28 @@ stage_upgrade_build() {
 }
 stage_upgrade() { ./dev upgrade "$LAST_RELEASE"; }
 
-stage_asan_build() { configure_and_build asan dynakv_node dynakv_sim_run; }
-stage_asan_seeds() {
-  simulate_in_asan
-  build/asan/bin/dynakv_sim_run --strong --seeds "$SEEDS_IN_ASAN" --jobs "$JOBS"
-}
+stage_asan_build() { configure_and_build asan dynakv_{sim_run,fuzz,node_tests,adapters_tests}; }
 stage_asan_build_core() { configure_and_build asan dynakv_{domain,protocol}_tests; }
 stage_asan_build_tests() { configure_and_build asan dynakv_ci; }
 
+# asan_seeds <count of each kind>
+asan_seeds() {
+  configure_and_build asan dynakv_sim_run
+  prepare_sanitizer asan
+  build/asan/bin/dynakv_sim_run --seeds "$1" --jobs "$JOBS"
+  build/asan/bin/dynakv_sim_run --strong --seeds "$1" --jobs "$JOBS"
+}
+stage_asan_seeds_short() { asan_seeds "$ASAN_SEEDS_SHORT"; }
+stage_asan_seeds() { asan_seeds "$SEEDS_IN_ASAN"; }
+
 # asan_tests [ctest option...]
 asan_tests() {
-  stage_asan_build_tests
   prepare_sanitizer asan
-  cpp_tests asan '-*Extended.*' --label-exclude extended "$@"
+  cpp_tests asan '-*Extended.*' "$@"
 }
-stage_asan() { asan_tests --exclude-regex '^dynakv_sim'; }
-stage_asan_sim() { asan_tests --tests-regex '^dynakv_sim'; }
+stage_asan_nodes() { stage_asan_build; asan_tests --tests-regex '_(node|adapters)_'; }
+stage_asan() { stage_asan_build_tests; asan_tests --exclude-regex '_(node|adapters|sim)_'; }
+stage_asan_sim() { stage_asan_build_tests; asan_tests --tests-regex '_sim_'; }
 
 # A venv with the sanitized package, which borrows all other packages from .venv. Its copy of the
 # interpreter loads the ASan runtime first, and libstdc++ so that ASan finds __cxa_throw. Unlike
@@ -185,7 +225,7 @@ stage_asan_build_module() {
   pybind11_DIR=$("$PYTHON" -m pybind11 --cmakedir) configure_and_build asan-python _core
   "$PYTHON" -m venv --clear --copies --without-pip "$SANITIZED"
   local library packages
-  for library in libstdc++.so.6 "$("$CXX" -print-file-name=libasan.so)"; do
+  for library in libstdc++.so.6 "$("$CLANG" -print-file-name="libclang_rt.asan-$(uname -m).so")"; do
     "$VENV/bin/patchelf" --add-needed "$library" "$SANITIZED/bin/python"
   done
   packages=$(echo "$SANITIZED"/lib/python*/site-packages)
@@ -198,8 +238,7 @@ stage_asan_build_module() {
 sanitized_protocol_tests() {
   install_test_tools
   stage_asan_build_module
-  # Python never frees all its memory. GCC's UBSan ignores log_path beside ASan, so it aborts, and
-  # ASan writes the report.
+  # Python never frees all its memory.
   export ASAN_OPTIONS="detect_leaks=0:handle_abort=1:log_path='$RESULTS/sanitizer'"
   export UBSAN_OPTIONS="print_stacktrace=1:abort_on_error=1:log_path='$RESULTS/sanitizer'"
   PATH=$PATH:$PWD/$VENV/bin run_pytest "$SANITIZED/bin/python" --capture=sys -m "$1" \
@@ -218,7 +257,8 @@ stage_asan_protocols_extended() { sanitized_protocol_tests extended; }
 stage_tsan_build() { configure_and_build tsan "${THREADED_TESTS[@]}"; }
 stage_tsan() { ./dev sanitize tsan; }
 
-stage_fuzz_build() { build_fuzzer; }
+stage_fuzz_build() { configure_and_build asan dynakv_fuzz; }
+stage_fuzz_short() { ./dev fuzz --seconds "$FUZZ_SECONDS_SHORT"; }
 stage_fuzz() { ./dev fuzz; }
 
 stage_debian_13_build() {

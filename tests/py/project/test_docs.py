@@ -151,7 +151,8 @@ def test_commands_and_options_that_documents_name_exist(docs_module) -> None:
             elif hasattr(command, "commands") and word.islower():
                 assert word in command.commands, line
                 command = command.commands[word]
-    described = set(re.findall(r"^cmd_(\w+)\(\)", (ROOT / "dev").read_text(), re.MULTILINE))
+    listed = subprocess.run([ROOT / "dev", "help"], capture_output=True, text=True, check=True)
+    described = set(re.findall(r"^  (\w+) ", listed.stdout, re.MULTILINE))
     assert set(re.findall(r"\./dev (\w+)", text)) <= described
 
 

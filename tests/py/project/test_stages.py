@@ -8,12 +8,16 @@ import sys
 from pathlib import Path
 
 import pytest
+import yaml
 
 ROOT = Path(__file__).resolve().parents[3]
 # A stage notes that it ran, and then does what the file build/NAME.sh says, if there is one.
 PROGRAM = """#!/bin/sh
 if [ "$1" = --list ]; then
-  printf 'build|||%s\\nlint|||.\\nunit|build||\\nlast|unit||%s\\n' "${BUILD:-.}" "${LAST:-}"
+  echo "build | all timed | | | ${BUILD:-.}"
+  echo "lint | all ${LANE:-timed} | | | ."
+  echo "unit | all timed | build | |"
+  echo "last | nightly timed | unit | | ${LAST:-}"
   exit
 fi
 echo "$1" >>build/ran
@@ -63,6 +67,23 @@ def test_stages_run_in_order_after_those_that_they_need(tree: Tree) -> None:
     assert tree.output.endswith("\n10 passed, 0 failed\n")
     assert tree.run("unit", "--again") == ["unit"]
     assert tree.run("nuit", exits=2) == []
+
+
+def test_a_suite_has_its_stages_and_those_that_they_need(tree: Tree) -> None:
+    assert tree.run("--suite", "nightly") == ["build", "unit", "last"]
+    assert tree.run("--suite", "all", "--again") == ALL[:3]
+    assert tree.run("--suite", "weekly", exits=2) == []
+
+
+def test_a_batch_stage_runs_beside_the_others_at_the_lowest_priority(
+    tree: Tree, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LANE", "batch")
+    tree.shell("mkfifo build/meeting")
+    tree.script("lint", "cat build/meeting; nice")
+    tree.script("last", "echo met >build/meeting")
+    assert sorted(tree.run()) == sorted(ALL)
+    assert "[lint] met\n[lint] 19\n" in tree.output
 
 
 def test_a_result_depends_only_on_the_inputs_of_its_stage_and_of_those_that_it_needs(
@@ -128,8 +149,24 @@ def test_a_stage_does_not_pass_if_the_tree_changes_during_it(tree: Tree) -> None
     assert tree.run() == ALL[1:]
 
 
+def project_stages() -> dict[str, tuple[str, list[str]]]:
+    """Return the suite and the needs of each stage."""
+    command = [ROOT / "tests/stages.sh", "--list"]
+    listed = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+    rows = [[part.split() for part in line.split("|")] for line in listed.splitlines() if line]
+    return {name[0]: (place[0], needs) for name, place, needs, *_ in rows}
+
+
 def test_each_stage_of_the_project_has_a_function() -> None:
-    program = ROOT / "tests/stages.sh"
-    listed = subprocess.run([program, "--list"], capture_output=True, text=True, check=True).stdout
-    names = [line.split()[0].replace("-", "_") for line in listed.splitlines()]
-    assert sorted(names) == sorted(re.findall(r"^stage_(\w+)\(\)", program.read_text(), re.M))
+    functions = re.findall(r"^stage_(\w+)\(\)", (ROOT / "tests/stages.sh").read_text(), re.M)
+    assert sorted(name.replace("-", "_") for name in project_stages()) == sorted(functions)
+
+
+def test_the_nightly_workflow_runs_every_nightly_stage() -> None:
+    workflow = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text())
+    jobs = workflow["jobs"]["stages"]["strategy"]["matrix"]["include"]
+    stages = project_stages()
+    run = [name for job in jobs for name in job["stages"].split()]
+    for name in run:
+        run += stages[name][1]
+    assert set(run) >= {name for name, (suite, _) in stages.items() if suite == "nightly"}

@@ -1,0 +1,60 @@
+name: Nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container:
+      image: buildpack-deps:bookworm-scm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade is from the commit of the last release
+      - uses: ./.github/actions/prepare
+        with:
+          cache: all
+      - run: ./dev test --all
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-all
+          path: build/stages
+
+  # Together, these are ./dev test --nightly: one job for each build.
+  stages:
+    name: ${{ matrix.build }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {build: release, stages: python-extended install}
+          - {build: packages, stages: wheels deb}
+          - {build: gcc-and-clang, stages: cpp-extended clang}
+          - {build: small-ring, stages: strong-seeds strong-injected-bugs}
+          - {build: asan, stages: asan asan-sim asan-seeds fuzz}
+          - {build: asan-python, stages: asan-protocols asan-protocols-extended}
+          - {build: tsan, stages: tsan}
+          - {build: debian-13, stages: debian-13}
+          - {build: conda-forge, stages: conda-forge}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    container:
+      image: buildpack-deps:bookworm-scm
+      options: --init --privileged # clean roots need namespaces, and TSan needs setarch
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/prepare
+        with:
+          cache: ${{ matrix.build }}
+      - run: ./dev test --stage ${{ matrix.stages }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.build }}
+          path: build/stages

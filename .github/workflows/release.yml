@@ -1,0 +1,32 @@
+name: Release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: read
+jobs:
+  packages:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    container:
+      image: buildpack-deps:bookworm-scm
+      options: --init --privileged # clean roots need namespaces, and TSan needs setarch
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade is from the commit of the last release
+      - uses: ./.github/actions/prepare
+        with:
+          cache: tag
+      - run: ./dev test --all
+      - run: ./dev test --stage wheels deb
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: dist
+          if-no-files-found: error
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: build/stages

@@ -1,0 +1,70 @@
+# shellcheck shell=bash
+# The benchmarks, and the stores that they compare with.
+
+count_instructions() {
+  "$PYTHON" cpp/bench/instructions.py build/dev/bin/dynakv_bench "$@"
+}
+
+# Into build/bench/site, as users get it: without the checks that tests want.
+install_release_package() {
+  has_package_changed_since build/bench/site/dynakv || return 0
+  make_wheel "$PYTHON" build/bench/wheel
+  rm -rf build/bench/site
+  "$PYTHON" -m pip install -q --disable-pip-version-check --no-deps \
+    --target build/bench/site build/bench/wheel/*.whl </dev/null
+}
+
+# install_peers <benchmark>: the other stores and the load generators. Debian 12 has no Valkey.
+install_peers() {
+  local folder=$PWD/build/bench/servers
+  if [[ ! -d $folder ]] && ! { command -v valkey-server && command -v etcd; } >/dev/null; then
+    command -v micromamba >/dev/null || die "install valkey-server and etcd, or micromamba"
+    micromamba create -q -y -p "$folder" --override-channels -c conda-forge valkey-server etcd \
+      >/dev/null </dev/null
+  fi
+  configure_and_build release dynakv_bench dynakv_socket_load
+  [[ $1 == peers || $1 == strong ]] || return 0
+  command -v go >/dev/null || die "the client of etcd needs Go: https://go.dev/dl"
+  go -C cpp/bench/go_load build -o "$PWD/build/bench/go_load" .
+}
+
+cmd_bench() {
+  ## [NAME] [argument...]  benchmarks; docs/benchmarks.md has their names
+  local kept
+  kept=build/bench/$(date -u +%Y-%m-%dT%H%M)-$(git rev-parse --short HEAD 2>/dev/null || echo none)
+  mkdir -p build/bench
+  case ${1-} in
+    python | ranges | data_types | peers | protocols | databases | failover | strong)
+      [[ $1 != python ]] || PACKAGES+=(redis-server)
+      cmd_setup
+      install_release_package >&2
+      [[ $1 == python || $1 == ranges || $1 == data_types ]] || install_peers "$1" >&2
+      PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
+        "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
+      ;;
+    backup)
+      cmd_setup
+      install_s3_server >&2
+      install_python_package >&2
+      "$PYTHON" -m tests.backup_bench "${@:2}" | tee "$kept.$1.txt"
+      ;;
+    disk | large | load | overload | wide)
+      run_program dynakv_bench --only "$@" | tee "$kept.$1.txt"
+      ;;
+    instructions) # of the build that users get, beside the goals
+      cmd_setup
+      configure_and_build release dynakv_bench >&2
+      "$PYTHON" cpp/bench/instructions.py build/release/bin/dynakv_bench --goals |
+        tee "$kept.$1.txt"
+      ;;
+    --instructions) # of the daily build, beside the figures in the tree
+      cmd_setup
+      configure_and_build dev dynakv_bench
+      count_instructions "${@:2}"
+      ;;
+    *)
+      [[ ${1--} == -* ]] || set -- --only "$@"
+      run_program dynakv_bench --keep "$kept.json" "$@"
+      ;;
+  esac
+}

@@ -1,0 +1,59 @@
+# shellcheck shell=bash
+# Commands that build one program and run it.
+
+# run_program <target> [argument...]: built for speed, then run.
+run_program() {
+  local target=$1
+  shift
+  cmd_setup
+  configure_and_build release "$target" >&2
+  exec "build/release/bin/$target" "$@"
+}
+
+cmd_demo() {
+  ## a cluster in this terminal, from the first put to a conflict
+  PACKAGES=("${DEMO_PACKAGES[@]}") EXTRAS=("${DEMO_EXTRAS[@]}") SETUP_STAMP=$VENV/.setup-demo
+  cmd_setup >&2
+  install_for_demo >&2
+  exec "$PYTHON" -m dynakv.demo "$@"
+}
+
+cmd_sim() {
+  ## [argument...]  the simulator, e.g. --first 1 --seeds 100
+  local preset=dev # a release build optimises the simulator less
+  [[ " $* " != *" --small-ring "* ]] || preset=small-ring
+  cmd_setup
+  configure_and_build "$preset" dynakv_sim_run >&2
+  exec "build/$preset/bin/dynakv_sim_run" "$@"
+}
+
+cmd_layouts() {
+  ## [argument...]  a model of layouts that change, e.g. --without each
+  run_program dynakv_layout_model "$@"
+}
+
+cmd_chaos() {
+  ## [--seed N] [--seconds S] [--calm]  five processes under load, killed, stopped and cut off
+  cmd_setup
+  install_python_package >&2
+  exec "$PYTHON" -m tests.chaos "$@"
+}
+
+cmd_platforms() {
+  ## [debian-13] [conda-forge]  build and run the storage and node tests on other platforms
+  exec tests/platforms.sh "$@"
+}
+
+cmd_notebooks() {
+  ## [name...]  run the notebooks; HTML and pictures of the figures in build/notebooks
+  cmd_setup
+  install_python_package >&2
+  exec "$PYTHON" notebooks/build.py "$@"
+}
+
+cmd_docs() {
+  ## build the documentation as a site in build/docs/html
+  cmd_setup
+  install_python_package >&2
+  "$PYTHON" docs/build.py && say "build/docs/html/index.html"
+}
