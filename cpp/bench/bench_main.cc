@@ -89,8 +89,6 @@ int main(int argc, char** argv) {
   Report report(parse(argc, argv));
   dynakv::bench::leave_nothing_when_interrupted();
   report.begin();
-  dynakv::bench::run_value_rows(report);
-  dynakv::bench::run_core_rows(report);
   dynakv::bench::run_cluster_rows(report);
   dynakv::bench::run_option_rows(report);
   dynakv::bench::run_shard_rows(report);

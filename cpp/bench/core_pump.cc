@@ -158,7 +158,6 @@ void CorePump::handle_reply(Message& message) {
   ++answered_;
   Context& context = keys_[to_number(message.id) % kCoreKeys].context;
   if (auto* written = get_if<WriteReply>(&message.body)) {
-    records_written_ += nodes_.size();
     context = std::move(written->context);
     return;
   }

@@ -46,8 +46,6 @@ class CorePump {
     run(count, false);
   }
 
-  std::uint64_t records_written() const { return records_written_; }
-
  private:
   void run(std::uint64_t count, bool puts);
   /// Makes the next request in its place, as the decoder of a real node does.
@@ -76,7 +74,6 @@ class CorePump {
   /// Operations begun are named by their number, which no peer may see twice.
   std::uint64_t begun_ = 0;
   std::uint64_t answered_ = 0;
-  std::uint64_t records_written_ = 0;
   bool gathers_ = false;
 };
 

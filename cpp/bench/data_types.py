@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import statistics
-import time
 from collections.abc import Awaitable, Callable
 
 import dynakv
+from paired import print_rates
 
 IN_FLIGHT = 64
 EACH = 50
@@ -22,57 +21,42 @@ MEMBERS = 100
 Operation = Callable[[int, int], Awaitable[object]]
 
 
-async def rate_of(operation: Operation) -> float:
-    """Return operations per second."""
-
+async def run_all(operation: Operation) -> None:
     async def task(number: int) -> None:
         for step in range(EACH):
             await operation(number, step)
 
-    begun = time.perf_counter()
     await asyncio.gather(*map(task, range(IN_FLIGHT)))
-    return IN_FLIGHT * EACH / (time.perf_counter() - begun)
 
 
-async def measure(name: str, sides: tuple[Operation, Operation], goal: float, rounds: int) -> None:
-    """Print the median rates and the median of their ratios, after one round to warm up."""
-    pairs = [(await rate_of(sides[0]), await rate_of(sides[1])) for _ in range(rounds + 1)][1:]
-    ours, baseline = (statistics.median(rates) for rates in zip(*pairs, strict=True))
-    ratios = sorted(a / b for a, b in pairs)
-    ratio = statistics.median(ratios)
-    verdict = "met" if ratio >= goal else "missed"
-    print(
-        f"{name:<44} {ours:>8,.0f}/s {baseline:>8,.0f}/s  {ratio:.2f} x "
-        f"({ratios[0]:.2f} to {ratios[-1]:.2f})  goal {goal}: {verdict}"
-    )
-
-
-async def run(addresses: list[str], rounds: int) -> None:
+def run(runner: asyncio.Runner, client: dynakv.AsyncClient, rounds: int) -> None:
     """Measure all rows."""
-    client = await dynakv.connect_async(addresses)
-    async with client, client.session() as plain:
-        typed = client.bucket("typed")
-        counters = [typed.counter(f"counter{i}") for i in range(IN_FLIGHT)]
+    plain, typed = client.session(), client.bucket("typed")
+    counters = [typed.counter(f"counter{i}") for i in range(IN_FLIGHT)]
 
-        def put(task: int, step: int) -> Awaitable[object]:
-            return plain.put(f"plain{task}", b"%d" % step)
+    def measure(name: str, ours: Operation, theirs: Operation) -> None:
+        sides = (lambda each=each: runner.run(run_all(each)) for each in (ours, theirs))
+        print_rates(name, *sides, IN_FLIGHT * EACH, rounds)
 
-        def increment(task: int, _: int) -> Awaitable[object]:
-            return counters[task].add()
+    def put(task: int, step: int) -> Awaitable[object]:
+        return plain.put(f"plain{task}", b"%d" % step)
 
-        await measure("increments, against plain puts", (increment, put), 0.7, rounds)
-        for size in (10, MEMBERS):
-            sets = [typed.set(f"set{size}-{i}") for i in range(IN_FLIGHT)]
-            await asyncio.gather(*(each.add(*map(str, range(size))) for each in sets))
+    def increment(task: int, _: int) -> Awaitable[object]:
+        return counters[task].add()
 
-            def add(
-                task: int, step: int, sets: list[dynakv.AsyncSet] = sets, size: int = size
-            ) -> Awaitable[object]:
-                return sets[task].add(str(step % size))
+    measure("increments, against plain puts", increment, put)
+    for size in (10, MEMBERS):
+        sets = [typed.set(f"set{size}-{i}") for i in range(IN_FLIGHT)]
+        for each in sets:
+            runner.run(each.add(*map(str, range(size))))
 
-            await measure(f"adds to sets of {size}, against plain puts", (add, put), 0.7, rounds)
-        hot = (lambda _, step: increment(0, step), increment)
-        await measure("one hot counter, against 64 counters", hot, 0.8, rounds)
+        def add(
+            task: int, step: int, sets: list[dynakv.AsyncSet] = sets, size: int = size
+        ) -> Awaitable[object]:
+            return sets[task].add(str(step % size))
+
+        measure(f"adds to sets of {size}, against plain puts", add, put)
+    measure("one hot counter, against 64 counters", lambda _, step: increment(0, step), increment)
 
 
 def main() -> None:
@@ -80,8 +64,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=7)
     rounds = parser.parse_args().rounds
-    with dynakv.LocalCluster(3, mode="process", buckets={"typed": {"conflict": "crdt"}}) as cluster:
-        asyncio.run(run(list(cluster.addresses), rounds))
+    with (
+        dynakv.LocalCluster(3, mode="process", buckets={"typed": {"conflict": "crdt"}}) as cluster,
+        asyncio.Runner() as runner,
+    ):
+        client = runner.run(cluster.client_async())
+        run(runner, client, rounds)
+        runner.run(client.aclose())
 
 
 if __name__ == "__main__":

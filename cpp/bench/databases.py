@@ -15,6 +15,7 @@ from functools import partial
 import dynakv
 import redis
 import rq
+from paired import summary
 from peer_servers import Servers
 from peers import VALUE, wait_until_quiet
 from resp_load import (
@@ -27,7 +28,6 @@ from resp_load import (
     print_head,
     proposer_of,
     servers_of,
-    summary,
 )
 
 from tests.resp_client import RespClient, encode

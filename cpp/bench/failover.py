@@ -18,7 +18,8 @@ from functools import partial
 from pathlib import Path
 
 import peer_servers
-from resp_load import WAIT, Consistency, our_cluster, parse_arguments, peer, proposer_of, summary
+from paired import summary
+from resp_load import WAIT, Consistency, our_cluster, parse_arguments, peer, proposer_of
 
 from tests.resp_client import RespClient, encode
 

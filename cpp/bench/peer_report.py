@@ -6,6 +6,8 @@ import statistics
 from dataclasses import dataclass
 from pathlib import Path
 
+from paired import summary
+
 #: One thread of a client that uses this much of a core cannot go faster.
 SATURATED_CORES = 0.9
 
@@ -49,12 +51,11 @@ def median_of(rounds: list[Round]) -> Round:
 def format_row(row: Row) -> str:
     """Return the line of the table. A dagger marks a rate that the client limits."""
     sides = median_of(row.ours), median_of(row.theirs)
-    ratios = row.ratios
     cells = [
         f"{row.verb.capitalize()}, {row.in_flight}",
         row.peer,
         *(f"{float(f'{s.rate:.3g}'):,.0f}{' †' if s.is_client_limited else ''}" for s in sides),
-        f"{statistics.median(ratios):.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f})",
+        summary(row.ratios),
         *(f"{side.client_cores:.2f} + {side.server_cores:.2f}" for side in sides),
     ]
     return f"| {' | '.join(cells)} |"

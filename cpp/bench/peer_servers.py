@@ -1,4 +1,4 @@
-"""Starts the other stores of the comparisons: three processes each, on loopback."""
+"""Starts the other stores of the comparisons, on loopback."""
 
 from __future__ import annotations
 
@@ -72,6 +72,15 @@ def _processes(commands: list[list[str]]) -> Iterator[list[int]]:
         for process in running:
             process.kill()
             process.wait()
+
+
+@contextmanager
+def plain_redis() -> Iterator[int]:
+    """Run one Redis server without persistence, and yield its port."""
+    (port,) = free_ports(1)
+    with _processes([["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""]]):
+        wait_for("Redis", lambda: socket.create_connection(("127.0.0.1", port)).close() is None)
+        yield port
 
 
 @contextmanager

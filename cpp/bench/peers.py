@@ -16,6 +16,7 @@ from pathlib import Path
 
 import dynakv
 import peer_servers
+from paired import alternate
 from peer_report import Round, Row, draw_chart, print_head, print_row
 from peer_servers import Servers, cpu_seconds
 
@@ -105,12 +106,18 @@ class Comparison:
         return Load(self._ours, [program, *arguments, *self._ours.addresses])
 
     def _row(self, peer: str, verb: str, in_flight: int, theirs: Load) -> Row:
-        row = Row(peer, verb, in_flight, [], [])
-        for _ in range(self._rounds):
-            for load, rounds in ((self._our_load(verb, in_flight), row.ours), (theirs, row.theirs)):
-                wait_until_quiet(self._ours.pids + theirs.servers.pids)
-                rounds.append(load.run())
-        return row
+        ours = self._our_load(verb, in_flight)
+        return Row(peer, verb, in_flight, *alternate_loads(ours, theirs, self._rounds))
+
+
+def alternate_loads(ours: Load, theirs: Load, rounds: int) -> tuple[list[Round], list[Round]]:
+    """Run each load when both stores are quiet."""
+
+    def run(load: Load) -> Round:
+        wait_until_quiet(ours.servers.pids + theirs.servers.pids)
+        return load.run()
+
+    return alternate(lambda: run(ours), lambda: run(theirs), rounds)
 
 
 def wait_until_quiet(pids: list[int]) -> None:

@@ -11,6 +11,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import dynakv
+from paired import summary
 from peer_servers import Servers
 from peers import VALUE, Load, wait_until_quiet
 from resp_load import (
@@ -22,7 +23,6 @@ from resp_load import (
     peer,
     print_head,
     servers_of,
-    summary,
 )
 
 from tests.resp_client import RespClient, encode

@@ -9,20 +9,14 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import shutil
-import socket
-import statistics
-import subprocess
-import tempfile
-import time
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
 import dynakv
 import redis
 import redis.asyncio
-import verdict
+from paired import print_rates
+from peer_servers import plain_redis
 
 KEYS = [f"key{i}" for i in range(1000)]
 VALUE = b"x" * 100
@@ -38,50 +32,9 @@ class Row:
     name: str
     ours: Work
     theirs: Work
-    #: Our keys a second against theirs, at least.
-    goal: float
 
-
-def rate_of(work: Work) -> float:
-    """Keys a second."""
-    begun = time.perf_counter()
-    work()
-    return len(KEYS) / (time.perf_counter() - begun)
-
-
-def measure(row: Row, rounds: int) -> None:
-    """Let both take turns, so that whatever else the machine does disturbs both."""
-    rate_of(row.ours), rate_of(row.theirs)
-    pairs = [(rate_of(row.ours), rate_of(row.theirs)) for _ in range(rounds)]
-    ours, theirs = (statistics.median(rates) for rates in zip(*pairs, strict=True))
-    ratios = [ours / theirs for ours, theirs in pairs]
-    ratio = statistics.median(ratios)
-    interval = verdict.median_interval(ratios)
-    print(
-        f"{row.name:<28}{ours:>9,.0f} /s {theirs:>9,.0f} /s"
-        f"{ratio:>7.2f} [{min(ratios):.2f} .. {max(ratios):.2f}]"
-        f"  goal >= {row.goal:.2f}: {verdict.verdict_on(row.goal, interval)}",
-        flush=True,
-    )
-
-
-@contextmanager
-def redis_server() -> Iterator[int]:
-    """Run a Redis server without persistence, and yield its port."""
-    binary = shutil.which("redis-server")
-    if binary is None:
-        raise SystemExit("redis-server is missing: apt-get install redis-server")
-    # Redis takes no port 0, so somebody else could take this one in between.
-    with socket.create_server(("127.0.0.1", 0)) as holder:
-        port: int = holder.getsockname()[1]
-    with tempfile.TemporaryDirectory() as directory:
-        options = ["--bind", "127.0.0.1", "--port", str(port), "--dir", directory, "--save", ""]
-        server = subprocess.Popen([binary, *options], stdout=subprocess.DEVNULL)
-        try:
-            yield port
-        finally:
-            server.terminate()
-            server.wait()
+    def measure(self, rounds: int) -> None:
+        print_rates(self.name, self.ours, self.theirs, len(KEYS), rounds)
 
 
 def for_each(call: Callable[[str], object]) -> Work:
@@ -112,23 +65,20 @@ def rows(ours: dynakv.Client, theirs: redis.Redis) -> list[Row]:
             "put_many",
             lambda: ours.put_many(items),
             in_pipeline(theirs, lambda pipeline, key: pipeline.set(key, VALUE)),
-            0.5,
         ),
         Row(
             "get_many",
             lambda: ours.get_many(KEYS),
             in_pipeline(theirs, lambda pipeline, key: pipeline.get(key)),
-            1.5,
         ),
         Row(
             'get_many, read_repair="off"',
             lambda: lean.get_many(KEYS),
             in_pipeline(theirs, lambda pipeline, key: pipeline.get(key)),
-            1.5,
         ),
-        Row("get", for_each(ours.get), for_each(theirs.get), 0.5),
-        Row('get, read_repair="off"', for_each(lean.get), for_each(theirs.get), 0.5),
-        Row('get, r=1, read_repair="off"', for_each(leanest.get), for_each(theirs.get), 1),
+        Row("get", for_each(ours.get), for_each(theirs.get)),
+        Row('get, read_repair="off"', for_each(lean.get), for_each(theirs.get)),
+        Row('get, r=1, read_repair="off"', for_each(leanest.get), for_each(theirs.get)),
     ]
 
 
@@ -151,9 +101,8 @@ def measure_asyncio(nodes: dynakv.LocalCluster, port: int, rounds: int) -> None:
             f"asyncio, {IN_FLIGHT} gets at a time",
             lambda: runner.run(get_all(ours.get)),
             lambda: runner.run(get_all(theirs.get)),
-            3,
         )
-        measure(row, rounds)
+        row.measure(rounds)
         runner.run(ours.aclose())
         runner.run(theirs.aclose())
 
@@ -163,11 +112,11 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=15)
     rounds = parser.parse_args().rounds
     print(f"{len(KEYS):,} keys of {len(VALUE)} B; median, and range, of {rounds} rounds")
-    print(f"{'':<28}{'DynaKV':>12} {'Redis':>12}")
-    with redis_server() as port, dynakv.LocalCluster(3, mode="process") as nodes:
+    print(f"{'':<44}{'DynaKV':>12} {'Redis':>12}")
+    with plain_redis() as port, dynakv.LocalCluster(3, mode="process") as nodes:
         with nodes.client() as ours, redis.Redis(port=port) as theirs:
             for row in rows(ours, theirs):
-                measure(row, rounds)
+                row.measure(rounds)
         measure_asyncio(nodes, port, rounds)
 
 

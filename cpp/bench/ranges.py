@@ -8,12 +8,11 @@ from __future__ import annotations
 
 import argparse
 import statistics
-import time
 import tracemalloc
 from collections.abc import Callable
 
 import dynakv
-import verdict
+from paired import alternate, ratios, seconds_of, summary
 
 VALUE = b"x" * 100
 BATCH = 10_000
@@ -25,24 +24,10 @@ def sort_key(number: int) -> bytes:
     return b"%012d" % number
 
 
-def seconds_of(work: Work) -> float:
-    begun = time.perf_counter()
-    work()
-    return time.perf_counter() - begun
-
-
-def compare(name: str, work: Work, baseline: Work, time_ratio_max: float, rounds: int) -> None:
-    """Let both take turns, so that whatever else the machine does disturbs both."""
-    work(), baseline()
-    pairs = [(seconds_of(work), seconds_of(baseline)) for _ in range(rounds)]
-    ours, theirs = (statistics.median(times) * 1e3 for times in zip(*pairs, strict=True))
-    speeds = [base / own for own, base in pairs]
-    outcome = verdict.verdict_on(1 / time_ratio_max, verdict.median_interval(speeds))
-    print(
-        f"{name:<48}{ours:>9.1f} ms {theirs:>9.1f} ms{1 / statistics.median(speeds):>7.2f}"
-        f"  goal <= {time_ratio_max:.2f}: {outcome}",
-        flush=True,
-    )
+def compare(name: str, work: Work, baseline: Work, rounds: int) -> None:
+    times = alternate(lambda: seconds_of(work), lambda: seconds_of(baseline), rounds, warm_up=1)
+    medians = " ".join(f"{statistics.median(each) * 1e3:>9.1f} ms" for each in times)
+    print(f"{name:<48}{medians}  {summary(ratios(*times))}", flush=True)
 
 
 def repeated(count: int, work: Work) -> Work:
@@ -63,15 +48,14 @@ def measure_requests(kv: dynakv.Client, size: int, rounds: int) -> None:
         fill(keys, 0, count)
     last_of_large = repeated(200, lambda: list(large.range(reverse=True, limit=20)))
     last_of_small = repeated(200, lambda: list(small.range(reverse=True, limit=20)))
-    compare(f"last 20 of {size:,} items, against 100", last_of_large, last_of_small, 1.5, rounds)
+    compare(f"last 20 of {size:,} items, against 100", last_of_large, last_of_small, rounds)
     one_get = repeated(200, lambda: kv.get(sort_key(7)).value)
-    compare("a range of 20, against one get", last_of_small, one_get, 3, rounds)
+    compare("a range of 20, against one get", last_of_small, one_get, rounds)
     names = [sort_key(number) for number in range(BATCH)]
     compare(
         "a whole collection, against get_many",
         lambda: list(medium.range()),
         lambda: kv.get_many(names),
-        1,
         rounds,
     )
     starts = iter(range(BATCH, 1 << 62, BATCH))
@@ -79,7 +63,6 @@ def measure_requests(kv: dynakv.Client, size: int, rounds: int) -> None:
         "puts of items, against plain puts",
         lambda: fill(kv.collection("written"), next(starts), 2000),
         lambda: fill(kv, next(starts), 2000),
-        1 / 0.9,
         rounds,
     )
 

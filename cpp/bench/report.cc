@@ -8,11 +8,14 @@
 #include <fstream>
 #include <thread>
 #include <utility>
+#include <nlohmann/json.hpp>
 
 #include "bench/verdict.h"
 
 namespace dynakv::bench {
 namespace {
+
+using Json = nlohmann::ordered_json;
 
 /// Rounds done at the most for each that is kept.
 constexpr int kTriesForEachRound = 2;
@@ -34,20 +37,7 @@ std::string text_of(const Spread& spread) {
   return number(spread.median) + " [" + number(spread.min) + " .. " + number(spread.max) + "]";
 }
 
-std::string json_of(const Spread& spread) {
-  return "[" + format("%.6g", spread.median) + "," + format("%.6g", spread.min) + "," +
-         format("%.6g", spread.max) + "]";
-}
-
-/// REQUIRES: nothing below a space in `text`.
-std::string quoted(const std::string& text) {
-  std::string result = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') result += '\\';
-    result += c;
-  }
-  return result + "\"";
-}
+Json json_of(const Spread& spread) { return {spread.median, spread.min, spread.max}; }
 
 template <typename Get>
 Spread spread_by(const std::vector<Sample>& samples, Get get) {
@@ -92,37 +82,34 @@ void print_samples(const std::string& label, const std::vector<Sample>& samples)
   std::printf("\n");
 }
 
-std::string json_samples(const std::vector<Sample>& samples) {
-  std::string text = "{\"per_second\":" + json_of(spread_by(samples, rate_of)) +
-                     ",\"cpu_us\":" + json_of(spread_by(samples, cpu_of));
+Json json_samples(const std::vector<Sample>& samples) {
+  Json json{{"per_second", json_of(spread_by(samples, rate_of))},
+            {"cpu_us", json_of(spread_by(samples, cpu_of))}};
   if (samples.front().p50_us > 0) {
-    text += ",\"p50_us\":" + json_of(spread_by(samples, p50_of)) +
-            ",\"p99_us\":" + json_of(spread_by(samples, p99_of));
+    json["p50_us"] = json_of(spread_by(samples, p50_of));
+    json["p99_us"] = json_of(spread_by(samples, p99_of));
   }
-  return text + "}";
+  return json;
 }
 
-std::string json_row(const Row& row) {
+Json json_row(const Row& row) {
   const RowPlan& plan = row.plan;
-  std::string text = "{\"name\":" + quoted(plan.name) + ",\"what\":" + quoted(plan.what) +
-                     ",\"rounds\":" + std::to_string(row.stores.size()) +
-                     ",\"noisy_rounds\":" + std::to_string(row.noisy_rounds) +
-                     ",\"operations\":" + std::to_string(row.stores.front().operations) +
-                     ",\"store\":" + json_samples(row.stores);
-  if (plan.floor) {
-    const std::vector<double> ratios = main_ratios_of(row);
-    text += ",\"floor_name\":" + quoted(plan.floor_name) +
-            ",\"floor\":" + json_samples(row.floors) + ",\"ratio\":" + json_of(spread_of(ratios)) +
-            ",\"cpu_ratio\":" + json_of(spread_of(ratios_of(row, cpu_of)));
-    if (const auto interval = median_interval(ratios)) {
-      text += ",\"median_within\":[" + format("%.6g", interval->low) + "," +
-              format("%.6g", interval->high) + "]";
-    }
-    if (plan.goal) {
-      text += ",\"goal\":" + format("%.3g", *plan.goal) + ",\"verdict\":" + quoted(verdict_of(row));
-    }
-  }
-  return text + "}";
+  Json json{{"name", plan.name},
+            {"what", plan.what},
+            {"rounds", row.stores.size()},
+            {"noisy_rounds", row.noisy_rounds},
+            {"operations", row.stores.front().operations},
+            {"store", json_samples(row.stores)}};
+  if (!plan.floor) return json;
+  const std::vector<double> ratios = main_ratios_of(row);
+  json.update({{"floor_name", plan.floor_name},
+               {"floor", json_samples(row.floors)},
+               {"ratio", json_of(spread_of(ratios))},
+               {"cpu_ratio", json_of(spread_of(ratios_of(row, cpu_of)))}});
+  if (const auto within = median_interval(ratios))
+    json["median_within"] = {within->low, within->high};
+  if (plan.goal) json.update({{"goal", *plan.goal}, {"verdict", verdict_of(row)}});
+  return json;
 }
 
 std::string cpu_model() {
@@ -185,7 +172,7 @@ void Report::run(const RowPlan& plan) {
     row.stores.push_back(store);
   }
   print(row);
-  json_rows_.push_back(json_row(row));
+  json_rows_.push_back(json_row(row).dump());
 }
 
 void Report::print(const Row& row) const {
@@ -232,14 +219,13 @@ void Report::begin() const {
 }
 
 std::string Report::json() const {
-  std::string text = "{\"command\":" + quoted(options_.command_line) +
-                     ",\"machine\":" + quoted(machine()) +
-                     ",\"rocksdb\":" + quoted(rocksdb::GetRocksVersionAsString()) +
-                     ",\"rounds\":" + std::to_string(options_.rounds) + ",\"rows\":[";
-  for (std::size_t i = 0; i < json_rows_.size(); ++i) {
-    text += (i == 0 ? "\n" : ",\n") + json_rows_[i];
-  }
-  return text + "]}\n";
+  Json json{{"command", options_.command_line},
+            {"machine", machine()},
+            {"rocksdb", rocksdb::GetRocksVersionAsString()},
+            {"rounds", options_.rounds},
+            {"rows", Json::array()}};
+  for (const std::string& row : json_rows_) json["rows"].push_back(Json::parse(row));
+  return json.dump(1) + "\n";
 }
 
 void Report::end() const {

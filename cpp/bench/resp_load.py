@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import statistics
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,9 +12,10 @@ from typing import Literal
 
 import dynakv
 import peer_servers
-from peer_report import Round, median_of
+from paired import summary
+from peer_report import median_of
 from peer_servers import Servers
-from peers import BUILD, VALUE, Load, wait_until_quiet
+from peers import BUILD, VALUE, Load, alternate_loads
 
 from tests.resp_client import RespClient, encode
 
@@ -39,12 +39,6 @@ def parse_arguments(description: str | None, parts: list[str]) -> argparse.Names
     arguments = parser.parse_args()
     arguments.only = arguments.only or parts
     return arguments
-
-
-def summary(values: list[float], digits: int = 2) -> str:
-    """Return the median and the range."""
-    median, low, high = (f"{each(values):.{digits}f}" for each in (statistics.median, min, max))
-    return f"{median} ({low} to {high})"
 
 
 def servers_of(cluster: dynakv.LocalCluster) -> Servers:
@@ -105,11 +99,7 @@ class Rounds:
 
     def compare(self, name: str, ours: Load, theirs: Load) -> None:
         """Print a row of the table that `print_head` begins."""
-        results: tuple[list[Round], list[Round]] = [], []
-        for _ in range(self.count):
-            for load, rounds in zip((ours, theirs), results, strict=True):
-                wait_until_quiet(ours.servers.pids + theirs.servers.pids)
-                rounds.append(load.run())
+        results = alternate_loads(ours, theirs, self.count)
         medians = [median_of(each) for each in results]
         cells = [
             name,

@@ -5,12 +5,6 @@
 
 namespace dynakv::bench {
 
-/// Objects, ring and codec, one call at a time.
-void run_value_rows(Report& report);
-
-/// NodeCore on memory, without sockets: one node, and three that pass messages in the process.
-void run_core_rows(Report& report);
-
 /// Three real nodes on RocksDB and sockets, with different loads and options.
 void run_cluster_rows(Report& report);
 

@@ -1,4 +1,4 @@
-// Objects and messages that the rows and the counted workloads share.
+// Objects and messages for the counted workloads.
 #pragma once
 
 #include <cstddef>

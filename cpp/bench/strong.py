@@ -6,21 +6,20 @@ docs/benchmarks.md describes the method.
 from __future__ import annotations
 
 import argparse
+import itertools
 import random
 import re
-import statistics
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
 import dynakv
 import peer_servers
+from paired import alternate, ratios, seconds_of, summary
 from peer_report import Row, print_head, print_row
 from peer_servers import Servers, wait_for
-from peers import BUILD, IN_FLIGHT, KEYS, VALUE, Load, wait_until_quiet
+from peers import BUILD, IN_FLIGHT, KEYS, VALUE, Load, alternate_loads, wait_until_quiet
 
 ITEMS = 1_000_000
 TRANSACTION_ITEMS = 10_000
@@ -69,10 +68,10 @@ class Bench:
             for _ in range(self._rounds):
                 wait_for("the proposer", lambda: f"n{proposer}" in self._write("failover").acked)
                 fail(proposer)
-                seconds.append(_timed(lambda: self._write("failover")))
+                seconds.append(seconds_of(lambda: self._write("failover")))
                 mend(proposer)
                 cluster.wait_until("converged", timeout=120)
-            print(f"A write after {name} of its proposer: {_summary(seconds)} s", flush=True)
+            print(f"A write after {name} of its proposer: {summary(seconds)} s", flush=True)
 
     def large(self) -> None:
         """Print how an owner catches up with a large partition, and what its size costs."""
@@ -85,7 +84,7 @@ class Bench:
         with subprocess.Popen(load, stdout=subprocess.DEVNULL) as writer:
             self._cluster.restart(late)
             before = self._peak_mib(late)
-            seconds = _timed(
+            seconds = seconds_of(
                 lambda: wait_for("the owner", lambda: f"n{late}" in large.put("probe", b"").acked)
             )
             if writer.poll() is not None:
@@ -99,11 +98,13 @@ class Bench:
         small.transact(partial(_fill, range(100)))
         self._cluster.wait_until("converged", timeout=300)
         wait_until_quiet(self._servers().pids)
-        ratios = [
-            _timed(partial(_swaps, large, ITEMS, seed)) / _timed(partial(_swaps, small, 100, seed))
-            for seed in range(self._rounds)
-        ]
-        print(f"A transaction on {ITEMS:,} items against one on 100: {_summary(ratios)}")
+        seeds = itertools.count()
+        times = alternate(
+            lambda: seconds_of(partial(_swaps, large, ITEMS, next(seeds))),
+            lambda: seconds_of(partial(_swaps, small, 100, next(seeds))),
+            self._rounds,
+        )
+        print(f"A transaction on {ITEMS:,} items against one on 100: {summary(ratios(*times))}")
 
     def _write(self, key: str) -> dynakv.PutResult:
         return self._bucket.put(key, b"")
@@ -134,12 +135,7 @@ class Bench:
         return Load(servers, [program, mode, verb, *sizes, *servers.addresses])
 
     def _row(self, peer: str, verb: str, in_flight: int, ours: Load, theirs: Load) -> None:
-        row = Row(peer, verb, in_flight, [], [])
-        for _ in range(self._rounds):
-            for load, rounds in ((ours, row.ours), (theirs, row.theirs)):
-                wait_until_quiet(ours.servers.pids + theirs.servers.pids)
-                rounds.append(load.run())
-        print_row(row)
+        print_row(Row(peer, verb, in_flight, *alternate_loads(ours, theirs, self._rounds)))
 
 
 def _fill(numbers: range, tx: dynakv.Transaction[bytes]) -> None:
@@ -157,16 +153,6 @@ def _swaps(items: dynakv.Collection[bytes], size: int, seed: int) -> None:
     chance = random.Random(seed)
     for _ in range(300):
         items.transact(partial(_swap, *(f"key:{each}" for each in chance.sample(range(size), 2))))
-
-
-def _timed(work: Callable[[], object]) -> float:
-    begun = time.perf_counter()
-    work()
-    return time.perf_counter() - begun
-
-
-def _summary(figures: list[float]) -> str:
-    return f"{statistics.median(figures):.2f} ({min(figures):.2f} to {max(figures):.2f})"
 
 
 def main() -> None:
