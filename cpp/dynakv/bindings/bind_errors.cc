@@ -91,10 +91,6 @@ py::object to_exception(ErrorReply reply, const Failed& failed) {
 
 void raise_error(const Error& error) { throw_exception(to_exception(error)); }
 
-void raise_reply(ErrorReply reply, const Failed& failed) {
-  throw_exception(to_exception(std::move(reply), failed));
-}
-
 void raise(std::string_view class_name, const std::string& message, ErrorCode code) {
   throw_exception(make(class_name, message, fields_of(code)));
 }

@@ -33,7 +33,6 @@ pybind11::object to_exception(const Error& error);
 pybind11::object to_exception(ErrorReply reply, const Failed& failed);
 
 [[noreturn]] void raise_error(const Error& error);
-[[noreturn]] void raise_reply(ErrorReply reply, const Failed& failed);
 /// For exception classes that share a code with another.
 [[noreturn]] void raise(std::string_view class_name, const std::string& message, ErrorCode code);
 

@@ -7,6 +7,7 @@
 
 #include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/node/http/json_page.h"
 #include "dynakv/node/http/live_page.h"
 #include "dynakv/node/observe/metrics.h"
 #include "dynakv/node/support/json_text.h"
@@ -26,73 +27,66 @@ constexpr char kIndex[] =
     "/owners/BUCKET/KEY     JSON: the owners of a key\n"
     "/versions/BUCKET/KEY   JSON: a key's siblings and context, with a trace of the read\n";
 
-const char* as_json(bool value) { return value ? "true" : "false"; }
-
-std::string slots_of(const NodeStatus& status, const NodeId& node) {
+std::size_t slots_of(const NodeStatus& status, const NodeId& node) {
   const auto at = status.slots.find(node);
-  return std::to_string(at == status.slots.end() ? 0 : at->second);
+  return at == status.slots.end() ? 0 : at->second;
 }
 
 /// The node's largest buckets, and some that have properties of their own. The size of those is
 /// null if it is unknown.
-std::string buckets_json(const NodeStatus& status, const Layout* layout) {
-  if (layout == nullptr) return "\"more_buckets\": false, \"buckets\": []";
+void add_buckets(const NodeStatus& status, const Layout& layout, PageJson& page) {
   const auto stored = status.counters.find("buckets");
   const bool has_all_sizes =
       status.buckets.size() < kTopBucketCount ||
       (stored != status.counters.end() && stored->second <= status.buckets.size());
-  bool has_more = !has_all_sizes;
+  page["more_buckets"] = !has_all_sizes;
   std::map<BytesView, std::optional<BucketCounts>> shown;
   for (const auto& [name, counts] : status.buckets) shown[name] = counts;
-  for (const auto& [name, properties] : layout->buckets) {
+  for (const auto& [name, properties] : layout.buckets) {
     if (name == kOtherBuckets || shown.contains(name)) continue;
     if (shown.size() >= 2 * kTopBucketCount) {
-      has_more = true;
+      page["more_buckets"] = true;
       break;
     }
     shown[name] = has_all_sizes ? std::optional(BucketCounts{}) : std::nullopt;
   }
-  std::string json = std::string("\"more_buckets\": ") + as_json(has_more) + ", \"buckets\": [";
-  const char* between = "\n";
   for (const auto& [name, counts] : shown) {
-    const BucketProperties& properties = layout->properties_of(name);
-    json += std::exchange(between, ",\n");
-    json += "{\"name\": " + json_text(name) +
-            ", \"conflict\": " + json_text(traits_of(properties.kind).name) +
-            ", \"n\": " + std::to_string(properties.n) +
-            ", \"r\": " + json_text(properties.r.text()) +
-            ", \"w\": " + json_text(properties.w.text()) +
-            ", \"keys\": " + (counts ? std::to_string(counts->keys) : "null") +
-            ", \"bytes\": " + (counts ? std::to_string(counts->bytes) : "null") + "}";
+    const BucketProperties& properties = layout.properties_of(name);
+    page["buckets"].push_back({{"name", as_ascii(name)},
+                               {"conflict", traits_of(properties.kind).name},
+                               {"n", properties.n},
+                               {"r", properties.r.text()},
+                               {"w", properties.w.text()},
+                               {"keys", counts ? PageJson(counts->keys) : PageJson()},
+                               {"bytes", counts ? PageJson(counts->bytes) : PageJson()}});
   }
-  return json + "]";
 }
 
-std::string status_json(const NodeStatus& status, const Layout* layout) {
-  const bool is_moving = layout != nullptr && layout->move.stage != MoveStage::settled;
-  std::string json = "{\"name\": " + json_text(status.name) + ", \"id\": \"" +
-                     to_string(status.id) + "\", \"address\": " + json_text(status.address) +
-                     ", \"ready\": " + as_json(accepts_writes(status)) +
-                     ", \"disk_full\": " + as_json(is_disk_full(status)) +
-                     ", \"recovering\": " + as_json(status.recovering) +
-                     ", \"moving\": " + as_json(is_moving) +
-                     ", \"layout_version\": " + std::to_string(to_number(status.layout)) +
-                     ", \"slots\": " + slots_of(status, status.id) + ",\n\"peers\": [";
-  const char* between = "\n";
+PageJson status_json(const NodeStatus& status, const Layout* layout) {
+  PageJson page{{"name", as_ascii(status.name)},
+                {"id", to_string(status.id)},
+                {"address", as_ascii(status.address)},
+                {"ready", accepts_writes(status)},
+                {"disk_full", is_disk_full(status)},
+                {"recovering", status.recovering},
+                {"moving", layout != nullptr && layout->move.stage != MoveStage::settled},
+                {"layout_version", to_number(status.layout)},
+                {"slots", slots_of(status, status.id)},
+                {"peers", PageJson::array()},
+                {"more_buckets", false},
+                {"buckets", PageJson::array()},
+                {"counters", status.counters}};
   for (const PeerStatus& peer : status.peers) {
-    json += std::exchange(between, ",\n");
-    json += "{\"name\": " + json_text(peer.name) + ", \"id\": \"" + to_string(peer.node) +
-            "\", \"address\": " + json_text(peer.address) + ", \"state\": \"" +
-            name_of(peer.state) + "\", \"connected\": " + as_json(peer.connected) +
-            ", \"in_layout\": " + as_json(peer.in_layout) +
-            ", \"slots\": " + slots_of(status, peer.node) + "}";
+    page["peers"].push_back({{"name", as_ascii(peer.name)},
+                             {"id", to_string(peer.node)},
+                             {"address", as_ascii(peer.address)},
+                             {"state", name_of(peer.state)},
+                             {"connected", peer.connected},
+                             {"in_layout", peer.in_layout},
+                             {"slots", slots_of(status, peer.node)}});
   }
-  json += "],\n" + buckets_json(status, layout) + ",\n\"counters\": {";
-  between = "\n";
-  for (const auto& [name, value] : status.counters) {
-    json += std::exchange(between, ",\n") + json_text(name) + ": " + std::to_string(value);
-  }
-  return json + "}}\n";
+  if (layout != nullptr) add_buckets(status, *layout, page);
+  return page;
 }
 
 HttpAnswer readiness(const NodeStatus& status) {
@@ -155,12 +149,11 @@ HttpAnswer owners_page(const std::string& path, const NodeCore& core) {
   const auto place = place_in(path);
   if (!place) return {400, place.error().message + "\n"};
   const KeyRef wanted(place->bucket, place->key);
-  std::string json = "{\"slot\": " + std::to_string(to_number(wanted.slot())) + ", \"owners\": [";
-  const char* between = "";
+  PageJson page{{"slot", to_number(wanted.slot())}, {"owners", PageJson::array()}};
   for (const NodeId& owner : core.owners_of(wanted)) {
-    json += std::exchange(between, ", ") + json_text(name_in(core.layout(), owner));
+    page["owners"].push_back(as_ascii(name_in(core.layout(), owner)));
   }
-  return {200, json + "]}\n", "application/json"};
+  return json_page(page);
 }
 
 HttpAnswer http_page(const std::string& path, const NodeStatus& status,
@@ -170,7 +163,7 @@ HttpAnswer http_page(const std::string& path, const NodeStatus& status,
   }
   if (path == "/health/live") return {200, "alive\n"};
   if (path == "/health/ready") return readiness(status);
-  if (path == "/status") return {200, status_json(status, layout), "application/json"};
+  if (path == "/status") return json_page(status_json(status, layout));
   if (path == "/") return {200, live_page(), "text/html; charset=utf-8"};
   return {404, std::string("page not found; available pages:\n") + kIndex};
 }

@@ -6,7 +6,7 @@
 #include "dynakv/domain/object/entry.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
-#include "dynakv/node/http/http_pages.h"
+#include "dynakv/node/http/json_page.h"
 #include "dynakv/node/support/json_text.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/get_reply.h"
@@ -17,41 +17,34 @@ namespace {
 /// Of a value; what is longer is cut.
 constexpr std::size_t kTextBytesMax = 40;
 
-std::string as_json(const Context& context) {
-  std::string json = "[";
-  const char* between = "\"";
+PageJson as_json(const Context& context) {
+  PageJson runs = PageJson::array();
   for (const Dot& last : context.vector().entries()) {
-    json += std::exchange(between, ", \"") + to_string(DotRun{last.actor, 1, last.counter}) + "\"";
+    runs.push_back(to_string(DotRun{last.actor, 1, last.counter}));
   }
-  for (const DotRun& run : context.isolated()) {
-    json += std::exchange(between, ", \"") + to_string(run) + "\"";
-  }
-  return json + "]";
+  for (const DotRun& run : context.isolated()) runs.push_back(to_string(run));
+  return runs;
 }
 
-std::string as_json(const Sibling& sibling, ObjectKind kind) {
+PageJson as_json(const Sibling& sibling, ObjectKind kind) {
   const Bytes& stored = sibling.payload.value;
   const auto entry = traits_of(kind).has_entries ? decode_entry(stored) : std::nullopt;
   const Bytes value = entry ? to_string(*entry) : stored;
-  return "{\"event\": \"" + to_string(sibling.dot) +
-         "\", \"bytes\": " + std::to_string(value.size()) +
-         ", \"text\": " + json_text(BytesView(value).substr(0, kTextBytesMax)) +
-         ", \"deleted\": " + (sibling.deleted ? "true" : "false") + "}";
+  return {{"event", to_string(sibling.dot)},
+          {"bytes", value.size()},
+          {"text", as_ascii(BytesView(value).substr(0, kTextBytesMax))},
+          {"deleted", sibling.deleted}};
 }
 
-std::string as_json(const Explain& record, const Layout* layout) {
-  std::string json =
-      "{\"coordinator\": " + json_text(name_in(layout, record.coordinator)) + ", \"events\": [";
-  const char* between = "\n";
+PageJson as_json(const Explain& record, const Layout* layout) {
+  PageJson events = PageJson::array();
   for (const ExplainEvent& event : record.events) {
-    json += std::exchange(between, ",\n");
-    json += "{\"after_us\": " + std::to_string(event.at_us) + ", \"what\": \"" +
-            std::string(name_of(event.kind)) +
-            "\", \"node\": " + json_text(name_in(layout, event.node));
-    if (!event.owner.is_nil()) json += ", \"owner\": " + json_text(name_in(layout, event.owner));
-    json += "}";
+    events.push_back({{"after_us", event.at_us},
+                      {"what", name_of(event.kind)},
+                      {"node", as_ascii(name_in(layout, event.node))}});
+    if (!event.owner.is_nil()) events.back()["owner"] = as_ascii(name_in(layout, event.owner));
   }
-  return json + "]}";
+  return {{"coordinator", as_ascii(name_in(layout, record.coordinator))}, {"events", events}};
 }
 
 HttpAnswer page_of(const Outcome& reply, const Layout* layout) {
@@ -67,13 +60,11 @@ HttpAnswer page_of(const Outcome& reply, const Layout* layout) {
     if (!decoded) return {500, decoded.error().message + "\n"};
     object = std::move(*decoded);
   }
-  std::string json = "{\"context\": " + as_json(object.context()) + ",\n\"siblings\": [";
-  const char* between = "\n";
-  for (const Sibling& sibling : object.siblings()) {
-    json += std::exchange(between, ",\n") + as_json(sibling, object.kind());
-  }
-  json += "],\n\"request\": " + (got.explain ? as_json(*got.explain, layout) : "null") + "}\n";
-  return {200, std::move(json), "application/json"};
+  PageJson siblings = PageJson::array();
+  for (const Sibling& each : object.siblings()) siblings.push_back(as_json(each, object.kind()));
+  return json_page({{"context", as_json(object.context())},
+                    {"siblings", siblings},
+                    {"request", got.explain ? as_json(*got.explain, layout) : PageJson()}});
 }
 
 }  // namespace

@@ -7,8 +7,9 @@
 
 namespace dynakv {
 
-/// The text with its quotes. Names may hold any bytes: those that are not printable ASCII are shown
-/// as \xNN.
+/// Names may hold any bytes: those that are not printable ASCII are shown as \xNN.
+std::string as_ascii(BytesView text);
+/// That, as a JSON string with its quotes.
 std::string json_text(BytesView text);
 
 }  // namespace dynakv
