@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import itertools
-from collections import deque
 from collections.abc import (
     AsyncGenerator,
     AsyncIterator,
@@ -14,12 +12,13 @@ from collections.abc import (
     Mapping,
     Sequence,
 )
+from contextlib import closing
 from datetime import datetime
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from dynakv import _core
-from dynakv._common.arguments import Key, Seconds, as_seconds, check_number, encode_key
-from dynakv._common.exceptions import ConditionFailed, DynakvError
+from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
+from dynakv._common.exceptions import DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Context
@@ -36,14 +35,11 @@ from dynakv._data.requests import (
     BucketBase,
     Item,
     Scan,
-    UpdateTtl,
-    backoff,
     context_and_condition,
-    expiry_arguments,
-    new_expiry,
     precondition,
 )
 from dynakv._data.transactions import AsyncTransaction, transact_async
+from dynakv._data.update import Update, UpdateTtl
 from dynakv._data.watch import Watch
 from dynakv._values.codecs import Codec
 from dynakv._values.key_dict import KeyDict
@@ -169,26 +165,19 @@ class AsyncKeyOperations(BucketBase[V]):
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
         """Read a key, apply `fn` to its value and write the result; see `Bucket.update`."""
-        check_number("attempts", attempts, 1, 1_000_000)
-        expiry = new_expiry(ttl)
-        for attempt in itertools.count(1):
-            found = await self.get(key, **options)
-            value = fn(self._current(found, resolver))
-            ends = expiry_arguments(found, expiry)
+        update = Update(self, resolver, attempts, ttl)
+        while True:
+            terms = update.apply(fn, await self.get(key, **options))
             try:
-                wrote = await self.put(
-                    key, value, context=found.context, if_context=True, **ends, **options
-                )
+                wrote = await self.put(key, update.value, if_context=True, **terms, **options)
             except DynakvError as error:
-                is_last = attempt >= self._attempts(attempts)
-                if not is_last and isinstance(error, ConditionFailed):
-                    await asyncio.sleep(backoff(attempt))
+                if (pause := update.pause_after(error)) is not None:
+                    await asyncio.sleep(pause)
                     continue
-                if not is_last or not self._may_add_sibling(found, resolver, error):
+                if not update.may_add_sibling(error):
                     raise
-                wrote = await self.put(key, value, context=found.context, **ends, **options)
-            return self._updated(found, value, wrote, expiry)
-        raise AssertionError("unreachable")
+                wrote = await self.put(key, update.value, **terms, **options)
+            return update.result(wrote)
 
     def counter(self, key: Key) -> AsyncCounter:
         """Return a handle on the counter under a key; see `Bucket.counter`."""
@@ -321,20 +310,11 @@ class AsyncKeyOperations(BucketBase[V]):
     async def _in_parts(
         self, items: Sequence[Item], start: Callable[[Sequence[Item]], _core.Batch]
     ) -> AsyncIterator[tuple[Sequence[Item], _core.Batch]]:
-        """Start parts ahead, as many as the window allows, and yield each when it has ended."""
-        waiting: deque[tuple[Sequence[Item], _core.Batch]] = deque()
-        try:
-            for part in self._parts(items):
-                waiting.append((part, start(part)))
-                if len(waiting) * PART >= self._connection.window:
-                    await self._wakeup.finished(waiting[0][1])
-                    yield waiting.popleft()
-            while waiting:
-                await self._wakeup.finished(waiting[0][1])
-                yield waiting.popleft()
-        finally:
-            for _, batch in waiting:  # only after a cancellation
-                batch.cancel()
+        """Yield each part when it has ended."""
+        with closing(self._started_parts(items, start)) as parts:
+            for part, batch in parts:
+                await self._wakeup.finished(batch)
+                yield part, batch
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r}>"

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
 from datetime import datetime
 from itertools import islice
 from typing import TypeVar, Unpack
@@ -207,17 +207,8 @@ class BucketMany(BucketBase[V]):
     def _in_parts(
         self, items: Sequence[Item], start: Callable[[Sequence[Item]], _core.Batch]
     ) -> Iterator[tuple[Sequence[Item], _core.Batch]]:
-        """Start parts ahead, as many as the window allows, and yield each when it has ended."""
-        waiting: deque[tuple[Sequence[Item], _core.Batch]] = deque()
-        try:
-            for part in self._parts(items):
-                waiting.append((part, start(part)))
-                if len(waiting) * PART >= self._connection.window:
-                    waiting[0][1].wait()
-                    yield waiting.popleft()
-            while waiting:
-                waiting[0][1].wait()
-                yield waiting.popleft()
-        finally:
-            for _, batch in waiting:  # only after an interruption
-                batch.cancel()
+        """Yield each part when it has ended."""
+        with closing(self._started_parts(items, start)) as parts:
+            for part, batch in parts:
+                batch.wait()
+                yield part, batch

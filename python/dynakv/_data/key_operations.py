@@ -2,26 +2,22 @@
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Callable, Generator
 from datetime import datetime
 from typing import Any, Self, TypeVar, Unpack, cast, overload
 
-from dynakv._common.arguments import Key, Seconds, as_seconds, check_number, encode_key
-from dynakv._common.exceptions import ConditionFailed, DynakvError
+from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
+from dynakv._common.exceptions import DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Context
 from dynakv._data.bucket_many import BucketMany
 from dynakv._data.requests import (
     ATTEMPTS,
-    UpdateTtl,
-    backoff,
     context_and_condition,
-    expiry_arguments,
-    new_expiry,
 )
 from dynakv._data.typed import Counter, Map, Set
+from dynakv._data.update import Update, UpdateTtl
 from dynakv._data.watch import Watch
 from dynakv._values.codecs import Codec
 from dynakv._values.results import GetResult, PutResult, Resolver
@@ -256,26 +252,19 @@ class KeyOperations(BucketMany[V]):
         >>> kv.update("visits", lambda old: b"%d" % (int(old or 0) + 1)).value
         b'1'
         """
-        check_number("attempts", attempts, 1, 1_000_000)
-        expiry = new_expiry(ttl)
-        for attempt in itertools.count(1):
-            found = self.get(key, **options)
-            value = fn(self._current(found, resolver))
-            ends = expiry_arguments(found, expiry)
+        update = Update(self, resolver, attempts, ttl)
+        while True:
+            terms = update.apply(fn, self.get(key, **options))
             try:
-                wrote = self.put(
-                    key, value, context=found.context, if_context=True, **ends, **options
-                )
+                wrote = self.put(key, update.value, if_context=True, **terms, **options)
             except DynakvError as error:
-                is_last = attempt >= self._attempts(attempts)
-                if not is_last and isinstance(error, ConditionFailed):
-                    self._connection.pause(backoff(attempt))
+                if (pause := update.pause_after(error)) is not None:
+                    self._connection.pause(pause)
                     continue
-                if not is_last or not self._may_add_sibling(found, resolver, error):
+                if not update.may_add_sibling(error):
                     raise
-                wrote = self.put(key, value, context=found.context, **ends, **options)
-            return self._updated(found, value, wrote, expiry)
-        raise AssertionError("unreachable")
+                wrote = self.put(key, update.value, **terms, **options)
+            return update.result(wrote)
 
     def watch(
         self, key: Key, *, every: Seconds = 0.5, **options: Unpack[OptionArguments]

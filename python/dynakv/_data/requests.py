@@ -5,28 +5,25 @@ from __future__ import annotations
 import inspect
 import time
 import warnings
-from collections.abc import Callable, Iterable, Sequence
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
 from random import Random, SystemRandom, uniform
-from typing import Any, Generic, Literal, NoReturn, TypedDict, TypeVar, cast
+from typing import Any, Generic, NoReturn, TypeVar, cast
 
 from dynakv import _core
-from dynakv._common.arguments import Key, Seconds, check_number, checked_value, encode_key
+from dynakv._common.arguments import Key, check_number, checked_value, encode_key
 from dynakv._common.exceptions import (
     ArgumentTypeError,
     ConditionFailed,
     ConfigError,
     DynakvError,
-    QuorumTimeout,
-    QuorumUnavailable,
     SiblingsWarning,
     TooManySiblings,
 )
-from dynakv._common.expiry import NEVER, PERMANENT, Expiry, expiry_of
+from dynakv._common.expiry import PERMANENT, Expiry
 from dynakv._common.names import name_bytes, name_from
 from dynakv._common.options import OptionArguments, ReadRepair, RequestOptions, time_left
-from dynakv._common.portable import PortableGot
 from dynakv._core import Context
 from dynakv._data.flows import Flow
 from dynakv._data.steps import ALWAYS, Step
@@ -182,30 +179,6 @@ def context_and_condition(
     return context, precondition(
         context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
     )
-
-
-UpdateTtl = Seconds | Literal["keep"] | None
-
-
-class ExpiryArguments(TypedDict, total=False):
-    """The keywords of a put that set its expiry."""
-
-    ttl: float | None
-    expires_at: datetime | None
-
-
-def new_expiry(ttl: UpdateTtl) -> Expiry | None:
-    """Check the `ttl` of an update; None if the update keeps the expiry that it finds."""
-    if isinstance(ttl, str):
-        if ttl != "keep":
-            raise ArgumentTypeError(f'ttl is {ttl!r}; use seconds, a timedelta, None or "keep"')
-        return None
-    return expiry_of(ttl, None)
-
-
-def expiry_arguments(found: GetResult[Any], expiry: Expiry | None) -> ExpiryArguments:
-    """Return the arguments with which an update writes over what it found."""
-    return {"expires_at": found.expires_at} if expiry is None else {"ttl": expiry.ttl or None}
 
 
 def reworded(error: E, message: str) -> E:
@@ -376,9 +349,23 @@ class BucketBase(Generic[V]):
                 self._hand_over((got,))
                 yield got
 
-    def _parts(self, items: Sequence[Item]) -> Iterable[Sequence[Item]]:
+    def _started_parts(
+        self, items: Sequence[Item], start: Callable[[Sequence[Item]], _core.Batch]
+    ) -> Generator[tuple[Sequence[Item], _core.Batch], None, None]:
+        """Start parts ahead, as many as the window allows, and yield the next to wait for."""
         size = min(PART, self._connection.window)
-        return (items[start : start + size] for start in range(0, len(items), size))
+        waiting: deque[tuple[Sequence[Item], _core.Batch]] = deque()
+        try:
+            for first in range(0, len(items), size):
+                part = items[first : first + size]
+                waiting.append((part, start(part)))
+                is_last = first + size >= len(items)
+                while waiting and (is_last or len(waiting) * PART >= self._connection.window):
+                    yield waiting[0]
+                    waiting.popleft()
+        finally:
+            for _, batch in waiting:  # only after an interruption
+                batch.cancel()
 
     def _got(self, key: bytes, got: _core.Got) -> GetResult[V]:
         return GetResult(key, got, self._codec, self._resolver)
@@ -451,38 +438,3 @@ class BucketBase(Generic[V]):
             error.result = GetResult(key, error.result, self._codec, self._resolver)
         elif isinstance(error, TooManySiblings):
             reworded(error, f"{error.message.partition(';')[0]}; {_SIBLING_REMEDIES}")
-
-    def _attempts(self, given: int) -> int:
-        """Return the most attempts of an update, once a reply has brought the layout."""
-        is_raised = given is ATTEMPTS and self.properties.conflict == "strong"
-        return STRONG_ATTEMPTS if is_raised else given
-
-    def _current(self, found: GetResult[V], resolver: Resolver[V] | None) -> V | None:
-        return found.resolve(resolver).value if found.exists else None
-
-    def _may_add_sibling(
-        self, found: GetResult[V], resolver: Resolver[V] | None, error: DynakvError
-    ) -> bool:
-        """Whether an update whose last conditional put failed may write without the condition."""
-        if (resolver or self._resolver) is None or self.properties.conflict != "siblings":
-            return False
-        if isinstance(error, (QuorumUnavailable, QuorumTimeout)):
-            return not error.in_doubt  # a sloppy write needs no owners
-        if not isinstance(error, ConditionFailed) or not isinstance(error.result, GetResult):
-            return False
-        # Without a concurrent value, the conflict was a delete, which a sibling would undo.
-        read = {each.dot for each in found.siblings}
-        return any(each.dot not in read for each in error.result.siblings)
-
-    def _updated(
-        self, found: GetResult[V], value: V, wrote: PutResult, expiry: Expiry | None
-    ) -> GetResult[V]:
-        if expiry is None:
-            at_ms = found._expires_at_ms
-        else:  # an estimate: the coordinator's clock sets the stored time
-            at_ms = found._read_at_ms + round(expiry.ttl * 1000) if expiry.ttl else NEVER
-        raw = self._codec.dump(value, found.key)
-        when = PortableGot(
-            [], [], all_answered=False, strict=False, explain=None, read_at_ms=found._read_at_ms
-        )
-        return GetResult._made(found, value, raw, wrote.context, when, at_ms)
