@@ -118,3 +118,17 @@ groups:
         annotations:
           summary: "Bucket {{ $labels.bucket }} has {{ $value }} keys with siblings, and more every hour"
           description: "`dynakv scan --siblings --bucket NAME` lists them. Read before writing, and merge."
+
+      - alert: DynakvStrongSlotsWait
+        expr: dynakv_strong_slots_to_copy > 0 and delta(dynakv_strong_slots_to_copy[15m]) >= 0
+        for: 15m
+        annotations:
+          summary: "{{ $labels.instance }} makes no progress in copying {{ $value }} slots of strong buckets"
+          description: Until it has them, it does not count towards their majority. Start the other owners.
+
+      - alert: DynakvProposersCompete
+        expr: rate(dynakv_strong_ballots_lost_total[5m]) > 1
+        for: 10m
+        annotations:
+          summary: "{{ $labels.instance }} keeps losing ballots of strong partitions"
+          description: Nodes disagree about which owners are reachable. Check the network between them.

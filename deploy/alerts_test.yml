@@ -273,3 +273,33 @@ tests:
         expr: count by (instance) (ALERTS{alertname="DynakvSiblingsGrow", alertstate="firing"})
         exp_samples:
           - {labels: '{instance="growing"}', value: 1}
+
+  - name: DynakvStrongSlotsWait
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_strong_slots_to_copy{instance="stuck"}', values: 500x60}
+      - {series: 'dynakv_strong_slots_to_copy{instance="ok-copying"}', values: 9000-20x60}
+      - {series: 'dynakv_strong_slots_to_copy{instance="ok-done"}', values: 0x60}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (instance) (ALERTS{alertname="DynakvStrongSlotsWait", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 40m
+        expr: count by (instance) (ALERTS{alertname="DynakvStrongSlotsWait", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="stuck"}', value: 1}
+
+  - name: DynakvProposersCompete
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_strong_ballots_lost_total{instance="competing"}', values: 0+300x60}
+      - {series: 'dynakv_strong_ballots_lost_total{instance="ok-failover"}', values: 0x10 5000x50}
+      - {series: 'dynakv_strong_ballots_lost_total{instance="ok-rarely"}', values: 0+2x60}
+    promql_expr_test:
+      - eval_time: 8m
+        expr: count by (instance) (ALERTS{alertname="DynakvProposersCompete", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 20m
+        expr: count by (instance) (ALERTS{alertname="DynakvProposersCompete", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="competing"}', value: 1}
