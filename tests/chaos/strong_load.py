@@ -13,6 +13,8 @@ from functools import partial
 import dynakv
 from dynakv import _core
 
+from tests.chaos.threaded_load import ThreadedLoad
+
 STRONG_BUCKETS = {
     "strong": {"conflict": "strong"},
     "single": {"conflict": "strong", "single_partition": True},
@@ -131,30 +133,15 @@ def lock_violations(holdings: Sequence[tuple[int, int, int, int]]) -> list[str]:
     return found
 
 
-class StrongLoad:
+class StrongLoad(ThreadedLoad):
     """Two threads for each client; `check` judges their histories and the converged cluster."""
 
     def __init__(self, clients: Sequence[dynakv.Client], seed: int, *, timeout: float) -> None:
-        self._halt = threading.Event()
         self._users = [
             _User(number, client, seed, timeout)
             for number, client in enumerate([*clients, *clients])
         ]
-        self._threads = [
-            threading.Thread(target=user.run, args=[self._halt], daemon=True)
-            for user in self._users
-        ]
-
-    def start(self) -> None:
-        for thread in self._threads:
-            thread.start()
-
-    def halt(self) -> None:
-        self._halt.set()
-
-    def join(self, timeout: float) -> None:
-        for thread in self._threads:
-            thread.join(timeout)
+        super().__init__(each.run for each in self._users)
 
     def _all(self, name: str) -> list:
         return [each for user in self._users for each in getattr(user, name)]

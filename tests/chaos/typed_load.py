@@ -12,6 +12,8 @@ from functools import partial
 import dynakv
 from dynakv import _core
 
+from tests.chaos.threaded_load import ThreadedLoad
+
 TYPED_BUCKET = "typed"
 COUNTERS = 4
 MEMBERS = 64  # of each thread
@@ -80,30 +82,15 @@ def _outcome(write: Callable[[], object]) -> str:
     return "acknowledged"
 
 
-class TypedLoad:
+class TypedLoad(ThreadedLoad):
     """Two threads for each client; `check` compares the converged cluster with their outcomes."""
 
     def __init__(self, clients: Sequence[dynakv.Client], seed: int, *, timeout: float) -> None:
-        self._halt = threading.Event()
         self._writers = [
             _Writer(number, client.bucket(TYPED_BUCKET, timeout=timeout), seed)
             for number, client in enumerate([*clients, *clients])
         ]
-        self._threads = [
-            threading.Thread(target=writer.run, args=[self._halt], daemon=True)
-            for writer in self._writers
-        ]
-
-    def start(self) -> None:
-        for thread in self._threads:
-            thread.start()
-
-    def halt(self) -> None:
-        self._halt.set()
-
-    def join(self, timeout: float) -> None:
-        for thread in self._threads:
-            thread.join(timeout)
+        super().__init__(each.run for each in self._writers)
 
     def increments(self) -> int:
         """Count the acknowledged ones."""

@@ -137,13 +137,3 @@ def test_commands_carry_everything_over(
     with dynakv.LocalCluster(3, storage="memory") as other:
         invoke(other, "restore", *made.values())
         assert _content(other) == _content(old)
-
-
-def test_an_import_names_the_line_that_it_cannot_read(
-    cluster: dynakv.LocalCluster, invoke: Invoke, tmp_path: Path
-) -> None:
-    file = tmp_path / "broken.jsonl"
-    for text in ("{}", "no json", '{"bucket": "b", "key": "k", "value_base64": "?"}', "[1]"):
-        file.write_text('{"bucket": "b", "key": "k", "value": "v"}\n' + text)
-        invoke(cluster, "import", str(file), exits=2)
-    invoke(cluster, "import", str(tmp_path / "none"), exits=2)

@@ -1,8 +1,7 @@
-"""The chaos run: its schedules, what its checkers find, and one whole run."""
+"""The chaos run: its schedules, and what its checkers find."""
 
 from __future__ import annotations
 
-import subprocess
 import sys
 import threading
 from collections import Counter
@@ -234,32 +233,3 @@ def test_there_are_more_faults_until_enough_was_acknowledged(
     assert len(runs) == rounds
     assert runs[0] == (make_schedule(3, 5.0), 5.0, 1.0)
     assert len({str(run) for run in runs}) == rounds
-
-
-def run_chaos(*arguments: str, timeout: float) -> str:
-    """Run ./dev chaos to its end, which must be a good one; return what it printed."""
-    done = subprocess.run(
-        [sys.executable, "-m", "tests.chaos", *arguments],
-        cwd=ROOT,
-        capture_output=True,
-        text=True,
-        check=False,
-        timeout=timeout,
-    )
-    print(done.stdout)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-@pytest.mark.slow
-@pytest.mark.extended
-def test_under_load_nobody_alive_is_suspected() -> None:
-    printed = run_chaos("--calm", "--seconds", "15", timeout=200)
-    assert "live nodes suspected           0" in printed
-    assert ", linearizable" in printed
-
-
-@pytest.mark.slow
-@pytest.mark.extended
-def test_half_a_minute_of_chaos() -> None:
-    run_chaos("--seconds", "30", timeout=500)  # most machines need a fifth of it

@@ -67,9 +67,9 @@ def test_a_paused_node_can_be_killed_restarted_and_stopped(three: dynakv.LocalCl
     three.restart(1)
     three.wait_until("converged", keys=["k"])
     three.pause(0)
-    began = time.monotonic()
+    paused = three.nodes[0]._child
     three.stop()
-    assert time.monotonic() - began < 8
+    assert paused.returncode == 0, "it was killed instead of stopped"
 
 
 @pytest.mark.extended

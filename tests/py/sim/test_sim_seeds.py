@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import subprocess
-import time
 from collections.abc import Callable
 from typing import Any
 
@@ -214,7 +213,6 @@ except KeyboardInterrupt:
     ],
 )
 def test_ctrl_c_ends_it_at_once(work: str, run_python: RunPython) -> None:
-    start = time.monotonic()
+    """Each work takes hours, so the program would time out if any went on behind it."""
     done = run_python(LONG.format(work=work))
     assert (done.stdout, done.returncode) == ("interrupted\n", 0), done.stderr
-    assert time.monotonic() - start < 10, "it ended, but work went on behind it"

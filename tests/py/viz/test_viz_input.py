@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import cProfile
 import subprocess
 import sys
 import textwrap
-import time
 import xml.etree.ElementTree as ElementTree
 import zlib
 from collections.abc import Callable, Iterator
@@ -16,7 +16,7 @@ import pytest
 from dynakv import viz
 from dynakv.sim import SimEvent
 
-LIMIT_S = 5.0
+CALLS_MAX = 1
 HOSTILE = "</text><script>alert(1)</script>\"'&]]>\x00\x1b[31m\ud800 \u202e日本"
 Make = Callable[[], viz.Figure]
 
@@ -59,14 +59,14 @@ class FakeLayout:
         return {name: share + i % 5 for i, name in enumerate(self._names)}
 
 
-def readable_in_time(make: Make) -> viz.Figure:
-    """Return the figure; fail when it takes too long, is too large or no XML."""
-    began = time.thread_time()
-    figure = make()
-    svg = figure.svg()
-    took = time.thread_time() - began
+def readable(make: Make) -> viz.Figure:
+    """Return the figure; fail when it takes too much work, is too large or no XML."""
+    with cProfile.Profile() as profile:
+        figure = make()
+        svg = figure.svg()
+    calls = sum(entry.callcount for entry in profile.getstats())
     root = ElementTree.fromstring(svg)
-    assert took < LIMIT_S, f"{took:.1f} s"
+    assert calls < CALLS_MAX, f"{calls:,} calls"
     assert len(svg) < 1_000_000, f"{len(svg):,} characters"
     assert float(root.get("height", "0")) < 2500
     for text in root.iter("{http://www.w3.org/2000/svg}text"):
@@ -78,7 +78,7 @@ def readable_in_time(make: Make) -> viz.Figure:
 @pytest.mark.parametrize("make", [viz.ring, viz.balance, lambda x: viz.preference(x, "k")])
 @pytest.mark.parametrize("count", [1, 2, 9, 1000])
 def test_clusters_of_all_sizes(make: Callable[[object], viz.Figure], count: int) -> None:
-    readable_in_time(lambda: make(FakeLayout(count)))
+    readable(lambda: make(FakeLayout(count)))
 
 
 def test_an_empty_cluster_is_said_to_be_empty() -> None:
@@ -93,49 +93,46 @@ def test_an_empty_cluster_is_said_to_be_empty() -> None:
 
 def test_one_real_node() -> None:
     sim = dynakv.Simulation(1, seed=1, n=1)
-    assert readable_in_time(lambda: viz.ring(sim)).data()["nodes"][0]["copies"] == 2**14
-    assert "1 owner." in readable_in_time(lambda: viz.preference(sim, "k")).svg()
+    assert readable(lambda: viz.ring(sim)).data()["nodes"][0]["copies"] == 2**14
+    assert "1 owner." in readable(lambda: viz.preference(sim, "k")).svg()
     assert viz.balance(sim).data()["nodes"][0]["ratio"] == 1.0
 
 
 def test_moves_of_a_thousand_nodes() -> None:
-    figure = readable_in_time(lambda: viz.moves(FakeLayout(999), FakeLayout(1000)))
+    figure = readable(lambda: viz.moves(FakeLayout(999), FakeLayout(1000)))
     assert len(figure.data()["nodes"]) == 1000
     assert "968 nodes with less or no change omitted" in figure.text()
-    assert (
-        "No replica moves"
-        in readable_in_time(lambda: viz.moves(FakeLayout(0), FakeLayout(0))).text()
-    )
+    assert "No replica moves" in readable(lambda: viz.moves(FakeLayout(0), FakeLayout(0))).text()
 
 
 def test_a_thousand_nodes_fold_and_say_so() -> None:
-    figure = readable_in_time(lambda: viz.ring(FakeLayout(1000), keys=[str(i) for i in range(50)]))
+    figure = readable(lambda: viz.ring(FakeLayout(1000), keys=[str(i) for i in range(50)]))
     assert len(figure.data()["nodes"]) == 1000
     assert "simplified" in figure.text()
     assert "Simplified" in figure.svg()
     assert "and 988 more nodes" in figure.svg()
     assert "and 940 more" in figure.text()
-    assert readable_in_time(lambda: viz.balance(FakeLayout(1000))).data()["lightest"] == "n0"
+    assert readable(lambda: viz.balance(FakeLayout(1000))).data()["lightest"] == "n0"
 
 
 def test_a_true_layout_of_a_thousand_nodes() -> None:
     members = [dynakv.Member(f"{i + 1:032x}", f"n{i}", f"n{i}:7400") for i in range(1000)]
     layout = dynakv.Layout(members)
-    ring = readable_in_time(lambda: viz.ring(layout, keys=["k"], highlight="n7"))
+    ring = readable(lambda: viz.ring(layout, keys=["k"], highlight="n7"))
     assert sum(node["copies"] for node in ring.data()["nodes"]) == 3 * 2**14
-    placed = readable_in_time(lambda: viz.preference(layout, "k"))
+    placed = readable(lambda: viz.preference(layout, "k"))
     assert [each["name"] for each in placed.data()["walk"][:3]] == layout.owners(b"k")
-    balance = readable_in_time(lambda: viz.balance(layout)).data()
+    balance = readable(lambda: viz.balance(layout)).data()
     ratios = [node["ratio"] for node in balance["nodes"]]
     assert 0.5 < min(ratios) < 1 < max(ratios) < 1.25
-    moved = readable_in_time(lambda: viz.moves(dynakv.Layout(members[:-1]), layout)).data()
+    moved = readable(lambda: viz.moves(dynakv.Layout(members[:-1]), layout)).data()
     assert moved["least"] <= moved["moved"] < 0.02 * moved["copies"]
 
 
 @pytest.mark.parametrize("given", [[], viz.Recorder()])
 def test_a_key_without_history(given: object, kv: dynakv.Client, key: str) -> None:
-    assert "no write" in readable_in_time(lambda: viz.versions(given, "k")).text()
-    figure = readable_in_time(lambda: viz.versions(kv.get(key)))
+    assert "no write" in readable(lambda: viz.versions(given, "k")).text()
+    figure = readable(lambda: viz.versions(kv.get(key)))
     assert "has no value" in figure.text()
     assert figure.data()["versions"] == []
 
@@ -150,10 +147,10 @@ def test_a_hundred_siblings() -> None:
 
     with pytest.warns(dynakv.SiblingsWarning):  # issued well before the limit of 100
         write_without_reading()
-    figure = readable_in_time(lambda: viz.versions(recorder, "k"))
+    figure = readable(lambda: viz.versions(recorder, "k"))
     assert len(figure.data()["siblings"]) == 100
     found = sim.client("c0").get("k", r="all")
-    assert len(readable_in_time(lambda: viz.versions(found)).data()["siblings"]) == 100
+    assert len(readable(lambda: viz.versions(found)).data()["siblings"]) == 100
 
 
 def test_a_long_history_leaves_out_its_beginning() -> None:
@@ -162,7 +159,7 @@ def test_a_long_history_leaves_out_its_beginning() -> None:
     alice = recorder.watch(sim.client("alice"), "alice")
     for i in range(2000):
         alice.put("k", b"%d" % i)
-    figure = readable_in_time(lambda: viz.versions(recorder, "k"))
+    figure = readable(lambda: viz.versions(recorder, "k"))
     data = figure.data()
     assert data["left_out"] == 1700
     assert "1,700 older writes omitted" in figure.svg()
@@ -187,7 +184,7 @@ def many_events(hosts: int = 300) -> Iterator[SimEvent | viz.Recorded]:
 @pytest.mark.extended
 def test_a_trace_of_a_hundred_thousand_events() -> None:
     trace = list(many_events())
-    figure = readable_in_time(lambda: viz.timeline(trace))
+    figure = readable(lambda: viz.timeline(trace))
     data = figure.data()
     assert data["events"] == 80_000  # beliefs are drawn by gossip
     assert data["folded"]
@@ -195,8 +192,8 @@ def test_a_trace_of_a_hundred_thousand_events() -> None:
     assert "262 lanes omitted" in figure.svg()
     assert "Aggregated" in figure.svg()
     sparse = [each for each in trace if isinstance(each, SimEvent)]
-    assert readable_in_time(lambda: viz.gossip(sparse)).data()["left_out"] > 0
-    assert readable_in_time(lambda: viz.versions(trace)).data()["versions"] == []
+    assert readable(lambda: viz.gossip(sparse)).data()["left_out"] > 0
+    assert readable(lambda: viz.versions(trace)).data()["versions"] == []
 
 
 def test_an_empty_trace() -> None:
@@ -215,9 +212,9 @@ def test_a_request_of_many_events_and_of_none() -> None:
         "operation": "get", "layout": 1, "coordinator": "n0", "owners": names, "fallbacks": [],
         "required": 9, "strict": True, "met_at_us": None, "events": events,
     }  # fmt: skip
-    assert "omitted" in readable_in_time(lambda: viz.request(record)).text()
+    assert "omitted" in readable(lambda: viz.request(record)).text()
     record |= {"events": [], "owners": []}
-    assert readable_in_time(lambda: viz.request(record)).data()["lanes"] == ["client", "n0"]
+    assert readable(lambda: viz.request(record)).data()["lanes"] == ["client", "n0"]
 
 
 # ------------------------------------------------------------------ hostile text
