@@ -171,6 +171,7 @@ Task<ProgramResult> StrongExecutor::send(ProgramMode mode, strong::KeyWait wait)
       service.start_unawaited(WriteOperation{
           .bucket = database_.bucket(), .kind = WriteKind::program, .value = encode_program({})});
     }
+    has_run_ = true;
     ProgramResult result = decode_program_result(encoded);
     const std::size_t count = program_.commands.size();
     if (result.status == ProgramStatus::done && result.replies.size() != count &&
@@ -194,22 +195,22 @@ Task<Bytes> StrongExecutor::wait_for_keys(std::int64_t timeout_ms) {
   rank = std::max(rank + 1, static_cast<std::uint64_t>(service.now().wall.milliseconds) << 10);
   strong::KeyWait wait{.waiter = service.random().next() | 1U, .rank = rank};
   const WaitScope scope(session_, wait.waiter);
-  const auto may_go_on = [&] {
-    return scope.end() == WaitEnd::none && !session_.has_ended_input && service.now().steady < end;
-  };
+  const auto is_wanted = [&] { return scope.end() == WaitEnd::none && !session_.has_ended_input; };
+  const auto may_go_on = [&] { return is_wanted() && service.now().steady < end; };
   do {
     wait.time = session_.has_ended_input ? Duration{}
                 : timeout_ms == 0        ? strong::kWaitSlice
-                                         : std::min(strong::kWaitSlice, end - service.now().steady);
+                                  : std::clamp(end - service.now().steady, {}, strong::kWaitSlice);
     try {
       ProgramResult result = co_await send(ProgramMode::blocking, wait);
       if (result.status == ProgramStatus::done) co_return std::move(result.replies.front());
-      wait.is_renewal = true;
+      wait.is_renewal = has_run_;
     } catch (const RequestFailed& failed) {
       // An outage only prolongs a wait that has certainly taken nothing.
       if (!is_outage(failed.error) || failed.in_doubt || !may_go_on()) throw;
     }
-  } while (may_go_on());
+    // A null reply says that the keys were empty, which only a run can tell.
+  } while (may_go_on() || (is_wanted() && !has_run_));
   if (session_.is_closing) throw ConnectionDropped();
   RespWriter reply;
   reply.is_resp3 = is_resp3_;

@@ -43,6 +43,8 @@ class StrongExecutor {
   Program program_;
   bool writes_ = false;
   bool runs_scripts_ = false;
+  /// A proposer has run the program. It may cancel a waiting request without doing so.
+  bool has_run_ = false;
 };
 
 /// Whether the command waits if its keys are empty. Throws if the options of XREAD are invalid.
