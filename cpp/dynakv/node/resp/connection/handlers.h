@@ -54,6 +54,7 @@ Task<> wait_for_replicas(Call& call);
 Task<> config(Call& call);
 Task<> slowlog(Call& call);
 Task<> latency(Call& call);
+Task<> memory(Call& call);
 Task<> function(Call& call);
 
 // scan_commands.cc
@@ -71,8 +72,9 @@ Task<> sintercard(Call& call);
 Task<> msetnx(Call& call);
 Task<> copy(Call& call);
 Task<> move_key(Call& call);
+
+// xread_command.cc
 Task<> read_streams(Call& call);
-Task<> memory(Call& call);
 
 /// Throws unless the name is valid.
 void set_client_name(Session& session, const Bytes& name);

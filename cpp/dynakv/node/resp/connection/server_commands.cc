@@ -5,9 +5,11 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/domain/object/object_format.h"
 #include "dynakv/node/resp/command_keys.h"
 #include "dynakv/node/resp/connection/handlers.h"
 #include "dynakv/node/resp/execution/commands.h"
+#include "dynakv/node/resp/execution/trial_partition.h"
 #include "dynakv/node/resp/glob.h"
 
 namespace dynakv::resp {
@@ -234,6 +236,18 @@ Task<> latency(Call& call) {
     throw unknown_subcommand(call);
   }
   co_return;
+}
+
+Task<> memory(Call& call) {
+  if (!is_subcommand(call, "usage", 3, 5)) throw unknown_subcommand(call);
+  const Bytes& key = call.arguments[2];
+  Object object = co_await call.database.fetch(key);
+  const auto snapshot = call.database.snapshot(key, std::move(object));
+  if (Key(snapshot->partition(), key).exists()) {
+    call.reply.count(key.size() + encode_object(snapshot->object()).size());
+  } else {
+    call.reply.null();
+  }
 }
 
 Task<> function(Call& call) {
