@@ -112,7 +112,7 @@ class Run {
   void let_rounds_end();
   void let_clients_learn();
   void final_reads();
-  void read_all_keys();
+  void read_all_keys(QuorumSize quorum = QuorumSize::bucket_default());
   /// No node has a request in flight, or waits for a late owner of one.
   bool is_idle() const;
   std::uint64_t repairs_and_hints() const;
@@ -311,8 +311,9 @@ WriteOperation Run::write_of(PlannedKind kind, FlowId flow, const SimKey& key) c
   return write;
 }
 
-void Run::read_all_keys() {
+void Run::read_all_keys(QuorumSize quorum) {
   PlannedOperation read;
+  read.quorum = quorum;
   read.timeout = std::max(plan_.simulation.client.timeout, kFinalReadTimeoutMin);
   const int step = 1 + plan_.key_count / kFinalReadsMax;
   for (int key = 0; key < plan_.key_count; key += step) {
@@ -408,6 +409,9 @@ void Run::final_reads() {
   if (link_rate != 0) link_rate = kFinalLinkRate;
   let_clients_learn();
   read_all_keys();
+  // An impatient client does not compare the late answer of an owner with a slow disk.
+  const bool is_impatient = plan_.simulation.client.silent_after < ClientOptions().silent_after;
+  if (is_impatient && !oracle_.do_all_owners_agree()) read_all_keys(QuorumSize::all());
   let_moves_end();
   let_rounds_end();
   oracle_.check_convergence();

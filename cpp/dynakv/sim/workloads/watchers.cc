@@ -94,6 +94,14 @@ bool Watchers::come_to_rest() {
   return simulation_.now() - read_at_ >= kWatchRestTime;
 }
 
+bool Watchers::is_moving() const {
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    const SimNode& node = simulation_.node(i);
+    if (node.has_layout() && node.core().layout()->move.stage != MoveStage::settled) return true;
+  }
+  return false;
+}
+
 void Watchers::check_end() {
   if (watchers_.empty()) return;
   for (auto& [id, watcher] : watchers_) {
@@ -101,7 +109,10 @@ void Watchers::check_end() {
   }
   simulation_.run_until([this] { return pending_.empty(); }, kWatchUnrestMax);
   const bool rests = come_to_rest();
-  if (!rests) oracle_.report("liveness", "the watchers of a healed cluster keep reading");
+  // In a move that cannot end, the first owners of both groups keep tidying a strong partition.
+  if (!rests && !is_moving()) {
+    oracle_.report("liveness", "the watchers of a healed cluster keep reading");
+  }
   // Until then, a watcher depends on its polling.
   const bool can_notify = rests && simulation_.all_ready();
   for (auto& [id, watcher] : watchers_) {

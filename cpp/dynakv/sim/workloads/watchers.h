@@ -49,6 +49,7 @@ class Watchers {
   void start(const Read& read);
   /// False if reads keep coming.
   bool come_to_rest();
+  bool is_moving() const;
   void check_copies(const Watcher& watcher);
   void check_value(const Watcher& watcher);
 
