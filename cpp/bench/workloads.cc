@@ -50,7 +50,7 @@ void encode(std::uint64_t count) {
   Bytes out;
   for (std::uint64_t i = 0; i < count; ++i) {
     out.clear();
-    require(encode_message(message, out), "encode");
+    if (!encode_message(message, out)) require(false, "encode");
     keep(out);
   }
 }
