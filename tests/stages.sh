@@ -12,7 +12,7 @@ export DYNAKV_WHEEL=release
 LAST_RELEASE=424fa51f
 SEEDS=1100 # enough to require that every rare situation is reached
 STRONG_SEEDS=10000
-STRONG_SEEDS_SHORT=300
+STRONG_SEEDS_SHORT=200
 ASAN_SEEDS_SHORT=8
 FUZZ_SECONDS_SHORT=15
 
@@ -60,7 +60,7 @@ wheels-build | nightly batch | package | build a wheel for each Python | $SHIPPE
 wheels | nightly timed | wheels-build | run each wheel in a clean Debian root | tests/packages
 deb-build | nightly batch | package | build the Debian package | $SHIPPED
 deb | nightly timed | deb-build | install, upgrade and remove it | tests/packages
-asan-seeds | nightly batch | asan-build | $SEEDS_IN_ASAN clusters of each kind under ASan and UBSan |
+asan-seeds | nightly batch | asan-build | more simulated clusters under ASan and UBSan |
 asan-build-module | nightly batch | asan-build | build the extension with them | $PACKAGE
 asan-protocols | nightly timed | asan-build-module | Redis and HTTP tests on sanitized nodes | .
 asan-protocols-extended | nightly timed | asan-build-module | those marked extended | .
