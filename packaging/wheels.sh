@@ -6,11 +6,13 @@ source "$(dirname "${BASH_SOURCE[0]}")/../dev"
 
 WORK=$PWD/build/dist
 
-# interpreter <version>: the one on the PATH if it has pip and headers, or else conda-forge's.
+# interpreter <version>: that of .venv or the PATH if it has pip and headers, or conda-forge's.
 interpreter() {
   local prefix check='import os, pip, sys, sysconfig
 sys.exit(not os.path.exists(sysconfig.get_path("include") + "/Python.h"))'
-  if "python$1" -c "$check" 2>/dev/null; then
+  if [[ $(python_version "$PYTHON") == "$1" ]] && "$PYTHON" -c "$check" 2>/dev/null; then
+    echo "$PWD/$PYTHON"
+  elif "python$1" -c "$check" 2>/dev/null; then
     echo "python$1"
   else
     prefix=$(packaging/pythons.sh "$1") || return
@@ -44,6 +46,7 @@ build_wheel() {
   say "built $(echo dist/dynakv-*-"$tag"-*.whl) in $((SECONDS - started)) s"
 }
 
+cmd_setup
 if (($#)); then
   versions=("${@#python}")
 else
@@ -56,11 +59,13 @@ for version in "${versions[@]}"; do
   interpreters[$version]=$(interpreter "$version") || die "wheel: cannot get Python $version"
 done
 
-cmd_setup
 # Fixed timestamps, for reproducible archives.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 export SOURCE_DATE_EPOCH
-unpack_sources
-for version in "${versions[@]}"; do
-  build_wheel "$version" "${interpreters[$version]}"
-done
+build_all() {
+  unpack_sources
+  for version in "${versions[@]}"; do
+    build_wheel "$version" "${interpreters[$version]}"
+  done
+}
+exclusively dist build_all

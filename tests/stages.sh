@@ -22,6 +22,7 @@ CORE="CMakeLists.txt cmake cpp/dynakv"
 CPP="$CORE CMakePresets.json cpp tests/cpp"
 PACKAGE="$CORE python packaging/wheels.sh"
 SHIPPED="packaging deploy LICENSE README.md CHANGELOG.md"
+ROOTS="tests/packages tests/resp_client.py"
 LOADS="tests/chaos tests/releases :(glob)tests/*.py"
 
 # Name | suite and lane | the stages that it needs | description | its inputs, beyond theirs
@@ -57,9 +58,9 @@ small-ring-build | nightly batch | setup | build the simulator with 256 slots | 
 strong-seeds | nightly batch | small-ring-build | $STRONG_SEEDS clusters that use strong buckets |
 strong-injected-bugs | nightly batch | small-ring-build | those must reveal each injected bug |
 wheels-build | nightly batch | package | build a wheel for each Python | $SHIPPED
-wheels | nightly timed | wheels-build | run each wheel in a clean Debian root | tests/packages
+wheels | nightly timed | wheels-build | run each wheel in a clean Debian root | $ROOTS
 deb-build | nightly batch | package | build the Debian package | $SHIPPED
-deb | nightly timed | deb-build | install, upgrade and remove it | tests/packages
+deb | nightly timed | deb-build | install, upgrade and remove it | $ROOTS
 asan-seeds | nightly batch | asan-build | more simulated clusters under ASan and UBSan |
 asan-build-module | nightly batch | asan-build | build the extension with them | $PACKAGE
 asan-protocols | nightly timed | asan-build-module | Redis and HTTP tests on sanitized nodes | .
@@ -105,7 +106,7 @@ cpp_tests() {
 sharded_tests() {
   local failed=() count=$((JOBS * 6))
   seq 0 $((count - 1)) | xargs -P "$JOBS" -I {} env GTEST_TOTAL_SHARDS=$count GTEST_SHARD_INDEX={} \
-    timeout 1800 "$1" --gtest_brief=1 --gtest_output="xml:$RESULTS/shard-{}.xml" || failed=("$1")
+    "$1" --gtest_brief=1 --gtest_output="xml:$RESULTS/shard-{}.xml" || failed=("$1")
   finish "${failed[@]}"
 }
 
@@ -176,15 +177,32 @@ clean_root_tests() {
   finish "${FAILED[@]}"
 }
 
+# is_stale <file...>: whether one is missing, or older than what it is made from.
+is_stale() {
+  local file
+  for file in "$@"; do
+    # shellcheck disable=SC2086  # a list
+    ! has_package_changed_since "$file" $SHIPPED || return 0
+  done
+  return 1
+}
+
 stage_wheels_build() { need_micromamba; ./dev wheel; }
-stage_wheels() { clean_root_tests tests/packages/test_wheels.py; }
+stage_wheels() {
+  ! is_stale dist/*.whl || stage_wheels_build
+  clean_root_tests tests/packages/test_wheels.py
+}
 stage_deb_build() {
   local version wheels
   version=$(python_version /usr/bin/python3)
-  mapfile -t wheels < <(compgen -G "dist/dynakv-*-cp${version/./}-*.whl")
+  wheels=(dist/dynakv-*-"cp${version/./}"-*.whl)
+  ! is_stale "${wheels[@]}" || wheels=()
   ./dev deb "${wheels[@]}"
 }
-stage_deb() { clean_root_tests tests/packages/test_deb.py; }
+stage_deb() {
+  ! is_stale dist/*.deb || stage_deb_build
+  clean_root_tests tests/packages/test_deb.py
+}
 
 stage_chaos() { ./dev chaos; ./dev chaos --calm; }
 

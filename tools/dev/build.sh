@@ -11,7 +11,10 @@ build_preset() {
     die "no preset '$preset'; there are: dev release asan tsan small-ring"
   if [[ $preset == asan* ]]; then add_clang_packages && cmd_setup; fi
   say "building $preset"
-  cmake --preset "$preset" --log-level=NOTICE >/dev/null </dev/null
+  local configure=(cmake --preset "$preset" --log-level=NOTICE)
+  "${configure[@]}" >/dev/null </dev/null
+  # With another compiler, CMake has begun anew, and without the preset's variables.
+  [[ $preset != asan* ]] || "${configure[@]}" >/dev/null </dev/null
   # -k 0: one broken file does not hide the errors of the others.
   cmake --build --preset "$preset" ${1:+--target "$@"} -- --quiet -k 0 </dev/null
   say "built $preset in $((SECONDS - started)) s"
@@ -41,8 +44,9 @@ build(sys.argv[1])' "$folder" >/dev/null
   rm -r "$folder/parts"
 }
 
+# has_package_changed_since <file> [further source...]
 has_package_changed_since() {
-  local sources=(cpp/dynakv cmake python CMakeLists.txt pyproject.toml)
+  local sources=(cpp/dynakv cmake python CMakeLists.txt pyproject.toml packaging/wheels.sh "${@:2}")
   [[ ! -f $1 ]] || [[ -n $(find "${sources[@]}" -newer "$1" -print -quit) ]]
 }
 
@@ -52,22 +56,22 @@ AS_DEV_PRESET=(--no-build-isolation --config-settings=cmake.build-type=RelWithDe
 
 python_version() { "$1" -c 'import sys; print("%d.%d" % sys.version_info[:2])'; }
 
-# Into .venv, from a wheel. With DYNAKV_WHEEL=release it is the one of ./dev wheel; otherwise it
-# shares its objects, and so its assertions, with the dev preset.
+# Into .venv, from the wheel in build/wheel. With DYNAKV_WHEEL=release it is that of ./dev wheel;
+# otherwise it shares its objects, and so its assertions, with the dev preset.
 install_python_package() {
-  local stamp=$VENV/.installed kind=${DYNAKV_WHEEL:-dev} started=$SECONDS version wheels
+  local stamp=$VENV/.installed kind=${DYNAKV_WHEEL:-dev} started=$SECONDS version
   has_package_changed_since "$stamp" || [[ $(<"$stamp") != "$kind" ]] || return 0
   echo "$kind" >"$stamp.new" # before the build: what changes meanwhile is newer
   if [[ $kind == release ]]; then
     version=$(python_version "$PYTHON")
     packaging/wheels.sh "$version" || return
-    wheels=(dist/dynakv-*-"cp${version/./}"-*.whl)
+    rm -rf build/wheel && mkdir -p build/wheel
+    cp dist/dynakv-*-"cp${version/./}"-*.whl dist/dynakv-*.tar.gz build/wheel || return
   else
     make_wheel "$PYTHON" build/wheel "${AS_DEV_PRESET[@]}" || return
-    wheels=(build/wheel/*.whl)
   fi
   "$PYTHON" -m pip install -q --disable-pip-version-check --no-deps --force-reinstall \
-    "${wheels[@]}" </dev/null || return
+    build/wheel/*.whl </dev/null || return
   mv "$stamp.new" "$stamp"
   say "installed the Python package in $((SECONDS - started)) s"
 }

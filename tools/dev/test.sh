@@ -40,7 +40,12 @@ end_simulation() {
   return "$status"
 }
 
-run_stages() { exec "$(find_python)" tests/stage_runner.py tests/stages.sh "$@"; }
+# The packages come first, because sudo cannot ask for a password inside a stage.
+run_stages() {
+  [[ $1 == --list ]] || { add_test_packages && add_example_packages && add_clang_packages; }
+  install_debian_packages
+  exec "$(find_python)" tests/stage_runner.py tests/stages.sh "$@"
+}
 
 cmd_test() {
   ## [--fast] [-k WORD]  the checks of CI; --all, --nightly, --stage NAME..., --stages: the others
