@@ -65,6 +65,49 @@ def test_scripts_need_their_own_right(guarded):
                 denied()
 
 
+@pytest.mark.parametrize(
+    ("right", "denied"),
+    [
+        (
+            "write",
+            ["CLIENT UNBLOCK 1", "CONFIG RESETSTAT", "SLOWLOG RESET", "PUBSUB SHARDCHANNELS"],
+        ),
+        ("read", ["SPUBLISH news x", "SCRIPT KILL"]),
+        (None, ["SUBSCRIBE news", "PSUBSCRIBE *", "SSUBSCRIBE news", "PUBSUB NUMPAT"]),
+    ],
+)
+def test_commands_without_keys_need_their_rights(guarded, right, denied):
+    cluster, _, password = guarded
+    database = {"write": 0, "read": 1, None: 2}[right]
+    with connect(cluster, username="shop", password=password, db=database) as client:
+        assert client.execute_command("SLOWLOG", "LEN") >= 0
+        for command in denied:
+            with pytest.raises(redis.exceptions.NoPermissionError):
+                client.execute_command(*command.split())
+
+
+def test_flushall_deletes_nothing_if_a_forbidden_database_appears_before_exec():
+    with dynakv.LocalCluster(
+        1, storage="memory", tls=True, resp=True, resp_consistency="strong"
+    ) as cluster:
+        admin = cluster.client().admin
+        admin.grant("client", "admin")
+        admin.grant("shop", "write", buckets="db0")
+        files = {"ssl_certfile": f"{cluster.tls}/tls.crt", "ssl_keyfile": f"{cluster.tls}/tls.key"}
+        login = {"username": "shop", "password": admin.new_password("shop")}
+        with (
+            connect(cluster, single_connection_client=True, **login) as shop,
+            connect(cluster, db=1, **files) as other,
+        ):
+            shop.set("k", "v")
+            shop.execute_command("MULTI")
+            shop.execute_command("FLUSHALL")
+            other.set("k", "v")
+            (reply,) = shop.execute_command("EXEC")
+            assert isinstance(reply, redis.exceptions.NoPermissionError)
+            assert shop.get("k") == other.get("k") == b"v"
+
+
 def test_a_missing_right_fails_the_whole_transaction(guarded):
     cluster, _, password = guarded
     with connect(cluster, username="shop", password=password) as client:

@@ -1,6 +1,6 @@
 // The table of Redis commands. Their variants, rights and keys, queueing after MULTI, the order
-// within a pipeline, COMMAND and the reference page all follow from it. No other code asks for a
-// command by its name.
+// within a pipeline, COMMAND and the reference page all follow from it. No handler looks at the
+// name of its command.
 #pragma once
 
 #include <cstddef>

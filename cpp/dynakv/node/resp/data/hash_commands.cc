@@ -41,7 +41,8 @@ void hgetall(DataCall& call) {
   const Key::Elements fields = call.key().elements(DataType::map);
   const bool has_fields = !call.command.has(kOnlyValues);
   const bool has_values = !call.command.has(kOnlyFields);
-  has_fields&& has_values ? call.reply.map(fields.size()) : call.reply.array(fields.size());
+  const bool has_both = has_fields && has_values;
+  has_both ? call.reply.map(fields.size()) : call.reply.array(fields.size());
   for (const auto& [field, value] : fields) {
     if (has_fields) call.reply.bulk(field);
     if (has_values) call.reply.bulk(value);

@@ -102,7 +102,7 @@ class BatchRunner {
     std::vector<const QueuedCommand*> sent;
     for (std::size_t i = 0; i < part.size(); ++i) {
       if (!is_in_program(*part[i].command)) continue;
-      errors[i] = co_await prepare(session_, part[i]);
+      errors[i] = co_await prepare(session_, database, part[i]);
       if (errors[i].empty()) sent.push_back(&part[i]);
       script_bytes_ += part[i].command->has(kScript) ? part[i].arguments[1].size() : 0;
       if (script_bytes_ > kValueBytesHardMax) {

@@ -235,11 +235,10 @@ bool joins_sequence(const Session& session, const Command* command, std::size_t 
              DatabaseKind::strong;
 }
 
-Task<std::string> prepare(Session& session, QueuedCommand& queued) {
+Task<std::string> prepare(Session& session, const Database& database, QueuedCommand& queued) {
   const Command& command = *queued.command;
   try {
-    session.caller.require(command.right().value_or(Right::read),
-                           bucket_of_database(session.database));
+    require_rights(session.caller, database, command, queued.arguments);
     if (command.has(kScript)) co_await attach_script(session, command, queued.arguments);
   } catch (const CommandError& failed) {
     co_return failed.what();
@@ -260,7 +259,7 @@ Task<> execute_sequence(Execution execution, std::vector<QueuedCommand> commands
     std::string error;
     while (next < commands.size() && error.empty() && bytes < kSequenceScriptBytes) {
       QueuedCommand& queued = commands[next++];
-      error = co_await prepare(session, queued);
+      error = co_await prepare(session, database, queued);
       if (error.empty()) prepared.push_back(&queued);
       if (queued.command->has(kScript)) charge.set(bytes += queued.arguments[1].size());
     }

@@ -27,7 +27,7 @@ bool joins_sequence(const Session& session, const Command* command, std::size_t 
 Task<> execute_sequence(Execution execution, std::vector<QueuedCommand> commands);
 /// Checks the caller's right, and attaches the script if it has one. Returns the text of the error
 /// reply, or nothing if the command can be sent.
-Task<std::string> prepare(Session& session, QueuedCommand& queued);
+Task<std::string> prepare(Session& session, const Database& database, QueuedCommand& queued);
 
 /// Runs a data command on a database of either kind, and returns its reply in RESP2. Throws its
 /// error.
