@@ -96,7 +96,9 @@ class FreshnessChecker final : public Checker {
     if (!is_conditional || write.tries != 1 || faults().has_any_loss()) return;
     if (cluster().is_register(started.key) || cluster().was_resized(started.key.bucket)) return;
     const BucketProperties& bucket = cluster().bucket_of(started.key);
-    const int r = bucket.r.resolve(bucket.n).value_or(bucket.n);
+    // A write with a local quorum also reads only that.
+    const bool is_local = cluster().size_of(started) == QuorumSize::local_majority();
+    const int r = is_local ? 1 : bucket.r.resolve(bucket.n).value_or(bucket.n);
     const KeyHistory& past = history().of(started.key);
     for (const Acked& earlier : past.acked) {
       if (earlier.at >= started.at || !earlier.is_strict || earlier.w + r <= bucket.n) continue;

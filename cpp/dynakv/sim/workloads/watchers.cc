@@ -110,7 +110,9 @@ void Watchers::check_end() {
   simulation_.run_until([this] { return pending_.empty(); }, kWatchUnrestMax);
   const bool rests = come_to_rest();
   // In a move that cannot end, the first owners of both groups keep tidying a strong partition.
-  if (!rests && !is_moving()) {
+  // A reaper without pauses may erase the head that each read of an absent strong key stores.
+  const bool reaper_pauses = plan_.simulation.protocol.reaping.pause >= ReapOptions().pause;
+  if (!rests && !is_moving() && (reaper_pauses || plan_.strong_operation_count == 0)) {
     oracle_.report("liveness", "the watchers of a healed cluster keep reading");
   }
   // Until then, a watcher depends on its polling.
