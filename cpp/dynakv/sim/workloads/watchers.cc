@@ -50,6 +50,7 @@ void Watchers::schedule() {
 void Watchers::read(Watcher& watcher) {
   if (watcher.has_ended) return;
   watcher.is_waiting = false;
+  watcher.began_reading_at = simulation_.now();
   watcher.copies.clear();
   for (int node = 0; node < simulation_.node_count() && watcher.key.bucket != kStrongBucket; ++node)
     watcher.copies.push_back(cluster_.copy_of(node, watcher.key));
@@ -104,6 +105,12 @@ bool Watchers::is_moving() const {
 
 void Watchers::check_end() {
   if (watchers_.empty()) return;
+  // A clogged link outlasts the healing, and may hold a notice.
+  for (const PlannedFault& fault : plan_.faults) {
+    const Duration left = fault.at + fault.lasts - simulation_.now();
+    if (fault.kind == FaultKind::clog && left > Duration{}) simulation_.run_for(left);
+  }
+  compared_at_ = simulation_.now();
   for (auto& [id, watcher] : watchers_) {
     if (watcher.key.bucket == kStrongBucket) start({&watcher, false});
   }
@@ -143,7 +150,8 @@ void Watchers::check_copies(const Watcher& watcher) {
 }
 
 void Watchers::check_value(const Watcher& watcher) {
-  if (!watcher.latest) return;
+  // A watcher that has read since may have seen a later write.
+  if (!watcher.latest || watcher.began_reading_at > compared_at_) return;
   const Bytes seen = strong_value_of(watcher.seen).first;
   const Bytes latest = strong_value_of(*watcher.latest).first;
   // The last value may have expired between the two reads, for which a real watcher sets a timer.

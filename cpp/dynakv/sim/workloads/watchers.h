@@ -39,6 +39,7 @@ class Watchers {
     /// Of a strong key: what the last read returned, and what a later one outside the watch did.
     Bytes seen;
     std::optional<Bytes> latest;
+    Instant began_reading_at;
   };
   struct Read {
     Watcher* watcher = nullptr;
@@ -61,6 +62,8 @@ class Watchers {
   std::map<OperationId, Read> pending_;
   /// When a read last succeeded.
   Instant read_at_;
+  /// When the reads outside the watches began.
+  Instant compared_at_;
 };
 
 }  // namespace dynakv
