@@ -10,7 +10,7 @@
 
 namespace dynakv {
 
-/// Under a sanitizer and beside a build, hints of 7 MiB take over a minute to come home.
+/// Under a sanitizer on busy cores, delivering hints of 7 MiB takes over a minute.
 inline constexpr Duration kTestTimeout = seconds(kIsSanitized ? 180 : 20);
 
 /// Asks again and again until it is true or the time is over.
