@@ -8,7 +8,6 @@
 #include "dynakv/base/check.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/layout/next_layout.h"
-#include "dynakv/protocol/client/gather_gets.h"
 #include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/messages/peer_call_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
@@ -120,9 +119,21 @@ int Simulation::add_client(const std::string& datacenter) {
   const int client = static_cast<int>(clients_.size());
   ClientOptions options = options_.client;
   if (!datacenter.empty()) options.prefer = datacenter;
-  clients_.push_back(std::make_unique<Client>(
-      options, random_.stream("client", static_cast<std::uint64_t>(client)), shared_ring()));
   const int host = node_count() + client;
+  SimClient::Setup setup{.host = host, .options = std::move(options), .rings = shared_ring()};
+  setup.knows_multi_get = [this](const NodeId& node) {
+    return first_version_of(MultiGet()) <= wire_version_of(host_of(node));
+  };
+  // Clients here seldom read many keys at once. So every other one sends single gets in this way.
+  setup.gather_count_min = client % 2 == 0 ? 1 : 2;
+  setup.on_reply = [this, client](Reply&& reply) {
+    if (on_reply) return on_reply(client, reply);
+    replies_[reply.operation] = std::move(reply);
+  };
+  setup.on_woken = [this](WatchId watch) { on_woken(watch); };
+  clients_.push_back(
+      std::make_unique<SimClient>(static_cast<SimWorld&>(*this), std::move(setup),
+                                  random_.stream("client", static_cast<std::uint64_t>(client))));
   // As in ClientOptions::prefer, the name of a member is accepted too.
   const Member* member = layout_.find_by_name(datacenter);
   const std::string home =
@@ -131,27 +142,18 @@ int Simulation::add_client(const std::string& datacenter) {
   hosts_[session(client).id()] = host;
   clocks_.emplace_back();
   connections_.add_client();
-  Outbox out;
-  if (options_.clients_are_told) {
-    session(client).set_layout(now_at(host), layout_, out);
-  } else {
-    session(client).open(now_at(host), out);
-  }
-  take_client_effects(client, out);
+  client_at(host).open(options_.clients_are_told ? &layout_ : nullptr);
   connections_.connect_all(host);
   return client;
 }
 
 ClientSession& Simulation::session(int client) {
-  return clients_[static_cast<std::size_t>(client)]->session;
+  return client_at(node_count() + client).session();
 }
 
 OperationId Simulation::start(int client, SimOperation operation) {
   const auto id = static_cast<OperationId>(++operation_count_);
-  Outbox out;
-  const Now now = now_at(node_count() + client);
-  session(client).start(now, id, std::move(operation), out);
-  take_client_effects(client, out);
+  client_at(node_count() + client).start(id, std::move(operation));
   return id;
 }
 
@@ -164,60 +166,11 @@ std::optional<Reply> Simulation::take_reply(OperationId operation) {
 }
 
 void Simulation::await_change(int client, WatchWait wait) {
-  Outbox out;
-  watches(client).wait(now_at(node_count() + client), std::move(wait), out);
-  take_client_effects(client, out);
+  client_at(node_count() + client).await_change(std::move(wait));
 }
 
 void Simulation::end_watch(int client, WatchId watch) {
-  Outbox out;
-  watches(client).end(watch, out);
-  take_client_effects(client, out);
-}
-
-void Simulation::take_client_effects(int client, Outbox& out) {
-  const int host = node_count() + client;
-  if (session(client).layout() != nullptr) watches(client).follow_layout(now_at(host), out);
-  for (const WatchId watch : watches(client).take_woken()) {
-    events_.schedule_in({}, [this, watch] { on_woken(watch); });
-  }
-  std::vector<Effect> effects = out.take();
-  // Clients here seldom read many keys at once. So every other one sends single gets in this way.
-  gather_gets(
-      effects,
-      [this](const NodeId& node) {
-        return first_version_of(MultiGet()) <= wire_version_of(host_of(node));
-      },
-      client % 2 == 0 ? 1 : 2);
-  for (Effect& effect : effects) {
-    if (auto* message = std::get_if<Send>(&effect)) {
-      send(host, message->to, message->message);
-    } else if (auto* set = std::get_if<SetTimer>(&effect)) {
-      clients_[static_cast<std::size_t>(client)]->timers[set->timer] = set->at;
-      schedule_client_timer(client, set->timer, set->at);
-    } else if (auto* reply = std::get_if<Reply>(&effect)) {
-      if (on_reply) {
-        on_reply(client, *reply);
-      } else {
-        replies_[reply->operation] = std::move(*reply);
-      }
-    }
-  }
-}
-
-void Simulation::schedule_client_timer(int client, TimerId timer, Instant at) {
-  const int host = node_count() + client;
-  events_.schedule(when(host, at), [this, client, host, timer, at] {
-    auto& timers = clients_[static_cast<std::size_t>(client)]->timers;
-    const auto set_now = timers.find(timer);
-    if (set_now == timers.end() || set_now->second != at) return;
-    if (now_at(host).steady < at) return schedule_client_timer(client, timer, at);
-    timers.erase(set_now);
-    Outbox out;
-    timer.kind == TimerKind::watch ? watches(client).handle_timer(timer, out)
-                                   : session(client).handle_timer(now_at(host), timer, out);
-    take_client_effects(client, out);
-  });
+  client_at(node_count() + client).end_watch(watch);
 }
 
 Now Simulation::now_at(int host) { return clock(host).read(now()); }
@@ -305,14 +258,7 @@ void Simulation::deliver(int to, int from, const NodeId& sender, const Bytes& fr
   mix("frame", static_cast<std::uint64_t>(from) << 32 | static_cast<std::uint64_t>(to),
       hash64(frame));
   if (is_client(to)) {
-    Outbox out;
-    const int client = to - node_count();
-    if (WatchTable::is_for_watch((*message)->id)) {
-      watches(client).handle_message(now_at(to), sender, **message, out);
-    } else {
-      session(client).handle_message(now_at(to), sender, std::move(**message), out);
-    }
-    take_client_effects(client, out);
+    client_at(to).deliver(sender, std::move(**message));
   } else if (holds_alternative<PeerCall>((*message)->body) ||
              holds_alternative<PeerAnswer>((*message)->body)) {
     if (on_call) on_call(to, sender, **message);
@@ -344,6 +290,12 @@ bool Simulation::all_ready() const {
   return connections_.are_all_nodes_connected() &&
          std::all_of(nodes_.begin(), nodes_.end(),
                      [](const auto& n) { return n->is_running() && n->core().is_ready(); });
+}
+
+bool Simulation::is_moving() const {
+  return std::ranges::any_of(nodes_, [](const auto& each) {
+    return each->has_layout() && each->core().layout()->move.stage != MoveStage::settled;
+  });
 }
 
 void Simulation::crash(int i, bool lose_power) {
@@ -515,21 +467,13 @@ void Simulation::peer_up(int host, Hello hello) {
     hello.padding = encode_padding({wire_version_of(sender)});
   }
   if (!is_client(host)) return node(host).peer_up(std::move(hello));
-  Outbox out;
-  const int client = host - node_count();
-  session(client).handle_peer_up(now_at(host), hello, out);
-  watches(client).handle_peer_up(now_at(host), out);
-  take_client_effects(client, out);
+  client_at(host).peer_up(hello);
 }
 
 void Simulation::peer_down(int host, const NodeId& peer) {
   if (!is_client(host) && on_peer_down) on_peer_down(host, peer);
   if (!is_client(host)) return node(host).peer_down(peer);
-  Outbox out;
-  const int client = host - node_count();
-  session(client).handle_peer_down(now_at(host), peer, out);
-  watches(client).handle_peer_down(now_at(host), peer, out);
-  take_client_effects(client, out);
+  client_at(host).peer_down(peer);
 }
 
 void Simulation::trace(SimEvent event) {

@@ -17,9 +17,8 @@
 #include <variant>
 #include <vector>
 
-#include "dynakv/protocol/client/client_session.h"
-#include "dynakv/protocol/client/watch_table.h"
 #include "dynakv/sim/cluster/host_clock.h"
+#include "dynakv/sim/cluster/sim_client.h"
 #include "dynakv/sim/cluster/sim_connections.h"
 #include "dynakv/sim/cluster/sim_network.h"
 #include "dynakv/sim/cluster/sim_node.h"
@@ -168,6 +167,8 @@ class Simulation final : private SimWorld, private SimEndpoints {
   std::shared_ptr<const Ring> ring_of(const Layout& layout) { return shared_ring()(layout); }
   /// Every node runs, may coordinate, and is connected with every other.
   bool all_ready() const;
+  /// Some running node has a layout with a move that has not ended.
+  bool is_moving() const;
   SimNetwork& network() { return network_; }
 
   /// Grows with every frame delivered and every fault: equal runs have equal hashes.
@@ -177,14 +178,6 @@ class Simulation final : private SimWorld, private SimEndpoints {
   const SimulationOptions& options() const { return options_; }
 
  private:
-  struct Client {
-    Client(ClientOptions options, Random random, RingSource rings)
-        : session(options, random, std::move(rings)) {}
-    ClientSession session;
-    WatchTable watches{session.layouts()};
-    std::map<TimerId, Instant> timers;
-  };
-
   EventQueue& events() override { return events_; }
   void send(int from, std::span<const NodeId> to, const Message& message) override;
   void host_failed(int host, const std::string& reason) override;
@@ -210,9 +203,9 @@ class Simulation final : private SimWorld, private SimEndpoints {
   void deliver(int to, int from, const NodeId& sender, const Bytes& frame);
   /// All nodes and clients share the rings of layouts with the same places.
   RingSource shared_ring();
-  WatchTable& watches(int client) { return clients_[static_cast<std::size_t>(client)]->watches; }
-  void take_client_effects(int client, Outbox& out);
-  void schedule_client_timer(int client, TimerId timer, Instant at);
+  SimClient& client_at(int host) {
+    return *clients_[static_cast<std::size_t>(host - node_count())];
+  }
   HostClock& clock(int host) { return clocks_[static_cast<std::size_t>(host)]; }
   void mix(BytesView kind, std::uint64_t a, std::uint64_t b);
 
@@ -220,7 +213,7 @@ class Simulation final : private SimWorld, private SimEndpoints {
   Random random_;
   EventQueue events_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
-  std::vector<std::unique_ptr<Client>> clients_;
+  std::vector<std::unique_ptr<SimClient>> clients_;
   SimNetwork network_;
   SimConnections connections_;
   std::map<NodeId, int> hosts_;

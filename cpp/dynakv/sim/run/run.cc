@@ -363,15 +363,14 @@ void Run::let_moves_end() {
   const Instant begun = simulation_.now();
   Instant got_on = begun;
   while (simulation_.now() - got_on < kMovePauseMax && simulation_.now() - begun < kMovesMax) {
-    bool is_moving = false;
+    bool is_moving = simulation_.is_moving();
     std::uint64_t done_now = 0;
     for (int i = 0; i < simulation_.node_count(); ++i) {
       const SimNode& node = simulation_.node(i);
       if (!node.is_running() || !node.has_layout()) continue;
       const Layout& layout = *node.core().layout();
       const auto counters = node.core().counters();
-      is_moving = is_moving || node.core().is_recovering() || counters.at("leftovers") != 0 ||
-                  layout.move.stage != MoveStage::settled;
+      is_moving = is_moving || node.core().is_recovering() || counters.at("leftovers") != 0;
       done_now +=
           counters.at("recovered_records") + counters.at("handed_over") + to_number(layout.version);
     }
