@@ -299,14 +299,21 @@ void ObjectTable::erase(const KeyRef& key, BytesView stored) {
   erase(key);
 }
 
+bool ObjectTable::is_mere_barrier(const Place& place, const ObjectOutline& object) {
+  if (object.kind != ObjectKind::strong || !object.dots.empty()) return false;
+  const auto before = stored_shape(place);
+  return before && before->bytes == 0;
+}
+
 void ObjectTable::save(Place& place, const NewObject& object) {
   const KeyRef& key = place.key;
   const BytesView encoded = object.encoded;
+  const bool is_reported = save_observer_ && !is_mere_barrier(place, object.outline);
   tombstones_.note(key.slot(), object.outline);
   count_change(place, encoded);
   const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);
-  if (save_observer_) [[unlikely]] {
+  if (is_reported) [[unlikely]] {
     save_observer_(key);
   }
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));

@@ -123,7 +123,7 @@ class ObjectTable {
   void set_strong_merge(StrongMerge merge) { strong_merge_ = std::move(merge); }
 
   /// Receives the key of each object that is stored, by any route. Erasures are not reported: they
-  /// remove only what no reader sees here.
+  /// remove only what no reader sees here. Nor is a strong tombstone that replaces nothing.
   using SaveObserver = std::function<void(const KeyRef& key)>;
   void set_save_observer(SaveObserver observer) { save_observer_ = std::move(observer); }
 
@@ -185,6 +185,8 @@ class ObjectTable {
   void count_change(const Place& place, BytesView encoded);
   /// Errors: corruption, storage.
   Result<ObjectShape> stored_shape(const Place& place);
+  /// Whether this is a strong tombstone in an empty place, as a read of an absent key stores.
+  bool is_mere_barrier(const Place& place, const ObjectOutline& object);
   /// Tells the trees of an object that is about to be stored, or erased (empty). Returns its
   /// digest, or zero when the trees do not follow it.
   Hash128 note_change(const Place& place, BytesView encoded);

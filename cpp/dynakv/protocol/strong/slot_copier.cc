@@ -56,6 +56,7 @@ void SlotCopier::begin_cycle(Now now, Outbox& out) {
   const auto& [bucket, backlog] = *next;
   const ClusterView& view = shared_.view;
   const BucketProperties& properties = view.layout().properties_of(bucket);
+  if (cycle_.revision != shared_.voter.revision()) fences_.clear();
   cycle_ = {bucket, shared_.voter.revision(),
             properties.loss_accepted_at > to_number(backlog.since)};
   const SlotSet slots = backlog.to_copy & ~shared_.identity.incomplete().slots();
@@ -69,7 +70,7 @@ void SlotCopier::begin_cycle(Now now, Outbox& out) {
     }
     // A vote that was lost here may still be counted by a proposer of this layout.
     const Stamp promised = shared_.promises.of(slot).ballot;
-    if (promised > start_of(view.version())) cycle_.fences[slot] = promised + kBallotStep;
+    fences_.try_emplace(slot, promised > start_of(view.version()) ? promised + kBallotStep : 0);
   }
   finish(slots, out);
   fill(now, out);
@@ -110,8 +111,8 @@ void SlotCopier::ask(Now now, const NodeId& node, Source& source, bool follows_e
     if (const auto digest = trees_.sure_digest_of(slot, in_common)) {
       request.known.push_back({to_number(slot), *digest});
     }
-    const auto fence = source.from.empty() ? cycle_.fences.find(slot) : cycle_.fences.end();
-    if (fence != cycle_.fences.end()) request.fences.push_back({to_number(slot), fence->second});
+    const Stamp fence = source.from.empty() ? fences_.at(slot) : 0;
+    if (fence != 0) request.fences.push_back({to_number(slot), fence});
   }
   source.id = ids_.next(shared_.identity.progress());
   source.asked_at = now.steady;

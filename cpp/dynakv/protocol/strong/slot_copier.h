@@ -50,7 +50,6 @@ class SlotCopier final : public Machine {
     Bytes bucket;
     std::uint64_t revision = 0;
     bool accepts_loss = false;
-    std::map<Slot, Stamp> fences;
     std::map<NodeId, Source> sources;
   };
 
@@ -67,6 +66,10 @@ class SlotCopier final : public Machine {
   const MerkleTrees& trees_;
   RequestIds ids_{Waiter::slot_copier};
   Cycle cycle_;
+  /// The ballot to which sources must raise their promise; zero for none. It is chosen once for
+  /// each revision of the voter's state, since a higher one in each cycle would depose every
+  /// proposer.
+  std::map<Slot, Stamp> fences_;
   Instant next_cycle_at_;
   bool is_armed_ = false;
 };

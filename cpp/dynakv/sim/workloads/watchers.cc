@@ -15,8 +15,8 @@ namespace {
 /// Longer than the rest of a run.
 constexpr Duration kWatchInterval = seconds(3600);
 constexpr Duration kRereadPause = milliseconds(500);
-constexpr Duration kWatchRestTime = seconds(3);
-constexpr Duration kWatchUnrestMax = seconds(120);
+constexpr Duration kWatchIdleTime = seconds(3);
+constexpr Duration kWatchBusyMax = seconds(120);
 /// Keys of StrongWorkload: busy and idle registers, and a counter.
 constexpr std::array kWatchedStrongKeys{"q0", "r0", "i0", "i1", "i2", "c0"};
 
@@ -87,20 +87,12 @@ bool Watchers::take(const Reply& reply) {
   return true;
 }
 
-bool Watchers::come_to_rest() {
-  const Instant end = simulation_.now() + kWatchUnrestMax;
+bool Watchers::become_idle() {
+  const Instant end = simulation_.now() + kWatchBusyMax;
   do {
-    simulation_.run_for(kWatchRestTime);
-  } while (simulation_.now() - read_at_ < kWatchRestTime && simulation_.now() < end);
-  return simulation_.now() - read_at_ >= kWatchRestTime;
-}
-
-bool Watchers::is_moving() const {
-  for (int i = 0; i < simulation_.node_count(); ++i) {
-    const SimNode& node = simulation_.node(i);
-    if (node.has_layout() && node.core().layout()->move.stage != MoveStage::settled) return true;
-  }
-  return false;
+    simulation_.run_for(kWatchIdleTime);
+  } while (simulation_.now() - read_at_ < kWatchIdleTime && simulation_.now() < end);
+  return simulation_.now() - read_at_ >= kWatchIdleTime;
 }
 
 void Watchers::check_end() {
@@ -114,16 +106,14 @@ void Watchers::check_end() {
   for (auto& [id, watcher] : watchers_) {
     if (watcher.key.bucket == kStrongBucket) start({&watcher, false});
   }
-  simulation_.run_until([this] { return pending_.empty(); }, kWatchUnrestMax);
-  const bool rests = come_to_rest();
+  simulation_.run_until([this] { return pending_.empty(); }, kWatchBusyMax);
+  const bool is_idle = become_idle();
   // In a move that cannot end, the first owners of both groups keep tidying a strong partition.
-  // A reaper without pauses may erase the head that each read of an absent strong key stores.
-  const bool reaper_pauses = plan_.simulation.protocol.reaping.pause >= ReapOptions().pause;
-  if (!rests && !is_moving() && (reaper_pauses || plan_.strong_operation_count == 0)) {
+  if (!is_idle && !simulation_.is_moving()) {
     oracle_.report("liveness", "the watchers of a healed cluster keep reading");
   }
   // Until then, a watcher depends on its polling.
-  const bool can_notify = rests && simulation_.all_ready();
+  const bool can_notify = is_idle && simulation_.all_ready();
   for (auto& [id, watcher] : watchers_) {
     if (can_notify && watcher.is_waiting) {
       watcher.key.bucket == kStrongBucket ? check_value(watcher) : check_copies(watcher);
@@ -131,7 +121,7 @@ void Watchers::check_end() {
     watcher.has_ended = true;
     simulation_.end_watch(watcher.client, id);
   }
-  simulation_.run_until([this] { return pending_.empty(); }, kWatchUnrestMax);
+  simulation_.run_until([this] { return pending_.empty(); }, kWatchBusyMax);
 }
 
 void Watchers::check_copies(const Watcher& watcher) {

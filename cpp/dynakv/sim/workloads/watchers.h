@@ -1,7 +1,7 @@
 // Clients that watch a key each, as the Python package does: they read, wait for a change, and read
 // again. They poll so seldom that a lost notice shows.
 //
-// When all has healed, each must come to rest, and its last read must have begun after the last
+// When all has healed, each must become idle, and its last read must have begun after the last
 // change of the key (I39).
 #pragma once
 
@@ -49,8 +49,7 @@ class Watchers {
   void read(Watcher& watcher);
   void start(const Read& read);
   /// False if reads keep coming.
-  bool come_to_rest();
-  bool is_moving() const;
+  bool become_idle();
   void check_copies(const Watcher& watcher);
   void check_value(const Watcher& watcher);
 
