@@ -120,7 +120,7 @@ int Simulation::add_client(const std::string& datacenter) {
   ClientOptions options = options_.client;
   if (!datacenter.empty()) options.prefer = datacenter;
   const int host = node_count() + client;
-  SimClient::Setup setup{.host = host, .options = std::move(options), .rings = shared_ring()};
+  ClientHost::Setup setup{.host = host, .options = std::move(options), .rings = shared_ring()};
   setup.knows_multi_get = [this](const NodeId& node) {
     return first_version_of(MultiGet()) <= wire_version_of(host_of(node));
   };
@@ -132,8 +132,8 @@ int Simulation::add_client(const std::string& datacenter) {
   };
   setup.on_woken = [this](WatchId watch) { on_woken(watch); };
   clients_.push_back(
-      std::make_unique<SimClient>(static_cast<SimWorld&>(*this), std::move(setup),
-                                  random_.stream("client", static_cast<std::uint64_t>(client))));
+      std::make_unique<ClientHost>(static_cast<SimWorld&>(*this), std::move(setup),
+                                   random_.stream("client", static_cast<std::uint64_t>(client))));
   // As in ClientOptions::prefer, the name of a member is accepted too.
   const Member* member = layout_.find_by_name(datacenter);
   const std::string home =

@@ -17,8 +17,8 @@
 #include <variant>
 #include <vector>
 
+#include "dynakv/sim/cluster/client_host.h"
 #include "dynakv/sim/cluster/host_clock.h"
-#include "dynakv/sim/cluster/sim_client.h"
 #include "dynakv/sim/cluster/sim_connections.h"
 #include "dynakv/sim/cluster/sim_network.h"
 #include "dynakv/sim/cluster/sim_node.h"
@@ -203,7 +203,7 @@ class Simulation final : private SimWorld, private SimEndpoints {
   void deliver(int to, int from, const NodeId& sender, const Bytes& frame);
   /// All nodes and clients share the rings of layouts with the same places.
   RingSource shared_ring();
-  SimClient& client_at(int host) {
+  ClientHost& client_at(int host) {
     return *clients_[static_cast<std::size_t>(host - node_count())];
   }
   HostClock& clock(int host) { return clocks_[static_cast<std::size_t>(host)]; }
@@ -213,7 +213,7 @@ class Simulation final : private SimWorld, private SimEndpoints {
   Random random_;
   EventQueue events_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
-  std::vector<std::unique_ptr<SimClient>> clients_;
+  std::vector<std::unique_ptr<ClientHost>> clients_;
   SimNetwork network_;
   SimConnections connections_;
   std::map<NodeId, int> hosts_;

@@ -12,7 +12,7 @@
 
 namespace dynakv {
 
-class SimClient {
+class ClientHost {
  public:
   struct Setup {
     int host = 0;
@@ -26,7 +26,7 @@ class SimClient {
   };
 
   /// The world must outlive it, and it must outlive the world's last event.
-  SimClient(SimWorld& world, Setup setup, Random random);
+  ClientHost(SimWorld& world, Setup setup, Random random);
 
   ClientSession& session() { return session_; }
 

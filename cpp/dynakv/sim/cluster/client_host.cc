@@ -1,4 +1,4 @@
-#include "dynakv/sim/cluster/sim_client.h"
+#include "dynakv/sim/cluster/client_host.h"
 
 #include <utility>
 #include <variant>
@@ -6,34 +6,34 @@
 
 namespace dynakv {
 
-SimClient::SimClient(SimWorld& world, Setup setup, Random random)
+ClientHost::ClientHost(SimWorld& world, Setup setup, Random random)
     : world_(world), setup_(std::move(setup)), session_(setup_.options, random, setup_.rings) {}
 
-void SimClient::open(const Layout* layout) {
+void ClientHost::open(const Layout* layout) {
   Outbox out;
   layout != nullptr ? session_.set_layout(now(), *layout, out) : session_.open(now(), out);
   take_effects(out);
 }
 
-void SimClient::start(OperationId id, AnyOperation&& operation) {
+void ClientHost::start(OperationId id, AnyOperation&& operation) {
   Outbox out;
   session_.start(now(), id, std::move(operation), out);
   take_effects(out);
 }
 
-void SimClient::await_change(WatchWait wait) {
+void ClientHost::await_change(WatchWait wait) {
   Outbox out;
   watches_.wait(now(), std::move(wait), out);
   take_effects(out);
 }
 
-void SimClient::end_watch(WatchId watch) {
+void ClientHost::end_watch(WatchId watch) {
   Outbox out;
   watches_.end(watch, out);
   take_effects(out);
 }
 
-void SimClient::deliver(const NodeId& sender, Message&& message) {
+void ClientHost::deliver(const NodeId& sender, Message&& message) {
   Outbox out;
   if (WatchTable::is_for_watch(message.id)) {
     watches_.handle_message(now(), sender, message, out);
@@ -43,21 +43,21 @@ void SimClient::deliver(const NodeId& sender, Message&& message) {
   take_effects(out);
 }
 
-void SimClient::peer_up(const Hello& hello) {
+void ClientHost::peer_up(const Hello& hello) {
   Outbox out;
   session_.handle_peer_up(now(), hello, out);
   watches_.handle_peer_up(now(), out);
   take_effects(out);
 }
 
-void SimClient::peer_down(const NodeId& peer) {
+void ClientHost::peer_down(const NodeId& peer) {
   Outbox out;
   session_.handle_peer_down(now(), peer, out);
   watches_.handle_peer_down(now(), peer, out);
   take_effects(out);
 }
 
-void SimClient::take_effects(Outbox& out) {
+void ClientHost::take_effects(Outbox& out) {
   if (session_.layout() != nullptr) watches_.follow_layout(now(), out);
   for (const WatchId watch : watches_.take_woken()) {
     world_.events().schedule_in({}, [this, watch] { setup_.on_woken(watch); });
@@ -76,7 +76,7 @@ void SimClient::take_effects(Outbox& out) {
   }
 }
 
-void SimClient::schedule_timer(TimerId timer, Instant at) {
+void ClientHost::schedule_timer(TimerId timer, Instant at) {
   world_.events().schedule(world_.when(setup_.host, at), [this, timer, at] {
     const auto set_now = timers_.find(timer);
     if (set_now == timers_.end() || set_now->second != at) return;
