@@ -292,6 +292,15 @@ bool Simulation::all_ready() const {
                      [](const auto& n) { return n->is_running() && n->core().is_ready(); });
 }
 
+const Layout* Simulation::newest_layout() const {
+  const Layout* newest = nullptr;
+  for (const auto& each : nodes_) {
+    const Layout* own = each->has_layout() ? each->core().layout() : nullptr;
+    if (own != nullptr && (newest == nullptr || own->version > newest->version)) newest = own;
+  }
+  return newest;
+}
+
 bool Simulation::is_moving() const {
   return std::ranges::any_of(nodes_, [](const auto& each) {
     return each->has_layout() && each->core().layout()->move.stage != MoveStage::settled;

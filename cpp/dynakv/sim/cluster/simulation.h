@@ -155,6 +155,8 @@ class Simulation final : private SimWorld, private SimEndpoints {
   int host_of(const NodeId& id) const override;
   std::uint8_t wire_version_of(int host) const;
   const Layout& layout() const { return layout_; }
+  /// Of the running nodes; null if none has one.
+  const Layout* newest_layout() const;
   /// Who owns what under a layout that some host has had.
   struct Placement {
     Layout layout;

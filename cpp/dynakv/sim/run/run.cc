@@ -348,12 +348,8 @@ std::uint64_t Run::repairs_and_hints() const {
 }
 
 LayoutVersion Run::newest_layout() const {
-  LayoutVersion newest{};
-  for (int i = 0; i < simulation_.node_count(); ++i) {
-    const SimNode& node = simulation_.node(i);
-    if (node.has_layout()) newest = std::max(newest, node.core().layout()->version);
-  }
-  return newest;
+  const Layout* newest = simulation_.newest_layout();
+  return newest != nullptr ? newest->version : LayoutVersion{};
 }
 
 // Some plans let nodes copy one object at a time, or make layouts travel for minutes. They get the

@@ -7,6 +7,7 @@
 
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -18,6 +19,14 @@ constexpr int kStrongCheckTries = 12;
 constexpr Duration kStrongReapTimeMax = seconds(600);
 /// A fresh key now and then keeps histories short, and preserves what an error did to the old one.
 constexpr int kOperationsPerKey = 25;
+
+/// The reply to a change has the layout that was chosen, which may be another one.
+std::uint64_t loss_accepted_in(const Body& reply, BytesView bucket) {
+  const auto* chosen = get_if<LayoutReply>(&reply);
+  if (chosen == nullptr) return 0;
+  const auto layout = decode_layout(chosen->layout);
+  return layout ? layout->properties_of(bucket).loss_accepted_at : 0;
+}
 
 }  // namespace
 
@@ -98,13 +107,14 @@ void StrongWorkload::accept_losses() {
   for (const BytesView bucket : {kStrongBucket, kSinglePartitionBucket, kStrongDatabase}) {
     if (bucket == kStrongDatabase && !plan_.has_strong_database()) continue;
     (void)succeeds([&](const Ended& ended) {
-      const Layout* present = simulation_.session(0).layout();
+      const Layout* present = simulation_.newest_layout();
       if (present == nullptr) return ended(false);
       const auto next = with_accepted_loss(*present, Bytes(bucket));
       if (!next) return ended(false);
       caller_.start(0, StatusOperation{.next_layout = encode_layout(*next)},
-                    [ended](const checks::StrongCall& call, const Body&) {
-                      ended(call.end == checks::StrongCall::End::succeeded);
+                    [ended, bucket, wished = to_number(next->version)](const checks::StrongCall&,
+                                                                       const Body& reply) {
+                      ended(loss_accepted_in(reply, bucket) >= wished);
                     });
     });
   }
