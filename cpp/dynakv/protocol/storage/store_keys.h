@@ -18,6 +18,7 @@
 //               | "clearing/" bucket
 //               | "kept/" slot:u16 bucket_length:u8 bucket space:u8 store_key
 //               | "voter" | "backlog/" bucket | "promise/" slot:u32 | "applied/" object_key
+//               | "accepted/" bucket
 //               | ("trees/" | "census/") ("run" | "page/" number:u32 | "log/" sequence:u64)
 //
 //   object_key := slot:u16 bucket_length:u8 bucket token:u64 key
@@ -52,6 +53,7 @@ inline constexpr BytesView kClearingPrefix = "clearing/";
 inline constexpr BytesView kKeptPrefix = "kept/";
 inline constexpr BytesView kVoterKey = "voter";
 inline constexpr BytesView kBacklogPrefix = "backlog/";
+inline constexpr BytesView kAcceptedPrefix = "accepted/";
 inline constexpr BytesView kPromisePrefix = "promise/";
 inline constexpr BytesView kAppliedPrefix = "applied/";
 inline constexpr BytesView kTreesPrefix = "trees/";

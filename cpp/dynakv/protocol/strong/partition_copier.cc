@@ -76,8 +76,7 @@ void PartitionCopier::begin_source(Now now, Copies::iterator at, Outbox& out) {
   }
   // No owner has all the effects. If an operator has accepted that, the mixture is the new state.
   const auto stored = shared_.partitions.load_head(partition.head());
-  const std::uint32_t accepted_at =
-      shared_.view.layout().properties_of(partition.keyspace).loss_accepted_at;
+  const std::uint32_t accepted_at = shared_.voter.loss_accepted_at(partition.keyspace);
   if (stored && copy.has_heard_all && layout_of(stored->head.base) < accepted_at &&
       shared_.voter.is_complete(partition.keyspace, partition.head().slot())) {
     shared_.partitions.prove(partition.head(), stored->head.base);

@@ -58,7 +58,7 @@ void SlotCopier::begin_cycle(Now now, Outbox& out) {
   const BucketProperties& properties = view.layout().properties_of(bucket);
   if (cycle_.revision != shared_.voter.revision()) fences_.clear();
   cycle_ = {bucket, shared_.voter.revision(),
-            properties.loss_accepted_at > to_number(backlog.since)};
+            shared_.voter.loss_accepted_at(bucket) > to_number(backlog.since)};
   const SlotSet slots = backlog.to_copy & ~shared_.identity.incomplete().slots();
   for (std::uint32_t number = next_slot(slots, 0); number < kSlotCount;
        number = next_slot(slots, number + 1)) {

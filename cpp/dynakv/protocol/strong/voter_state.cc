@@ -36,6 +36,7 @@ Status VoterState::start(Now, Outbox&) {
     if (!in.finished()) return fail(ErrorCode::corruption, "the voter record is malformed");
   }
   if (Status loaded = load_backlogs(); !loaded) return loaded;
+  if (Status loaded = accepted_.load(); !loaded) return loaded;
   if (uses_.identity.was_moved()) {
     awaits_members_ = true;
     save();
@@ -131,6 +132,7 @@ void VoterState::lose_everything() {
 void VoterState::follow_layout(const LayoutNews& news) {
   ++revision_;
   const Layout& layout = uses_.view.layout();
+  accepted_.follow(layout);
   const Placement before{last_layout_ ? &*last_layout_ : nullptr, last_ring_.get()};
   const Placement after{&layout, &uses_.view.ring()};
   // A bucket that gets properties of its own keeps what it lacked under the defaults.

@@ -19,6 +19,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/strong/accepted_losses.h"
 #include "dynakv/protocol/strong/applied_table.h"
 #include "dynakv/protocol/strong/promises.h"
 
@@ -52,6 +53,11 @@ class VoterState final : public Machine {
   /// part is void then.
   std::uint64_t revision() const { return revision_; }
 
+  /// The layout version of the last accepted loss; zero if there was none.
+  std::uint32_t loss_accepted_at(BytesView keyspace) const {
+    return accepted_.of(uses_.view.layout(), keyspace);
+  }
+
   /// A record was lost.
   void lose(BytesView keyspace, Slot slot);
   void note_copied(BytesView bucket, Slot slot);
@@ -84,6 +90,7 @@ class VoterState final : public Machine {
   void save_backlogs();
 
   Dependencies uses_;
+  AcceptedLosses accepted_{uses_.store};
   /// The last Identity::votes_since() that was acted on.
   std::uint64_t votes_since_ = 0;
   /// The node votes only under layouts that name at least this generation.
