@@ -32,6 +32,8 @@ constexpr std::int64_t kWorthIt = 16;
 /// How often it waits for others' rounds before it begins one all the same: some lead one after the
 /// other, in vain.
 constexpr int kWaitsMax = 10;
+/// A question may be large. At a fixed pause, its repeats could fill a slow link for good.
+constexpr int kResendDoublingsMax = 4;
 /// Members beyond these share their turns.
 constexpr std::ptrdiff_t kPlacesInTurn = 16;
 
@@ -104,7 +106,8 @@ void Reaper::handle_timer(Now now, TimerId timer, Outbox& out) {
   if (round_) {
     if (now.steady - round_->begun >= options_.patience) return end_round(now, false, out);
     send_stage(out);
-    return arm_in(now, options_.retry_pause, out);
+    const int doublings = std::min(round_->resend_count++, kResendDoublingsMax);
+    return arm_in(now, options_.retry_pause * (std::int64_t{1} << doublings), out);
   }
   if (slots_.is_empty()) return;
   const bool is_polite = now.steady < busy_until_ && ++waits_in_a_row_ <= kWaitsMax;
@@ -234,6 +237,7 @@ void Reaper::send_stage(Outbox& out) const {
 
 void Reaper::enter(Now now, ReapStage stage, Outbox& out) {
   round_->stage = stage;
+  round_->resend_count = 0;
   round_->asked = ids_.next(identity_.progress());
   for (const Member& member : view_.layout().members) round_->awaited.insert(member.id);
   send_stage(out);

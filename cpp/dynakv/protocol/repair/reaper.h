@@ -122,6 +122,8 @@ class Reaper final : public Machine {
     RequestId asked{};
     std::set<NodeId> awaited;
     Instant begun;
+    /// In this stage.
+    int resend_count = 0;
   };
 
   /// This node knows all that it holds, and holds nothing that it does not own. It awaits no

@@ -198,16 +198,19 @@ bool Proposer::may_propose(Now now, Active& partition, Outbox& out) {
       copier_.source_since(partition.name, now.steady - shared_.options.delegate_after);
   const bool is_fit = may_vote && shared_.partitions.condition() != StoreCondition::disk_full;
   if (!is_fit || partition.lost_count > 0) {
-    for (const Voters::Voter& voter : partition.voters.all()) {
-      const bool is_self = voter.node == self();
-      if (is_self && is_fit) break;
-      if (is_self || !voter.is_owner || !shared_.view.is_usable(voter.node)) continue;
-      delegate = voter.node;
-      break;
-    }
+    if (const NodeId other = other_proposer(partition, is_fit); !other.is_nil()) delegate = other;
   }
   if (!delegate.is_nil()) partition.operations.delegate(now, delegate, out);
   return may_vote && partition.operations.has_queued() && now.steady >= partition.not_before;
+}
+
+NodeId Proposer::other_proposer(const Active& partition, bool is_fit) const {
+  for (const Voters::Voter& voter : partition.voters.all()) {
+    const bool is_self = voter.node == self();
+    if (is_self && is_fit) break;
+    if (!is_self && voter.is_owner && shared_.view.is_usable(voter.node)) return voter.node;
+  }
+  return {};
 }
 
 void Proposer::refuse_unavailable(Active& partition, Outbox& out) {
@@ -242,6 +245,11 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   collect_garbage(draft);
   partition.has_garbage = draft.head().keys.has_garbage() && !draft.failure();
   if (draft.failure()) {
+    const NodeId other = other_proposer(partition, false);
+    if (draft.failure()->code == ErrorCode::corruption && !other.is_nil()) {
+      operations.requeue();
+      operations.delegate(now, other, out);
+    }
     operations.refuse_all(refused(*draft.failure()), out);
   } else if (draft.has_changes() || needs_barrier) {
     ++proposal_count_;

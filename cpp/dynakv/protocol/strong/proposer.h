@@ -110,6 +110,9 @@ class Proposer final : public Machine {
   void abandon_round(Active& partition, Stamp rival);
   void back_off(Now now, Active& partition);
   void announce(Active& partition);
+  /// The first usable owner but this node; nil if there is none, or this one is fit and precedes
+  /// it.
+  NodeId other_proposer(const Active& partition, bool is_fit) const;
   void refuse_unavailable(Active& partition, Outbox& out);
   void follow_losses();
   void tick(Now now, Outbox& out);

@@ -83,6 +83,21 @@ TEST_F(ReaperTest, I19WithoutTombstonesNothingIsSentAndNoTimerSet) {
   }
 }
 
+TEST_F(ReaperTest, AMemberThatAnswersLateIsAskedLessAndLessOften) {
+  cluster_.put(0, "k", "v");
+  const NodeId slow = cluster_.id(nodes_of("k")[4]);
+  int count = 0;
+  cluster_.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
+    const bool is_held = to == slow && holds_alternative<ReapRequest>(message.body);
+    count += is_held ? 1 : 0;
+    return !is_held;
+  };
+  testing::remove(cluster_, 0, "k");
+  for (int turn = 0; turn < 100; ++turn) cluster_.advance(milliseconds(50));
+  EXPECT_GE(count, 3);
+  EXPECT_LE(count, 7);
+}
+
 // Nothing would replace it: the other owners have forgotten the key (seed 616475).
 TEST_F(ReaperTest, I20ATombstoneThatIsDamagedWhileItIsReapedGoesToo) {
   cluster_.protocol.objects.cache_bytes = 0;
