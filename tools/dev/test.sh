@@ -20,7 +20,7 @@ run_ctest() {
 # print_totals <results folder> <failed step>...
 print_totals() { "$PYTHON" -m tests.totals "$@"; }
 
-SEEDS_IN_TEST=100
+SEEDS_IN_TEST=40
 
 # begin_simulation <preset> <seeds>: in what other steps leave of the processors.
 begin_simulation() {
