@@ -212,8 +212,8 @@ struct ReapOptions {
   /// Members that wished to reap at the same time try again after one, two, three... of these;
   /// twice as many when they meet again.
   Duration turn = milliseconds(50);
-  /// First pause before members that have not answered are asked again, and how long a round may
-  /// take.
+  /// The first interval between retries to members that have not answered. A round that is older
+  /// than `patience` ends instead of its next retry.
   Duration retry_pause = milliseconds(200);
   Duration patience = seconds(5);
 };

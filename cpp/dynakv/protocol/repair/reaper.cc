@@ -32,7 +32,7 @@ constexpr std::int64_t kWorthIt = 16;
 /// How often it waits for others' rounds before it begins one all the same: some lead one after the
 /// other, in vain.
 constexpr int kWaitsMax = 10;
-/// A question may be large. At a fixed pause, its repeats could fill a slow link for good.
+/// A reap request may be large, so retries at a fixed interval could saturate a slow link.
 constexpr int kResendDoublingsMax = 4;
 /// Members beyond these share their turns.
 constexpr std::ptrdiff_t kPlacesInTurn = 16;
