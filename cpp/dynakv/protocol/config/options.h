@@ -238,7 +238,7 @@ struct ScanOptions {
 
 /// How the records of cleared buckets are erased (BucketEraser).
 struct ErasureOptions {
-  /// Records and slots of one step. A step always erases whole slots.
+  /// Records of one step. A step always erases whole slots.
   std::size_t record_count = 512;
   Duration interval = milliseconds(3);
 };

@@ -44,11 +44,12 @@ void ClearingStore::retry_damaged() {
 }
 
 void ClearingStore::erase_some(ScanLimit limit) {
+  std::size_t slot_count = 0;
   for (auto& clear : clears_) {
     const SlotSet& scheduled = clear.second.scheduled;
-    for (std::uint32_t slot = next_slot(scheduled, 0); slot < kSlotCount && !limit.is_reached();
+    for (std::uint32_t slot = next_slot(scheduled, 0); slot < kSlotCount;
          slot = next_slot(scheduled, slot + 1)) {
-      limit.take({});
+      if (limit.is_reached() || slot_count++ == kSlotsPerStep) return;
       erase_slot(clear, static_cast<Slot>(slot), limit);
     }
   }

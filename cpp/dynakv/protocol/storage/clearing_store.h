@@ -17,6 +17,9 @@ namespace dynakv {
 
 class ClearingStore final : public Store {
  public:
+  /// Bounds the seeks of one erase_some(), since scheduled slots may be empty.
+  static constexpr std::size_t kSlotsPerStep = 512;
+
   struct Callbacks {
     /// The nodes for which hints are stored, hidden ones included.
     std::function<std::vector<NodeId>()> hint_owners;
@@ -30,8 +33,7 @@ class ClearingStore final : public Store {
   Status load();
   /// Hides the bucket's records. REQUIRES: all that are visible lie in `slots`.
   void clear(BytesView bucket, LayoutVersion version, const SlotSet& slots);
-  /// Erases whole slots until the limit is reached, but items page by page. Each slot counts as one
-  /// more record.
+  /// Erases whole slots until the limit is reached, but items page by page.
   void erase_some(ScanLimit limit);
   /// Schedules the slots again in which an erasure met corruption.
   void retry_damaged();

@@ -67,6 +67,17 @@ TEST_F(Clearing, ALargeCollectionIsErasedOverSeveralStepsBesideNewItems) {
   EXPECT_EQ(all_of(disk, Space::objects, 10), expected);
 }
 
+TEST_F(Clearing, SlotsWithoutRecordsDoNotCountAgainstTheLimitOfRecords) {
+  // A node that has not counted its objects yet schedules every slot.
+  for (const Bytes name : {"ann", "bob"}) disk.put(Space::objects, object_key({"b", name}), "old");
+  store->clear("b", LayoutVersion{2}, SlotSet().set());
+  std::size_t steps = 0;
+  for (; store->has_scheduled(); ++steps) store->erase_some(1);
+  EXPECT_EQ(all_of(disk, Space::objects, 10), Records());
+  EXPECT_GE(steps, kSlotCount / ClearingStore::kSlotsPerStep);
+  EXPECT_LE(steps, kSlotCount / ClearingStore::kSlotsPerStep + 3);
+}
+
 TEST_F(Clearing, BehavesAsIfTheRecordsWereErasedAtOnce) {
   Random random(3);
   MemoryStore model;
