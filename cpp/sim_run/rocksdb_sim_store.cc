@@ -147,12 +147,17 @@ class RocksDbSimStore final : public SimStore {
     for (const std::string& name : files_.names_in(kDirectory)) {
       if (!name.ends_with(".sst")) continue;
       const auto table = files_.find(std::string(kDirectory) + "/" + name);
-      const std::size_t at = files_.read(*table, 0, files_.size(*table)).find(value);
-      if (at == Bytes::npos) continue;
-      const std::size_t bit = 8 * at + random_.below(8 * value.size());
+      const std::size_t size = files_.size(*table);
+      const std::size_t at = files_.read(*table, 0, size).find(value);
+      // Compression mostly hides the value. Data blocks come first in a table.
+      const std::size_t bit = at != Bytes::npos ? 8 * at + random_.below(8 * value.size())
+                                                : random_.below(8 * size / 4);
       files_.flip_bit(*table, bit);
-      if (store_->scan(Space::hints, {}, {}, kEverything)) return true;
-      files_.flip_bit(*table, bit);  // it was a copy within a hint
+      if (is_readable(Space::hints) && is_readable(Space::node_state) &&
+          !is_readable(Space::objects)) {
+        return true;
+      }
+      files_.flip_bit(*table, bit);
     }
     return false;
   }
@@ -164,6 +169,7 @@ class RocksDbSimStore final : public SimStore {
   }
 
  private:
+  bool is_readable(Space space) { return store_->scan(space, {}, {}, kEverything).has_value(); }
   void draw_flush() { flush_at_ += static_cast<std::size_t>(random_.between(4 << 10, 256 << 10)); }
 
   Random random_;
