@@ -83,7 +83,7 @@ def test_a_batch_stage_runs_beside_the_others_at_the_lowest_priority(
     tree.script("lint", "cat build/meeting; nice")
     tree.script("last", "echo met >build/meeting")
     assert sorted(tree.run()) == sorted(ALL)
-    assert "[lint] met\n[lint] 19\n" in tree.output
+    assert re.findall(r"(?m)^\[lint\] (.*)", tree.output) == ["met", "19"]
 
 
 def test_a_result_depends_only_on_the_inputs_of_its_stage_and_of_those_that_it_needs(
