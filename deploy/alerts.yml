@@ -50,17 +50,25 @@ groups:
           description: The target node of the hints is down.
 
       - alert: DynakvDiskLow
-        expr: dynakv_disk_free_bytes / dynakv_disk_total_bytes < 0.1
+        expr: |
+          dynakv_disk_free_bytes / dynakv_disk_total_bytes < 0.1
+            or (dynakv_disk_free_bytes / dynakv_disk_total_bytes and dynakv_disk_low == 1)
         for: 5m
         annotations:
           summary: "The disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} free"
-          description: The node refuses puts below 5 % or 1 GiB, whichever is less. Free space, or add nodes.
+          description: The node refuses puts when only its reserve is left. Delete data, free space, or add nodes.
 
       - alert: DynakvDiskFull
         expr: dynakv_disk_full == 1 or increase(dynakv_disk_full_retries_total[5m]) > 0
         annotations:
           summary: "The disk of {{ $labels.instance }} is full"
           description: The node refuses puts, and accepts them again as soon as space is freed.
+
+      - alert: DynakvCorruptFile
+        expr: dynakv_corrupt_file == 1
+        annotations:
+          summary: "The file db/{{ $labels.file }} of {{ $labels.instance }} is corrupt"
+          description: Check the disk, stop the node, move its data directory away, and start it again to copy its data from the other owners.
 
       # A node finds a rollback just after it starts, usually before the first scrape, so increase()
       # alone sees no change. The last line covers releases that do not export their start time.

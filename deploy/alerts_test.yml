@@ -143,6 +143,19 @@ tests:
         expr: count by (instance) (ALERTS{alertname="DynakvDiskFull", alertstate="firing"})
         exp_samples: []
 
+  - name: DynakvCorruptFile
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_corrupt_file{instance="bad", file="000012.sst"}', values: _ 1x3 stale}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: count by (instance, file) (ALERTS{alertname="DynakvCorruptFile", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="bad", file="000012.sst"}', value: 1}
+      - eval_time: 7m
+        expr: count by (instance) (ALERTS{alertname="DynakvCorruptFile", alertstate="firing"})
+        exp_samples: []
+
   - name: DynakvForgotWrites
     interval: 1m
     input_series:

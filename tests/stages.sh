@@ -9,7 +9,6 @@ set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../dev"
 
 export DYNAKV_WHEEL=release
-LAST_RELEASE=424fa51f
 SEEDS=1100 # enough to require that every rare situation is reached
 STRONG_SEEDS=10000
 STRONG_SEEDS_SHORT=200
@@ -50,8 +49,10 @@ asan-seeds-short | all batch | asan-build | a few simulated clusters under ASan 
 strong-seeds-short | all batch | build | $STRONG_SEEDS_SHORT clusters that use strong buckets |
 seeds | all batch | build | $SEEDS simulated clusters |
 
-python-extended | nightly timed | package | Python tests marked extended, except install | .
+python-extended | nightly timed | package | Python tests marked extended, except the next three | .
 install | nightly timed | package | pip install of the wheel, the sdist and a git URL | .
+full-disks | nightly timed | package | servers on disks that fill up, and the runbook for it | .
+power-loss | nightly timed | package | servers on ext4 images that lose power | .
 cpp-extended | nightly batch | build | C++ suites named *Extended |
 clang | nightly batch | build | Clang compiles each file alone, and simulates as GCC does |
 small-ring-build | nightly batch | setup | build the simulator with 256 slots | $CPP
@@ -154,6 +155,8 @@ stage_strong_injected_bugs() { simulate_strong --inject all; }
 
 SERVER_TESTS=(tests/py/{admin,backup,protocols,server})
 INSTALL_TESTS=tests/py/project/test_install.py
+FULL_DISK_TESTS=tests/py/server/test_full_disks.py
+POWER_LOSS_TESTS=tests/py/server/test_power_loss.py
 stage_python() {
   python_tests "${PYTEST_WORKERS[@]}" -m "not extended" "${SERVER_TESTS[@]/#/--ignore=}"
 }
@@ -161,9 +164,28 @@ stage_python_servers() {
   python_tests "${PYTEST_WORKERS[@]}" -m "not extended" "${SERVER_TESTS[@]}"
 }
 stage_python_extended() {
-  python_tests "${PYTEST_WORKERS[@]}" -m extended --ignore="$INSTALL_TESTS"
+  python_tests "${PYTEST_WORKERS[@]}" -m extended --ignore="$INSTALL_TESTS" \
+    --ignore="$FULL_DISK_TESTS" --ignore="$POWER_LOSS_TESTS"
 }
 stage_install() { python_tests -m extended "$INSTALL_TESTS"; }
+
+# mounting_tests <file> <unshare option...>: their file systems end with the namespace.
+mounting_tests() {
+  unshare --mount "${@:2}" true || cannot_run "this stage must create a mount namespace"
+  install_python_package
+  local status=0
+  unshare --mount "${@:2}" "$PYTHON" -m pytest -q --junitxml="$RESULTS/pytest.xml" -m extended \
+    "$1" || status=$?
+  ((status <= 1)) || FAILED+=("pytest (exit status $status)")
+  finish "${FAILED[@]}"
+}
+stage_full_disks() { mounting_tests "$FULL_DISK_TESTS" --map-root-user; }
+stage_power_loss() {
+  ((EUID == 0)) && [[ -e /dev/loop-control ]] || cannot_run "this stage needs root and loop devices"
+  PACKAGES+=(e2fsprogs)
+  cmd_setup
+  mounting_tests "$POWER_LOSS_TESTS"
+}
 
 need_micromamba() { command -v micromamba >/dev/null || cannot_run "this stage needs micromamba"; }
 

@@ -54,6 +54,8 @@ struct Arguments {
   bool fixed_members = false;
   /// Every plan without older nodes clears a bucket.
   bool clears = false;
+  /// Every plan without older nodes has disks that the nodes' data fills.
+  bool small_disks = false;
   /// Every plan has collections.
   bool collections = false;
   /// Every plan has Redis and HTTP clients.
@@ -73,12 +75,12 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       {"--nodes", &arguments.nodes},
       {"--repeat-every", &arguments.repeat_every}};
   const std::map<std::string, bool*> switches = {
-      {"--verbose", &arguments.verbose},      {"--trace", &arguments.trace},
-      {"--shrink", &arguments.shrink},        {"--points", &arguments.points},
-      {"--rocksdb", &arguments.rocksdb},      {"--fixed-members", &arguments.fixed_members},
-      {"--clears", &arguments.clears},        {"--collections", &arguments.collections},
-      {"--frontends", &arguments.frontends},  {"--strong", &arguments.strong},
-      {"--small-ring", &arguments.small_ring}};
+      {"--verbose", &arguments.verbose},       {"--trace", &arguments.trace},
+      {"--shrink", &arguments.shrink},         {"--points", &arguments.points},
+      {"--rocksdb", &arguments.rocksdb},       {"--fixed-members", &arguments.fixed_members},
+      {"--clears", &arguments.clears},         {"--collections", &arguments.collections},
+      {"--frontends", &arguments.frontends},   {"--strong", &arguments.strong},
+      {"--small-ring", &arguments.small_ring}, {"--small-disks", &arguments.small_disks}};
   bool good = true;
   for (int i = 1; i < argc && good; ++i) {
     if (const auto number = numbers.find(argv[i]); number != numbers.end() && i + 1 < argc) {
@@ -100,7 +102,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
                "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
                "                      [--points] [--verbose] [--trace] [--shrink] [--rocksdb]\n"
                "                      [--fixed-members] [--clears] [--collections] [--frontends]\n"
-               "                      [--strong] [--small-ring [--inject NAME]]\n"
+               "                      [--small-disks] [--strong] [--small-ring [--inject NAME]]\n"
                "       dynakv_sim_run --nodes N [--first S]\n");
   return false;
 }
@@ -119,6 +121,7 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
             limits.mixed_releases_percent = 0;
   }
   if (arguments.clears) limits.clears_percent = 100;
+  if (arguments.small_disks) limits.small_disks_percent = 100;
   if (arguments.collections) {
     limits.collections_percent = 100;
     limits.mixed_releases_percent = 0;
@@ -215,10 +218,11 @@ void print_failure(const Plan& plan, const RunResult& result, const Arguments& a
                 violation.detail.c_str());
     if (++shown == 12) break;
   }
-  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s%s%s\n",
+  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s%s%s%s\n",
               static_cast<unsigned long long>(plan.seed), arguments.rocksdb ? " --rocksdb" : "",
               arguments.fixed_members ? " --fixed-members" : "",
               arguments.frontends ? " --frontends" : "", arguments.strong ? " --strong" : "",
+              arguments.small_disks ? " --small-disks" : "",
               arguments.small_ring ? " --small-ring" : "");
 }
 

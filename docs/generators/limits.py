@@ -166,7 +166,8 @@ LIMITS = {
         Limit("Age of an owner's oldest hint", duration, _OPTIONS, "HintOptions::age_max",
               "New hints for that owner are refused."),
         Limit("Reserved disk space", size, "adapters/rocksdb/rocksdb_setup.cc", "kReserveBytesMax",
-              "Less on small disks. Puts that would use it fail with `DiskFull`."),
+              "Less on small disks, and more while compactions need it. Puts that would use it "
+              "fail with `DiskFull`."),
         Limit("Lowest `compaction_rate_max` above 0", size, _NODE, "kCompactionRateMin",
               "Per second."),
         Limit("Highest `slow_request`", duration, _CONFIG, r"self\.slow_request, 0, ([^)]+)\)"),

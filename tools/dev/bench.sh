@@ -48,6 +48,13 @@ cmd_bench() {
       install_python_package >&2
       "$PYTHON" -m tests.backup_bench "${@:2}" | tee "$kept.$1.txt"
       ;;
+    disk_space) # both sides are built with assertions, as install_commit builds a release
+      cmd_setup
+      install_python_package >&2
+      install_commit "$LAST_RELEASE" >&2
+      unshare --mount --map-root-user "$PYTHON" cpp/bench/disk_space.py \
+        "$PWD/build/upgrade/$LAST_RELEASE/venv/bin/python" "${@:2}" | tee "$kept.$1.txt"
+      ;;
     disk | large | load | overload | wide)
       run_program dynakv_bench --only "$@" | tee "$kept.$1.txt"
       ;;

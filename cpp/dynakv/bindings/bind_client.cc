@@ -300,6 +300,16 @@ SharedBatch backup(const SharedClient& client, const std::vector<std::string>& n
   return client->submit(std::move(operations), {"backup", {}, timeout, 0});
 }
 
+SharedBatch reclaim_space(const SharedClient& client, const std::vector<std::string>& nodes,
+                          double timeout) {
+  std::vector<Operation> operations;
+  for (const std::string& id : nodes) {
+    operations.emplace_back(StatusOperation{
+        .node = node_from(id), .options = options_from(timeout), .reclaims_space = true});
+  }
+  return client->submit(std::move(operations), {"reclaim", {}, timeout, 0});
+}
+
 /// What is to be listed, as in ScanQuestion, and R as a number.
 using Listed = std::tuple<py::bytes, py::bytes, py::bytes, std::uint32_t, std::int16_t>;
 
@@ -411,6 +421,7 @@ void bind_client(py::module_& module) {
            py::arg("tag"))
       .def("ranges", &ranges, py::arg("questions"), py::arg("timeout"), py::arg("tag"))
       .def("merge", &merge, py::arg("objects"), py::arg("timeout"))
+      .def("reclaim_space", &reclaim_space, py::arg("nodes"), py::arg("timeout"))
       .def("backup", &backup, py::arg("nodes"), py::arg("name"), py::arg("timeout"))
       .def("scan", &scan, py::arg("question"), py::arg("timeout"), py::arg("tag"))
       .def("change_layout", &change_layout, py::arg("layout"), py::arg("timeout"), py::arg("tag"))

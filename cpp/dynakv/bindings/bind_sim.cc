@@ -173,6 +173,10 @@ void bind_faults(Class& simulation) {
            [](SimHandle& h, int i, bool full) {
              change(h, [i, full](Simulation& s) { s.node(i).disk().set_full(full); });
            })
+      .def("disk_capacity",
+           [](SimHandle& h, int i, std::optional<std::size_t> bytes) {
+             change(h, [i, bytes](Simulation& s) { s.node(i).disk().set_capacity(bytes); });
+           })
       .def("limit_room",
            [](SimHandle& h, int i, std::optional<std::size_t> bytes) {
              change(h, [i, bytes](Simulation& s) { s.node(i).disk().limit_room(bytes); });

@@ -26,6 +26,7 @@ namespace dynakv {
   X(store_refused_lost_log,     "RocksDB's files were refused: a failed sync had lost pages")     \
   X(sync_failed,                "a sync failed")                                                  \
   X(ended_without_room,         "a process ended: its store found no room for what it must keep") \
+  X(own_writes_filled_disk,    "a replica refused an object because data had filled its disk")  \
   X(start_found_no_room,        "a node could not start on a disk full to the last byte")         \
   X(sync_covered_steps,         "one sync covered three steps or more")                           \
   X(step_took_inputs,           "one step took three inputs or more")                             \

@@ -23,8 +23,11 @@ from dynakv._admin.member_changes import (
 )
 from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, uneven_slots
 from dynakv._admin.plan import Newcomer, Plan
+from dynakv._admin.reclaim import chosen_members, reclaim_space
 from dynakv._admin.tombstones import TombstoneReport, stored_name, tombstone_report
+from dynakv._backup.stored import OnProgress, no_progress
 from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
+from dynakv._common.exceptions import DynakvError
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
 from dynakv._server.config import BucketChanges
@@ -260,6 +263,41 @@ class Admin(BackupAdmin, BucketAdmin):
             if all(status.layout_version <= layout.version for status in statuses):
                 return missing_moves(layout, statuses)
             check_patience(begun)
+
+    def reclaim_space(
+        self,
+        nodes: str | Iterable[str] | None = None,
+        *,
+        timeout: Seconds = 86_400.0,
+        on_progress: OnProgress | None = None,
+    ) -> dict[str, int | DynakvError]:
+        """Have nodes free the disk space of deleted and replaced data now, and wait for them.
+
+        Nodes do this by themselves once such data exceeds 15 % of the live data. It rewrites all of
+        a node's files, in small steps. Requests continue meanwhile.
+
+        Parameters
+        ----------
+        nodes : str or iterable of str, optional
+            The names of members. Default: all.
+        timeout : float, seconds, or timedelta
+            How long to wait. The nodes finish in any case.
+        on_progress : callable, optional
+            Called now and then with "reclaiming", the percentage done, and 100.
+
+        Returns
+        -------
+        dict
+            For each node, the number of bytes freed, or its error.
+
+        Examples
+        --------
+        >>> sorted(kv.admin.reclaim_space())
+        ['n0', 'n1', 'n2']
+        """
+        members = chosen_members(self.layout().members, nodes)
+        limit = as_seconds("timeout", timeout)
+        return reclaim_space(self._connection, members, limit, on_progress or no_progress)
 
     def where(self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0) -> Placement:
         """Return a key's owners and fallback nodes, with their status.

@@ -9,6 +9,7 @@ from dataclasses import replace as replace_fields
 
 from dynakv._admin.bucket_changes import LAYOUT_PATIENCE_S, Steps, newest_layout, propose
 from dynakv._admin.data_loss import DataLossWarning, data_loss
+from dynakv._admin.disk_use import DiskSpaceWarning, disk_use, shortage_warning
 from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import down_members, listed, obstacles, spare_nodes
 from dynakv._admin.plan import Newcomer, Plan, name_of, plan
@@ -71,11 +72,13 @@ def plan_change(
 
 
 def with_statuses(planned: Plan, statuses: Sequence[NodeStatus]) -> Plan:
-    """Add what only the nodes know to a plan: the size of a slot, and incomplete replicas."""
+    """Add what only the nodes know to a plan: sizes, disk use and incomplete replicas."""
     layout, losses = planned.before, planned.data_loss
     if any(status.incomplete_slots for status in statuses):
         losses = data_loss(layout, [member.name for member in planned.dead], statuses)
-    return replace_fields(planned, copy_bytes=copy_bytes(layout, statuses), data_loss=losses)
+    size = copy_bytes(layout, statuses)
+    disks = disk_use(planned.moves, size, statuses)
+    return replace_fields(planned, copy_bytes=size, data_loss=losses, disk_use=disks)
 
 
 def copy_bytes(layout: Layout, statuses: Iterable[NodeStatus]) -> float:
@@ -83,7 +86,13 @@ def copy_bytes(layout: Layout, statuses: Iterable[NodeStatus]) -> float:
     owned = layout.slots_owned()
     whole = [s for s in statuses if s.state == "up" and not s.counters["slots_to_copy"]]
     slots = sum(owned.get(status.name, 0) for status in whole)
-    return sum(s.counters["object_bytes"] for s in whole if owned.get(s.name)) / max(slots, 1)
+    return sum(_object_bytes(s) for s in whole if owned.get(s.name)) / max(slots, 1)
+
+
+def _object_bytes(status: NodeStatus) -> int:
+    # RocksDB's own estimate misses the tables that overlap others.
+    live = status.counters.get("node.store_live_bytes", 0)
+    return max(status.counters["object_bytes"], live - status.counters["hints_pending_bytes"])
 
 
 def missing_moves(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]:
@@ -111,6 +120,8 @@ def unfinished_work(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]
 
 def begin_change(latest: Callable[[], Layout], planned: Plan, *, force: bool) -> Steps[Layout]:
     """Have a layout chosen in which the change that was planned begins."""
+    if shortage := shortage_warning(planned.disk_use):
+        warnings.warn(shortage, DiskSpaceWarning, stacklevel=3)
     if not planned.dead:
         return _begin_move(latest, planned)
     dead, before = planned.dead, planned.before.members

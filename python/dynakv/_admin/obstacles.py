@@ -14,11 +14,16 @@ def obstacles(layout: Layout, statuses: Sequence[NodeStatus]) -> list[str]:
     """Return what can keep a change from finishing, each with its remedy."""
     up = [status for status in statuses if status.state == "up"]
     down = down_members(layout, statuses)
-    found = [_down_advice(layout, statuses, down)] if down else []
+    full = {status.name for status in up if status.counters.get("node.disk_full")}
+    # A node whose disk is full to the last byte runs, but cannot answer.
+    stalled = {
+        p.name for s in up for p in s.peers if p.name in down and p.disk_full and p.connected
+    }
+    lost = [name for name in down if name not in stalled]
+    found = [_down_advice(layout, statuses, lost)] if lost else []
     found += [
-        f"the disk of {status.name} is full; free some space on it"
-        for status in up
-        if status.counters.get("node.disk_full")
+        f"the disk of {name} is full; free some space on it"
+        for name in sorted(full | stalled, key=by_name)
     ]
     answering = {status.id for status in up}
     for status in up:
@@ -80,6 +85,11 @@ def removal_advice(layout: Layout, statuses: Sequence[NodeStatus], dead: Sequenc
 
 def _down_advice(layout: Layout, statuses: Sequence[NodeStatus], down: Sequence[str]) -> str:
     verb, subject, pronoun = ("is", "it", "it") if len(down) == 1 else ("are", "they", "them")
+    if any(peer.connected for status in statuses for peer in status.peers if peer.name in down):
+        return (
+            f"{listed(down)} {verb} not responding, but may be running, because a connection is "
+            "still open; check the disk, the log and the network, and then dynakv status again"
+        )
     return (
         f"{listed(down)} {verb} down; restart {pronoun} or, if {subject} {verb} permanently lost, "
         + removal_advice(layout, statuses, down)

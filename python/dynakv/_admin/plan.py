@@ -9,6 +9,7 @@ from dataclasses import dataclass, fields
 
 from dynakv import _core
 from dynakv._admin.data_loss import DataLoss, data_loss
+from dynakv._admin.disk_use import DiskUse
 from dynakv._admin.machines import Newcomer as Newcomer
 from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import replicas_max
@@ -68,6 +69,8 @@ class Plan:
         queries the nodes; otherwise this is 0.
     data_loss : tuple of DataLoss
         The buckets that lose data when the `dead` members are removed, the largest loss first.
+    disk_use : tuple of DiskUse
+        The use of each node's disk, and whether its new slots fit. Only `Admin.plan` knows it.
     """
 
     before: Layout
@@ -81,6 +84,7 @@ class Plan:
     dead: tuple[Member, ...] = ()
     copy_bytes: float = 0
     data_loss: tuple[DataLoss, ...] = ()
+    disk_use: tuple[DiskUse, ...] = ()
 
     @property
     def cancels_change(self) -> bool:
@@ -102,6 +106,7 @@ class Plan:
             f"; {loss}" for loss in self.data_loss if loss.slots_lost or loss.needs_acceptance
         )
         moves = f"{self.moved:,} slot replicas to move"
+        moves += "".join(f"; {disk}" for disk in self.disk_use if not disk.fits)
         return f"<Plan from {before} to {after} members: {moves}{losses}>"
 
 

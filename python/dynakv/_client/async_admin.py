@@ -171,6 +171,21 @@ class AsyncAdmin:
                 return missing_moves(layout, statuses)
             check_patience(begun)
 
+    async def reclaim_space(
+        self,
+        nodes: str | Iterable[str] | None = None,
+        *,
+        timeout: Seconds = 86_400.0,
+        on_progress: OnProgress | None = None,
+    ) -> dict[str, int | DynakvError]:
+        """Have nodes free disk space now; see `Admin.reclaim_space`.
+
+        It waits in a thread, which also calls `on_progress`.
+        """
+        admin = Admin(self._client._connection)
+        work = partial_call(admin.reclaim_space, nodes, timeout=timeout)
+        return await run_cancellable(work, on_progress)
+
     async def where(
         self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
     ) -> Placement:

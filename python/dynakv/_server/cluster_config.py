@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Protocol
 
 from dynakv._common.arguments import Seconds
-from dynakv._common.exceptions import ConfigError
+from dynakv._common.exceptions import ConfigError, StorageError
 from dynakv._core import Member
 from dynakv._server.config import BucketChanges, NodeConfig, nth_address
 
@@ -100,6 +101,15 @@ def front_end_addresses(template: NodeConfig, index: int) -> dict[str, Any]:
     return {name: nth_address(getattr(template, name), index) for name in ("http", "resp")}
 
 
+@contextmanager
+def _as_storage_error() -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise StorageError(f"cannot use the cluster's directory: {error}") from error
+
+
+@_as_storage_error()
 def first_members(directory: Path, names: list[str]) -> list[str]:
     """Return those of the nodes with which a directory's cluster began; a new one, with all."""
     path = directory / FIRST_MEMBERS_FILE
@@ -109,6 +119,7 @@ def first_members(directory: Path, names: list[str]) -> list[str]:
     return [name for name in names if name in known]
 
 
+@_as_storage_error()
 def load_addresses(directory: Path) -> dict[str, str]:
     """Return where the nodes of a kept directory listened, by name."""
     try:
@@ -118,6 +129,7 @@ def load_addresses(directory: Path) -> dict[str, str]:
     return content
 
 
+@_as_storage_error()
 def save_addresses(directory: Path, members: list[Member]) -> None:
     """Remember where nodes listen: their layout names these addresses."""
     content = {member.name: member.address for member in members}

@@ -40,6 +40,10 @@ class PeerStatus:
         if that has not happened since the node started.
     silent_for : float
         Seconds since a suspect or dead peer was last heard from; otherwise 0.
+    disk_full : bool
+        Whether the peer's disk was full when it last reported.
+    disk_total_bytes, disk_free_bytes : int
+        The disk of a non-member when it connected; otherwise 0. Members report theirs as counters.
 
     Notes
     -----
@@ -58,6 +62,9 @@ class PeerStatus:
     connected: bool = False
     equal_ago: float | None = None
     silent_for: float = 0.0
+    disk_full: bool = False
+    disk_total_bytes: int = 0
+    disk_free_bytes: int = 0
 
     def __post_init__(self) -> None:
         seventh: object = self.zone
@@ -119,6 +126,12 @@ class NodeStatus:
     def hints_pending(self) -> int:
         """The number of undelivered hints that the node holds for other nodes."""
         return self.counters.get("hints_pending", 0)
+
+    @property
+    def corrupt_files(self) -> tuple[str, ...]:
+        """The names of up to eight files in the node's folder ``db`` that are corrupt."""
+        prefix = "node.corrupt_file."
+        return tuple(name.removeprefix(prefix) for name in self.counters if name.startswith(prefix))
 
 
 @dataclass(frozen=True)

@@ -95,6 +95,15 @@ class SimFaults:
         self._native.limit_room(self._node(i), room if on else None)
         self._native.disk_full(self._node(i), on and room is None)
 
+    def disk_capacity(self, i: int, size: int | None) -> None:
+        """Limit a node's disk to `size` bytes of objects and hints; None removes the limit.
+
+        At the limit, the node behaves as after `disk_full`, until deletes make space.
+        """
+        if size is not None:
+            check_number("size", size, 0, 1 << 40)
+        self._native.disk_capacity(self._node(i), size)
+
     def _node(self, i: int) -> int:
         check_number("node", i, 0, self._count - 1)
         return i

@@ -25,6 +25,7 @@ from dynakv.cli import (
     _lock,
     _merkle,
     _plan,
+    _reclaim,
     _repair,
     _resolve,
     _scan,
@@ -100,6 +101,7 @@ app.command(rich_help_panel=_LOOK)(_cluster.where)
 app.add_typer(_plan.app, name="cluster", rich_help_panel=_LOOK)
 app.add_typer(_buckets.app, name="bucket", rich_help_panel=_LOOK)
 app.command(rich_help_panel=_LOOK)(_repair.repair)
+app.command(rich_help_panel=_LOOK)(_reclaim.reclaim)
 app.command(rich_help_panel=_LOOK)(_merkle.merkle)
 app.command(rich_help_panel=_LOOK)(_verify.verify)
 app.command(rich_help_panel=_USE)(_data.get)

@@ -9,13 +9,13 @@ from pathlib import Path
 from typing import Annotated, Any
 
 import typer
-from rich.filesize import decimal
 
 import dynakv
+from dynakv._admin.disk_health import corruption, space_warning
 from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.mismatches import mismatches
 from dynakv._admin.ownership import Ownership, fair_shares, ownership
-from dynakv._common.reading import by_name, counted
+from dynakv._common.reading import by_name, counted, readable_size
 from dynakv.cli._connecting import certificate_in_use, connect
 from dynakv.cli._doctor import examine
 from dynakv.cli._encodings import bytes_as_data, text_as_bytes
@@ -36,6 +36,8 @@ def _health(node: dynakv.NodeStatus, nodes: Sequence[dynakv.NodeStatus] = ()) ->
         peers = (peer for other in nodes for peer in other.peers if peer.id == node.id)
         seconds = max((peer.silent_for for peer in peers), default=0.0)
         return f"down{f' for {_span(seconds)}' if seconds else ''} ({node.error})"
+    if node.corrupt_files:
+        return "corrupt data"
     if node.counters.get("node.disk_full"):
         return "disk full"
     if node.recovering:
@@ -88,12 +90,16 @@ def _shown_others(nodes: list[dynakv.NodeStatus]) -> list[dynakv.PeerStatus]:
     return list(shown.values())
 
 
-def _disk_warning(node: dynakv.NodeStatus) -> str:
-    free, total = (node.counters.get(f"node.disk_{name}_bytes", 0) for name in ("free", "total"))
-    space = f" ({decimal(free)} of {decimal(total)} free)" if total else ""
-    if node.counters.get("node.disk_full"):
-        return f"{node.name}: disk full{space}; it refuses puts until space is freed"
-    return f"{node.name}: low disk space{space}" if node.counters.get("node.disk_low") else ""
+def _print_disks(nodes: list[dynakv.NodeStatus]) -> None:
+    names = ("store_live", "store_reclaimable", "disk_free", "disk_reserve")
+    counters = [f"node.{name}_bytes" for name in names]
+    rows = [
+        [node.name, *(readable_size(node.counters[counter]) for counter in counters)]
+        for node in nodes
+        if all(counter in node.counters for counter in counters)
+    ]
+    if rows:
+        print_table(["disk of", ">live", ">reclaimable", ">free", ">reserve"], rows)
 
 
 def _print_summary(
@@ -105,7 +111,7 @@ def _print_summary(
     disks = f", {full} with a full disk" if full else ""
     away = f"; {counted(hints, 'hint')} pending" if hints else ""
     say(f"{up} of {len(nodes)} nodes are up{disks}; layout {layout.version}{away}")
-    for warning in filter(None, map(_disk_warning, nodes)):
+    for warning in filter(None, map(space_warning, nodes)):
         say(warning)
     if pending:
         is_settled = layout.stage == "settled"
@@ -126,7 +132,7 @@ def _copies_left(
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
     """Show the state of each node.
 
-    The output also reports pending hints, low disk space, membership changes in progress,
+    The output also reports pending hints, disk use, corrupt files, membership changes in progress,
     under-replicated slots, and settings that differ between members or from the cluster's.
     """
     with connect(at, timeout) as client:
@@ -136,18 +142,19 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     copies = _copies_left(layout, nodes)
     up = sum(node.state == "up" for node in nodes)
     pending = missing_moves(layout, nodes)
-    differing = [str(each) for each in mismatches(layout, nodes)]
+    differing = [str(each) for each in (*corruption(nodes), *mismatches(layout, nodes))]
     if as_json:
         members = [
             asdict(node)
             | {"hints_pending": node.hints_pending, "incomplete_slots": len(node.incomplete_slots)}
             | {name: bool(node.counters.get(f"node.{name}")) for name in ("disk_full", "disk_low")}
+            | {"corrupt_files": node.corrupt_files}
             for node in nodes
         ]
         others = [asdict(peer) for peer in _others(nodes)]
         data = {"layout_version": version, "up": up, "members": members, "non_members": others}
         change = {"stage": layout.stage, "moves_left": pending}
-        warnings = [warning for warning in map(_disk_warning, nodes) if warning] + differing
+        warnings = [warning for warning in map(space_warning, nodes) if warning] + differing
         print_data(data | {"copies_left": copies, **change, "warnings": warnings})
         return
     print_table(
@@ -181,6 +188,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
             for peer in _shown_others(nodes)
         ],
     )
+    _print_disks(nodes)
     _print_summary(layout, nodes, pending)
     _print_front_ends(nodes)
     for warning in differing:
@@ -356,7 +364,8 @@ def doctor(
 
     Checks the installation, free disk space, fsync latency, the open file limit, the port and clock
     synchronisation. With dynakv --tls DIR doctor, it also checks the certificate. If a cluster is
-    running, it compares the nodes' settings. The exit code is 1 if a check fails.
+    running, it compares the nodes' settings, and reports their full disks and corrupt files. The
+    exit code is 1 if a check fails.
     """
     directory = directory or Path(tempfile.gettempdir())
     findings = examine(directory, listen, certificate_in_use(), at)

@@ -255,8 +255,9 @@ def check_port(listen: str) -> Iterator[Finding]:
 
 
 def check_settings(at: str | None, listen: str) -> Iterator[Finding]:
-    """The configurations of a running cluster's nodes agree with it, and with each other."""
+    """A running cluster's disks are sound, and its nodes' configurations agree."""
     from dynakv import DynakvError
+    from dynakv._admin.disk_health import corruption, space_warning
     from dynakv._admin.mismatches import mismatches
     from dynakv.cli._connecting import connect
 
@@ -271,6 +272,10 @@ def check_settings(at: str | None, listen: str) -> Iterator[Finding]:
         detail = "not checked: " + " ".join(error.message.split())
         yield Finding("settings", "warn", detail, "name a running node with --at")
         return
+    for corrupt in corruption(statuses):
+        yield Finding("data", "fail", corrupt.problem, corrupt.remedy)
+    for warning in filter(None, map(space_warning, statuses)):
+        yield Finding("data", "warn", warning, "delete data, free space on the disk, or add nodes")
     for mismatch in found:
         yield Finding("settings", "warn", mismatch.problem, mismatch.remedy)
     if not found:

@@ -15,6 +15,7 @@ from rich.filesize import decimal
 
 import dynakv
 from dynakv._admin.data_loss import DataLossWarning
+from dynakv._admin.disk_use import DiskSpaceWarning, shortage_warning
 from dynakv._admin.member_changes import copy_bytes, plan_change, unfinished_work
 from dynakv._admin.obstacles import down_members, listed, obstacles
 from dynakv._common.clock import monotonic
@@ -125,8 +126,8 @@ def plan(
 ) -> None:
     """Preview a membership change without applying it.
 
-    Shows how much data would move, how balanced the result would be, and which failures the cluster
-    would then tolerate.
+    Shows how much data would move, whether it fits on the disks, how balanced the result would be,
+    and which failures the cluster would then tolerate.
     """
     with connect(at, timeout) as client:
         statuses = client.admin.status()
@@ -195,6 +196,7 @@ def change(
             _check_handover(planned, client.admin.status())
         try:
             with warnings.catch_warnings(action="ignore", category=DataLossWarning):
+                warnings.simplefilter("ignore", DiskSpaceWarning)
                 client.admin.commit(planned, force=force, timeout=timeout)
         except dynakv.QuorumTimeout:  # the change may still be chosen
             _tell(_consequences(planned))
@@ -278,9 +280,12 @@ def _wait(client: dynakv.Client, stall_timeout: float, *, tells: bool) -> None:
             return
         causes = obstacles(layout, statuses)
         left = _total(statuses, "slots_to_copy")
-        records = _total(statuses, "recovered_records") + _total(statuses, "handed_over")
-        if not causes or progress != (layout.version, left, records):
-            progress, progress_at = (layout.version, left, records), now
+        # A full node completes empty slots and fetches records again, but cannot finish.
+        with_space = [each for each in statuses if not each.counters.get("node.disk_full")]
+        records = _total(with_space, "recovered_records") + _total(statuses, "handed_over")
+        reached = (layout.version, _total(with_space, "slots_to_copy"), records)
+        if not causes or progress != reached:
+            progress, progress_at = reached, now
         elif stall_timeout and now - progress_at >= stall_timeout:
             raise dynakv.RequestTimeout(
                 f"the change made no progress for {stall_timeout:g} s, and is still pending: "
@@ -310,8 +315,10 @@ def _tell(lines: Sequence[str]) -> None:
 
 
 def _consequences(planned: dynakv.Plan) -> list[str]:
-    """Return what declaring members dead costs."""
+    """Return what declaring members dead costs, and which disks are too small."""
     lines = [f"{'DATA LOSS' if x.slots_lost else 'warning'}: {x}" for x in planned.data_loss]
+    if shortage := shortage_warning(planned.disk_use):
+        lines.append(f"warning: {shortage}")
     if planned.cancels_change:
         lines.append(
             "this cancels the change in progress; afterwards, check dynakv ring and repeat "
@@ -322,7 +329,8 @@ def _consequences(planned: dynakv.Plan) -> list[str]:
 
 def _consequences_as_data(planned: dynakv.Plan) -> dict[str, object]:
     losses = [asdict(loss) | {"fraction_lost": loss.fraction_lost} for loss in planned.data_loss]
-    return {"data_loss": losses, "cancels_change": planned.cancels_change}
+    disks = [asdict(disk) | {"fits": disk.fits} for disk in planned.disk_use]
+    return {"data_loss": losses, "cancels_change": planned.cancels_change, "disk_use": disks}
 
 
 def _amount(planned: dynakv.Plan) -> str:
@@ -361,6 +369,11 @@ def _print(planned: dynakv.Plan) -> None:
     ]
     if rows:
         print_table(["node", ">slots before", ">after", ">outgoing", ">incoming"], rows)
+    if disks := [
+        [disk.name, *map(decimal, (disk.total, disk.before, disk.peak, disk.after, disk.limit))]
+        for disk in planned.disk_use
+    ]:
+        print_table(["disk of", ">size", ">used now", ">peak", ">afterwards", ">limit"], disks)
     say(f"{_amount(planned)} would move; the theoretical minimum is {planned.least:,}")
     name, excess = planned.heaviest, planned.excess
     say(f"the most loaded node would be {name}, {excess:.1f} slots above its fair share")

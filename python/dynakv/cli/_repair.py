@@ -10,6 +10,7 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
+from dynakv._admin.disk_health import corruption
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name
 from dynakv._server.status import equal_ago_of_pairs
@@ -33,6 +34,7 @@ class _Finding:
     left: str  # what is not equal yet; "" = nothing
     data: dict[str, Any] = field(default_factory=dict)
     rows: list[list[str]] = field(default_factory=list)
+    corruption: list[str] = field(default_factory=list)  # no waiting ends it
 
 
 @reports_errors
@@ -68,7 +70,7 @@ def repair(
     """Show when anti-entropy last found each pair of nodes in sync.
 
     Nodes repair divergent replicas automatically in the background; this command only reports the
-    progress.
+    progress. --wait fails at once if a node has a corrupt file.
     """
     with connect(hosts or at) as client:
         look = _pairs_of(client, Progress(client) if wait else None)
@@ -81,6 +83,8 @@ def repair(
         print_table(["nodes", "last in sync"], found.rows)
     else:
         say(found.summary)
+    for warning in found.corruption:
+        say(f"warning: {warning}", stderr=True)
 
 
 def _wait(look: Callable[[], _Finding], timeout: float, *, tells: bool) -> _Finding:
@@ -95,6 +99,8 @@ def _wait(look: Callable[[], _Finding], timeout: float, *, tells: bool) -> _Find
         if tells and found.summary != told:
             say(found.summary, stderr=True)
             told = found.summary
+        if found.corruption:
+            raise dynakv.CorruptionError("; ".join(found.corruption))
         if not found.left:
             return found
         if monotonic() - began > timeout:
@@ -140,6 +146,7 @@ def _pairs_of(client: dynakv.Client, progress: Progress | None) -> Callable[[], 
                 [" and ".join(pair), "not yet" if ago is None else f"{ago:.0f} s ago"]
                 for pair, ago in pairs.items()
             ],
+            [str(each) for each in corruption(statuses)],
         )
 
     return look

@@ -56,7 +56,9 @@ class Progress:
         if not left or monotonic() - self._made_at >= _EVERY_S:
             self._made = self._sent(statuses) + self._differing(left)
             self._made_at = monotonic()
-        return [f"{node.name} is down" for node in statuses if node.state == "down"] + self._made
+        down = [f"{node.name} is down" for node in statuses if node.state == "down"]
+        full = [node.name for node in statuses if left and node.counters.get("node.disk_full")]
+        return down + [f"the disk of {name} is full" for name in full] + self._made
 
     def _sent(self, statuses: Sequence[dynakv.NodeStatus]) -> list[str]:
         total = sum(node.counters.get("anti_entropy_sent", 0) for node in statuses)

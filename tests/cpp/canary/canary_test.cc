@@ -89,11 +89,27 @@ TEST_F(CanaryTest, I10AReadThatShowsADeletedValueIsCaught) {
   EXPECT_TRUE(is_ever_reported("I10"));
 }
 
+TEST_F(CanaryTest, I22AFullDiskThatTakesValuesOrRefusesDeletesIsCaught) {
+  PlanLimits limits = small_plans(1);
+  limits.small_disks_percent = 100;
+  for (const Canary each : {Canary::replicas_ignore_reserve, Canary::full_disk_refuses_deletes}) {
+    planted_canary = &row_of(each);
+    bool is_caught = false;
+    for (std::uint64_t seed = 1; seed <= 50 && !is_caught; ++seed) {
+      const RunResult result = run_plan(draw_plan(seed, limits));
+      is_caught = std::ranges::count(result.violations, "I22", &Violation::invariant) != 0;
+    }
+    EXPECT_TRUE(is_caught) << row_of(each).name;
+  }
+}
+
 // Those that take a removed member, a day or an exact course of events are planted in the other
-// files of this folder. The first two have their tests above.
+// files of this folder. The first four have their tests above.
 const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(Canary::replica_misses_delete),
     &row_of(Canary::read_misses_delete),
+    &row_of(Canary::replicas_ignore_reserve),
+    &row_of(Canary::full_disk_refuses_deletes),
     &row_of(DomainCanary::removed_member_returns),
     &row_of(DomainCanary::late_incarnation_wins),
     &row_of(Canary::incarnation_from_clock),

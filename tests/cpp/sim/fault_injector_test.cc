@@ -202,7 +202,7 @@ TEST(PlannedFaults, OnePlanInTenHasASingleKindAndThatCanBeAny) {
   constexpr std::uint64_t kPlans = 10'000;
   PlanLimits limits;
   limits.operation_count = 1;
-  limits.excess_loss_percent = 0;
+  limits.excess_loss_percent = limits.small_disks_percent = 0;
   std::set<FaultKind> alone;
   int with_faults = 0;
   int single = 0;

@@ -25,6 +25,7 @@ inline void ask_plainly(PlanLimits& limits) {
   limits.typed_percent = 0;
   limits.frontends_percent = 0;
   limits.small_thresholds_percent = 0;
+  limits.small_disks_percent = 0;
 }
 
 /// Before 2026-11-22: the end of a partition ended all, witnesses were away by chance only, and

@@ -9,7 +9,7 @@ import shutil
 import socket
 import subprocess
 import sys
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 import dynakv
 import pytest
@@ -17,6 +17,7 @@ import pytest
 PATIENCE_S = 120
 # Shards, HTTP and Redis each get a run of four ports.
 PORTS_PER_MACHINE = 12
+SERVE = (sys.executable, "-u", "-m", "dynakv", "serve")
 
 
 def _toml(value):
@@ -31,6 +32,7 @@ class Machines:
     def __init__(self, directory, wait_until):
         self.directory = directory
         self.processes = {}
+        self.launcher = []  # a command that runs each server
         self._wait_until = wait_until
         self._ports = {}
 
@@ -78,7 +80,7 @@ class Machines:
         for name in names:
             with (self.directory / f"{name}.log").open("w") as log:
                 self.processes[name] = subprocess.Popen(
-                    [sys.executable, "-u", "-m", "dynakv", "serve", "-c", f"{name}.toml", *options],
+                    [*self.launcher, *SERVE, "-c", f"{name}.toml", *options],
                     cwd=self.directory,
                     stdout=log,
                     stderr=log,
@@ -120,8 +122,8 @@ class Machines:
         options = dynakv.RequestOptions(timeout=30)
         return dynakv.connect(self.address(name), connect_timeout=30, options=options, **arguments)
 
-    def run(self, name, *words):
-        """Run a command against a machine, and return its output."""
+    def run(self, name, *words, exit_code=0):
+        """Run a command against a machine; return its output, and its errors if it must fail."""
         done = subprocess.run(
             [sys.executable, "-m", "dynakv", *words],
             cwd=self.directory,
@@ -131,8 +133,16 @@ class Machines:
             timeout=PATIENCE_S * 2,
             check=False,
         )
-        assert done.returncode == 0, done.stdout + done.stderr
-        return done.stdout
+        assert done.returncode == exit_code, done.stdout + done.stderr
+        return done.stdout + (done.stderr if exit_code else "")
+
+    def store_bytes(self, name):
+        """Return the size of the files in a machine's store."""
+        total = 0
+        for file in (self.directory / name / "db").iterdir():
+            with suppress(FileNotFoundError):
+                total += file.stat().st_size
+        return total
 
     def wait_until_known(self, name, *nodes):
         """Wait until the cluster of a machine has heard of these nodes."""
@@ -163,3 +173,24 @@ def machines(tmp_path, wait_until):
     made = Machines(tmp_path, wait_until)
     yield made
     made.kill(*made.processes)
+
+
+@pytest.fixture
+def mount(machines):
+    """Return ``mount(name, *arguments)``, which gives a machine a file system of its own."""
+    mounted = set()
+
+    def unmount(path):
+        subprocess.run(["umount", "--lazy", path], check=True)
+
+    def mount_disk(name, *arguments):
+        path = machines.directory / name
+        path.mkdir(exist_ok=True)
+        if path in mounted:
+            unmount(path)
+        subprocess.run(["mount", *arguments, path], check=True)
+        mounted.add(path)
+
+    yield mount_disk
+    for path in mounted:
+        unmount(path)

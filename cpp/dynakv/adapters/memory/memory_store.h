@@ -41,6 +41,7 @@ class MemoryStore : public DurableStore {
   Status write_step() override;
   Status sync() override;
   std::uint64_t object_bytes() const override { return of(Space::objects).bytes(); }
+  std::uint64_t hint_bytes() const { return of(Space::hints).bytes(); }
 
   /// Forgets the pending batch, as the end of the process would.
   void drop_pending();

@@ -6,18 +6,26 @@
 
 namespace dynakv {
 
-RocksDbHealth::RocksDbHealth(rocksdb::Env& env, std::string directory, std::uint64_t reserve_bytes)
-    : env_(env), directory_(std::move(directory)), reserve_bytes_(reserve_bytes) {
-  below_reserve_ = !has_reserve();
+namespace {
+
+CompactionObstacle obstacle_in(const rocksdb::Status& status) {
+  if (is_no_space(status)) return CompactionObstacle::no_space;
+  const bool is_of_table = status.IsCorruption() && !table_named_in(status.ToString()).empty();
+  return is_of_table ? CompactionObstacle::corruption : CompactionObstacle::none;
 }
 
-StoreCondition RocksDbHealth::condition(rocksdb::DB& db) {
-  if (!failed_ && (writes_stopped_ || below_reserve_) && ++calls_ % kCheckedCalls == 0) {
-    try_to_recover(db);
-  }
+}  // namespace
+
+StoreCondition RocksDbHealth::condition(rocksdb::DB& db, std::size_t pending_bytes) {
+  const auto is_full = [&] { return writes_stopped_ || space_.is_full(bytes_ + pending_bytes); };
+  if (!failed_ && is_full() && ++calls_ % kCheckedCalls == 0) try_to_recover(db);
   if (failed_) return StoreCondition::failed;
-  const bool full = writes_stopped_ || below_reserve_;
-  return full ? StoreCondition::disk_full : StoreCondition::healthy;
+  return is_full() ? StoreCondition::disk_full : StoreCondition::healthy;
+}
+
+CompactionObstacle RocksDbHealth::take_obstacle(std::uint32_t family) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return std::exchange(obstacles_[family], CompactionObstacle::none);
 }
 
 std::optional<Error> RocksDbHealth::failure() const {
@@ -35,15 +43,25 @@ Error RocksDbHealth::note_failure(Error error) {
 
 void RocksDbHealth::note_step(std::size_t bytes) {
   bytes_ += bytes;
-  if (++steps_ < kCheckedSteps && bytes_ < kCheckedBytes) return;
+  space_.note_written(bytes);
+  if (++steps_ >= kCheckedSteps || bytes_ >= kCheckedBytes) measure_space();
+}
+
+void RocksDbHealth::measure_space() {
   steps_ = 0;
   bytes_ = 0;
-  below_reserve_ = !has_reserve();
+  space_.measure();
 }
 
 void RocksDbHealth::try_to_recover(rocksdb::DB& db) {
-  below_reserve_ = !has_reserve();
-  if (below_reserve_ || !writes_stopped_ || failed_) return;
+  measure_space();
+  if (!writes_stopped_ || failed_) return;
+  // Compression may make a flush fit that can_flush() does not expect to.
+  const auto now = std::chrono::steady_clock::now();
+  const bool may_try =
+      has_upkeep_ && now >= next_resume_at_ && space_.free_bytes() >= RocksDbSpace::kLogMarginBytes;
+  if (!may_try && !space_.can_flush()) return;
+  next_resume_at_ = now + kResumeInterval;
   const rocksdb::Status status = db.Resume();
   if (status.ok()) {
     writes_stopped_ = false;
@@ -55,6 +73,10 @@ void RocksDbHealth::try_to_recover(rocksdb::DB& db) {
 void RocksDbHealth::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                       rocksdb::Status* status) {
   const bool compaction = reason == rocksdb::BackgroundErrorReason::kCompaction;
+  if (compaction && has_upkeep_ && obstacle_in(*status) != CompactionObstacle::none) {
+    *status = rocksdb::Status::OK();
+    return;
+  }
   if (is_no_space(*status) && reason != rocksdb::BackgroundErrorReason::kWriteCallback) {
     // A compaction without space changes nothing and stops nothing; the reserve reports the lack of
     // space.
@@ -69,19 +91,23 @@ void RocksDbHealth::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
   Error error = error_of(*status, "the store has failed");
   // disk_full would promise that it ends by itself.
   if (error.code == ErrorCode::disk_full) error.code = ErrorCode::storage;
+  if (error.code == ErrorCode::corruption) error.message += kRejoinRemedy;
   note_failure(std::move(error));
+}
+
+void RocksDbHealth::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) {
+  const CompactionObstacle obstacle = obstacle_in(info.status);
+  if (obstacle == CompactionObstacle::none) return;
+  if (obstacle == CompactionObstacle::corruption) {
+    corrupt_tables_.add(table_named_in(info.status.ToString()));
+  }
+  const std::lock_guard<std::mutex> lock(mutex_);
+  obstacles_[info.cf_id] = obstacle;
 }
 
 void RocksDbHealth::OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status,
                                          bool* auto_recovery) {
   *auto_recovery = false;
-}
-
-bool RocksDbHealth::has_reserve() const {
-  if (reserve_bytes_ == 0) return true;
-  std::uint64_t free_bytes = 0;
-  const rocksdb::Status status = env_.GetFreeSpace(directory_, &free_bytes);
-  return !status.ok() || free_bytes >= reserve_bytes_;
 }
 
 }  // namespace dynakv

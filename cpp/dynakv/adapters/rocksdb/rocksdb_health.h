@@ -7,29 +7,43 @@
 // the log itself is a failure: 7.8.3 goes on with a new log whose first record was torn, and the
 // next write then ends the process in an assertion. The reserve exists to prevent that. RocksDB's
 // automatic recovery is off: it would retry at times of its own choosing, and after failed syncs.
+// Invariant 3: a compaction that lacks space or meets a corrupt table has changed nothing. In a
+// store with upkeep it is only an obstacle (RocksDbCompactionSwitch), and no error of the database.
 //
-// Threads: note_* and failure() any; the rest one strand.
+// Threads: condition(), note_step() and try_to_recover() one strand; the rest any.
 #pragma once
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
 #include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
 
+#include "dynakv/adapters/rocksdb/rocksdb_corrupt_tables.h"
+#include "dynakv/adapters/rocksdb/rocksdb_space.h"
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
 
+enum class CompactionObstacle : std::uint8_t { none, no_space, corruption };
+
 class RocksDbHealth final : public rocksdb::EventListener {
  public:
-  /// `reserve_bytes`: below so much free space the disk counts as full; 0 never.
-  RocksDbHealth(rocksdb::Env& env, std::string directory, std::uint64_t reserve_bytes);
+  /// REQUIRES: `space` outlives the database.
+  RocksDbHealth(RocksDbSpace& space, bool has_upkeep) : space_(space), has_upkeep_(has_upkeep) {}
 
-  StoreCondition condition(rocksdb::DB& db);
+  /// `pending_bytes`: of the batch that is not written yet.
+  StoreCondition condition(rocksdb::DB& db, std::size_t pending_bytes);
+
+  RocksDbCorruptTables& corrupt_tables() { return corrupt_tables_; }
+  /// Why a compaction of this column family has failed; once.
+  CompactionObstacle take_obstacle(std::uint32_t family);
 
   /// The first failure, if there was one.
   std::optional<Error> failure() const;
@@ -51,6 +65,7 @@ class RocksDbHealth final : public rocksdb::EventListener {
 
   // RocksDB's threads call these.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
+  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason reason, rocksdb::Status status,
                             bool* auto_recovery) override;
 
@@ -60,22 +75,24 @@ class RocksDbHealth final : public rocksdb::EventListener {
   /// While the disk is full: how many calls of condition() there are between two checks of the
   /// space.
   static constexpr std::size_t kCheckedCalls = 16;
+  static constexpr std::chrono::seconds kResumeInterval{5};
 
-  bool has_reserve() const;
+  void measure_space();
 
-  rocksdb::Env& env_;
-  const std::string directory_;
-  const std::uint64_t reserve_bytes_;
+  RocksDbSpace& space_;
+  const bool has_upkeep_;
+  RocksDbCorruptTables corrupt_tables_;
 
   std::atomic<bool> failed_{false};
   std::atomic<bool> writes_stopped_{false};
   mutable std::mutex mutex_;
   std::optional<Error> failure_;
+  std::map<std::uint32_t, CompactionObstacle> obstacles_;
 
-  bool below_reserve_ = false;
   std::size_t steps_ = 0;
   std::size_t bytes_ = 0;
   std::size_t calls_ = 0;
+  std::chrono::steady_clock::time_point next_resume_at_;
 };
 
 }  // namespace dynakv

@@ -18,6 +18,15 @@ namespace {
 
 constexpr std::uint64_t kReserveBytesMax = std::uint64_t{1} << 30;
 constexpr std::uint64_t kReserveShare = 20;  // 5 %
+/// Memtables and tables are at most these parts of the file system, but no smaller than the third.
+constexpr std::uint64_t kMemtablesPerDisk = 128;
+constexpr std::uint64_t kTablesPerDisk = 512;
+constexpr std::uint64_t kFittedBytesMin = 1 << 20;
+/// The base level grows with the compactions' debt, and the reserve with the base level.
+constexpr std::uint64_t kDebtsPerDisk = 4;
+/// A table overlaps ten of the next level, on average. RocksDB's default is 25.
+constexpr std::uint64_t kTablesPerCompaction = 12;
+constexpr std::uint64_t kBaseLevelTablesMax = 8;
 constexpr std::size_t kMemtableBytesMin = 64 << 10;
 /// Tables reach the disk in pieces of this size, so that syncs of the log come in between: with 1
 /// MiB at a time, one sync in a hundred took 2.5 ms instead of 0.7.
@@ -77,7 +86,11 @@ rocksdb::ColumnFamilyOptions family_options(const RocksDbOptions& store, std::si
   options.memtable_prefix_bloom_size_ratio = 0.015;  // some 25 bits for an object of 100 bytes
   // As a list: without one, 7.8.3 moves young tables down one by one instead of merging them.
   options.compression_per_level = {compression()};
-  options.max_bytes_for_level_base = kBaseLevelBytes;
+  options.soft_pending_compaction_bytes_limit = store.compaction_debt_bytes;
+  options.target_file_size_base = store.table_bytes;
+  options.max_compaction_bytes = compaction_bytes_of(store);
+  options.max_bytes_for_level_base =
+      std::min(kBaseLevelBytes, kBaseLevelTablesMax * store.table_bytes);
   options.level_compaction_dynamic_level_bytes = true;
   return options;
 }
@@ -99,6 +112,8 @@ rocksdb::DBOptions database_options(const RocksDbOptions& options) {
   db.max_file_opening_threads = 1;
   // Spaces that are rarely written must not hold back old logs: bounds log and restart.
   db.max_total_wal_size = std::max(options.memtable_bytes, kMemtableBytesMin) * 4;
+  // It would allocate a memtable's size for each WAL file, and ignore a failure (RocksDbLogSpace).
+  db.allow_fallocate = false;
   db.bytes_per_sync = kTableWriteBytes;
   db.writable_file_max_buffer_size = kTableWriteBytes;
   db.compaction_readahead_size = kTableReadBytes;
@@ -160,12 +175,22 @@ rocksdb::ReadOptions scan_options() {
   return options;
 }
 
-std::uint64_t reserve_bytes_of(const RocksDbOptions& options) {
-  if (options.reserve_bytes) return *options.reserve_bytes;
+std::uint64_t compaction_bytes_of(const RocksDbOptions& options) {
+  return kTablesPerCompaction * options.table_bytes;
+}
+
+void fit_to_disk(RocksDbOptions& options) {
   struct statvfs info {};
-  if (options.env != nullptr || ::statvfs(options.directory.c_str(), &info) != 0) return 0;
-  const std::uint64_t size = std::uint64_t{info.f_frsize} * info.f_blocks;
-  return std::min(kReserveBytesMax, size / kReserveShare);
+  const bool is_known = options.env == nullptr && ::statvfs(options.directory.c_str(), &info) == 0;
+  const std::uint64_t size = is_known ? std::uint64_t{info.f_frsize} * info.f_blocks : 0;
+  if (!options.reserve_bytes) {
+    options.reserve_bytes = std::min(kReserveBytesMax, size / kReserveShare);
+  }
+  if (size == 0) return;
+  const auto part = [size](std::uint64_t count) { return std::max(size / count, kFittedBytesMin); };
+  options.memtable_bytes = std::min<std::uint64_t>(options.memtable_bytes, part(kMemtablesPerDisk));
+  options.table_bytes = std::min(options.table_bytes, part(kTablesPerDisk));
+  options.compaction_debt_bytes = std::min(options.compaction_debt_bytes, part(kDebtsPerDisk));
 }
 
 }  // namespace dynakv

@@ -36,7 +36,11 @@ rocksdb::ReadOptions read_options();
 /// For each scan: what read_options() has, and an error in any table ends the scan (B43).
 rocksdb::ReadOptions scan_options();
 
-/// `options.reserve_bytes`, or the default for the directory's file system (0 when unknown).
-std::uint64_t reserve_bytes_of(const RocksDbOptions& options);
+/// The inputs of one compaction below level 0, about.
+std::uint64_t compaction_bytes_of(const RocksDbOptions& options);
+
+/// Sets the default of `reserve_bytes` for the directory's file system (0 when unknown). On a small
+/// one, it makes memtables and tables smaller, so that compactions need only a small share of it.
+void fit_to_disk(RocksDbOptions& options);
 
 }  // namespace dynakv

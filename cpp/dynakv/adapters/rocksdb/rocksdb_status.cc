@@ -78,6 +78,9 @@ Error open_error(const rocksdb::Status& status, const std::string& directory) {
   // A missing CURRENT is InvalidArgument, another missing file PathNotFound.
   if (status.IsInvalidArgument() || status.IsPathNotFound()) error.code = ErrorCode::corruption;
   if (error.code == ErrorCode::corruption) error.message += kRejoinRemedy;
+  if (error.code == ErrorCode::disk_full) {
+    error.message += "; free as much disk space as the *.log files there take, and start again";
+  }
   return error;
 }
 

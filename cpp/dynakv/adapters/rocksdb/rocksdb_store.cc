@@ -24,8 +24,11 @@
 #include "dynakv/adapters/rocksdb/rocksdb_read_ahead.h"
 #include "dynakv/adapters/rocksdb/rocksdb_scan.h"
 #include "dynakv/adapters/rocksdb/rocksdb_setup.h"
+#include "dynakv/adapters/rocksdb/rocksdb_space_env.h"
 #include "dynakv/adapters/rocksdb/rocksdb_status.h"
 #include "dynakv/adapters/rocksdb/rocksdb_table_env.h"
+#include "dynakv/adapters/rocksdb/rocksdb_upkeep.h"
+#include "dynakv/base/check.h"
 
 namespace dynakv {
 namespace {
@@ -41,8 +44,6 @@ void stop_counting_on_this_thread() {
 
 /// Between the sizes that were measured: 100 bytes, and 4,000.
 constexpr std::size_t kSmallObjectBytes = 512;
-/// After reclaim_space(), a file with this share of deletions is compacted.
-constexpr double kReclaimDeletionRatio = 0.2;
 /// A file with a run of this many deletions is compacted, since scans step over each of them.
 constexpr std::size_t kDeletionRun = 16384;
 
@@ -70,21 +71,23 @@ struct RocksDbStore::Parts {
   std::size_t fetch(BytesView object_key);
   /// After each change of the set of tables, on RocksDB's threads.
   void note_tables();
+  /// Passes on the error of a read, and tells the upkeep of corruption.
+  tl::unexpected<Error> read_failed(Error error);
 
   RocksDbOptions options;
   RocksDbTableEnv table_env{env()};
   RocksDbLogEnv log_env{table_env, options.log_zero_bytes};
   RocksDbPrivateEnv private_env{log_env};
+  RocksDbSpace disk_space{env(), options.directory, options.reserve_bytes.value_or(0)};
+  /// Both are for the upkeep.
+  std::optional<RocksDbLogSpace> log_space;
+  std::optional<RocksDbSpaceEnv> space_env;
   std::optional<RocksDbThreads> threads;
   RocksDbLogGaps log_gaps;
   std::unique_ptr<RocksDbMark> mark;
-  std::shared_ptr<RocksDbHealth> health;
+  std::shared_ptr<RocksDbHealth> health =
+      std::make_shared<RocksDbHealth>(disk_space, options.has_upkeep);
   std::shared_ptr<rocksdb::Cache> block_cache;
-  /// Marks files with long runs of deletions, and more once reclaim_space() gives it a ratio.
-  std::shared_ptr<rocksdb::CompactOnDeletionCollectorFactory> deletions =
-      rocksdb::NewCompactOnDeletionCollectorFactory(2 * kDeletionRun, kDeletionRun);
-  /// The pending batch is to be flushed once it is written.
-  bool must_flush = false;
   /// Null when nothing bounds compactions.
   std::shared_ptr<RocksDbPace> pace;
   /// False while the mark must stay as it was found.
@@ -94,6 +97,7 @@ struct RocksDbStore::Parts {
   std::mutex closing;
   /// What is above serves its threads until it is gone.
   std::unique_ptr<rocksdb::DB> db;
+  std::optional<RocksDbUpkeep> upkeep;
   RocksDbEmptyRanges empty_ranges;
   std::unique_ptr<RocksDbReadAhead> ahead;
   /// What the last is_slow() found in memory. The get() that follows needs no second lookup.
@@ -103,6 +107,8 @@ struct RocksDbStore::Parts {
   };
   std::optional<Probed> probed;
   PendingChanges pending;
+  /// Of the pending batch, where it changes each key once.
+  std::size_t pending_bytes = 0;
   RocksDbBatch batch;
   /// Written since the last early flush.
   std::size_t large_object_bytes = 0;
@@ -110,6 +116,7 @@ struct RocksDbStore::Parts {
 
 RocksDbStore::Parts::~Parts() {
   if (pace) pace->release();  // RocksDB closes when its threads have written their tables
+  upkeep.reset();
   {
     const std::lock_guard lock(closing);
     for (rocksdb::ColumnFamilyHandle* handle : std::exchange(families, {})) {
@@ -136,12 +143,16 @@ Status RocksDbStore::Parts::open_database() {
   }
   rocksdb::DBOptions setup = database_options(options);
   setup.env = &writing_env();
+  if (log_space) {
+    setup.env = &space_env.emplace(writing_env(), disk_space, *log_space);
+    setup.listeners.push_back(space_env->listener());
+  }
   setup.wal_filter = &log_gaps;
   block_cache = new_block_cache(options.block_cache_bytes);
   std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
   for (const Space space : {Space::objects, Space::hints}) {
     spaces[static_cast<std::size_t>(space)].options.table_properties_collector_factories = {
-        deletions};
+        rocksdb::NewCompactOnDeletionCollectorFactory(2 * kDeletionRun, kDeletionRun)};
   }
   if (options.compaction_rate_max > 0) {
     pace = std::make_shared<RocksDbPace>(options.compaction_rate_max);
@@ -169,7 +180,16 @@ Status RocksDbStore::Parts::open_database() {
   if (Status begun = mark->begin(sequence, *extent); !begun) return begun;
   ahead = std::make_unique<RocksDbReadAhead>(*db, family(Space::objects), empty_ranges);
   is_open = true;
+  if (log_space) {
+    upkeep.emplace(
+        RocksDbUpkeep::Needs{options, *db, families, table_env, *health, disk_space, *log_space});
+  }
   return {};
+}
+
+tl::unexpected<Error> RocksDbStore::Parts::read_failed(Error error) {
+  if (upkeep && error.code == ErrorCode::corruption) upkeep->note_corruption(error.message);
+  return fail(std::move(error));
 }
 
 RocksDbStore::RocksDbStore(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
@@ -177,15 +197,17 @@ RocksDbStore::RocksDbStore(std::unique_ptr<Parts> parts) : parts_(std::move(part
 RocksDbStore::~RocksDbStore() = default;
 
 Result<std::unique_ptr<RocksDbStore>> RocksDbStore::open(RocksDbOptions options) {
-  auto parts = std::make_unique<Parts>(std::move(options));
-  const std::string& directory = parts->options.directory;
-  const rocksdb::Status created = parts->env().CreateDirIfMissing(directory);
+  DYNAKV_CHECK(!options.has_upkeep || options.env == nullptr);
+  const std::string directory = options.directory;
+  rocksdb::Env* env = options.env != nullptr ? options.env : rocksdb::Env::Default();
+  const rocksdb::Status created = env->CreateDirIfMissing(directory);
   if (!created.ok()) return fail(error_of(created, "cannot create " + directory));
+  fit_to_disk(options);
+  auto parts = std::make_unique<Parts>(std::move(options));
+  if (parts->options.has_upkeep) parts->log_space.emplace(directory);
   auto mark = RocksDbMark::open(parts->writing_env(), directory, parts->options.boot_id);
   if (!mark) return fail(mark.error());
   parts->mark = std::move(*mark);
-  parts->health =
-      std::make_shared<RocksDbHealth>(parts->env(), directory, reserve_bytes_of(parts->options));
   if (Status opened = parts->open_database(); !opened) return fail(opened.error());
   return std::unique_ptr<RocksDbStore>(new RocksDbStore(std::move(parts)));
 }
@@ -201,12 +223,13 @@ Result<std::optional<Bytes>> RocksDbStore::get(Space space, BytesView key) {
       parts_->db->Get(read_options(), &parts_->family(space), slice_of(key), &value);
   if (status.ok()) return std::optional<Bytes>(std::move(value));
   if (status.IsNotFound()) return std::optional<Bytes>();
-  return fail(error_of(status, "cannot read " + printable(key)));
+  return parts_->read_failed(error_of(status, "cannot read " + printable(key)));
 }
 
 void RocksDbStore::put(Space space, BytesView key, BytesView value) {
   if (space == Space::objects) parts_->ahead->note_change(key);
   parts_->pending.put(space, key, value);
+  parts_->pending_bytes += key.size() + value.size();
 }
 
 void RocksDbStore::erase(Space space, BytesView key) {
@@ -226,7 +249,7 @@ Result<ScanResult> RocksDbStore::scan(Space space, BytesView first, BytesView la
   if (space == Space::objects) cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned =
       cursor.scan({*next, last}, parts_->pending.range(space, *next, last), found);
-  if (!scanned) return fail(scanned.error());
+  if (!scanned) return parts_->read_failed(scanned.error());
   return found;
 }
 
@@ -236,7 +259,7 @@ Result<ScanResult> RocksDbStore::scan_backward(BytesView first, BytesView last, 
   cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned = cursor.scan_backward(
       {first, last}, parts_->pending.range(Space::objects, first, last), found);
-  if (!scanned) return fail(scanned.error());
+  if (!scanned) return parts_->read_failed(scanned.error());
   return found;
 }
 
@@ -244,9 +267,16 @@ bool RocksDbStore::read_ahead(ReadAhead wish) {
   return parts_->ahead->add(std::move(wish), parts_->pending);
 }
 
+void RocksDbStore::note_live_bytes(const LiveBytes& live) {
+  if (parts_->upkeep) parts_->upkeep->note_live_bytes(live);
+}
+
 void RocksDbStore::reclaim_space() {
-  parts_->deletions->SetDeletionRatio(kReclaimDeletionRatio);
-  parts_->must_flush = true;
+  if (parts_->upkeep) parts_->upkeep->request_pass();
+}
+
+std::vector<std::string> RocksDbStore::corrupt_files() const {
+  return parts_->health->corrupt_tables().names();
 }
 
 bool RocksDbStore::has_reads() const { return parts_->ahead->has_waiting(); }
@@ -290,7 +320,13 @@ std::size_t RocksDbStore::Parts::fetch(BytesView object_key) {
   return value.size();
 }
 
-StoreCondition RocksDbStore::condition() const { return parts_->health->condition(*parts_->db); }
+StoreCondition RocksDbStore::condition() const {
+  return parts_->health->condition(*parts_->db, parts_->pending_bytes);
+}
+
+bool RocksDbStore::has_spare_reserve() const {
+  return parts_->disk_space.has_spare_reserve(parts_->pending_bytes);
+}
 
 bool RocksDbStore::has_pending() const { return !parts_->pending.is_empty(); }
 
@@ -307,6 +343,10 @@ Status RocksDbStore::write_step() {
   }
   stop_counting_on_this_thread();
   rocksdb::WriteBatch& batch = parts_->batch.make(parts_->pending, parts_->families);
+  if (parts_->log_space && !parts_->log_space->allocate(batch.GetDataSize())) {
+    parts_->disk_space.measure();
+    return fail(ErrorCode::disk_full, "the disk is full; the write batch remains pending");
+  }
   const std::span<const PendingChange> objects = parts_->pending.all(Space::objects);
   std::vector<BytesView> keys(objects.size());
   std::ranges::transform(objects, keys.begin(), &PendingChange::key);
@@ -325,9 +365,9 @@ Status RocksDbStore::write_step() {
   health.note_step(batch.GetDataSize());
   if (parts_->pace) parts_->pace->note_written(batch.GetDataSize());
   parts_->flush_large_early(objects);
-  // A failure that matters reaches `health`.
-  if (std::exchange(parts_->must_flush, false)) (void)begin_flush();
+  if (parts_->upkeep) parts_->upkeep->note_written(parts_->pending);
   parts_->pending.clear();
+  parts_->pending_bytes = 0;
   parts_->batch.shrink();
   return {};
 }
@@ -382,7 +422,7 @@ std::uint64_t RocksDbStore::object_bytes() const {
 }
 
 void RocksDbStore::note_busy(Instant now, bool is_busy) {
-  if (parts_->pace) parts_->pace->note_busy(now, is_busy);
+  if (parts_->pace) parts_->pace->note_busy(now, is_busy && !parts_->disk_space.is_nearly_full());
 }
 
 std::map<std::string, std::uint64_t> RocksDbStore::gauges() const {
@@ -401,6 +441,10 @@ std::map<std::string, std::uint64_t> RocksDbStore::gauges() const {
     if (parts_->db->GetAggregatedIntProperty(property, &value)) found[name] = value;
   }
   found["store_block_cache_bytes"] = parts_->block_cache->GetUsage();
+  found["disk_reserve_bytes"] = parts_->disk_space.reserve_bytes();
+  if (parts_->upkeep) {
+    for (const auto& [name, value] : parts_->upkeep->gauges()) found[name] = value;
+  }
   return found;
 }
 

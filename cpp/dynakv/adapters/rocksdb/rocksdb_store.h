@@ -25,6 +25,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "dynakv/protocol/storage/store.h"
 
@@ -49,6 +50,11 @@ struct RocksDbOptions {
   /// Large objects fill only half of it. Hints get a quarter, node state a sixteenth.
   std::size_t memtable_bytes = std::size_t{64} << 20;
 
+  /// Bytes of a table. These two and `memtable_bytes` are lowered on a small disk (fit_to_disk()).
+  std::uint64_t table_bytes = std::uint64_t{64} << 20;
+  /// Writes are slowed down while compactions have more than this to do.
+  std::uint64_t compaction_debt_bytes = std::uint64_t{64} << 30;
+
   /// False: RocksDB's skip list instead of rocksdb_memtable.h. The files are the same.
   bool has_slot_memtable = true;
 
@@ -59,10 +65,12 @@ struct RocksDbOptions {
   /// So many zeros at a time are written ahead of the log (RocksDbLogEnv).
   std::size_t log_zero_bytes = std::size_t{256} << 10;
 
-  /// Free bytes below which the disk counts as full, so that deletes, repair and flushes still have
-  /// room (I22). Nothing: the smaller of 1 GiB and 5 % of the file system. 0: never. A reserve
-  /// smaller than a memtable means that a memtable may not find room to be flushed.
+  /// Free bytes below which the disk counts as full (I22). Nothing: the smaller of 1 GiB and 5 % of
+  /// the file system. 0: never. The upkeep raises it to what flushes and compactions need.
   std::optional<std::uint64_t> reserve_bytes;
+
+  /// Threads look after the disk (RocksDbUpkeep). REQUIRES: no `env`.
+  bool has_upkeep = false;
 
   /// Where files are; nullptr is the operating system. Must outlive the store. Needs RandomRWFile.
   rocksdb::Env* env = nullptr;
@@ -85,8 +93,6 @@ class RocksDbStore final : public DurableStore {
   Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override;
 
   bool read_ahead(ReadAhead wish) override;
-  /// Flushes, and from now on compacts each new file that consists largely of deletions.
-  void reclaim_space() override;
   bool has_reads() const override;
   /// May be called from another thread.
   void finish_reads() override;
@@ -98,6 +104,7 @@ class RocksDbStore final : public DurableStore {
 
   /// `disk_full` ends by itself when space returns. It asks the file system only now and then.
   StoreCondition condition() const override;
+  bool has_spare_reserve() const override;
 
   bool has_pending() const override;
   /// May wait while RocksDB slows writers down because compaction is behind.
@@ -109,6 +116,11 @@ class RocksDbStore final : public DurableStore {
   std::uint64_t object_bytes() const override;
   /// See RocksDbOptions::compaction_rate_max.
   void note_busy(Instant now, bool is_busy) override;
+
+  /// These three need the upkeep.
+  void note_live_bytes(const LiveBytes& live) override;
+  void reclaim_space() override;
+  std::vector<std::string> corrupt_files() const override;
 
   std::map<std::string, std::uint64_t> gauges() const override;
 

@@ -36,6 +36,8 @@ function findingsOf(status, members, failures) {
   const expiry = counter('node.certificate_expiry');
   return [
     [missing.length, 'bad', `Unreachable: ${named}${missing.length > 8 ? ' and others' : ''}.`],
+    [counter('node.corrupt_files'), 'bad',
+     `${status.name} has a corrupt file; dynakv status names the remedy.`],
     [status.disk_full, 'bad', `The disk of ${status.name} is full, so it refuses puts.`],
     [!status.ready && !status.disk_full, 'bad', `${status.name} is not ready for writes.`],
     [counter('node.store_background_errors'), 'bad', 'The storage engine reports errors.'],

@@ -73,6 +73,8 @@ constexpr MetricRow kRows[] = {
     {"tombstones_blocked", "dynakv_tombstones_blocked",
      "Tombstones whose reaping is blocked by a member."},
     {"tombstones_reaped", "dynakv_tombstones_reaped_total", "Tombstones reaped."},
+    {"expired_values_dropped", "dynakv_expired_values_dropped_total",
+     "Expired values that this node replaced by a tombstone, or dropped beside a live sibling."},
     {"contexts_shortened", "dynakv_contexts_shortened_total",
      "Contexts from which obsolete actors were removed."},
     // Identity.
@@ -103,13 +105,24 @@ constexpr MetricRow kRows[] = {
     {"node.last_backup_time", "dynakv_last_backup_time_seconds",
      "Unix time at which the last complete cluster backup began; 0 if this node knows of none."},
     {"node.disk_full", "dynakv_disk_full", "1 while puts are refused for lack of disk space."},
-    {"node.disk_low", "dynakv_disk_low", "1 while less than 10 % of the file system is free."},
+    {"node.disk_low", "dynakv_disk_low", 
+     "1 while less than 10 % of the file system, or less than twice the reserve, is free."},
+    {"node.disk_reserve_bytes", "dynakv_disk_reserve_bytes",
+     "Free space that is kept for deletes, flushes and compactions, in bytes."},
     {"node.disk_free_bytes", "dynakv_disk_free_bytes",
      "Free space on the file system of the data directory, in bytes."},
     {"node.disk_total_bytes", "dynakv_disk_total_bytes",
      "Size of the file system of the data directory, in bytes."},
     {"node.store_live_bytes", "dynakv_store_live_bytes",
      "Estimated size of the live data in RocksDB, in bytes."},
+    {"node.store_reclaimable_bytes", "dynakv_store_reclaimable_bytes",
+     "Estimated disk space that deleted and replaced data still takes, in bytes."},
+    {"node.store_reclaims", "dynakv_store_reclaims_total",
+     "Compactions of the whole store begun to reclaim disk space."},
+    {"node.store_reclaiming", "dynakv_store_reclaiming", "1 while disk space is being reclaimed."},
+    {"node.store_scrubbed_bytes", "dynakv_store_scrubbed_bytes_total",
+     "Bytes whose checksums were verified in the background."},
+    {"node.corrupt_files", "dynakv_corrupt_files", "SST files that are known to be corrupt."},
     {"node.store_memtable_bytes", "dynakv_store_memtable_bytes",
      "Size of the RocksDB memtables, in bytes."},
     {"node.store_table_reader_bytes", "dynakv_store_table_reader_bytes",
@@ -258,6 +271,15 @@ void add_buckets(std::string& text, const std::vector<CountedBucket>& buckets) {
       &BucketCounts::keys_with_siblings);
 }
 
+void add_corrupt_files(std::string& text, const NodeStatus& status) {
+  describe(text, "dynakv_corrupt_file", "gauge",
+           "1 for each of the first eight corrupt SST files.");
+  for (const auto& [name, value] : status.counters) {
+    if (!name.starts_with(kCorruptFilePrefix)) continue;
+    text += "dynakv_corrupt_file{file=\"" + name.substr(kCorruptFilePrefix.size()) + "\"} 1\n";
+  }
+}
+
 }  // namespace
 
 std::span<const MetricRow> metric_rows() { return kRows; }
@@ -295,6 +317,7 @@ std::string metrics_text(const NodeStatus& status, const RequestMeter& requests)
   }
   add_requests(text, requests);
   add_buckets(text, status.buckets);
+  add_corrupt_files(text, status);
   for (const MetricRow& row : kRows) {
     const auto counter = status.counters.find(row.counter);
     if (counter == status.counters.end()) continue;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "dynakv/base/types.h"
@@ -14,6 +15,9 @@ namespace dynakv {
 
 /// Bounds the `bucket` label of the metrics to twice this number of values.
 inline constexpr std::size_t kTopBucketCount = 25;
+
+/// Of the counters that name the store's corrupt files.
+inline constexpr std::string_view kCorruptFilePrefix = "node.corrupt_file.";
 
 struct NodeStatus {
   NodeId id;

@@ -20,9 +20,9 @@
 namespace dynakv {
 namespace {
 
-/// The loop, the helpers that sync, scan and fetch objects, the resolver of host names, and three
-/// of RocksDB.
-constexpr int kNodeThreadCount = 7 + kFetcherCount;
+/// The loop, the helpers that sync, scan and fetch objects, the resolver of host names, three of
+/// RocksDB and three of the store's upkeep.
+constexpr int kNodeThreadCount = 10 + kFetcherCount;
 
 Result<StartEvidence> evidence_for(const NodeOptions& options, Random& random) {
   if (options.storage == StorageKind::rocksdb) return system_evidence(options.data_dir);
@@ -55,6 +55,7 @@ Result<std::unique_ptr<DurableStore>> open_store(const NodeOptions& options,
   store.memtable_bytes = options.memtable_bytes;
   store.has_slot_memtable = options.has_slot_memtable;
   store.compaction_rate_max = options.compaction_rate_max;
+  store.has_upkeep = true;
   auto opened = RocksDbStore::open(std::move(store));
   if (!opened) return fail(opened.error());
   if (const Status ready = prepare_store_format(**opened, options); !ready)

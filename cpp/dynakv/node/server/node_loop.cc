@@ -280,7 +280,7 @@ void NodeLoop::finish_step() {
   follow_peers();
   access_.follow_users(core().layout());
   if (logins_.follow(core().layout())) links_.close_revoked(logins_);
-  monitor_.follow_disk(*store_, *runner_);
+  disk_watch_.follow(link_now().steady, *runner_);
   monitor_.follow_placement(core());
 }
 
@@ -368,7 +368,10 @@ void NodeLoop::handle_peer_up(const Hello& hello) {
 
 void NodeLoop::complete_padding(HelloPadding& padding, bool is_for_client) const {
   padding.settings = shared_settings(options_);
-  if (!is_for_client) padding.first_cluster = core().formation_terms();
+  if (is_for_client) return;
+  padding.first_cluster = core().formation_terms();
+  const Layout* layout = core().layout();
+  if (layout == nullptr || layout->find(core().id()) == nullptr) padding.disk = disk_watch_.size();
 }
 
 void NodeLoop::handle_peer_down(const NodeId& peer) {
@@ -384,6 +387,9 @@ void NodeLoop::expect(std::span<const Message> messages) {
 void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
   if (const auto* backup = get_if<BackupRequest>(&message.body)) {
     return backups_.begin({from, message.id}, *backup);
+  }
+  if (const auto* asked = get_if<StatusRequest>(&message.body); asked && asked->reclaims_space) {
+    store_->reclaim_space();
   }
   if (const auto* call = get_if<PeerCall>(&message.body)) {
     Send answer(
@@ -479,8 +485,8 @@ NodeStatus NodeLoop::status() const {
 std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
   const LoopCounters counted{disk_ != nullptr ? disk_->sync_count() : 0, sender_.too_large_count(),
                              requests_skipped_, write_replies_};
-  auto values =
-      monitor_.counters({counted, reactor_, links_, access_, backpressure_, *runner_, *store_});
+  auto values = monitor_.counters({counted, reactor_, links_, access_, backpressure_, *runner_});
+  values.merge(disk_watch_.counters(*runner_));
   values["node.last_backup_time"] = backups_.last_backup().started_at();
   values["node.value_bytes_max"] = options_.protocol.admission.value_bytes_max;
   values["node.sibling_count_max"] = options_.protocol.coordinators.sibling_count_max;

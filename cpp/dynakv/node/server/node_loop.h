@@ -22,6 +22,7 @@
 #include "dynakv/node/net/backpressure.h"
 #include "dynakv/node/net/links.h"
 #include "dynakv/node/net/message_sender.h"
+#include "dynakv/node/observe/disk_watch.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
 #include "dynakv/node/server/cluster_finder.h"
@@ -146,6 +147,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   NodeMonitor monitor_{options_, log_};
   std::string address_;
   std::unique_ptr<DurableStore> store_;
+  DiskWatch disk_watch_{options_, *store_, log_};
   std::unique_ptr<Interpreter> interpreter_;
   std::unique_ptr<StepRunner> runner_;
   bool paused_ = false;

@@ -3,21 +3,9 @@
 #include <utility>
 
 #include "dynakv/adapters/system/system_clock.h"
-#include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/node/net/reported_settings.h"
 
 namespace dynakv {
-namespace {
-
-/// Disk space is low below this share of the file system. Puts are refused below 5 % or 1 GiB,
-/// whichever is less.
-constexpr std::uint64_t kLowSpacePercent = 10;
-
-bool is_out_of_space(DurableStore& store, const StepRunner& runner) {
-  return store.condition() == StoreCondition::disk_full || runner.has_held_batch();
-}
-
-}  // namespace
 
 NodeMonitor::NodeMonitor(const NodeOptions& options, Log& log)
     : options_(options), log_(log), started_at_(system_now().wall) {}
@@ -32,7 +20,6 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   const StepCounters& steps = sources.runner.counters();
   const BackpressureCounters& pressure = sources.backpressure.counters();
   StreamFilters* tls = sources.access.tls();
-  DurableStore& store = sources.store;
   count("steps", steps.steps);
   count("batches", steps.batches);
   count("syncs", sources.loop.syncs);
@@ -61,30 +48,12 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   count("write_replies", sources.loop.write_replies);
   count("connections_closed_full", pressure.connections_closed_full);
   count("requests_denied", sources.access.requests_denied());
-  for (const auto& [name, value] : store.gauges()) count(name.c_str(), value);
   count("handshakes_failed", handshakes_failed_);
   count("resource_shortages", resource_shortages_);
   count("logins_failed", logins_failed_);
   count("connection_exceptions", connection_exceptions_);
   count("start_time", static_cast<std::uint64_t>(started_at_.milliseconds / 1000));
-  // After gauges(), which checks the free space.
-  count("disk_full", is_out_of_space(store, sources.runner) ? 1 : 0);
-  const auto space =
-      store.is_on_disk() ? disk_space(store_directory(options_.data_dir)) : std::nullopt;
-  count("disk_low", space && space->free_bytes < space->total_bytes / 100 * kLowSpacePercent);
-  if (space) {
-    count("disk_free_bytes", space->free_bytes);
-    count("disk_total_bytes", space->total_bytes);
-  }
   return values;
-}
-
-void NodeMonitor::follow_disk(DurableStore& store, const StepRunner& runner) {
-  const bool is_full = is_out_of_space(store, runner);
-  if (std::exchange(was_disk_full_, is_full) == is_full) return;
-  log_.write(is_full ? LogLevel::error : LogLevel::warning,
-             is_full ? "the disk is full; puts are refused until space is freed"
-                     : "the disk has free space again; puts are accepted");
 }
 
 void NodeMonitor::compare_settings(const Hello& hello) {

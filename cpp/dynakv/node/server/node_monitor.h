@@ -1,5 +1,5 @@
-// Reports a node's health to its operator: the "node." counters, and log lines about a full disk,
-// failed handshakes, resource shortages and settings that do not fit the cluster.
+// Reports a node's health to its operator: the "node." counters, and log lines about failed
+// handshakes, resource shortages and settings that do not fit the cluster.
 //
 // Threads: the node's.
 #pragma once
@@ -34,7 +34,6 @@ class NodeMonitor final : public ConnectionProblems {
     const AccessControl& access;
     const Backpressure& backpressure;
     const StepRunner& runner;
-    DurableStore& store;
   };
 
   /// Both arguments must outlive this object. The node's start time is the time of this call.
@@ -44,8 +43,6 @@ class NodeMonitor final : public ConnectionProblems {
   void handle_resource_shortage(const std::string& reason) override;
   void handle_login_failed(const std::string& address) override;
   void handle_connection_exception(const std::string& address, const std::string& what) override;
-  /// Logs when the disk becomes full, and when it has space again.
-  void follow_disk(DurableStore& store, const StepRunner& runner);
   /// Logs the settings that differ on a peer.
   void compare_settings(const Hello& hello);
   /// Logs when the layout has another zone or capacity for this node than its configuration.
@@ -69,7 +66,6 @@ class NodeMonitor final : public ConnectionProblems {
   LogThrottle settings_throttle_;
   LayoutVersion followed_layout_{};
   std::string placement_warning_;
-  bool was_disk_full_ = false;
   std::uint64_t handshakes_failed_ = 0;
   std::uint64_t resource_shortages_ = 0;
   std::uint64_t logins_failed_ = 0;

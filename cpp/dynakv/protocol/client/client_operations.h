@@ -94,6 +94,8 @@ struct StatusOperation {
   std::optional<BackupRequest> backup;
   /// Asks for a BucketReport on `bucket` in which these owners are skipped.
   std::optional<std::vector<NodeId>> report_without;
+  /// See StatusRequest.
+  bool reclaims_space = false;
 };
 
 /// Asks for one page of keys or buckets.

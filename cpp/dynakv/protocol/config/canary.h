@@ -63,6 +63,8 @@ namespace dynakv {
   X(other_kind_is_refused,      "I7: an object of its bucket's former kind is an error")          \
   X(range_passes_short_page,    "I10: a range read goes past the end of an owner's short page")   \
   X(range_omits_tombstones,     "I10: an owner omits tombstones from its page of a collection")   \
+  X(replicas_ignore_reserve,    "I22: a full replica stores the values that it is sent")          \
+  X(full_disk_refuses_deletes,  "I22: a full replica refuses tombstones")                         \
   X(deadline_ignored,           "liveness: a coordinator's deadline never fires")                 \
   X(strangers_are_believed,     "I26: a node that is no member says what became of the members")  \
   X(claims_of_anybody_count,    "I26: whoever dials a node may tell it that its identity is gone") \

@@ -161,6 +161,8 @@ struct AntiEntropyOptions {
   /// How long a difference must stand before it is acted upon: a write or a hint on its way looks
   /// like one. Above the time in which a coordinator settles a write.
   Duration confirm_after = seconds(2);
+  /// Time until the next comparison after one in which a full disk has refused objects.
+  Duration full_disk_interval = seconds(10);
   /// Leaves that one comparison repairs at most; the next one goes on.
   std::size_t leaf_count_max = 4096;
   /// Objects of leaves that are compared by one message, about.

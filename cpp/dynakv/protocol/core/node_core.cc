@@ -518,6 +518,12 @@ Counters NodeCore::Parts::counters() const {
 
 std::map<std::string, std::uint64_t> NodeCore::counters() const { return parts_->counters(); }
 
+std::optional<LiveBytes> NodeCore::live_bytes() const {
+  const auto objects = parts_->objects.census().live_records();
+  if (!objects || parts_->store.has_scheduled()) return std::nullopt;
+  return LiveBytes{*objects, {parts_->hints.total_count(), parts_->hints.total_bytes()}};
+}
+
 std::vector<CountedBucket> NodeCore::top_buckets(std::size_t count) const {
   return dynakv::top_buckets(parts_->objects.census(), count);
 }

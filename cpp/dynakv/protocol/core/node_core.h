@@ -150,6 +150,8 @@ class NodeCore {
   bool is_outdated() const;
   /// Names and values of the node's counters, in the order of their names.
   std::map<std::string, std::uint64_t> counters() const;
+  /// Nothing while many objects are uncounted, or cleared ones await their erasure.
+  std::optional<LiveBytes> live_bytes() const;
   /// See top_buckets() in protocol/requests/bucket_statistics.h.
   std::vector<CountedBucket> top_buckets(std::size_t count) const;
 

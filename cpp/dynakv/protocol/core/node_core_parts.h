@@ -307,6 +307,7 @@ struct NodeCore::Parts {
       .slots = tombstones,
       .fence = fence,
       .leftovers = leftovers,
+      .clocks = gossip.clocks(),
       .accepts_backup = options.accept_backup,
       .options = options.protocol.reaping,
       .partitions = partitions,

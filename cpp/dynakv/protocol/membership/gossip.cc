@@ -6,6 +6,7 @@
 
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -68,6 +69,7 @@ Status Gossip::start(Now now, Outbox& out) {
 void Gossip::watch(const NodeId& id, Instant now) {
   const MemberState* state = membership_.find(id);
   if (id == identity_.id()) return;
+  view_.set_full(id, state != nullptr && state->disk_full && !state->has_left());
   if (state != nullptr && state->has_left()) {
     detector_.forget(id);
     return view_.set_suspect(id, false);
@@ -101,6 +103,7 @@ void Gossip::remove(Now now, const std::vector<NodeId>& ids) {
 
 void Gossip::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
   view_.set_up(hello.sender);
+  if (!view_.has_member(hello.sender)) disks_[hello.sender] = decode_padding(hello.padding).disk;
   detector_.watch(hello.sender, now.steady);
   note_heard(now, hello.sender);
   ++peers_revision_;
@@ -127,7 +130,8 @@ void Gossip::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
 
 void Gossip::handle_peer_down(Now, const NodeId& peer, Outbox&) {
   view_.set_down(peer);
-  clocks_apart_.erase(peer);
+  clocks_.forget(peer);
+  disks_.erase(peer);
   ++peers_revision_;
 }
 
@@ -263,10 +267,7 @@ bool Gossip::follow_head(Now now, const NodeId& from, const GossipHead& head, Ou
   if (!view_.has_layout() || head.cluster != view_.layout().cluster) return false;
   const bool says_time = head.wall.milliseconds != 0;  // older releases do not
   if (says_time && view_.has_member(from) && view_.is_up(from)) {
-    // A stranger's calendar may say anything.
-    const std::int64_t own = now.wall.milliseconds;
-    clocks_apart_[from] =
-        std::max(own, head.wall.milliseconds) - std::min(own, head.wall.milliseconds);
+    clocks_.note(now, from, head.wall);
   }
   if (head.layout == view_.version() && head.layout_digest != view_.digest()) {
     ++counters_.layout_conflicts;
@@ -374,9 +375,7 @@ bool Gossip::knows_it_left(const NodeId& peer) const {
 }
 
 void Gossip::add_to(Counters& counters) const {
-  std::int64_t apart = 0;
-  for (const auto& [member, milliseconds] : clocks_apart_) apart = std::max(apart, milliseconds);
-  counters["clock_skew_ms"] = static_cast<std::uint64_t>(apart);
+  counters["clock_skew_ms"] = static_cast<std::uint64_t>(clocks_.skew_ms());
   counters["gossip_rounds"] += counters_.rounds;
   counters["layout_conflicts"] += counters_.layout_conflicts;
   counters["names_refused"] += membership_.refused_count();
@@ -387,6 +386,9 @@ PeerStatus Gossip::status_of(const NodeId& id, Instant now) const {
   PeerStatus status;
   status.node = id;
   status.connected = view_.is_up(id);
+  status.disk_full = view_.is_full(id);
+  const auto disk = disks_.find(id);
+  if (disk != disks_.end() && !view_.has_member(id)) status.disk = disk->second;
   const MemberState* state = membership_.find(id);
   if (const Member* member = view_.has_layout() ? view_.layout().find(id) : nullptr) {
     status.in_layout = true;

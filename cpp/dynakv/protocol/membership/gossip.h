@@ -38,6 +38,7 @@
 #include "dynakv/protocol/messages/peer_state.h"
 #include "dynakv/protocol/messages/peer_status.h"
 #include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/routing/member_clocks.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
@@ -103,6 +104,8 @@ class Gossip final : public Machine {
   /// This node has left, and `peer` has the layout without it.
   bool knows_it_left(const NodeId& peer) const;
 
+  const MemberClocks& clocks() const { return clocks_; }
+
   /// Changes when the result of NodeCore::peers() may have.
   std::uint64_t peers_revision() const { return peers_revision_; }
   PeerStatus status_of(const NodeId& id, Instant now) const;
@@ -160,9 +163,9 @@ class Gossip final : public Machine {
   /// Since the last new layout.
   Instant layout_asked_at_ = kNeverAsked;
   std::uint64_t peers_revision_ = 1;
-  /// Milliseconds between this node's calendar and that of each member that is connected, as far as
-  /// a message's way lets it be seen.
-  std::map<NodeId, std::int64_t> clocks_apart_;
+  MemberClocks clocks_;
+  /// Of the connected nodes that were not members when they connected.
+  std::map<NodeId, DiskSize> disks_;
   GossipCounters counters_;
 };
 

@@ -19,6 +19,8 @@ Bytes encode_padding(const HelloPadding& said) {
     out.string(value);
   }
   out.string(said.first_cluster);
+  out.varint(said.disk.total_bytes);
+  out.varint(said.disk.free_bytes);
   padding.resize(std::max(padding.size(), kHelloPaddingBytes), '\0');
   return padding;
 }
@@ -36,6 +38,7 @@ HelloPadding decode_padding(BytesView padding) {
     said.settings.emplace_back(name, in.string());
   }
   said.first_cluster = Bytes(in.string());
+  said.disk = {in.varint(), in.varint()};
   if (!in.ok()) return {said.wire_version, said.login};
   return said;
 }

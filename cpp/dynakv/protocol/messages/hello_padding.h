@@ -7,6 +7,7 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/protocol/messages/node_settings.h"
+#include "dynakv/protocol/messages/peer_status.h"
 
 namespace dynakv {
 
@@ -25,12 +26,15 @@ struct HelloPadding {
   NodeSettings settings;
   /// Of a node whose cluster is forming: ClusterFormation::terms().
   Bytes first_cluster;
+  /// Of a node that is not a member.
+  DiskSize disk;
 };
 
 inline constexpr std::size_t kFirstClusterBytesMax = 3000;
 
 /// padding := wire_version:u8 user:string password:string
-///            count:varint (name:string value:string)* first_cluster:string zero*
+///            count:varint (name:string value:string)* first_cluster:string
+///            disk_total:varint disk_free:varint zero*
 /// At least kHelloPaddingBytes. REQUIRES: the login and the settings have less than 1,024 bytes.
 Bytes encode_padding(const HelloPadding& said);
 /// What is malformed says nothing.

@@ -65,6 +65,7 @@ void serialize(Archive& ar, PeerStatus& v) {
   ar(v.node, v.connected, bounded(v.name, kNameBytesMax), bounded(v.address, kAddressBytesMax),
      v.state, v.incarnation, v.in_layout, bounded(v.zone, kNameBytesMax), v.capacity_percent,
      v.recovering, v.was_equal, v.equal_ago, v.silent_for);
+  if (has_version(ar, 11)) ar(v.disk_full, v.disk.total_bytes, v.disk.free_bytes);
 }
 template <class Archive>
 void serialize(Archive& ar, WireCounter& v) {
@@ -417,6 +418,7 @@ template <class Archive>
 void serialize(Archive& ar, StrongAsk& v) {
   ar(v.id, v.kind, v.slot, bounded(v.keyspace, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax),
      v.stamp, v.known, bounded(v.record, kMessageBytesMax));
+  if (has_version(ar, 11)) ar(v.is_optional, v.only_removes);
 }
 template <class Archive>
 void serialize(Archive& ar, StrongRequest& v) {
@@ -496,6 +498,7 @@ template <class Archive>
 void serialize(Archive& ar, StatusRequest& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax));
   if (has_version(ar, 6)) ar(v.wants_report, v.skipped);
+  if (has_version(ar, 11)) ar(v.reclaims_space);
 }
 template <class Archive>
 void serialize(Archive& ar, BackupRequest& v) {

@@ -10,6 +10,12 @@
 
 namespace dynakv {
 
+/// The file system of a node's data. Zero: unknown, or the node has none.
+struct DiskSize {
+  std::uint64_t total_bytes = 0;
+  std::uint64_t free_bytes = 0;
+};
+
 /// What a node knows of another.
 struct PeerStatus {
   NodeId node;
@@ -28,6 +34,10 @@ struct PeerStatus {
   Duration equal_ago;
   /// Of a suspect: since anything was heard of it. Zero: it is none, or nothing ever was.
   Duration silent_for;
+  /// By its last report.
+  bool disk_full = false;
+  /// Of a node that is not a member, when it connected. Clients cannot ask such a node.
+  DiskSize disk;
 };
 
 }  // namespace dynakv

@@ -45,6 +45,7 @@ struct RightsByMessage {
     return {Right::read, request.question.bucket};
   }
   NeededRight operator()(const StatusRequest& request) const {
+    if (request.reclaims_space) return {Right::admin, {}};
     if (request.bucket.empty() && !request.wants_report) return {};
     return {Right::read, request.bucket};
   }

@@ -20,6 +20,8 @@ struct StatusRequest {
   bool wants_report = false;
   /// Owners that count no slot in the report.
   std::vector<NodeId> skipped;
+  /// First has the node's store free the space of its garbage; the counters show the progress.
+  bool reclaims_space = false;
 };
 
 enum class CopyState : std::uint8_t {

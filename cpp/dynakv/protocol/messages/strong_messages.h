@@ -38,6 +38,11 @@ struct StrongAsk {
   strong::Stamp known = 0;
   /// To accept.
   Bytes record;
+  /// The record holds values, and the owners that have disk space form a quorum. A full owner then
+  /// defers it. Otherwise it accepts, or the partition could not even be read or deleted.
+  bool is_optional = false;
+  /// Its operations only remove data, so every owner gains space by it.
+  bool only_removes = false;
 };
 
 /// All that one step of a proposer asks of one owner.

@@ -6,6 +6,7 @@
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/storage/space_rule.h"
 
 namespace dynakv {
 namespace {
@@ -172,6 +173,7 @@ void AntiEntropy::visit_next(Now now, Outbox& out) {
 }
 
 void AntiEntropy::end_visit(Now now, Duration pause) {
+  if (visit_->has_met_full_disk) pause = std::max(pause, options_.full_disk_interval);
   const auto at = neighbours_.find(visit_->to);
   if (at != neighbours_.end()) at->second.due = now.steady + pause;
   visit_.reset();
@@ -466,6 +468,7 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const LeafPage& pa
       // The local object is still pushed below. A stale peer blocks every reap round of the key,
       // and frequent rounds could otherwise block its repair indefinitely.
       visit->is_refused = true;
+      visit->has_met_full_disk = visit->has_met_full_disk || is_full(objects_.store());
       continue;
     }
     received.insert({record.bucket, record.key});
@@ -519,11 +522,13 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const ReplicaPutRe
   if (visit != nullptr && visit->pushed.erase(from.request) != 0) note_pushed(now, out);
 }
 
-void AntiEntropy::handle_message(Now now, const Origin& from, const ReplicaError&, Outbox& out) {
+void AntiEntropy::handle_message(Now now, const Origin& from, const ReplicaError& error,
+                                 Outbox& out) {
   Visit* visit = visit_for(from);
   if (visit == nullptr) return;
   if (visit->pushed.erase(from.request) == 0) return end_visit(now, options_.confirm_after);
   visit->is_refused = true;
+  visit->has_met_full_disk = visit->has_met_full_disk || error.error.code == ErrorCode::disk_full;
   note_pushed(now, out);
 }
 

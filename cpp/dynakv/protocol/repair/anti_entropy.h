@@ -112,6 +112,7 @@ class AntiEntropy final : public Machine {
     /// The request under way; zero while only pushed objects are waited for.
     RequestId asked{};
     Instant heard_at;
+    bool has_met_full_disk = false;
     /// Leaves to be repaired, and those that are being repaired now.
     std::vector<TokenRange> leaves;
     std::vector<TokenRange> batch;

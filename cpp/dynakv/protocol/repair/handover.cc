@@ -9,6 +9,7 @@
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -104,9 +105,10 @@ void Handover::take_in_hints(Now now) {
     if (is_for_owner && !is_idle_) continue;
     sometimes(Sometimes::hint_lost_its_owner);
     // A marker stands for a copy that is here already.
-    const bool is_here =
-        hint.object.empty() || objects_.merge_cold(key, kind, hint.object).has_value();
-    if (is_here) hints_.erase_if_unchanged(now, owner, hint);
+    const Result<Context> merged =
+        hint.object.empty() ? Context() : objects_.merge_cold(key, kind, hint.object);
+    if (merged) hints_.erase_if_unchanged(now, owner, hint);
+    if (!merged && merged.error().code == ErrorCode::disk_full) is_unfinished_ = true;
   }
   next_ = page->is_last ? Bytes() : page->next;
   if (page->is_last) owners_left_.pop_back();
@@ -220,7 +222,9 @@ void Handover::give(Now now, const KeyRef& key, BytesView object, Outbox& out) {
 void Handover::send_copy(const NodeId& to, Transfers::value_type& transfer, Outbox& out) {
   auto& [id, copy] = transfer;
   auto object = objects_.load_encoded(copy.key_ref());
-  if (!object || object->empty()) {
+  // A full owner would refuse it, in every pass.
+  const bool lacks_space = object && view_.is_full(to) && object->size() > kSmallWriteBytes;
+  if (!object || object->empty() || lacks_space) {
     copy.copies.add_failed(to);
     return;
   }

@@ -10,6 +10,7 @@
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/context_scope.h"
 #include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
 
@@ -20,6 +21,8 @@ constexpr TimerId kReapTimer{TimerKind::reaping, 0};
 constexpr TimerId kOwnAnswerTimer{TimerKind::reaping, 1};
 /// Records that one scan of the store returns.
 constexpr ScanLimit kReapScan{128, 1u << 20};
+/// A large object counts as one more for each of these bytes.
+constexpr std::size_t kBytesPerObject = 4096;
 constexpr std::size_t kReapAheadBytes = 1u << 20;
 /// By how far a new directory goes beyond the epochs that it hears of: its former life may have
 /// taken part in later rounds. More are never under way.
@@ -56,6 +59,7 @@ MachineInputs Reaper::inputs() const {
 
 void Reaper::add_to(Counters& counters) const {
   counters["contexts_shortened"] += shortened_count_;
+  counters["expired_values_dropped"] += expired_count_;
   counters["tombstones"] += tombstone_count_;
   counters["tombstones_reaped"] += reaped_count_;
   counters["tombstones_blocked"] += blocked_count_;
@@ -113,8 +117,7 @@ void Reaper::handle_timer(Now now, TimerId timer, Outbox& out) {
   const bool is_polite = now.steady < busy_until_ && ++waits_in_a_row_ <= kWaitsMax;
   if (is_polite) return arm_in(now, options_.retry_pause, out);
   look(now);
-  const bool is_full = found_.size() >= options_.key_count;
-  if (!is_full && !pass_is_over_) {
+  if (found_.size() < options_.key_count && !pass_is_over_) {
     look_ahead();
     return arm_in(now, options_.scan_pause, out);
   }
@@ -128,8 +131,10 @@ void Reaper::go_on(Now now, Outbox& out) {
   if (is_under_way) return arm_in(now, options_.scan_pause, out);
   const bool did_chores =
       std::exchange(chore_proposal_count_, chores_.proposal_count) != chores_.proposal_count;
-  looks_at_its_own_ = std::exchange(pass_was_fruitful_, false) || did_chores;
-  pause_ = looks_at_its_own_ ? options_.pause : std::min(pause_ * 2, options_.pause_max);
+  const bool did_expire = std::exchange(pass_dropped_expired_, false);
+  const bool was_fruitful = std::exchange(pass_was_fruitful_, false) || did_chores || did_expire;
+  looks_at_its_own_ = was_fruitful && !did_expire;
+  pause_ = was_fruitful ? options_.pause : std::min(pause_ * 2, options_.pause_max);
   // Many values that end some day, and tombstones that are needed, are not looked at all the time.
   // Where much went, as after a mass delete, the next look is worth its work at once.
   const std::int64_t gone = gone_count() - gone_before_;
@@ -195,7 +200,7 @@ bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
     }
     for (const auto& [store_key, encoded] : *records) {
       cursor_ = store_key + '\0';
-      ++looked_at;
+      looked_at += 1 + encoded.size() / kBytesPerObject;
       ++pass_work_;
       const auto parts = parse_object_key(store_key);
       const auto object = decode_object(encoded);
@@ -207,6 +212,7 @@ bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
         }
         continue;
       }
+      if (drop_expired(now, {parts->bucket, parts->key}, *object)) continue;
       const bool is_gone = shows_nothing(*object, now);
       slot_tombstones_ += is_gone ? 1 : 0;
       const bool is_wanted = is_gone || slots_.has_long_context(*object);
@@ -217,6 +223,28 @@ bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
     if (!records->has_more()) return true;
   }
   return false;
+}
+
+bool Reaper::drop_expired(Now now, const KeyRef& key, const Object& object) {
+  const KindTraits traits = traits_of(object.kind());
+  const auto has_expired = [&](const Sibling& each) { return each.payload.is_expired(now.wall); };
+  // The deadline of entries may have been extended at another owner.
+  if (traits.has_entries || std::ranges::none_of(object.siblings(), has_expired)) return false;
+  // A full owner may refuse the repair that would make its copy equal, as a round requires.
+  const bool can_be_reaped = traits.is_reaped &&
+                             std::ranges::all_of(object.siblings(), has_expired) && can_lead() &&
+                             !view_.has_full() && !is_full(store_);
+  const auto wall = clocks_.earliest(now, view_.layout().members.size());
+  if (can_be_reaped || !wall) return false;
+  Object rest = object;
+  const std::size_t count = rest.expire(*wall);
+  const Bytes encoded = encode_object(rest);
+  if (count == 0 || !check_space(store_, false, encoded.size())) return false;
+  sometimes(Sometimes::expired_value_dropped);
+  objects_.save(key, rest, encoded);
+  expired_count_ += count;
+  pass_dropped_expired_ = true;
+  return true;
 }
 
 void Reaper::begin(Now now, std::vector<ReapItem> items, Outbox& out) {

@@ -13,7 +13,9 @@
 // such a message in. A member that is away holds up every round, for as long as it is away.
 //
 // A value whose lifetime has ended goes the same way, once it has ended by the clock of every owner
-// (B20): no tombstone is written for it.
+// (B20): no tombstone is written for it. Where no round can take it, each owner drops the value and
+// keeps its dot, once it has expired by the clocks of all connected members: in a register, beside
+// a live sibling, and while a member is away or full. The result wins every join with the value.
 //
 // A context that has grown long goes the same way: restarts leave actors in it that are gone, and
 // sessions events. When every member has exactly that object or nothing, what the context covers
@@ -47,6 +49,7 @@
 #include "dynakv/protocol/messages/reap_messages.h"
 #include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/routing/member_clocks.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
@@ -67,6 +70,7 @@ class Reaper final : public Machine {
     TombstoneSlots& slots;
     ReapFence& fence;
     const Leftovers& leftovers;
+    const MemberClocks& clocks;
     /// See NodeCoreOptions::accept_backup.
     bool accepts_backup = false;
     const ReapOptions& options;
@@ -82,6 +86,7 @@ class Reaper final : public Machine {
         slots_(needs.slots),
         fence_(needs.fence),
         leftovers_(needs.leftovers),
+        clocks_(needs.clocks),
         accepts_backup_(needs.accepts_backup),
         options_(needs.options),
         partitions_(needs.partitions),
@@ -142,10 +147,12 @@ class Reaper final : public Machine {
   void look_ahead() const;
   /// Looks at some objects of the slot, from the cursor on. False when the rest must wait.
   bool look_at(Now now, Slot slot, std::size_t& looked_at);
+  /// Stores the object without its expired values, unless a round will reap it. True if it has.
+  bool drop_expired(Now now, const KeyRef& key, const Object& object);
   bool may_find_more() const { return found_.size() < options_.key_count && !chores_.is_full(); }
-  /// Tombstones and contexts that are gone.
+  /// Tombstones, contexts and expired values that are gone.
   std::int64_t gone_count() const {
-    return static_cast<std::int64_t>(reaped_count_ + shortened_count_);
+    return static_cast<std::int64_t>(reaped_count_ + shortened_count_ + expired_count_);
   }
   /// Looks on soon; after a look at everything it rests first.
   void go_on(Now now, Outbox& out);
@@ -174,6 +181,7 @@ class Reaper final : public Machine {
   TombstoneSlots& slots_;
   ReapFence& fence_;
   const Leftovers& leftovers_;
+  const MemberClocks& clocks_;
   const bool accepts_backup_;
   const ReapOptions& options_;
   strong::PartitionStore& partitions_;
@@ -202,11 +210,14 @@ class Reaper final : public Machine {
   std::int64_t pass_work_ = 0;
   std::int64_t gone_before_ = 0;
   bool pass_was_fruitful_ = false;
+  /// The other owners' slots have such values too, and nobody else drops them here.
+  bool pass_dropped_expired_ = false;
   Duration pause_;
   /// Found by the last pass that looked everywhere, less those that went since.
   std::uint64_t tombstone_count_ = 0;
   std::uint64_t reaped_count_ = 0;
   std::uint64_t shortened_count_ = 0;
+  std::uint64_t expired_count_ = 0;
   std::uint64_t blocked_count_ = 0;
 };
 

@@ -216,6 +216,7 @@ Recovery::Merged Recovery::merge(const RecoveryRecord& record) {
     ++recovered_count_;
     return Merged::yes;
   }
+  if (merged.error().code == ErrorCode::disk_full) return Merged::no_space;
   return merged.error().code == ErrorCode::storage ? Merged::not_now : Merged::never;
 }
 
@@ -265,7 +266,12 @@ void Recovery::merge_some(Now now, Source& source, Outbox& out) {
   const std::vector<RecoveryRecord>& records = arrived.page.records;
   const std::size_t end = std::min(records.size(), arrived.merged_count + options_.merge_count);
   while (arrived.merged_count < end) {
-    const Merged merged = merge(records[arrived.merged_count++]);
+    const RecoveryRecord& record = records[arrived.merged_count++];
+    const Merged merged = merge(record);
+    if (merged == Merged::no_space) {
+      arrived.without_space.set(to_number(KeyRef(record.bucket, record.key).slot()));
+      next_page_at_ = std::max(next_page_at_, now.steady + options_.retry_pause);
+    }
     source.is_spoilt = source.is_spoilt || merged == Merged::never;
     arrived.is_merged = arrived.is_merged && merged != Merged::not_now;
   }
@@ -291,7 +297,7 @@ SlotSet Recovery::take(const Arrived& arrived, Source& source) const {
     // What cannot be read here any more was left out as known.
     const bool is_left_out = question.known[slot] && !trees_.is_sure(static_cast<Slot>(slot));
     return arrived.is_merged && !is_left_out && !question.lost[slot] &&
-           (slot != question.from.slot || source.is_part_merged);
+           !arrived.without_space[slot] && (slot != question.from.slot || source.is_part_merged);
   };
   const auto is_whole_in = [&](std::uint32_t slot) {
     return incomplete && !(*incomplete)[slot] && !source.is_spoilt &&

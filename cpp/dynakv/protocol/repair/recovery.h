@@ -21,7 +21,8 @@
 // disk, and RocksDB need not sort them again.
 //
 // What cannot be read at the sender, or be merged here, holds up nothing behind it (B47). A source
-// that lacks an object in this way is not whole there, and is asked again from time to time.
+// that lacks an object in this way is not whole there, and is asked again from time to time. While
+// the disk refuses objects, pages come slowly, and only slots that need no space become complete.
 //
 // Invariant 1: pages that count were asked for after the loss: what a source sent is noted only for
 // incomplete slots, and forgotten when they are complete. Invariant 2: a slot becomes complete in
@@ -118,6 +119,8 @@ class Recovery final : public Machine {
     RecoveryPage page;
     std::size_t merged_count = 0;
     bool is_merged = true;
+    /// Those with an object for which the disk had no space.
+    SlotSet without_space;
   };
   /// One other owner.
   struct Source {
@@ -177,7 +180,7 @@ class Recovery final : public Machine {
   void merge_some(Now now, Source& source, Outbox& out);
   /// The page is merged: returns the slots of which everything has come from the source.
   SlotSet take(const Arrived& arrived, Source& source) const;
-  enum class Merged { yes, not_now, never };
+  enum class Merged { yes, not_now, no_space, never };
   Merged merge(const RecoveryRecord& record);
   /// Notes which of these slots are complete now.
   void finish(Now now, const SlotSet& slots, Outbox& out);

@@ -17,6 +17,7 @@
 #include "dynakv/protocol/requests/typed_write.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
+#include "dynakv/protocol/storage/space_rule.h"
 
 namespace dynakv {
 namespace {
@@ -113,12 +114,30 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
     const NodeId first = first_owner_for(*write, route, view_, identity_.id());
     if (first != identity_.id()) route.forward_to = first;
   }
+  if (write != nullptr && !head.forwarded) avoid_full_coordinator(route);
   const Result<Verdict> verdict = judge(head, route, write != nullptr);
   if (!verdict) return fail(verdict.error());
   admitted->verdict = *verdict;
   load_.note_admitted();
   if (*verdict == Verdict::forward) ++forwarded_count_;
   return {};
+}
+
+void Admission::avoid_full_coordinator(Route& route) const {
+  const bool is_self_full = is_full(store_);
+  if (!is_self_full && !view_.has_full()) return;
+  const NodeId& self = identity_.id();
+  const auto has_space = [&](const NodeId& node) {
+    return node == self ? !is_self_full : view_.is_usable(node) && !view_.is_full(node);
+  };
+  const NodeId usual = route.forward_to.is_nil() ? route.local_owner(self) : route.forward_to;
+  if (has_space(usual)) return;
+  // A local quorum is that of the coordinator's datacenter.
+  for (const NodeId& owner : route.owners) {
+    if (!has_space(owner) || route.datacenter_of(owner) != route.datacenter_of(usual)) continue;
+    route.forward_to = owner == self ? NodeId{} : owner;
+    return;
+  }
 }
 
 Status Admission::route_strong(const RequestHead& head, const WriteRequest* write,

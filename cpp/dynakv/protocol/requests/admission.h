@@ -90,6 +90,8 @@ class Admission final : public Machine {
   /// Errors: why the request is refused; `admitted` means nothing then.
   Status decide(Message& message, const InFlight& in_flight, std::optional<Admitted>& admitted);
   Result<Verdict> judge(const RequestHead& head, const Route& route, bool is_write);
+  /// Passes a write to an owner that has disk space, if its usual coordinator has none.
+  void avoid_full_coordinator(Route& route) const;
   /// Routes a request to the proposer of its partition. `write` is null for a get.
   Status route_strong(const RequestHead& head, const WriteRequest* write,
                       const BucketProperties& bucket, std::optional<Admitted>& admitted);

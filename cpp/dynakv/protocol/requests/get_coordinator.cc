@@ -261,6 +261,7 @@ void GetCoordinator::handle_message(Now now, const Origin& from, const ReplicaEr
   if (error.error.code == ErrorCode::stale_layout) return;
   if (at->second.is_settled) return end_repair(at, from.node);
   at->second.repairs.note_finished(from.node);
+  if (error.error.code == ErrorCode::disk_full) at->second.repairs.note_full(from.node);
   at->second.phase.add_failure(from.node, error.error.code);
   at->second.explain.note(now.steady, ExplainKind::failed, from.node);
   advance(now, at, out);
@@ -485,6 +486,9 @@ void GetCoordinator::send_repair(Now now, Flights::iterator at, Repair repair, O
     // A copy that cannot be read or written stays as it is, and does not count as a holder.
     const auto merged = objects_.merge(flight.key_ref(), flight.route.bucket.kind, object);
     flight.repairs.note_local_repair(identity_.id(), merged.has_value());
+    if (!merged && merged.error().code == ErrorCode::disk_full) {
+      flight.repairs.note_full(identity_.id());
+    }
   }
   for (const NodeId& owner : owners) {
     flight.explain.note(now.steady, ExplainKind::repair_sent, owner);
@@ -536,7 +540,19 @@ void GetCoordinator::continue_repairing(Now now, Flights::iterator at, Outbox& o
   std::vector<NodeId> lacking = flight.repairs.plan_blocking(flight.phase);
   if (!lacking.empty()) send_repair(now, at, {std::move(lacking), flight.repairs.shown()}, out);
   const QuorumGroups groups = flight.route.groups_that_meet(flight.r, identity_.id());
-  if (!flight.repairs.is_held_by(groups) && !canary(Canary::blocking_repair_skipped)) return;
+  // A session repeats a stale read with all owners, and expects the guarantee of its own R.
+  const bool needs_all = flight.r == QuorumSize::all();
+  if (needs_all ? flight.repairs.has_met_full_disk() : flight.repairs.lacks_space(groups)) {
+    out.answer(flight.client,
+               refused(ErrorCode::disk_full,
+                       "a blocking read repair needs owners whose disks are full; free space on "
+                       "them, or read with background repair"));
+    return forget(at);
+  }
+  const bool is_held =
+      flight.repairs.is_held_by(groups) &&
+      (!needs_all || flight.repairs.is_held_by_all(flight.phase.owners_answered()));
+  if (!is_held && !canary(Canary::blocking_repair_skipped)) return;
   sometimes(Sometimes::read_waited_for_repair, flight.repairs.has_sent_any());
   reply(now, flight, out);
   forget_if_done(now, at, out);

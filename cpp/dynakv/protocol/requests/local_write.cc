@@ -9,6 +9,7 @@
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/requests/typed_write.h"
+#include "dynakv/protocol/storage/space_rule.h"
 
 namespace dynakv {
 namespace {
@@ -18,12 +19,6 @@ HybridTime newest_stamp(const Object& object) {
   return object.siblings().empty() ? HybridTime{} : object.siblings().front().payload.written_at;
 }
 
-tl::unexpected<Error> coordinator_is_full() {
-  sometimes(Sometimes::disk_full_refused);
-  return fail(ErrorCode::disk_full,
-              "the coordinator's disk is nearly full; nothing was stored; free space on it");
-}
-
 }  // namespace
 
 Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
@@ -31,6 +26,15 @@ Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
   if (!is_owner_) return apply_as_fallback(now, input);
   return is_typed_write(input.request, written_kind_) ? operate_as_owner(now, input)
                                                       : apply_as_owner(now, input);
+}
+
+Status LocalWrite::check_space(const Input& input, bool is_adding) const {
+  if (!is_adding || !input.are_owners_full) {
+    return dynakv::check_space(needs_->objects.store(), is_adding, 0);
+  }
+  return fail(ErrorCode::disk_full,
+              "too many owners of the key have nearly full disks; nothing was stored; delete data "
+              "or free space on them");
 }
 
 [[gnu::noinline]] Result<Bytes> LocalWrite::operate_as_owner(Now now, const Input& input) {
@@ -50,6 +54,10 @@ Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
   if (!applied) return fail(applied.error());
   if (!*applied) return Bytes();
   Bytes encoded = encode_object(object);
+  if (const Status space = dynakv::check_space(needs_->objects.store(), false, encoded.size());
+      !space) {
+    return fail(space.error());
+  }
   if (!object.is_absent()) needs_->objects.save(place, *outline_, encoded);
   actor_ = needs_->actors.actor_of(slot);
   return encoded;
@@ -66,8 +74,8 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
     }
     return fail(results.error());
   }
-  if (results->adds_data && is_owner_ && needs_->objects.condition() == StoreCondition::disk_full) {
-    return coordinator_is_full();
+  if (const Status space = check_space(input, results->adds_data); !space) {
+    return fail(space.error());
   }
   WriteReply& reply = input.reply;
   reply.result = std::move(results->reply);
@@ -84,9 +92,7 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
 Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   const Slot slot = input.route.slot();
   const bool is_put = input.request.kind != WriteKind::remove;
-  if (is_put && needs_->objects.condition() == StoreCondition::disk_full) {
-    return coordinator_is_full();
-  }
+  if (const Status space = check_space(input, is_put); !space) return fail(space.error());
   const KeyRef key = input.key();
   ObjectTable::Place place = needs_->objects.find(key);
   const bool is_usual = written_kind_ == SimpleObject::kKind && !base_;
@@ -191,6 +197,8 @@ Result<Bytes> LocalWrite::apply_as_fallback(Now now, const Input& input) {
     if (!applied) return fail(applied.error());
     if (!*applied) return Bytes();
   } else {
+    const bool is_put = input.request.kind != WriteKind::remove;
+    if (const Status space = check_space(input, is_put); !space) return fail(space.error());
     const ObjectOutline before(draft->object);
     draft->object.expire(now.wall);
     const WriteEvent event{input.request, input.seen, next_dot};

@@ -41,6 +41,8 @@ class LocalWrite {
     const Context& seen;
     /// Receives the new context, the dot and the sibling count.
     WriteReply& reply;
+    /// The nodes that have disk space could not form the quorum.
+    bool are_owners_full = false;
 
     KeyRef key() const { return route.key_in(request.head.bucket, request.head.key); }
   };
@@ -64,7 +66,7 @@ class LocalWrite {
   /// Stores a hint for `owner` on this node. False if the hint was refused.
   bool keep_hint(Now now, const NodeId& owner, const KeyRef& key, const Route& route) const;
   /// Merges `object` into this node's replica after a new layout made the node an owner.
-  /// Errors: corruption, storage.
+  /// Errors: corruption, storage, disk_full.
   Status become_owner(const KeyRef& key, ObjectKind kind, BytesView object);
 
   /// The write is in this node's replica, not in a hint.
@@ -75,6 +77,8 @@ class LocalWrite {
   ActorId actor() const { return actor_; }
 
  private:
+  /// Errors: disk_full.
+  Status check_space(const Input& input, bool is_adding) const;
   Result<Bytes> apply_as_owner(Now now, const Input& input);
   Result<Bytes> apply_as_fallback(Now now, const Input& input);
   Result<Bytes> operate_as_owner(Now now, const Input& input);

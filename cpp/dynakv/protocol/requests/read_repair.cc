@@ -36,6 +36,14 @@ bool ReadRepairTracker::is_held_by(const QuorumGroups& groups) const {
   return held.state() == QuorumState::met;
 }
 
+bool ReadRepairTracker::lacks_space(const QuorumGroups& groups) const {
+  JointCount possible(groups);
+  for (const auto& [owner, in] : groups.members()) {
+    if (std::ranges::count(full_, owner) == 0) possible.add_yes(in);
+  }
+  return !full_.empty() && possible.state() != QuorumState::met;
+}
+
 std::vector<NodeId> ReadRepairTracker::plan_background(const ReadPhase& phase,
                                                        BytesView joined) const {
   const Hash128 digest = digest_of_object(joined);

@@ -33,6 +33,12 @@ class ReadRepairTracker {
   std::vector<NodeId> plan_blocking(const ReadPhase& phase);
   /// Whether enough owners of each group hold shown().
   bool is_held_by(const QuorumGroups& groups) const;
+  bool is_held_by_all(const ShortList<NodeId>& owners) const {
+    return std::ranges::all_of(owners, [this](const NodeId& owner) { return is_holder(owner); });
+  }
+  bool has_met_full_disk() const { return !full_.empty(); }
+  /// Whether too many owners have refused it for lack of disk space.
+  bool lacks_space(const QuorumGroups& groups) const;
 
   /// The owners that need `joined`, the final join of the phase.
   std::vector<NodeId> plan_background(const ReadPhase& phase, BytesView joined) const;
@@ -42,6 +48,7 @@ class ReadRepairTracker {
   /// The coordinator repaired its own replica, or failed to.
   void note_local_repair(const NodeId& self, bool is_stored);
   void note_holder(const NodeId& owner);
+  void note_full(const NodeId& owner) { full_.push_back(owner); }
   /// The owner acknowledged its repair, or never will.
   void note_finished(const NodeId& owner) { std::erase(unacknowledged_, owner); }
 
@@ -59,6 +66,7 @@ class ReadRepairTracker {
   Bytes shown_;
   Hash128 shown_digest_;
   std::vector<NodeId> holders_;
+  std::vector<NodeId> full_;
   std::vector<NodeId> sent_;
   std::vector<NodeId> unacknowledged_;
   std::map<NodeId, Hash128> other_digests_;

@@ -119,7 +119,10 @@ void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& o
 void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen, Outbox& out) {
   Flight& flight = at->second;
   PendingWrite& write = flight.write;
-  auto encoded = write.local.apply(now, {write.request, write.route, seen, flight.reply});
+  const bool are_owners_full =
+      peers_.has_full() && is_short_of_space(write.route, flight.w, peers_, identity_.id());
+  auto encoded =
+      write.local.apply(now, {write.request, write.route, seen, flight.reply, are_owners_full});
   if (!encoded) {
     ErrorReply error = refused(encoded.error());
     if (error.error.code == ErrorCode::condition_failed) error.object = write.local.take_base();

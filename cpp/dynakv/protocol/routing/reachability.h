@@ -35,6 +35,23 @@ class Reachability {
   }
   const std::set<NodeId>& suspects() const { return suspects_; }
 
+  /// By its own report, the node's disk takes no new data.
+  void set_full(const NodeId& node, bool is_full) {
+    if (is_full) {
+      full_.insert(node);
+    } else {
+      full_.erase(node);
+    }
+  }
+  bool is_full(const NodeId& node) const { return full_.contains(node); }
+  bool has_full() const { return !full_.empty(); }
+  /// The same, as if the nodes with full disks were down.
+  Reachability without_full() const {
+    Reachability rest = *this;
+    std::erase_if(rest.up_, [this](const NodeId& node) { return is_full(node); });
+    return rest;
+  }
+
   /// Connected, and not suspected.
   bool is_usable(const NodeId& node) const { return is_up(node) && !is_suspect(node); }
   /// How many of the nodes are usable; `self` always is.
@@ -54,6 +71,7 @@ class Reachability {
   /// Sorted: each round of gossip takes a copy.
   std::vector<NodeId> up_;
   std::set<NodeId> suspects_;
+  std::set<NodeId> full_;
 };
 
 }  // namespace dynakv

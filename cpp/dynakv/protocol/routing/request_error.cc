@@ -1,5 +1,6 @@
 #include "dynakv/protocol/routing/request_error.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/protocol/config/canary.h"
@@ -51,6 +52,9 @@ ErrorReply not_met(ErrorReply reply, bool timed_out) {
   std::string message =
       std::to_string(reply.received) + " of " + std::to_string(reply.required) + " nodes answered ";
   message += timed_out ? "before the deadline" : "and too few remain to reach the quorum";
+  if (std::ranges::count(reply.node_errors, ErrorCode::disk_full, &NodeError::code) != 0) {
+    message += ", because a disk is full";
+  }
   message += reply.in_doubt ? "; the write may have been applied" : "; nothing was changed";
   reply.error = {ErrorCode::quorum_timeout, std::move(message)};
   if (canary(Canary::failure_called_definite)) reply.in_doubt = false;

@@ -118,6 +118,20 @@ QuorumReach reach_of(const Route& route, QuorumSize size, const Reachability& pe
   return {alive.required(), alive.yes_count(), true};
 }
 
+bool is_short_of_space(const Route& route, QuorumSize w, const Reachability& peers,
+                       const NodeId& self) {
+  const QuorumGroups groups = route.write_groups(w, self);
+  const auto can_meet = [&](const Reachability& nodes) {
+    int stand_ins = route.is_sloppy ? nodes.usable_count(route.fallbacks, self) : 0;
+    JointCount count(groups);
+    for (const auto& [owner, in] : groups.members()) {
+      if (owner == self || nodes.is_usable(owner) || stand_ins-- > 0) count.add_yes(in);
+    }
+    return count.state() == QuorumState::met;
+  };
+  return !can_meet(peers.without_full()) && can_meet(peers);
+}
+
 int usable_count(const Route& route, const Reachability& peers, const NodeId& self) {
   const int owners = peers.usable_count(route.owners, self);
   if (!route.is_sloppy) return owners;

@@ -97,6 +97,10 @@ struct QuorumReach {
 QuorumReach reach_of(const Route& route, QuorumSize size, const Reachability& peers,
                      const NodeId& self);
 
+/// Whether only full disks keep a write that adds data from its quorum. `self` counts as not full.
+bool is_short_of_space(const Route& route, QuorumSize w, const Reachability& peers,
+                       const NodeId& self);
+
 /// Begins the decision record of a request that `self` coordinates.
 Explainer begin_explain(Now now, const NodeId& self, const Route& route, QuorumNeed need);
 /// Ends the record of a request that is refused because too few nodes can be reached. Null when

@@ -251,6 +251,16 @@ SlotSet BucketCensus::slots_of(BytesView bucket) const {
   return slots;
 }
 
+std::optional<LiveBytes::Records> BucketCensus::live_records() const {
+  if (uncounted_.count() > kSlotCount / 64) return std::nullopt;
+  const std::size_t prefix_bytes = object_key({"", ""}).size();
+  LiveBytes::Records records{total_.keys + total_.tombstones, total_.bytes};
+  for (const auto& [name, bucket] : buckets_) {
+    records.bytes += (bucket.counts.keys + bucket.counts.tombstones) * (prefix_bytes + name.size());
+  }
+  return records;
+}
+
 std::size_t BucketCensus::bucket_count() const {
   return static_cast<std::size_t>(std::ranges::count_if(buckets_, [this](const auto& each) {
     return !is_item_keyspace(each.first) || !buckets_.contains(bucket_of_keyspace(each.first));

@@ -70,6 +70,8 @@ class BucketCensus final : private SlotJournal::Summaries {
   const Buckets& buckets() const { return buckets_; }
   std::size_t bucket_count() const;
   const BucketCounts& total() const { return total_; }
+  /// The objects as the store holds them. Nothing if more than a few slots are uncounted.
+  std::optional<LiveBytes::Records> live_records() const;
   BucketCounts counts_in(const Bucket& bucket, Slot slot) const;
   /// The slots that may hold objects of the bucket.
   SlotSet slots_of(BytesView bucket) const;

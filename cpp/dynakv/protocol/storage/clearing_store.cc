@@ -10,8 +10,6 @@ namespace {
 
 constexpr ScanLimit kErasePage{1024, 1u << 20};
 constexpr ScanLimit kNoLimit{std::numeric_limits<std::size_t>::max()};
-/// Less than this is left to ordinary compactions, so that small clears create no files.
-constexpr std::uint64_t kReclaimBytesMin = 1u << 20;
 
 }  // namespace
 
@@ -115,7 +113,6 @@ Result<bool> ClearingStore::erase_page(Space space, Bytes& next, BytesView end, 
       callbacks_.erased(space, record);
     }
     store_.erase(space, record.first);
-    erased_bytes_ += record.first.size() + record.second.size();
     if (!budget.is_reached()) budget.take(record);
   }
   if (!records->has_more()) return false;
@@ -135,13 +132,6 @@ void ClearingStore::save() {
     }
   }
   std::erase_if(clears_, [](const auto& each) { return each.second.hidden.none(); });
-  // Once early, so that the store treats the deletions as they come, and once after the last.
-  const bool has_finished = !has_scheduled();
-  if (is_reclaiming_ ? has_finished : erased_bytes_ >= kReclaimBytesMin) {
-    store_.reclaim_space();
-    erased_bytes_ = 0;
-    is_reclaiming_ = !has_finished;
-  }
 }
 
 Result<std::optional<Bytes>> ClearingStore::get(Space space, BytesView key) {

@@ -51,6 +51,7 @@ class ClearingStore final : public Store {
   Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override;
   Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override;
   StoreCondition condition() const override { return store_.condition(); }
+  bool has_spare_reserve() const override { return store_.has_spare_reserve(); }
   bool read_ahead(ReadAhead wish) override { return store_.read_ahead(std::move(wish)); }
   bool is_slow(BytesView object_key) override { return store_.is_slow(object_key); }
 
@@ -75,10 +76,6 @@ class ClearingStore final : public Store {
   Callbacks callbacks_;
   PendingClears clears_;
   bool has_unsaved_ = false;
-  /// Erased since the last Store::reclaim_space().
-  std::uint64_t erased_bytes_ = 0;
-  /// Space was reclaimed before the erasure had finished.
-  bool is_reclaiming_ = false;
 };
 
 }  // namespace dynakv

@@ -10,6 +10,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
 
@@ -123,10 +124,6 @@ void HintTable::save_clock(Now now) {
 }
 
 Status HintTable::may_accept(Now now, const NodeId& owner) {
-  if (store_.condition() == StoreCondition::disk_full) {
-    ++refused_count_;
-    return fail(ErrorCode::disk_full, "the disk is nearly full; no more hints are accepted");
-  }
   const auto totals = totals_.find(owner);
   const bool too_old = totals != totals_.end() &&
                        totals->second.ages.oldest(clock_.read(now.steady)) > options_.age_max &&
@@ -218,7 +215,14 @@ Status HintTable::keep(Now now, const NodeId& owner, const KeyRef& key, const Ob
   sometimes(Sometimes::hint_joined, draft->old_bytes > 0);
   join_as(object.kind(), draft->object, object);
   // Keeping the same again changes nothing, and must not keep a delivery from ending.
-  if (draft->old_bytes == 0 || draft->object != before) save(std::move(*draft));
+  if (draft->old_bytes != 0 && draft->object == before) return {};
+  const Bytes encoded = encode_object(draft->object);
+  const bool is_adding = is_full(store_) && adds_data(key, object.kind(), before, object);
+  if (Status space = check_space(store_, is_adding, encoded.size()); !space) {
+    ++refused_count_;
+    return space;
+  }
+  write(*draft, encoded);
   return {};
 }
 

@@ -90,7 +90,7 @@ class HintTable {
     std::uint64_t old_bytes = 0;
     Object object;
   };
-  /// Errors: as keep.
+  /// Errors: as keep, but the caller checks the disk space.
   Result<Draft> open(Now now, const NodeId& owner, const KeyRef& key, ObjectKind kind);
   /// The next event of the record's actor; a new actor where the old one cannot vouch for its past,
   /// `seen` included.

@@ -7,6 +7,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -322,10 +323,21 @@ void ObjectTable::save(Place& place, const NewObject& object) {
   if (place.recent != nullptr) place.recent->note_outline(object.outline);
 }
 
+Status ObjectTable::check_space(const KeyRef& key, ObjectKind kind, BytesView encoded) {
+  if (!is_full(store_)) return {};
+  const auto incoming = decode_object(encoded);
+  // Not through view(): a refused write must not make the slot incomplete.
+  const Bytes own = store_.get(Space::objects, object_key(key)).value_or(std::nullopt).value_or("");
+  if (!incoming || own == encoded) return {};
+  const Object stored = decode_object(own).value_or(Object(kind));
+  return dynakv::check_space(store_, adds_data(key, kind, stored, *incoming), encoded.size());
+}
+
 Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView encoded,
                                    Demand demand) {
   auto incoming = decode_outline(encoded);
   if (!incoming) return fail(incoming.error());
+  if (const Status space = check_space(key, kind, encoded); !space) return fail(space.error());
   if (kind == ObjectKind::strong || incoming->kind == ObjectKind::strong) [[unlikely]] {
     if (kind != incoming->kind || !strong_merge_) {
       return fail(ErrorCode::corruption, "an object does not match its bucket's conflict policy");

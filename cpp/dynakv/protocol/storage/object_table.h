@@ -109,7 +109,7 @@ class ObjectTable {
   /// Joins an encoded object that another node sent into this node's copy, with the current step:
   /// replica puts, hints that come home, repairs and recovered objects all go through here. Returns
   /// the context of the copy afterwards.
-  /// `kind` is the bucket's (domain/object/object_kinds.h). Errors: corruption, storage.
+  /// `kind` is the bucket's (domain/object/object_kinds.h). Errors: corruption, storage, disk_full.
   Result<Context> merge(const KeyRef& key, ObjectKind kind, BytesView encoded) {
     return merge(key, kind, encoded, Demand::soon);
   }
@@ -117,6 +117,9 @@ class ObjectTable {
   Result<Context> merge_cold(const KeyRef& key, ObjectKind kind, BytesView encoded) {
     return merge(key, kind, encoded, Demand::rare);
   }
+
+  /// Whether the disk has space for merging this object (space_rule.h). Errors: disk_full.
+  Status check_space(const KeyRef& key, ObjectKind kind, BytesView encoded);
 
   /// Receives what is merged into strong buckets, whose records have rules of their own.
   using StrongMerge = std::function<Status(const KeyRef& key, BytesView encoded)>;
@@ -157,7 +160,7 @@ class ObjectTable {
   /// The store shows no object of these buckets any more: discards what is in memory.
   void forget(const std::set<Bytes, std::less<>>& buckets);
 
-  StoreCondition condition() const { return store_.condition(); }
+  const Store& store() const { return store_; }
 
   BucketCensus& census() { return census_; }
 

@@ -94,7 +94,7 @@ class ScanResult {
   ScanLimit left_;
 };
 
-/// Whether client writes may be accepted. Reads, repair and deletes go on when the disk is full.
+/// A full disk takes no new data (protocol/storage/space_rule.h). Reads and deletes continue.
 enum class StoreCondition : std::uint8_t { healthy, disk_full, failed };
 
 /// As much of a store as it takes to walk over its records.
@@ -144,14 +144,25 @@ class Store : public Scanner {
     return false;
   }
 
-  /// Many records were erased: their disk space should be freed soon, in the background.
-  virtual void reclaim_space() {}
+  /// False once a full disk has used so much of its reserve that compactions need the rest.
+  virtual bool has_spare_reserve() const { return true; }
 
   /// Whether get() of this object would wait for the disk.
   virtual bool is_slow(BytesView object_key) {
     (void)object_key;
     return false;
   }
+};
+
+/// What a store holds if it has no garbage.
+struct LiveBytes {
+  struct Records {
+    std::uint64_t count = 0;
+    /// Of their keys and values.
+    std::uint64_t bytes = 0;
+  };
+  Records objects;
+  Records hints;
 };
 
 class DurableStore : public Store {
@@ -190,6 +201,15 @@ class DurableStore : public Store {
 
   /// How many bytes the objects take, about; 0 where nobody knows.
   virtual std::uint64_t object_bytes() const { return 0; }
+
+  /// Lets the store free the space of replaced and erased records when that pays. REQUIRES: no
+  /// batch is pending.
+  virtual void note_live_bytes(const LiveBytes& /*live*/) {}
+  /// Has all such space freed, in the background; gauges() reports the progress.
+  virtual void reclaim_space() {}
+
+  /// The names of the store's files that are known to be corrupt.
+  virtual std::vector<std::string> corrupt_files() const { return {}; }
 
   /// What the store says of itself, by name; cheap to ask.
   virtual std::map<std::string, std::uint64_t> gauges() const { return {}; }

@@ -3,9 +3,16 @@
 #include <utility>
 
 #include "dynakv/protocol/config/strong_sometimes.h"
+#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/strong/canary.h"
 
 namespace dynakv::strong {
+namespace {
+
+/// Holds the tombstones of a large batch. A larger record holds values, such as popped elements.
+constexpr std::size_t kRemovalBytesMax = 1u << 20;
+
+}  // namespace
 
 void sync_votes(Outbox& out) {
   if (!canary(StrongCanary::votes_are_not_synced)) out.sync();
@@ -48,6 +55,10 @@ StrongAnswer Voting::accept(const StrongAsk& ask, const KeyRef& head) {
     return {ask.id, AskVerdict::fenced};
   }
   PartitionStore& partitions = shared_.partitions;
+  const bool is_removal = ask.only_removes && ask.record.size() <= kRemovalBytesMax;
+  if (!is_removal && !check_space(partitions.store(), ask.is_optional, ask.record.size())) {
+    return {ask.id, AskVerdict::deferred};
+  }
   needs_sync_ = true;
   if (!partitions.merge(head, ask.record)) return {ask.id, AskVerdict::deferred};
   const auto stored = partitions.load_head(head);

@@ -139,11 +139,14 @@ Status Executor::check_version(const WriteRequest& request, const Value& value) 
                              : "the key was deleted or has expired since it was read");
 }
 
-Status Executor::check_space(bool adds_data) const {
-  if (!adds_data || !is_disk_full_) return {};
+Status Executor::check_space(bool adds_data) {
+  if (!adds_data || !is_disk_full_) {
+    has_added_data_ = has_added_data_ || adds_data;
+    return {};
+  }
   return fail(ErrorCode::disk_full,
-              "the disks of the partition's first owners are nearly full; nothing was stored; "
-              "free space on them");
+              "too many owners of the partition have nearly full disks; nothing was stored; "
+              "delete data or free space on them");
 }
 
 WriteOutcome Executor::put_or_delete(const WriteRequest& request, BytesView name) {

@@ -37,6 +37,8 @@ class Executor {
   /// Nothing: the request waits, for awaited_keys() or else for the lock.
   std::optional<Body> execute(const Body& request, const Turn& turn);
   std::vector<Bytes>& awaited_keys() { return awaited_keys_; }
+  /// Some operation so far may have added data.
+  bool has_added_data() const { return has_added_data_; }
 
  private:
   Body read(const GetRequest& request, BytesView name);
@@ -53,11 +55,12 @@ class Executor {
   /// Errors: condition_failed.
   Status check_version(const WriteRequest& request, const Value& value) const;
   /// Errors: disk_full.
-  Status check_space(bool adds_data) const;
+  Status check_space(bool adds_data);
 
   Draft& draft_;
   OperationRunner& runner_;
   bool is_disk_full_;
+  bool has_added_data_ = false;
   /// The present operation has changed the lock.
   bool has_changed_lock_ = false;
   std::vector<Bytes> awaited_keys_;

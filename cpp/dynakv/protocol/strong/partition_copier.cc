@@ -15,6 +15,7 @@ constexpr Duration kCopyTimerInterval = milliseconds(100);
 /// A page is requested again after this, doubled each time, and then from the next source.
 constexpr Duration kFirstPageTimeout = milliseconds(500);
 constexpr Duration kPageTimeoutMax = seconds(8);
+constexpr Duration kFullDiskCopyInterval = seconds(1);
 
 }  // namespace
 
@@ -24,6 +25,7 @@ PageMerge merge_page(const Shared& shared, const StrongPage& page) {
     if (!shared.fence.admits({keyspace, key}, object, page.reap_epoch)) return PageMerge::fenced;
   }
   for (const auto& [keyspace, key, object] : page.records) {
+    if (!shared.partitions.has_space_for({keyspace, key}, object)) return PageMerge::no_space;
     if (!shared.partitions.merge({keyspace, key}, object)) return PageMerge::failed;
   }
   return PageMerge::merged;
@@ -37,7 +39,8 @@ void PartitionCopier::follow_losses() {
 
 void PartitionCopier::flush(Now now, Outbox& out) {
   follow_losses();
-  while (copies_.size() < shared_.options.copy_count && shared_.partitions.has_lagging()) {
+  while (copies_.size() < shared_.options.copy_count && shared_.partitions.has_lagging() &&
+         now.steady >= not_before_) {
     const PartitionName partition = shared_.partitions.take_lagging().value_or(PartitionName{});
     if (copies_.contains(partition) || !shared_.view.strong_properties_of(partition.keyspace)) {
       continue;
@@ -124,6 +127,12 @@ void PartitionCopier::handle_page(Now now, Copies::iterator at, const StrongPage
   if (revision_ != shared_.voter.revision()) return;
   if (merged == PageMerge::fenced) return ask(now, at, true, out);
   if (merged == PageMerge::failed) return end_source(now, at, false, out);
+  if (merged == PageMerge::no_space) {
+    not_before_ = now.steady + kFullDiskCopyInterval;
+    shared_.partitions.note_lagging(at->first.head());
+    copies_.erase(at);
+    return;
+  }
   Copy& copy = at->second;
   const KeyRef head = at->first.head();
   const Stamp applied = page.marks.front().applied;

@@ -13,7 +13,7 @@
 
 namespace dynakv::strong {
 
-enum class PageMerge : std::uint8_t { merged, fenced, failed };
+enum class PageMerge : std::uint8_t { merged, fenced, no_space, failed };
 /// Nothing is merged of a page that predates a reap round of one of its keys.
 PageMerge merge_page(const Shared& shared, const StrongPage& page);
 
@@ -62,6 +62,8 @@ class PartitionCopier final : public Machine {
   Copies copies_;
   std::uint64_t revision_ = 0;
   bool is_armed_ = false;
+  /// After the disk has refused a page.
+  Instant not_before_;
   std::uint64_t copy_count_ = 0;
 };
 

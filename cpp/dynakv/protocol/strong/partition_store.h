@@ -49,7 +49,11 @@ class PartitionStore {
   Result<HeadRecord> load_head(const KeyRef& head);
   /// The records of items, tombstones included, by name. Errors: corruption, storage.
   Result<ScanResult> scan(const KeyRef& head, const NameRange& range, ScanLimit limit);
-  StoreCondition condition() const { return uses_.store.condition(); }
+  const Store& store() const { return uses_.store; }
+  /// Whether a copy of this record fits on the disk. merge() itself does not check that.
+  bool has_space_for(const KeyRef& key, BytesView encoded) const {
+    return uses_.objects.check_space(key, ObjectKind::strong, encoded).has_value();
+  }
 
   /// Errors: corruption, if `encoded` is malformed; storage.
   Status merge(const KeyRef& key, BytesView encoded);

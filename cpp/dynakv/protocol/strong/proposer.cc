@@ -11,6 +11,7 @@
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
+#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/strong/canary.h"
 #include "dynakv/protocol/strong/garbage.h"
 
@@ -196,21 +197,38 @@ bool Proposer::may_propose(Now now, Active& partition, Outbox& out) {
   const bool may_vote = shared_.voter.may_vote();
   NodeId delegate =
       copier_.source_since(partition.name, now.steady - shared_.options.delegate_after);
-  const bool is_fit = may_vote && shared_.partitions.condition() != StoreCondition::disk_full;
-  if (!is_fit || partition.lost_count > 0) {
-    if (const NodeId other = other_proposer(partition, is_fit); !other.is_nil()) delegate = other;
+  if (!may_vote || partition.lost_count > 0) {
+    if (const NodeId other = other_proposer(partition, may_vote); !other.is_nil()) delegate = other;
+  }
+  if (is_full(shared_.partitions.store())) {
+    const NodeId other = other_proposer(partition, false);
+    if (!other.is_nil() && (!shared_.view.is_full(other) || lags(partition))) delegate = other;
   }
   if (!delegate.is_nil()) partition.operations.delegate(now, delegate, out);
   return may_vote && partition.operations.has_queued() && now.steady >= partition.not_before;
 }
 
 NodeId Proposer::other_proposer(const Active& partition, bool is_fit) const {
+  NodeId full;
   for (const Voters::Voter& voter : partition.voters.all()) {
     const bool is_self = voter.node == self();
-    if (is_self && is_fit) break;
-    if (!is_self && voter.is_owner && shared_.view.is_usable(voter.node)) return voter.node;
+    if (is_self && is_fit) return {};
+    if (is_self || !voter.is_owner || !shared_.view.is_usable(voter.node)) continue;
+    if (!shared_.view.is_full(voter.node)) return voter.node;
+    if (full.is_nil()) full = voter.node;
   }
-  return {};
+  return full;
+}
+
+bool Proposer::lags(const Active& partition) const {
+  const auto own = shared_.partitions.load_head(partition.head);
+  return own && !shared_.partitions.is_whole(partition.head, own->head.base);
+}
+
+bool Proposer::has_space_for_quorum(const Active& partition) const {
+  if (is_full(shared_.partitions.store())) return false;
+  return !shared_.view.has_full() ||
+         partition.voters.can_reach_quorum(shared_.view.without_full(), self());
 }
 
 void Proposer::refuse_unavailable(Active& partition, Outbox& out) {
@@ -239,7 +257,7 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   Draft draft({shared_.partitions, snapshots_, shared_.options.records, partition.name,
                held.last_stamp, bucket != nullptr && bucket->is_single_partition},
               std::move(current), now);
-  Executor executor(draft, runner_, shared_.partitions.condition() == StoreCondition::disk_full);
+  Executor executor(draft, runner_, !has_space_for_quorum(partition));
   OperationQueue& operations = partition.operations;
   operations.execute(executor, draft, shared_.options);
   collect_garbage(draft);
@@ -254,11 +272,13 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   } else if (draft.has_changes() || needs_barrier) {
     ++proposal_count_;
     if (!operations.awaits_reply()) ++chores_.proposal_count;
+    const bool only_removes = draft.has_changes() && !executor.has_added_data();
     Bytes record = draft.finish();
     operations.note_proposed();
-    begin_round(now, partition,
-                {{}, AskKind::accept, ballot, held.last_stamp, draft.head().effects_id},
-                std::move(record), out);
+    begin_round(
+        now, partition,
+        {{}, AskKind::accept, ballot, held.last_stamp, draft.head().effects_id, only_removes},
+        std::move(record), out);
   } else if (operations.awaits_reply() && !canary(StrongCanary::read_is_not_confirmed)) {
     begin_round(now, partition, {.kind = AskKind::confirm, .ballot = ballot}, {}, out);
   } else {
@@ -294,6 +314,9 @@ void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
     ask.keyspace = partition.name.keyspace;
     ask.key = partition.name.key;
   }
+  ask.is_optional =
+      round.kind == AskKind::accept && !round.only_removes && has_space_for_quorum(partition);
+  ask.only_removes = round.only_removes;
   bool asks_self = false;
   for (const Voters::Voter& voter : partition.voters.all()) {
     if (voter.is_complete) continue;
@@ -301,6 +324,7 @@ void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
     if (voter.node != self()) asks_.add(voter.node, ask);
   }
   if (!asks_self) return;
+  ask.is_optional = false;
   if (const auto answer = asks_.ask_self(ask)) handle_answer(now, self(), *answer, out);
 }
 

@@ -66,6 +66,8 @@ class Proposer final : public Machine {
     /// The stamp of the own head, and for an accept the ID of its effects.
     Stamp proposed = 0;
     Stamp effects_id = 0;
+    /// See StrongAsk.
+    bool only_removes = false;
     Instant resend_at;
     Duration resend_after;
   };
@@ -110,9 +112,13 @@ class Proposer final : public Machine {
   void abandon_round(Active& partition, Stamp rival);
   void back_off(Now now, Active& partition);
   void announce(Active& partition);
-  /// The first usable owner but this node; nil if there is none, or this one is fit and precedes
-  /// it.
+  /// The first usable owner but this node, if possible one with disk space. Nil if there is none,
+  /// or this one is fit and precedes it.
   NodeId other_proposer(const Active& partition, bool is_fit) const;
+  /// This node's replica lacks effects, which it must copy before it can propose.
+  bool lags(const Active& partition) const;
+  /// This node has disk space, and so have enough reachable owners.
+  bool has_space_for_quorum(const Active& partition) const;
   void refuse_unavailable(Active& partition, Outbox& out);
   void follow_losses();
   void tick(Now now, Outbox& out);

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {
@@ -59,7 +61,27 @@ Result<std::optional<Bytes>> SimDisk::get(Space space, BytesView key) {
   return expected;
 }
 
+bool SimDisk::is_at_reserve() const {
+  return is_full_ || (capacity_ && written_.object_bytes() + written_.hint_bytes() >= *capacity_);
+}
+
+// Operations that remove entries may bring others, and a strong quorum may need a full owner.
+void SimDisk::check_reserve(BytesView key, BytesView object) {
+  const Object after = decode_object(object).value_or(Object());
+  if (traits_of(after.kind()).has_entries || !key_beyond_capacity_.empty()) return;
+  const Bytes stored = written_.get(Space::objects, key).value().value_or(Bytes());
+  const Object before = decode_object(stored).value_or(Object());
+  for (const Sibling& sibling : after.siblings()) {
+    if (sibling.deleted || std::ranges::count(before.siblings(), sibling.dot, &Sibling::dot) != 0) {
+      continue;
+    }
+    key_beyond_capacity_ = key;
+  }
+}
+
 void SimDisk::put(Space space, BytesView key, BytesView value) {
+  // A real store notices a full disk only after some writes.
+  if (space == Space::objects && !store_ && is_at_reserve()) check_reserve(key, value);
   written_.put(space, key, value);
   if (opened_ != nullptr) opened_->put(space, key, value);
   if (space == Space::objects && !damaged_.empty()) mend(key);
@@ -137,7 +159,7 @@ std::size_t SimDisk::fetch(std::span<const Bytes> object_keys) {
 StoreCondition SimDisk::condition() const {
   if (has_failed_) return StoreCondition::failed;
   if (opened_ != nullptr) return opened_->condition();
-  return is_full_ || writes_stopped_ ? StoreCondition::disk_full : StoreCondition::healthy;
+  return is_at_reserve() || writes_stopped_ ? StoreCondition::disk_full : StoreCondition::healthy;
 }
 
 Status SimDisk::write_step() {
@@ -166,6 +188,7 @@ Status SimDisk::write_step() {
   unsynced_.push_back(written_.write_undoable_step());
   ++done_;
   ++written_steps_;
+  if (capacity_) set_full(is_full_);
   return {};
 }
 
@@ -274,7 +297,12 @@ void SimDisk::wipe() {
 
 void SimDisk::set_full(bool full) {
   is_full_ = full;
-  if (store_) store_->set_full(full);
+  if (store_) store_->set_full(is_at_reserve());
+}
+
+void SimDisk::set_capacity(std::optional<std::size_t> bytes) {
+  capacity_ = bytes;
+  set_full(is_full_);
 }
 
 void SimDisk::limit_room(std::optional<std::size_t> bytes, NoRoom what) {
@@ -286,6 +314,7 @@ void SimDisk::limit_room(std::optional<std::size_t> bytes, NoRoom what) {
 }
 
 void SimDisk::clear_faults() {
+  capacity_.reset();
   set_full(false);
   limit_room({});
   fail_next_sync_ = false;

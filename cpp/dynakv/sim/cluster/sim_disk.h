@@ -86,6 +86,8 @@ class SimDisk final : public DurableStore {
   std::size_t fetch(std::span<const Bytes> object_keys) override;
   StoreCondition condition() const override;
 
+  std::uint64_t object_bytes() const override { return written_.object_bytes(); }
+
   bool has_pending() const override { return written_.has_pending(); }
   Status write_step() override;
   /// At once; the simulated node uses begin_sync() and finish_sync() to let time pass between.
@@ -104,6 +106,8 @@ class SimDisk final : public DurableStore {
   void wipe();
   void fail_next_sync() { fail_next_sync_ = true; }
   void set_full(bool full);
+  /// The disk is full while its objects and hints have so many bytes. Its reserve has no limit.
+  void set_capacity(std::optional<std::size_t> bytes);
   /// This many more bytes fit on the disk; nullopt makes room again. A store that found no room
   /// does not open until then.
   void limit_room(std::optional<std::size_t> bytes, NoRoom what = NoRoom::step_waits);
@@ -137,8 +141,12 @@ class SimDisk final : public DurableStore {
   bool was_refused() const { return was_refused_; }
   /// The first promise that the store under the disk has broken; empty when it kept all.
   const std::string& broken_promise() const { return broken_promise_; }
+  /// The store key of the first value that a node added while the disk was full; or empty.
+  const Bytes& key_beyond_capacity() const { return key_beyond_capacity_; }
 
  private:
+  bool is_at_reserve() const;
+  void check_reserve(BytesView key, BytesView object);
   using Scanned = Result<ScanResult>;
   /// The records, or corruption if one of them is damaged.
   Scanned unless_damaged(Scanned records);
@@ -192,6 +200,8 @@ class SimDisk final : public DurableStore {
   CallFault* calls_ = nullptr;
   bool fail_next_sync_ = false;
   bool is_full_ = false;
+  std::optional<std::size_t> capacity_;
+  Bytes key_beyond_capacity_;
   std::optional<std::size_t> room_;
   NoRoom no_room_ = NoRoom::step_waits;
   /// For the model: a step found no room, and there is still none.

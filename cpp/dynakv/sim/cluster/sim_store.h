@@ -49,9 +49,9 @@ class SimStore {
   virtual void set_full(bool full) = 0;
   /// This many more bytes fit in the files, and further writes fail; nullopt makes room.
   virtual void limit_room(std::optional<std::size_t> bytes) = 0;
-  /// Flips a bit of the object `value` on the files, and so damages everything under the same
-  /// checksum. Returns false when the object is not found. REQUIRES: it is open, with nothing
-  /// pending.
+  /// Flips a bit of the object `value` on the files, or else of another, and so damages everything
+  /// under the same checksum. Returns false when the object is not found. REQUIRES: it is open,
+  /// with nothing pending.
   virtual bool damage(BytesView value) = 0;
 
   /// What a loss of power now would leave for sure.

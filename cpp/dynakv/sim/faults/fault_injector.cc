@@ -38,6 +38,9 @@ void FaultInjector::schedule() {
       if (!healed_) inject(fault);
     });
   }
+  for (const auto& [node, bytes] : plan_.disk_capacities) {
+    if (node < simulation_.node_count()) simulation_.node(node).disk().set_capacity(bytes);
+  }
   if (plan_.has(FaultKind::restore_backup)) take_backups();
   if (plan_.restarts_failed_nodes) restart_failed_nodes();
   store_calls_.fails_at = plan_.single_fault.failed_store_call;

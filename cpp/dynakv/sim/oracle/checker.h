@@ -112,6 +112,7 @@ std::unique_ptr<Checker> make_recovery_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_register_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_session_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_sibling_bound_checker(const Evidence& evidence);
+std::unique_ptr<Checker> make_space_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_summary_checker(const Evidence& evidence);
 
 }  // namespace checks

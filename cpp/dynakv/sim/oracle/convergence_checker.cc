@@ -84,8 +84,8 @@ class ConvergenceChecker final : public Checker {
     const HintOptions usual;
     const HintOptions& hints = plan().simulation.protocol.hints;
     return !faults().has_any_loss() && !plan().has(FaultKind::disk_full) &&
-           !plan().has(FaultKind::no_room) && hints.bytes_max >= usual.bytes_max &&
-           hints.age_max >= usual.age_max;
+           plan().disk_capacities.empty() && !plan().has(FaultKind::no_room) &&
+           hints.bytes_max >= usual.bytes_max && hints.age_max >= usual.age_max;
   }
 
   void check_owners_agree(const SimKey& key, const std::string& when) {

@@ -472,6 +472,7 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   draw_write_path(plan.simulation.protocol.coordinators, random);
   draw_summaries(plan, random.stream("summaries"));
   draw_thresholds(plan, limits, random.stream("thresholds"));
+  draw_small_disks(plan, limits, random.stream("small disks"));
   plan.wants_real_store = random.stream("real store").chance(1, 10);
   return plan;
 }
@@ -489,6 +490,9 @@ std::string describe_setup(const Plan& plan) {
   std::string odd;
   for (const std::size_t site : plan.perturbations) {
     odd += (odd.empty() ? " perturbed: " : ", ") + std::string(perturbation_sites()[site].name);
+  }
+  for (const auto& [node, bytes] : plan.disk_capacities) {
+    odd += " disk of n" + std::to_string(node) + "=" + std::to_string(bytes);
   }
   std::string buckets;
   for (const auto& [name, bucket] : options.buckets) {

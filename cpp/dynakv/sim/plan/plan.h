@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -181,6 +182,8 @@ struct Plan {
   Duration length;
   std::vector<PlannedOperation> operations;
   std::vector<PlannedFault> faults;
+  /// By node: see SimDisk::set_capacity(). They hold until the faults heal.
+  std::map<int, std::size_t> disk_capacities;
   std::vector<PlannedChange> layout_changes;
   std::vector<PlannedScan> scans;
   /// Unless 0, most keys outside `lww` buckets are items of this many collections per bucket.
@@ -242,6 +245,8 @@ struct PlanLimits {
   std::uint32_t single_kind_percent = 11;
   /// Of the plans with faults: how many have disks full to the last byte. 0: as recorded seeds.
   std::uint32_t no_room_percent = 15;
+  /// Of all plans without older releases: in how many the nodes' own writes can fill their disks.
+  std::uint32_t small_disks_percent = 12;
   /// Of the wipes and the backups that are put back: how many while another node, which may have
   /// what they lack, is cut off. 0: as recorded seeds.
   std::uint32_t absent_witness_percent = 40;

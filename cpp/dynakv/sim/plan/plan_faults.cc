@@ -305,6 +305,26 @@ void add_repeated_splits(Plan& plan, Random random) {
   finish_faults(plan);
 }
 
+void draw_small_disks(Plan& plan, const PlanLimits& limits, Random random) {
+  if (!plan.simulation.wire_versions.empty() || !random.chance(limits.small_disks_percent, 100)) {
+    return;
+  }
+  // Without faults, every read and delete must succeed.
+  if (random.chance(1, 3)) {
+    plan.faults.clear();
+    plan.perturbations.clear();
+    plan.hostile_connection_count = 0;
+    plan.simulation.sync_delay_mean = SimulationOptions().sync_delay_mean;
+  }
+  const std::int64_t key_count = plan.key_count + (plan.strong_operation_count > 0 ? 40 : 0);
+  const std::int64_t bytes = key_count * random.between(10, 150);
+  const bool are_all_small = random.chance(1, 2);
+  for (int node = 0; node < plan.simulation.node_count; ++node) {
+    if (!are_all_small && random.chance(1, 2)) continue;
+    plan.disk_capacities[node] = static_cast<std::size_t>(random.between(bytes / 2, bytes));
+  }
+}
+
 void draw_all_faults(Plan& plan, const PlanLimits& limits, const Random& random) {
   draw_faults(plan, limits, random.stream("faults"));
   draw_clones(plan, random.stream("clones"));

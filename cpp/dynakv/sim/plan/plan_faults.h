@@ -14,4 +14,7 @@ void draw_all_faults(Plan& plan, const PlanLimits& limits, const Random& random)
 /// coordinate writes. Some rules of data types matter only after two such rounds on one key.
 void add_repeated_splits(Plan& plan, Random random);
 
+/// Gives some disks a capacity, and may remove all faults. REQUIRES: the workloads are drawn.
+void draw_small_disks(Plan& plan, const PlanLimits& limits, Random random);
+
 }  // namespace dynakv

@@ -165,6 +165,9 @@ TEST(Metrics, EachCounterOfANodeHasANameAndEachNameACounter) {
   // These are only for status.
   std::set<std::string> described{"node.http_api_port", "node.resp_port", "node.value_bytes_max",
                                   "node.sibling_count_max", "node.object_bytes_max"};
+  for (const char* part : {"requests", "requests_ended", "percent", "failed", "lacked_space"}) {
+    described.insert(std::string("node.store_reclaim_") + part);  // for dynakv reclaim
+  }
   std::set<std::string> names;
   for (const MetricRow& row : metric_rows()) {
     EXPECT_TRUE(described.insert(row.counter).second) << row.counter;

@@ -1,0 +1,29 @@
+// What a full disk still takes (I22). Every write of an object or hint follows this rule, whether
+// it comes from a client, a coordinator, a repair or a proposer.
+//
+// A write that adds data is refused, also if it replaces as much: the old value keeps its space
+// until a compaction. Other writes use the reserve. A large one, such as a set without one of its
+// members, is refused too once the store has no spare reserve.
+#pragma once
+
+#include <cstddef>
+
+#include "dynakv/base/result.h"
+#include "dynakv/domain/object/key_ref.h"
+#include "dynakv/domain/object/object.h"
+#include "dynakv/protocol/storage/store.h"
+
+namespace dynakv {
+
+/// A write of at most this size that adds no data is always stored.
+inline constexpr std::size_t kSmallWriteBytes = 4096;
+
+inline bool is_full(const Store& store) { return store.condition() == StoreCondition::disk_full; }
+
+/// Whether joining `incoming` gives a replica of a bucket of `kind` a value that it lacks.
+bool adds_data(const KeyRef& key, ObjectKind kind, const Object& stored, const Object& incoming);
+
+/// Errors: disk_full.
+Status check_space(const Store& store, bool is_adding, std::size_t bytes);
+
+}  // namespace dynakv
