@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import random
 import re
+import signal
 import urllib.request
 
 import dynakv
@@ -132,3 +133,15 @@ def test_a_node_that_cannot_compact_any_more_says_why_it_stops(machines):
                 kv.admin.backup(f"flush{part}")
     assert machines.exit_code("n1") != 0
     assert re.search(rf"{table} prevents compactions.*move the directory away", machines.log("n1"))
+
+
+def test_a_second_process_leaves_the_ballast_of_a_running_node(machines):
+    machines.form("n1", n=1)
+    ballast = machines.directory / "n1/db/DYNAKV-BALLAST"
+    machines.wait(ballast.exists)
+    machines.processes["n1"].send_signal(signal.SIGSTOP)  # or it would create another
+    machines.configure("n2", ["n2"], data_dir="n1", n=1)
+    machines.launch("n2")
+    assert machines.exit_code("n2") != 0
+    assert "in use" in machines.log("n2")
+    assert ballast.exists()

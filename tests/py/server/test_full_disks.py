@@ -211,6 +211,30 @@ def test_a_node_runs_and_starts_on_a_disk_that_another_program_has_filled(machin
         assert machines.processes["n1"].poll() is None
 
 
+def test_a_node_survives_a_new_wal_file_after_another_program_has_taken_the_ballast(
+    machines, small_disks
+):
+    small_disks(100, "n1")
+    machines.form("n1", n=1)
+    disk = machines.directory / "n1"
+    with machines.connect("n1") as kv:
+        kv.admin.create_bucket("tombstones", conflict="lww")
+        bucket = kv.bucket("tombstones")
+        bucket.put("kept", b"v")
+        ballast = disk / "db/DYNAKV-BALLAST"
+        machines.wait(ballast.exists)
+        machines.wait(lambda: occupy(disk, leaving=0) or not ballast.exists())
+        for part in itertools.count():
+            occupy(disk, leaving=0)
+            results = bucket.delete_many([f"k{part}:{n}" for n in range(100)], timeout=2)
+            if any(isinstance(result, Exception) for result in results.values()):
+                break
+        (disk / "filler").unlink()
+        assert machines.processes["n1"].poll() is None
+        machines.wait(lambda: takes_puts(bucket))
+        assert bucket.get("kept").value == b"v"
+
+
 def test_deleting_half_frees_a_disk_that_another_program_has_filled(machines, small_disks):
     small_disks(300, "n1")
     machines.form("n1", n=1)

@@ -26,7 +26,7 @@ class RocksDbGarbage {
     bool is_short_of_space = false;
     /// The garbage that RocksDB's own compactions leave in the upper levels under load.
     std::uint64_t usual_bytes = 0;
-    /// Unless 0: the reserve is running out, and so much garbage is worth a pass.
+    /// Unless 0: the reserve is running out, and this amount of garbage is worth a pass.
     std::uint64_t urgent_bytes = 0;
   };
 

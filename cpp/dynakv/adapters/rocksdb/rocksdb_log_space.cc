@@ -10,6 +10,7 @@ namespace dynakv {
 namespace {
 
 constexpr std::uint64_t kAheadBytes = std::uint64_t{2} << 20;
+constexpr std::uint64_t kSpareStepBytes = std::uint64_t{256} << 10;
 
 /// With the headers that the WAL adds: 7 bytes for each record and for each block of 32 KiB.
 std::uint64_t with_headers(std::uint64_t bytes) { return bytes + bytes / 1024 + 32; }
@@ -33,21 +34,22 @@ bool allocate_behind_end(int descriptor, std::uint64_t bytes) {
 }  // namespace
 
 RocksDbLogSpace::RocksDbLogSpace(const std::string& directory)
-    : ballast_path_(directory + "/DYNAKV-BALLAST") {
-  resize_ballast(0);
-}
+    : ballast_path_(directory + "/DYNAKV-BALLAST"),
+      spare_{::open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, S_IRUSR | S_IWUSR)} {}
 
 RocksDbLogSpace::~RocksDbLogSpace() {
-  if (descriptor_ >= 0) ::close(descriptor_);
+  for (const int descriptor : {log_.descriptor, spare_.descriptor}) {
+    if (descriptor >= 0) ::close(descriptor);
+  }
 }
 
 void RocksDbLogSpace::note_created(const std::string& path) {
   const std::lock_guard lock(mutex_);
   logs_.insert(path);
-  if (descriptor_ >= 0) ::close(descriptor_);
-  descriptor_ = ::open(path.c_str(), O_WRONLY | O_CLOEXEC);
-  allocated_bytes_ = 0;
-  if (extend(promised_bytes_)) allocated_bytes_ -= promised_bytes_;
+  if (log_.descriptor >= 0) ::close(log_.descriptor);
+  log_ = {::open(path.c_str(), O_WRONLY | O_CLOEXEC)};
+  if (::ftruncate(spare_.descriptor, 0) == 0) spare_.allocated_bytes = 0;
+  if (extend(log_, promised_bytes_, kAheadBytes)) log_.allocated_bytes -= promised_bytes_;
 }
 
 void RocksDbLogSpace::note_deleted(const std::string& path) {
@@ -69,19 +71,19 @@ std::uint64_t RocksDbLogSpace::log_bytes() const {
 bool RocksDbLogSpace::allocate(std::uint64_t batch_bytes) {
   const std::uint64_t bytes = with_headers(batch_bytes);
   const std::lock_guard lock(mutex_);
-  if (allocated_bytes_ < bytes && !extend(bytes)) return false;
-  allocated_bytes_ -= bytes;
+  if (!extend(spare_, bytes, kSpareStepBytes) || !extend(log_, bytes, kAheadBytes)) return false;
+  log_.allocated_bytes -= bytes;
   promised_bytes_ = bytes;
   return true;
 }
 
-bool RocksDbLogSpace::extend(std::uint64_t bytes) {
-  const auto try_to_allocate = [this](std::uint64_t wanted) {
-    const bool is_allocated = descriptor_ < 0 || allocate_behind_end(descriptor_, wanted);
-    if (is_allocated) allocated_bytes_ = wanted;
+bool RocksDbLogSpace::extend(File& file, std::uint64_t bytes, std::uint64_t ahead_bytes) const {
+  const auto try_to_allocate = [&file](std::uint64_t wanted) {
+    const bool is_allocated = file.descriptor < 0 || allocate_behind_end(file.descriptor, wanted);
+    if (is_allocated) file.allocated_bytes = wanted;
     return is_allocated;
   };
-  if (try_to_allocate(bytes + kAheadBytes)) return true;
+  if (file.allocated_bytes >= bytes || try_to_allocate(bytes + ahead_bytes)) return true;
   resize_ballast(0);
   return try_to_allocate(bytes + 1);
 }

@@ -4,6 +4,9 @@
 // allocated before it. If they cannot be, the *ballast* is given up: a file that only occupies
 // space. It is also given up at each start, when RocksDB writes the WAL's contents to a table.
 //
+// RocksDB may begin a new WAL file for any write. The *spare*, a file without a name, therefore
+// holds the write's space a second time, and releases it to the new file.
+//
 // On a file system without fallocate(), this class does nothing.
 //
 // Threads: any.
@@ -18,7 +21,6 @@ namespace dynakv {
 
 class RocksDbLogSpace {
  public:
-  /// Gives up the ballast of an earlier run.
   explicit RocksDbLogSpace(const std::string& directory);
   ~RocksDbLogSpace();
   RocksDbLogSpace(const RocksDbLogSpace&) = delete;
@@ -38,15 +40,22 @@ class RocksDbLogSpace {
   void resize_ballast(std::uint64_t bytes) const;
 
  private:
-  bool extend(std::uint64_t bytes);
+  struct File {
+    /// -1 if there is none.
+    int descriptor = -1;
+    /// Behind its end, and not yet promised to a batch.
+    std::uint64_t allocated_bytes = 0;
+  };
+
+  /// Ensures that `bytes` are allocated. False: the disk has no space for them.
+  bool extend(File& file, std::uint64_t bytes, std::uint64_t ahead_bytes) const;
 
   const std::string ballast_path_;
   mutable std::mutex mutex_;
   std::set<std::string> logs_;
-  /// Of the newest WAL file; -1 if there is none.
-  int descriptor_ = -1;
-  /// Allocated and not yet promised to a batch.
-  std::uint64_t allocated_bytes_ = 0;
+  /// The newest WAL file.
+  File log_;
+  File spare_;
   /// Of the last batch, for which RocksDB may begin a new file.
   std::uint64_t promised_bytes_ = 0;
 };

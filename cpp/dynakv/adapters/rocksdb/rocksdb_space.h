@@ -68,8 +68,8 @@ class RocksDbSpace {
   /// Half of the slack is used.
   bool is_running_out() const { return is_running_out_; }
 
-  /// The table is a compaction's unfinished output or its obsolete input, and has so many more
-  /// bytes.
+  /// The table is a compaction's unfinished output or its obsolete input, and has grown by
+  /// `bytes`.
   void add_transient(const std::string& path, std::uint64_t bytes);
   /// It is live or deleted.
   void forget_transient(const std::string& path);

@@ -53,6 +53,13 @@ class AccountedFileSystem final : public rocksdb::FileSystemWrapper {
     return status;
   }
 
+  rocksdb::IOStatus LockFile(const std::string& path, const rocksdb::IOOptions& options,
+                             rocksdb::FileLock** lock, rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = FileSystemWrapper::LockFile(path, options, lock, debug);
+    if (status.ok()) log_space_.resize_ballast(0);  // for the recovery that follows
+    return status;
+  }
+
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status = FileSystemWrapper::DeleteFile(path, options, debug);

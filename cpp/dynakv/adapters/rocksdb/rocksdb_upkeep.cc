@@ -12,12 +12,12 @@ namespace {
 constexpr std::chrono::milliseconds kUpkeepInterval{250};
 /// RocksDB stores a sequence number and a type with each record.
 constexpr std::uint64_t kRecordTrailerBytes = 8;
-/// The store is settled after this time in which no tick has seen so many bytes change.
+/// The store is settled once less than kUnsettlingBytes have changed per tick for this long.
 constexpr std::chrono::seconds kSettledAfter{2};
 constexpr std::uint64_t kUnsettlingBytes = std::uint64_t{32} << 10;
 constexpr std::chrono::seconds kFailedPassInterval{10};
 constexpr std::chrono::minutes kCorruptPassInterval{10};
-/// Level 0 and the base level hold about so many memtables under load.
+/// Level 0 and the base level hold about this number of memtables under load.
 constexpr std::uint64_t kUpperLevelMemtables = 16;
 /// Beyond what a start would flush. The ballast changes in steps of this size.
 constexpr std::uint64_t kBallastStepBytes = std::uint64_t{2} << 20;

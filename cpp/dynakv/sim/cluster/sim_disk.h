@@ -106,7 +106,7 @@ class SimDisk final : public DurableStore {
   void wipe();
   void fail_next_sync() { fail_next_sync_ = true; }
   void set_full(bool full);
-  /// The disk is full while its objects and hints have so many bytes. Its reserve has no limit.
+  /// The disk is full while its objects and hints reach this size. Its reserve has no limit.
   void set_capacity(std::optional<std::size_t> bytes);
   /// This many more bytes fit on the disk; nullopt makes room again. A store that found no room
   /// does not open until then.
