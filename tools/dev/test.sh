@@ -76,12 +76,12 @@ cmd_test() {
     pytest_seconds=7200 targets=()
   else
     filter+="-*Extended.*"
-    pytest=(-m "not extended")
+    pytest=(-m "not thorough and not extended")
     CTEST_OPTIONS=(--label-exclude extended)
   fi
   if ((fast)); then
     filter+=":*Slow.*"
-    pytest=(-m "not slow and not extended")
+    pytest=(-m "not slow and not thorough and not extended")
   fi
   [[ -z $word ]] || pytest+=(-k "$word")
 
@@ -95,19 +95,6 @@ cmd_test() {
     set -e
     ((status == 0)) || failed+=("$name")
   }
-  add_test_packages
-  ((!all)) || add_example_packages
-  step setup cmd_setup
-  if ((${#failed[@]})); then # nothing can run without it
-    printf 'failed steps: setup\n0 passed, 1 failed\n'
-    return 1
-  fi
-  step promtool install_promtool
-  step "S3 server" install_s3_server
-  say "Python package"
-  step install install_python_package
-
-  # The Python tests mostly wait, so the C++ tests are compiled and the linters run beside them.
   local -A background=()
   trap 'for job in "${background[@]}"; do kill -- "-$job" 2>/dev/null || true; done' EXIT
   mkdir -p build/dev/results
@@ -125,6 +112,24 @@ cmd_test() {
     unset "background[$1]"
     cat "build/dev/results/$1.txt"
   }
+
+  add_test_packages
+  ((!all)) || add_example_packages
+  step setup exclusively setup install_debian_packages
+  # pip uses one core. The wheel later takes these objects from ccache.
+  ((${#failed[@]})) || begin_step libraries configure_and_build dev dynakv_sim_run
+  ((${#failed[@]})) || step setup cmd_setup
+  if ((${#failed[@]})); then # nothing can run without it
+    printf 'failed steps: setup\n0 passed, 1 failed\n'
+    return 1
+  fi
+  step promtool install_promtool
+  step "S3 server" install_s3_server
+  end_step libraries
+  say "Python package"
+  step install install_python_package
+
+  # The Python tests mostly wait, so the C++ tests are compiled and the linters run beside them.
   begin_step build configure_and_build dev "${targets[@]}"
   [[ -n $word ]] || begin_step lint lint --quick
   say "Python tests"

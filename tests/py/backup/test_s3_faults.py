@@ -10,6 +10,8 @@ import dynakv
 import pytest
 from dynakv._backup import s3 as s3_module
 
+pytestmark = pytest.mark.thorough
+
 RIVAL = b'{"space": "elsewhere", "pid": 1}'
 
 

@@ -17,7 +17,10 @@ from tests.resp_client import RespClient, redis_server
 
 pytest.importorskip("redis")
 RedisSource = pytest.importorskip("dynakv._import.redis_source").RedisSource
-pytestmark = pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server")
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server"),
+]
 
 PASSWORD = "s3cret"
 MINUTE_MS = 60_000

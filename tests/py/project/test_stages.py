@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+pytestmark = pytest.mark.thorough
+
 ROOT = Path(__file__).resolve().parents[3]
 # A stage notes that it ran, and then does what the file build/NAME.sh says, if there is one.
 PROGRAM = """#!/bin/sh

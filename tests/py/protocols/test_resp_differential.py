@@ -176,8 +176,15 @@ def in_batch(client, commands):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", [2, 3])
-@pytest.mark.parametrize("kind", ["eventual", "strong"])
+@pytest.mark.parametrize(
+    ("kind", "protocol"),
+    [
+        ("eventual", 2),
+        ("strong", 3),
+        pytest.param("eventual", 3, marks=pytest.mark.thorough),
+        pytest.param("strong", 2, marks=pytest.mark.thorough),
+    ],
+)
 def test_replies_equal_those_of_redis(request, program, tmp_path, kind, protocol):
     program("redis-server")
     is_strong = kind == "strong"

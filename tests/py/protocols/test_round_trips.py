@@ -24,6 +24,8 @@ from hypothesis import strategies as st
 
 from tests.resp_client import RespClient
 
+pytestmark = pytest.mark.thorough
+
 CENTURY_MS = 100 * 365 * 86_400_000
 YEAR_9999_MS = 253_402_300_799_999
 EPOCH, MILLISECOND = datetime(1970, 1, 1, tzinfo=UTC), timedelta(milliseconds=1)

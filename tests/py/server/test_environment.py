@@ -12,6 +12,8 @@ from pathlib import Path
 import dynakv
 import pytest
 
+pytestmark = pytest.mark.thorough
+
 
 def run(script: str, directory: Path, **variables: str) -> subprocess.CompletedProcess[str]:
     """Run a program in `directory`, with more variables."""

@@ -16,6 +16,8 @@ import pytest
 from dynakv import viz
 from dynakv.sim import SimEvent
 
+pytestmark = pytest.mark.thorough
+
 CALLS_MAX = 6_000_000  # twice those of the largest figure
 HOSTILE = "</text><script>alert(1)</script>\"'&]]>\x00\x1b[31m\ud800 \u202e日本"
 Make = Callable[[], viz.Figure]
