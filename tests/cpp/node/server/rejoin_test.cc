@@ -51,7 +51,11 @@ class RejoinNodes : public ::testing::TestWithParam<ToldBy> {
 TEST_P(RejoinNodes, AWipedNodeComesBackAndNothingIsLost) {
   const auto client = cluster_.client();
   std::vector<Operation> puts;
-  for (int i = 0; i < kKeyCount; ++i) puts.push_back(put_of(key(i), "v" + std::to_string(i)));
+  for (int i = 0; i < kKeyCount; ++i) {
+    puts.push_back(put_of(key(i), "v" + std::to_string(i)));
+    // Otherwise hints may deliver some keys before the recovery, which then skips them.
+    std::get<WriteOperation>(puts.back()).options.quorum = QuorumSize::all();
+  }
   for (const Reply& reply : run(*client, puts)) ASSERT_EQ(text_of(reply), "no error");
   const NodeId id = cluster_.nodes[1]->id();
   cluster_.nodes[1].reset();
