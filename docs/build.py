@@ -7,6 +7,7 @@ import shutil
 import sys
 from pathlib import Path
 
+from generators import notebooks
 from sphinx.cmd.build import main as sphinx
 
 HERE = Path(__file__).resolve().parent
@@ -23,6 +24,7 @@ def main() -> int:
     shutil.copytree(HERE, source, ignore=shutil.ignore_patterns("__pycache__"))
     for page in source.rglob("*.md"):
         page.write_text(ABOVE.sub(r"\1", page.read_text()))
+    notebooks.add_pages(source)
     api = source / "reference" / "python.md"
     api.write_text(ENTRY_POINT.sub(r"{py:obj}`\1 <dynakv.\1>`", api.read_text()))
     return sphinx(["-W", "--keep-going", "-q", "-b", "html", str(source), str(BUILD / "html")])

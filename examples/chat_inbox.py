@@ -33,7 +33,7 @@ class Chat:
         self._messages: dynakv.Bucket[list[str]] = client.bucket(
             "messages", codec=dynakv.json_codec
         )
-        self._unread: dynakv.Bucket[bytes] = client.bucket("unread")
+        self._unread: dynakv.Bucket[bytes] = client.bucket("unread", conflict="crdt")
 
     def _conversation(self, one: str, other: str) -> dynakv.Collection[list[str]]:
         return self._messages.collection(json.dumps(sorted((one, other))))

@@ -35,8 +35,8 @@ class Shortener:
     """One server's handles on the shared data."""
 
     def __init__(self, client: dynakv.AsyncClient, clock: Callable[[], float]) -> None:
-        self._links = client.bucket("links", codec=dynakv.str_codec)
-        self._stats = client.bucket("stats")
+        self._links = client.bucket("links", conflict="strong", codec=dynakv.str_codec)
+        self._stats = client.bucket("stats", conflict="crdt")
         self._clock = clock
 
     @classmethod

@@ -24,7 +24,9 @@ class Show:
     """The seats of one show. Any number of servers can sell them at the same time."""
 
     def __init__(self, client: dynakv.Client, name: str, rows: int) -> None:
-        shows: dynakv.Bucket[str] = client.bucket("shows", codec=dynakv.str_codec, timeout=10)
+        shows: dynakv.Bucket[str] = client.bucket(
+            "shows", conflict="strong", codec=dynakv.str_codec, timeout=10
+        )
         self._items = shows.collection(name)
         self._rows = rows
 

@@ -1,12 +1,13 @@
-"""Run the notebooks, render them to HTML, and take a screenshot of each figure.
+"""Run the notebooks, store their outputs in them, and take a screenshot of each figure.
 
 ``./dev notebooks`` calls this script. Screenshots need Chromium (Debian: ``chromium``) and are
-skipped without it. The notebook files are not modified, so they stay free of outputs.
+skipped without it.
 """
 
 from __future__ import annotations
 
 import argparse
+import os
 import re
 import shutil
 import subprocess
@@ -22,6 +23,12 @@ LIMIT_S = 60  # of a notebook on two idle processors; longer is said, not failed
 HANGS_AFTER_S = 150  # of a cell
 NEEDED = ("nbclient", "nbconvert", "nbformat", "ipykernel")
 BROWSERS = ("chromium", "chromium-browser", "google-chrome")
+METADATA = {
+    "kernelspec": {"display_name": "Python 3", "language": "python", "name": "python3"},
+    "language_info": {"name": "python"},
+}
+# GitHub removes SVG from HTML outputs, and a widget needs its kernel.
+STORED_TYPES = ("image/svg+xml", "text/plain")
 
 
 def run_notebook(source: Path) -> tuple[Any, float]:
@@ -37,9 +44,29 @@ def run_notebook(source: Path) -> tuple[Any, float]:
             timeout=HANGS_AFTER_S,
             kernel_name="python3",
             resources={"metadata": {"path": folder}},
+            coalesce_streams=True,
         )
-        client.execute()
+        client.execute(env={**os.environ, "PYTHONHASHSEED": "0"})
     return notebook, time.monotonic() - began
+
+
+def keep_what_is_portable(notebook: Any) -> None:
+    """Remove what varies between runs, or needs more than a static viewer."""
+    notebook.metadata = METADATA
+    for cell in notebook.cells:
+        cell.metadata = {}
+        for output in cell.get("outputs", ()):
+            if "data" in output:
+                output.data = {k: v for k, v in output.data.items() if k in STORED_TYPES}
+                output.metadata = {}
+
+
+def local_path_in(text: str) -> str | None:
+    """Return a path of this machine that the text contains."""
+    folders = (HERE.parent, Path.home(), sys.prefix, tempfile.gettempdir())
+    return next(
+        (str(folder) for folder in folders if f"{folder}/" in text and str(folder) != "/"), None
+    )
 
 
 def write_html(notebook: Any, target: Path, title: str) -> None:
@@ -77,8 +104,9 @@ def take_picture(browser: str, svg: str, target: Path) -> bool:
     return target.is_file()
 
 
-def build(source: Path, out: Path, browser: str | None) -> bool:
-    """Run, render and picture one notebook; say whether its assertions held."""
+def build(source: Path, target: Path, out: Path, browser: str | None) -> bool:
+    """Run, render and picture one notebook, and store it as `target`; say whether it passed."""
+    import nbformat
     from nbclient.exceptions import CellExecutionError, CellTimeoutError
 
     name = source.stem
@@ -87,6 +115,12 @@ def build(source: Path, out: Path, browser: str | None) -> bool:
     except (CellExecutionError, CellTimeoutError) as error:
         print(f"{name}: failed\n{error}", file=sys.stderr)
         return False
+    keep_what_is_portable(notebook)
+    text = nbformat.writes(nbformat.from_dict(notebook)) + "\n"
+    if path := local_path_in(text):
+        print(f"{name}: failed\nan output contains the local path {path}", file=sys.stderr)
+        return False
+    target.write_text(text, encoding="utf-8")
     write_html(notebook, out / f"{name}.html", name)
     figures = figures_of(notebook)
     taken = 0
@@ -105,6 +139,9 @@ def main() -> int:
     parser.add_argument("names", nargs="*", help="name prefixes of the notebooks; default: all")
     parser.add_argument(
         "--out", type=Path, default=HERE.parent / "build/notebooks", help="output directory"
+    )
+    parser.add_argument(
+        "--keep", action="store_true", help="store the notebooks in the output directory instead"
     )
     parser.add_argument("--no-pictures", action="store_true", help="skip the screenshots")
     arguments = parser.parse_args()
@@ -127,7 +164,7 @@ def main() -> int:
             print("Chromium not found, skipping screenshots: apt-get install chromium")
     out: Path = arguments.out
     out.mkdir(parents=True, exist_ok=True)
-    good = [build(source, out, browser) for source in sources]
+    good = [build(it, out / it.name if arguments.keep else it, out, browser) for it in sources]
     print(f"rendered into {out}")
     return 0 if all(good) else 1
 

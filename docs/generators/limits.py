@@ -127,7 +127,7 @@ LIMITS = {
               "AdmissionOptions::timeout_max", "A longer one is shortened."),
         Limit("Requests in flight, by default", count, _OPTIONS, "ClientOptions::in_flight_max",
               f"{_OVERLOADED} Argument: `max_in_flight`."),
-        Limit("Requests in flight, with any setting", count, "_client/client.py",
+        Limit("Requests in flight, with any setting", count, "_client/opening.py",
               r'"max_in_flight", max_in_flight, 1, ([^)]+)\)'),
         Limit("Bytes in flight to one node", size, _OPTIONS, "ClientOptions::window_bytes",
               "Further requests wait in the client."),

@@ -9,16 +9,22 @@ from typing import Literal, cast
 from dynakv import _core
 from dynakv._common.arguments import as_seconds, check_number
 from dynakv._common.exceptions import ConfigError
-from dynakv._sim.sim_client import Pending, SimClient, SimEvent, SimNode
+from dynakv._sim.event_loop import SimulationError
+from dynakv._sim.replicas import Hint, Replica
+from dynakv._sim.sim_client import AsyncSimClient, Pending, SimClient, SimEvent, SimNode
 from dynakv._sim.sim_history import History, Operation
-from dynakv._sim.simulation import Simulation, Snapshot
+from dynakv._sim.simulation import Simulation
+from dynakv._sim.snapshot import Snapshot
 
 __all__ = [
+    "AsyncSimClient",
+    "Hint",
     "History",
     "Operation",
     "Pending",
     "PlannedFault",
     "PlannedOperation",
+    "Replica",
     "SeedIsClean",
     "SeedResult",
     "ShrunkRun",
@@ -26,6 +32,7 @@ __all__ = [
     "SimEvent",
     "SimNode",
     "Simulation",
+    "SimulationError",
     "Snapshot",
     "Violation",
     "iter_seeds",

@@ -1,16 +1,21 @@
 """A pytest plugin for testing applications that use DynaKV. pytest loads it automatically.
 
 - ``dynakv_cluster`` is a new `dynakv.LocalCluster` of three in-memory nodes.
-- ``dynakv_client`` is a client of that cluster.
+- ``dynakv_client`` is a client of that cluster, and ``dynakv_async_client`` one for an async test.
 - ``dynakv_bucket`` is an empty bucket in a cluster shared by the whole test session, which makes it
   very cheap. With pytest-xdist, each worker has its own cluster.
 - ``dynakv_strong_bucket`` is the same with ``conflict="strong"``, for locks and transactions.
 - ``dynakv_sim`` is a `dynakv.Simulation`, with virtual time and fault injection.
+- ``dynakv_async_sim`` is the same for an async test, which the plugin runs in `Simulation.run`.
 
 The ``dynakv`` marker sets the arguments of the cluster or simulation::
 
     @pytest.mark.dynakv(nodes=5, n=3, w="quorum")
     def test_something(dynakv_sim): ...
+
+The marker's ``seeds=50`` repeats a test with 50 seeds; ``--dynakv-seeds`` overrides that number.
+``faults=True``, or a list of kinds, calls `Simulation.start_faults`. An async test also takes
+``inline_threads`` and ``run_timeout``, for `Simulation.run`.
 
 A simulation's seed comes from ``--dynakv-seed`` or, failing that, the marker's ``seed=``. Otherwise
 it is derived from the test's ID, so every run is identical. ``--dynakv-seed=random`` picks a new
@@ -24,11 +29,14 @@ module are loaded only when a fixture is used.
 from __future__ import annotations
 
 import argparse
+import asyncio
+import inspect
+import os
 import random
 import secrets
 import shlex
 import zlib
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -38,9 +46,12 @@ if TYPE_CHECKING:
     import dynakv.sim
 
 __all__ = [
+    "dynakv_async_client",
+    "dynakv_async_sim",
     "dynakv_bucket",
     "dynakv_client",
     "dynakv_cluster",
+    "dynakv_seed",
     "dynakv_shared",
     "dynakv_sim",
     "dynakv_strong_bucket",
@@ -48,17 +59,27 @@ __all__ = [
 
 _SHOWN_EVENTS = 10  # of the trace, when a test fails
 
+# Of the marker, beside the arguments of the cluster and the simulation.
+_OWN_ARGUMENTS = {"single_partition", "seeds", "faults", "inline_threads", "run_timeout"}
+_SEEDS_MAX = 1_000_000
+
 _SEED = pytest.StashKey[int]()
 _SIMULATION = pytest.StashKey["dynakv.Simulation"]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add --dynakv-seed."""
+    """Add --dynakv-seed and --dynakv-seeds."""
     parser.getgroup("dynakv").addoption(
         "--dynakv-seed",
         metavar="S",
         type=_seed_option,
         help="seed for the dynakv_sim fixture, or 'random'; default: derived from the test ID",
+    )
+    parser.getgroup("dynakv").addoption(
+        "--dynakv-seeds",
+        metavar="N",
+        type=int,
+        help="number of seeds for each test whose dynakv marker has seeds=",
     )
 
 
@@ -94,6 +115,17 @@ def dynakv_client(dynakv_cluster: dynakv.LocalCluster) -> Iterator[dynakv.Client
         yield client
 
 
+@pytest.fixture
+def dynakv_async_client(dynakv_cluster: dynakv.LocalCluster) -> Iterator[dynakv.AsyncClient]:
+    """Yield an asyncio client of ``dynakv_cluster``, for the event loop that first uses it."""
+    from dynakv._client.async_client import unbound_client
+
+    with dynakv_cluster.client() as blocking:
+        client = unbound_client(blocking)
+        yield client
+        client._close_at_exit()
+
+
 @pytest.fixture(scope="session")
 def dynakv_shared() -> Iterator[dynakv.Client]:
     """Yield a client of the cluster shared by the whole test session."""
@@ -119,8 +151,7 @@ def dynakv_strong_bucket(
 
     It is a single partition if the ``dynakv`` marker has ``single_partition=True``.
     """
-    marker = request.node.get_closest_marker("dynakv")
-    is_single = marker is not None and marker.kwargs.get("single_partition", False)
+    is_single = _marked(request.node).get("single_partition", False)
     name = f"strong-{secrets.token_hex(8)}"
     dynakv_shared.admin.create_bucket(name, conflict="strong", single_partition=is_single)
     yield dynakv_shared.bucket(name)
@@ -128,17 +159,87 @@ def dynakv_strong_bucket(
 
 
 @pytest.fixture
-def dynakv_sim(request: pytest.FixtureRequest) -> Iterator[dynakv.Simulation]:
+def dynakv_seed(request: pytest.FixtureRequest) -> int:
+    """Return the seed of this test's simulation."""
+    if hasattr(request, "param"):
+        return int(request.param)
+    return _seed_of(request.node, _marked(request.node).get("seed"))
+
+
+@pytest.fixture
+def dynakv_sim(request: pytest.FixtureRequest, dynakv_seed: int) -> Iterator[dynakv.Simulation]:
     """Yield a new simulation for this test, configured by the ``dynakv`` marker."""
     import dynakv
 
     _, given = _arguments(request.node)
-    seed = _seed_of(request.node, given.pop("seed", None))
-    request.node.stash[_SEED] = seed
-    simulation = dynakv.Simulation(**{"nodes": 3, **given, "seed": seed})
+    request.node.stash[_SEED] = dynakv_seed
+    simulation = dynakv.Simulation(**{"nodes": 3, **given, "seed": dynakv_seed})
     request.node.stash[_SIMULATION] = simulation
+    if (faults := _marked(request.node).get("faults")) is True:
+        simulation.start_faults()
+    elif faults:
+        simulation.start_faults(faults)
     yield simulation
     del request.node.stash[_SIMULATION]  # tests live as long as the whole run
+
+
+@pytest.fixture
+def dynakv_async_sim(dynakv_sim: dynakv.Simulation) -> dynakv.Simulation:
+    """Return ``dynakv_sim``. An async test that uses this fixture runs in its virtual time."""
+    return dynakv_sim
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Repeat a test for each of the marker's seeds."""
+    marked = _marked(metafunc.definition)
+    if "seeds" not in marked or "dynakv_seed" not in metafunc.fixturenames:
+        return
+    config = metafunc.config
+    count = marked["seeds"] if (asked := config.getoption("dynakv_seeds")) is None else asked
+    if type(count) is not int or not 1 <= count <= _SEEDS_MAX:
+        raise pytest.UsageError(f"seeds is {count!r}; use a number from 1 to {_SEEDS_MAX:,}")
+    first = config.getoption("dynakv_seed")
+    if first == "random":  # the workers of pytest-xdist must collect the same tests
+        run = getattr(config, "workerinput", {}).get("testrunuid") or secrets.token_hex()
+        first = zlib.crc32(run.encode())
+    elif first is None:
+        first = marked.get("seed", 1)
+    elif asked is None:
+        count = 1
+    seeds = range(first, first + count)
+    metafunc.parametrize("dynakv_seed", seeds, indirect=True, ids="seed{}".format)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, Any, None]:
+    """Run an async test of a simulation in virtual time, whichever plugin has claimed it."""
+    original = pyfuncitem.obj
+    if "dynakv_async_sim" in pyfuncitem.fixturenames:
+        test = inspect.unwrap(original, stop=inspect.iscoroutinefunction)
+        if inspect.iscoroutinefunction(test):
+            simulation, marked = pyfuncitem.stash[_SIMULATION], _marked(pyfuncitem)
+            options = {"inline_threads": marked.get("inline_threads", False)}
+            if "run_timeout" in marked:
+                options["timeout"] = marked["run_timeout"]
+            pyfuncitem.obj = lambda **arguments: simulation.run(test(**arguments), **options)
+    elif _needs_an_event_loop(pyfuncitem):
+        pyfuncitem.obj = lambda **arguments: asyncio.run(original(**arguments))
+    yield
+    pyfuncitem.obj = original
+
+
+def _needs_an_event_loop(item: pytest.Function) -> bool:
+    """Whether this is an async test of a real cluster that no other plugin runs."""
+    return (
+        "dynakv_async_client" in item.fixturenames
+        and "anyio_backend" not in item.fixturenames
+        and inspect.iscoroutinefunction(item.obj)
+    )
+
+
+def _marked(item: pytest.Item) -> Mapping[str, Any]:
+    marker = item.get_closest_marker("dynakv")
+    return {} if marker is None else marker.kwargs
 
 
 def _seed_of(item: pytest.Item, marked: int | None) -> int:
@@ -160,14 +261,13 @@ def _arguments(item: pytest.Item) -> tuple[dict[str, Any], dict[str, Any]]:
             f"{item.nodeid}: the dynakv marker takes only keyword arguments, such as nodes=5, n=3"
         )
     import dataclasses
-    import inspect
 
     import dynakv
 
     of_config = {field.name for field in dataclasses.fields(dynakv.NodeConfig)}
     of_cluster = _keywords(inspect.signature(dynakv.LocalCluster)) | of_config
     of_simulation = _keywords(inspect.signature(dynakv.Simulation))
-    unknown = marker.kwargs.keys() - of_cluster - of_simulation - {"single_partition"}
+    unknown = marker.kwargs.keys() - of_cluster - of_simulation - _OWN_ARGUMENTS
     if unknown:
         raise pytest.UsageError(
             f"{item.nodeid}: the dynakv marker does not accept {', '.join(sorted(unknown))}; use "
@@ -198,8 +298,20 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
             lines[0] += f", {simulation.now:.6f} virtual seconds, hash {simulation.trace_hash:016x}"
             lines += [_line(event) for event in simulation.trace[-_SHOWN_EVENTS:]]
             lines += ["", viz.timeline(simulation).text()]
-        lines.append(f"replay: pytest {shlex.quote(item.nodeid)} --dynakv-seed={seed}")
+        lines += _replay(item, seed)
         report.sections.append(("dynakv simulation", "\n".join(lines)))
+
+
+def _replay(item: pytest.Item, seed: int) -> list[str]:
+    file = os.path.relpath(item.path, item.config.invocation_params.dir)
+    test = shlex.quote(f"{file}::{item.nodeid.partition('::')[2]}")
+    hash_seed = os.environ.get("PYTHONHASHSEED", "")
+    is_fixed = hash_seed.isdecimal()
+    command = f"PYTHONHASHSEED={hash_seed if is_fixed else 0} pytest {test} --dynakv-seed={seed}"
+    caveat = (
+        "PYTHONHASHSEED was not set, so sets of str or bytes may have another order in a replay."
+    )
+    return [f"replay: {command}"] if is_fixed else [caveat, f"replay: {command}"]
 
 
 def _line(event: dynakv.sim.SimEvent) -> str:

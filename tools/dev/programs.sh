@@ -45,10 +45,20 @@ cmd_platforms() {
 }
 
 cmd_notebooks() {
-  ## [name...]  run the notebooks; HTML and pictures of the figures in build/notebooks
+  ## [name...]  refresh the outputs of the notebooks; HTML and pictures in build/notebooks
   cmd_setup
   install_python_package >&2
   exec "$PYTHON" notebooks/build.py "$@"
+}
+
+cmd_lab() {
+  ## [argument...]  the notebooks in JupyterLab, on 127.0.0.1
+  PACKAGES=("${DEMO_PACKAGES[@]}") EXTRAS=("${DEMO_EXTRAS[@]}" lab) SETUP_STAMP=$VENV/.setup-lab
+  cmd_setup >&2
+  install_for_demo >&2
+  # JupyterLab shows stored SVG only in notebooks that are signed.
+  "$VENV/bin/jupyter-trust" notebooks/*.ipynb >/dev/null
+  exec "$PYTHON" -m jupyterlab --ip=127.0.0.1 --allow-root --notebook-dir=notebooks "$@"
 }
 
 cmd_docs() {

@@ -6,7 +6,7 @@ DEMO_EXTRAS=(cli)
 DEMO_PACKAGES=(g++ cmake ninja-build ccache python3 python3-dev python3-venv
   librocksdb-dev libssl-dev libboost-dev libabsl-dev libasio-dev libcereal-dev libxxhash-dev
   libexpected-dev libspdlog-dev nlohmann-json3-dev liblua5.1-0-dev lua-bitop-dev)
-EXTRAS=("${DEMO_EXTRAS[@]}" s3 viz notebooks test examples docs dev) # of pyproject.toml
+EXTRAS=("${DEMO_EXTRAS[@]}" s3 viz playground notebooks test examples docs dev) # of pyproject.toml
 PACKAGES=("${DEMO_PACKAGES[@]}" clang-format libgtest-dev valgrind)
 CLANG_TIDY=clang-tidy-16 # version 14 cannot parse libstdc++'s ranges
 CLANG_PACKAGE=clang-16

@@ -2,6 +2,7 @@
 
 #include <pybind11/stl.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -11,6 +12,9 @@
 #include "dynakv/base/hash.h"
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/bind_layout.h"
+#include "dynakv/bindings/results.h"
+#include "dynakv/bindings/sim_client.h"
+#include "dynakv/bindings/sim_disks.h"
 #include "dynakv/bindings/sim_handle.h"
 #include "dynakv/bindings/sim_history.h"
 #include "dynakv/node/resp/execution/interpreter.h"
@@ -121,6 +125,32 @@ void change(SimHandle& handle, Change change) {
   handle.apply([change](SimHandle& each) { change(each.simulation()); });
 }
 
+/// `retry`: the attempts and the first backoff; nothing for those of the simulation.
+int add_client(SimHandle& handle, const std::string& datacenter,
+               const std::optional<std::pair<int, double>>& retry) {
+  ClientOptions options = handle.simulation().options().client;
+  if (retry) {
+    options.attempts_max = retry->first;
+    options.retry_pause = duration_from(retry->second);
+  }
+  return handle.add_client(datacenter, options);
+}
+
+void add_node(SimHandle& handle, const std::string& zone) {
+  change(handle, [zone](Simulation& s) { s.add_node(zone); });
+}
+
+/// Whether the node has a layout, and each node that runs and is not paused has heard of it.
+bool is_known_everywhere(SimHandle& handle, int host) {
+  const Simulation& simulation = handle.simulation();
+  return simulation.node(host).has_layout() &&
+         std::ranges::all_of(simulation.node_hosts(), [&](int each) {
+           const SimNode& node = simulation.node(each);
+           return each == host || !node.has_layout() || node.is_paused() ||
+                  node.core().membership().find(simulation.node(host).id()) != nullptr;
+         });
+}
+
 template <typename Class>
 void bind_time(Class& simulation) {
   simulation
@@ -133,6 +163,13 @@ void bind_time(Class& simulation) {
              return h.step(h.simulation().now() + duration_from(within));
            })
       .def("run_until_ready", &run_until_ready)
+      .def("run_until_woken",
+           [](SimHandle& h, double within) {
+             h.run_until_woken(h.simulation().now() + duration_from(within));
+           })
+      .def_property_readonly(
+          "wall_ms",
+          [](SimHandle& h) { return HostClock().read(h.simulation().now()).wall.milliseconds; })
       .def("at", [](SimHandle& h, double when,
                     std::uint64_t number) { h.at(Instant{} + duration_from(when), number); })
       .def("set_runner", &SimHandle::set_runner)
@@ -192,7 +229,10 @@ void bind_faults(Class& simulation) {
       .def("hold",
            [](SimHandle& h, int from, int to, double seconds_count) {
              const Duration span = duration_from(seconds_count);
-             change(h, [from, to, span](Simulation& s) { s.clog(from, to, span); });
+             change(h, [from, to, span](Simulation& s) {
+               s.clog(from, to, span);
+               s.remark({s.now(), "hold", from, to, std::to_string(span.milliseconds()) + " ms"});
+             });
            })
       .def("heal", [](SimHandle& h) { change(h, [](Simulation& s) { s.heal(); }); });
 }
@@ -206,11 +246,9 @@ void bind_sim(py::module_& module) {
            py::arg("defaults"), py::arg("buckets"), py::arg("zones"), py::arg("switches"),
            py::arg("times"), py::arg("loss_permille"), py::arg("repeat_permille"),
            py::arg("attempts"))
+      .def("add_node", &add_node)
+      .def("add_client", &add_client)
       .def("client",
-           [](const SharedSim& h, const std::string& datacenter) -> std::shared_ptr<ClientHandle> {
-             return std::make_shared<SimClient>(h, datacenter);
-           })
-      .def("take_client",
            [](const SharedSim& h, int index) -> std::shared_ptr<ClientHandle> {
              return std::make_shared<SimClient>(h, index);
            })
@@ -219,6 +257,9 @@ void bind_sim(py::module_& module) {
       .def("history", &history_from)
       .def("where", &owners_of)
       .def("node", &node_state)
+      .def("is_known_everywhere", &is_known_everywhere)
+      .def("replicas", &stored_replicas)
+      .def("hints", &stored_hints)
       .def_property_readonly("layout", [](SimHandle& h) { return h.layout(); })
       .def_property_readonly("events", [](SimHandle& h) { return h.simulation().event_count(); })
       .def_property_readonly("bytes_sent",

@@ -6,7 +6,6 @@
 #include <tuple>
 #include <utility>
 
-#include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/client_handle.h"
 #include "dynakv/bindings/results.h"
 
@@ -18,21 +17,13 @@ namespace py = pybind11;
 /// The fields of WatchWait, with times in seconds.
 using WaitFields = std::tuple<std::uint64_t, Bytes, Bytes, double, double>;
 
-RealClient& real(ClientHandle& client) {
-  auto* found = dynamic_cast<RealClient*>(&client);
-  if (found == nullptr) raise_error({ErrorCode::internal, "a simulated client must poll"});
-  return *found;
-}
-
 SharedBatch await_change(ClientHandle& client, const WaitFields& fields, std::uint64_t tag) {
   const auto& [watch, bucket, key, interval, timeout] = fields;
-  return real(client).await_change(
+  return client.await_change(
       {WatchId{watch}, bucket, key, duration_from(interval), duration_from(timeout)}, tag);
 }
 
-void end_watch(ClientHandle& client, std::uint64_t watch) {
-  real(client).end_watch(WatchId{watch});
-}
+void end_watch(ClientHandle& client, std::uint64_t watch) { client.end_watch(WatchId{watch}); }
 
 }  // namespace
 

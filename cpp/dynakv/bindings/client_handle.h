@@ -90,6 +90,9 @@ class ClientHandle {
   virtual int completion_fd() const = 0;
   virtual std::vector<std::uint64_t> drain() = 0;
   virtual void set_corked(bool is_corked) = 0;
+  /// See Client. Only the first throws ClosedError.
+  virtual SharedBatch await_change(WatchWait wait, std::uint64_t tag) = 0;
+  virtual void end_watch(WatchId watch) = 0;
 };
 
 class RealClient final : public ClientHandle, public std::enable_shared_from_this<RealClient> {
@@ -107,9 +110,8 @@ class RealClient final : public ClientHandle, public std::enable_shared_from_thi
   int completion_fd() const override { return client_->completion_fd(); }
   std::vector<std::uint64_t> drain() override;
   void set_corked(bool is_corked) override { client_->set_corked(is_corked); }
-  /// See Client. Only the first throws ClosedError.
-  SharedBatch await_change(WatchWait wait, std::uint64_t tag);
-  void end_watch(WatchId watch);
+  SharedBatch await_change(WatchWait wait, std::uint64_t tag) override;
+  void end_watch(WatchId watch) override;
   std::shared_ptr<const Layout> newest_layout() const { return client_->layout(); }
 
  private:

@@ -17,68 +17,20 @@ namespace py = pybind11;
 // Events between two looks at signals: a few milliseconds.
 constexpr std::uint64_t kStepsPerSignalCheck = 1024;
 
-// A batch ends at its deadline at the latest; this is for the end of a failing core.
-constexpr Duration kPatience = seconds(7 * 86400);
-
-class SimBatch final : public BatchHandle {
- public:
-  SimBatch(std::shared_ptr<SimClient> client, std::vector<OperationId> operations,
-           Requested requested)
-      : BatchHandle(std::move(requested)),
-        client_(std::move(client)),
-        operations_(std::move(operations)) {}
-
-  void wait() override {
-    SimHandle& simulation = client_->simulation();
-    simulation.run(simulation.simulation().now() + kPatience, [this] { return collect(); });
-  }
-  // Virtual time stands still until somebody runs it: there is nothing to wait for.
-  void cancel() override {}
-  bool is_done() const override { return collect(); }
-
- private:
-  /// True when all replies have come.
-  bool collect() const {
-    const SimHandle& simulation = client_->simulation();
-    for (; next_ < operations_.size(); ++next_) {
-      const SimRecord& record = simulation.record(operations_[next_]);
-      if (!record.reply) return false;
-      client_->note_ended();
-      wall_ = record.wall;
-    }
-    return true;
-  }
-
-  std::vector<Reply> take_replies() override {
-    std::vector<Reply> replies;
-    for (std::size_t i = 0; i < operations_.size(); ++i) {
-      replies.push_back(*client_->simulation().record(operations_[i]).reply);
-      replies.back().operation = static_cast<OperationId>(i);
-    }
-    return replies;
-  }
-  std::shared_ptr<const Layout> layout() const override { return client_->layout()->shared(); }
-  std::optional<WallTime> wall() const override { return wall_; }
-
-  std::shared_ptr<SimClient> client_;
-  std::vector<OperationId> operations_;
-  mutable std::size_t next_ = 0;
-  mutable std::optional<WallTime> wall_;
-};
-
 }  // namespace
 
 SimHandle::SimHandle(SimulationOptions options)
     : simulation_(std::move(options)),
       layout_(std::make_shared<LayoutView>(std::make_shared<const Layout>(simulation_.layout()))) {
   simulation_.on_reply = [this](int client, const Reply& reply) { note_reply(client, reply); };
+  simulation_.on_woken = [this](WatchId watch) {
+    while (const auto waiter = on_woken_.extract(watch)) waiter.mapped()();
+  };
 }
 
 const std::shared_ptr<LayoutView>& SimHandle::layout() {
-  for (int i = 0; i < simulation_.node_count(); ++i) {
-    const SimNode& node = simulation_.node(i);
-    const Layout* layout = node.has_layout() ? node.core().layout() : nullptr;
-    if (layout == nullptr || layout->version <= layout_->layout().version) continue;
+  const Layout* layout = simulation_.newest_layout();
+  if (layout != nullptr && layout->version > layout_->layout().version) {
     layout_ = std::make_shared<LayoutView>(std::make_shared<const Layout>(*layout));
   }
   return layout_;
@@ -91,18 +43,40 @@ void SimHandle::apply(SimCall call) {
   entry->call(*this);
 }
 
-int SimHandle::add_client(const std::string& datacenter) {
-  const int index = simulation_.host_count() - simulation_.node_count();
-  apply([datacenter](SimHandle& handle) { handle.simulation().add_client(datacenter); });
+int SimHandle::add_client(const std::string& datacenter, const ClientOptions& options) {
+  const int index = simulation_.client_count();
+  apply([datacenter, options](SimHandle& handle) {
+    Simulation& simulation = handle.simulation();
+    const Layout* newest = simulation.newest_layout();
+    simulation.add_client(datacenter, options, newest != nullptr ? newest : &simulation.layout());
+  });
   return index;
 }
 
-OperationId SimHandle::start(int client, Operation operation) {
+OperationId SimHandle::start(int client, Operation operation, std::function<void()> on_end) {
   const OperationId id = simulation_.next_operation();
+  on_reply_[id] = std::move(on_end);
   apply([client, operation = std::move(operation)](SimHandle& handle) {
     handle.begin(client, operation);
   });
   return id;
+}
+
+void SimHandle::cancel(int client, OperationId operation) {
+  apply([client, operation](SimHandle& handle) {
+    const SimRecord& record = handle.record(operation);
+    if (!record.reply) return handle.simulation_.cancel(client, operation);
+    const auto* get = std::get_if<GetOperation>(&record.operation);
+    if (get != nullptr) handle.simulation_.session(client).discard(*get);
+  });
+}
+
+void SimHandle::await_change(int client, WatchWait wait, std::function<void()> on_end) {
+  on_woken_.emplace(wait.watch, std::move(on_end));
+  apply([client, wait = std::move(wait)](SimHandle& handle) {
+    handle.simulation_.network().options().orders_simultaneous = true;
+    handle.simulation_.await_change(client, wait);
+  });
 }
 
 void SimHandle::begin(int client, Operation operation) {
@@ -114,9 +88,11 @@ void SimHandle::begin(int client, Operation operation) {
 
 void SimHandle::note_reply(int client, const Reply& reply) {
   SimRecord& record = records_[static_cast<std::size_t>(reply.operation) - 1];
+  if (record.reply) return;  // it came while the operation was being cancelled
   record.ended = simulation_.now();
-  record.wall = simulation_.wall_of(simulation_.node_count() + client);
+  record.wall = simulation_.wall_of(simulation_.host_of_client(client));
   record.reply = reply;
+  if (const auto waiter = on_reply_.extract(reply.operation)) waiter.mapped()();
 }
 
 SimSnapshot SimHandle::snapshot() {
@@ -156,6 +132,11 @@ bool SimHandle::run(Instant until, const std::function<bool()>& condition) {
   return true;
 }
 
+void SimHandle::run_until_woken(Instant until) {
+  run(until, [this] { return is_woken_; });
+  is_woken_ = false;
+}
+
 bool SimHandle::step(Instant until) {
   if (++steps_ % kStepsPerSignalCheck == 0) check_signals();
   const bool ran = simulation_.step(until);
@@ -171,58 +152,9 @@ void SimHandle::at(Instant when, std::uint64_t number) {
 
 void SimHandle::run_due() {
   const std::vector<std::uint64_t> numbers = std::exchange(due_, {});
+  wake();
   const py::object run = runner_();
   if (!run.is_none()) run(py::cast(numbers));
-}
-
-SimClient::SimClient(std::shared_ptr<SimHandle> simulation, const std::string& datacenter)
-    : simulation_(std::move(simulation)), index_(simulation_->add_client(datacenter)) {}
-
-SimClient::SimClient(std::shared_ptr<SimHandle> simulation, int index)
-    : simulation_(std::move(simulation)), index_(index) {}
-
-std::shared_ptr<LayoutView> SimClient::layout() {
-  const Layout* known = simulation_->simulation().session(index_).layout();
-  if (known == nullptr) return simulation_->layout();
-  if (!view_ || view_->layout().version != known->version) {
-    view_ = std::make_shared<LayoutView>(std::make_shared<const Layout>(*known));
-  }
-  return view_;
-}
-
-SharedBatch SimClient::submit(std::vector<Operation> operations, Requested requested) {
-  if (is_closed_) raise_error({ErrorCode::closed, "the client is closed; create a new one"});
-  std::vector<OperationId> ids;
-  ids.reserve(operations.size());
-  in_flight_ += operations.size();
-  counters_.operations_started += operations.size();
-  for (Operation& operation : operations) {
-    ids.push_back(simulation_->start(index_, std::move(operation)));
-  }
-  return std::make_shared<SimBatch>(shared_from_this(), std::move(ids), std::move(requested));
-}
-
-void SimClient::forget_flow(FlowId flow) {
-  simulation_->apply([index = index_, flow](SimHandle& handle) {
-    handle.simulation().session(index).forget_flow(flow);
-  });
-}
-
-void SimClient::remember(FlowId flow, std::vector<SeenKey> keys) {
-  simulation_->apply([index = index_, flow, keys = std::move(keys)](SimHandle& handle) {
-    handle.simulation().session(index).remember(flow, keys);
-  });
-}
-
-int SimClient::completion_fd() const {
-  raise_error({ErrorCode::invalid_argument,
-               "a simulated client has no event loop; use its synchronous methods, start_get and "
-               "start_put"});
-}
-
-void SimClient::note_ended() {
-  --in_flight_;
-  ++counters_.operations_ended;
 }
 
 }  // namespace dynakv

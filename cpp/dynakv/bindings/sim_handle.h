@@ -1,4 +1,4 @@
-// SimHandle: a simulation as Python holds it, and its clients.
+// SimHandle: a simulation as Python holds it.
 //
 // The simulation runs on the calling thread and keeps the interpreter lock. It never calls Python
 // itself: it notes the number of an action that is due, and between two events the Python side is
@@ -11,10 +11,14 @@
 #include <pybind11/pybind11.h>
 
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
-#include "dynakv/bindings/client_handle.h"
+#include "dynakv/bindings/layout_view.h"
 #include "dynakv/bindings/sim_log.h"
 #include "dynakv/sim/cluster/simulation.h"
 
@@ -32,8 +36,12 @@ class SimHandle {
 
   /// Makes a call that changes the simulation, and keeps it to be made again on a fork.
   void apply(SimCall call);
-  int add_client(const std::string& datacenter);
-  OperationId start(int client, Operation operation);
+  /// The client knows the newest layout, as if it had just connected.
+  int add_client(const std::string& datacenter, const ClientOptions& options);
+  /// `on_end` is called with the reply, which may be at once. A fork does not call it.
+  OperationId start(int client, Operation operation, std::function<void()> on_end);
+  void cancel(int client, OperationId operation);
+  void await_change(int client, WatchWait wait, std::function<void()> on_end);
   /// By operation: number i has OperationId i + 1.
   const std::vector<SimRecord>& records() const { return records_; }
   const SimRecord& record(OperationId operation) const {
@@ -49,6 +57,10 @@ class SimHandle {
   /// Runs until `condition` holds or virtual time reaches `until`; returns whether it holds. A
   /// signal ends it.
   bool run(Instant until, const std::function<bool()>& condition);
+  /// An event loop has something to do.
+  void wake() { is_woken_ = true; }
+  /// Runs until wake() has been called or an action has run, since the last return.
+  void run_until_woken(Instant until);
   /// Runs one event and what is due after it, if there is one before `until`.
   bool step(Instant until);
   /// Has the Python side run action `number` at `when`.
@@ -68,41 +80,9 @@ class SimHandle {
   pybind11::object runner_;
   std::vector<std::uint64_t> due_;
   std::uint64_t steps_ = 0;
-};
-
-/// A client in the simulation. Waiting for its batches runs virtual time.
-class SimClient final : public ClientHandle, public std::enable_shared_from_this<SimClient> {
- public:
-  /// Makes a new client.
-  SimClient(std::shared_ptr<SimHandle> simulation, const std::string& datacenter);
-  /// Takes over client number `index`, which a fork has already.
-  SimClient(std::shared_ptr<SimHandle> simulation, int index);
-
-  SharedBatch submit(std::vector<Operation> operations, Requested requested) override;
-  std::shared_ptr<LayoutView> layout() override;
-  /// Operations that are under way go on; no new ones can be started.
-  void close() override { is_closed_ = true; }
-  bool is_closed() const override { return is_closed_; }
-  std::size_t in_flight() const override { return in_flight_; }
-  ClientCounters counters() const override { return counters_; }
-  void forget_flow(FlowId flow) override;
-  void remember(FlowId flow, std::vector<SeenKey> keys) override;
-  /// Throws ConfigError: event loops have a time of their own.
-  int completion_fd() const override;
-  std::vector<std::uint64_t> drain() override { return {}; }
-  void set_corked(bool) override {}
-
-  SimHandle& simulation() { return *simulation_; }
-  void note_ended();
-
- private:
-  std::shared_ptr<SimHandle> simulation_;
-  int index_;
-  /// As the client knows it.
-  std::shared_ptr<LayoutView> view_;
-  bool is_closed_ = false;
-  std::size_t in_flight_ = 0;
-  ClientCounters counters_;
+  std::map<OperationId, std::function<void()>> on_reply_;
+  std::multimap<WatchId, std::function<void()>> on_woken_;
+  bool is_woken_ = false;
 };
 
 }  // namespace dynakv

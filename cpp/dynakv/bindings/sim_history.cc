@@ -2,8 +2,13 @@
 
 #include <variant>
 
+#include "dynakv/base/byte_io.h"
 #include "dynakv/bindings/client_handle.h"
+#include "dynakv/bindings/results.h"
 #include "dynakv/domain/object/context_token.h"
+#include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/domain/strong/lock_request.h"
+#include "dynakv/domain/strong/transaction.h"
 
 namespace dynakv {
 namespace {
@@ -20,7 +25,43 @@ struct Asked {
   py::object context = py::none();
   int condition = 0;
   std::uint64_t scope = 0;
+  /// See python/dynakv/_sim/operation_words.py.
+  py::object detail = py::none();
 };
+
+/// The arguments that encode_command() was given.
+py::object command_words(BytesView command) {
+  ByteReader in(command.substr(sizeof(std::uint8_t) + sizeof(std::uint64_t)));
+  py::list words;
+  for (std::uint64_t left = in.varint(); left > 0; --left) words.append(py::bytes(in.string()));
+  return words;
+}
+
+py::object typed_steps(BytesView encoded) {
+  py::list steps;
+  const TypedOperation operation = decode_operation(encoded).value_or(TypedOperation{});
+  for (const TypedStep& step : operation.steps) {
+    steps.append(py::make_tuple(static_cast<int>(step.kind), py::bytes(step.name),
+                                py::bytes(step.value), step.number));
+  }
+  return steps;
+}
+
+py::object lock_fields(BytesView encoded) {
+  const auto request = strong::decode_lock_request(encoded).value_or(strong::LockRequest{});
+  return py::make_tuple(static_cast<int>(request.action), request.claim, seconds_of(request.ttl));
+}
+
+/// None for the steps of a recount or restore.
+py::object transaction_fields(BytesView encoded) {
+  const auto transaction = strong::decode_transaction(encoded);
+  if (!transaction || transaction->recount || transaction->part) return py::none();
+  py::list writes;
+  for (const strong::ItemWrite& write : transaction->writes) {
+    writes.append(py::make_tuple(py::bytes(write.key), write.is_delete, py::bytes(write.value)));
+  }
+  return py::make_tuple(py::bytes(transaction->read), writes);
+}
 
 Asked asked(const StatusOperation& status) {
   Asked fields;
@@ -48,6 +89,7 @@ Asked asked(const RangeOperation& read) {
 Asked asked(const GetOperation& get) {
   Asked fields;
   fields.verb = get.operation.empty() ? "get" : "look_up";
+  if (!get.operation.empty()) fields.detail = command_words(get.operation);
   fields.flow = get.options.flow;
   fields.bucket = py::bytes(get.bucket);
   fields.key = py::bytes(get.key);
@@ -59,9 +101,16 @@ Asked asked(const WriteOperation& write) {
   Asked fields;
   const bool is_put = write.kind == WriteKind::put;
   fields.verb = is_put ? "put" : write.kind == WriteKind::merge ? "merge" : "delete";
-  if (write.kind == WriteKind::operate) fields.verb = "operate";
-  if (write.kind == WriteKind::transact) fields.verb = "transact";
-  if (write.kind == WriteKind::lock) fields.verb = "lock";
+  if (write.kind == WriteKind::operate) {
+    fields.verb = "operate";
+    fields.detail = typed_steps(write.value);
+  } else if (write.kind == WriteKind::transact) {
+    fields.verb = "transact";
+    fields.detail = transaction_fields(write.value);
+  } else if (write.kind == WriteKind::lock) {
+    fields.verb = "lock";
+    fields.detail = lock_fields(write.value);
+  }
   fields.flow = write.options.flow;
   fields.bucket = py::bytes(write.bucket);
   fields.key = py::bytes(write.key);
@@ -84,7 +133,7 @@ py::tuple history_row(const SimRecord& record, const std::shared_ptr<const Layou
   }
   return py::make_tuple(record.client, static_cast<std::uint64_t>(what.flow), what.verb,
                         what.bucket, what.key, what.value, what.context, what.condition,
-                        seconds_of(record.started), end, outcome);
+                        what.detail, seconds_of(record.started), end, outcome);
 }
 
 }  // namespace dynakv

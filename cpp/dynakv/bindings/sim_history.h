@@ -10,9 +10,9 @@
 
 namespace dynakv {
 
-/// (client, flow, verb, bucket, key, value, context, condition, start, end, outcome). None stands
-/// for the value of a verb that has none, for a context that was not given, and for the end and the
-/// outcome of an operation that is under way. The outcome is what a batch of it would give.
+/// (client, flow, verb, bucket, key, value, context, condition, detail, start, end, outcome). None
+/// stands for the value of a verb that has none, for a context that was not given, and for the end
+/// and the outcome of an operation that is under way. The outcome is what a batch of it would give.
 pybind11::tuple history_row(const SimRecord& record, const std::shared_ptr<const Layout>& layout);
 
 }  // namespace dynakv

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Mapping, Sequence
 
 from dynakv import _core
@@ -256,13 +255,13 @@ class Admin(BackupAdmin, BucketAdmin):
         >>> kv.admin.moves_left()
         []
         """
-        begun = time.monotonic()
+        begun = self._connection.now()
         while True:
             statuses = self.status(timeout=timeout)
             layout = self.layout()
             if all(status.layout_version <= layout.version for status in statuses):
                 return missing_moves(layout, statuses)
-            check_patience(begun)
+            check_patience(self._connection.now() - begun)
 
     def reclaim_space(
         self,

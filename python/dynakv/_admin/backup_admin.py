@@ -27,7 +27,6 @@ from dynakv._backup.stored import BackupInfo, OnProgress, no_progress, some_of
 from dynakv._backup.strong_reader import position_of
 from dynakv._backup.writer import claim_backup, write_backup
 from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
-from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, CorruptionError, DynakvError
 from dynakv._common.item_keys import item_keyspace
 from dynakv._common.names import name_from
@@ -327,11 +326,11 @@ class BackupAdmin(UserAdmin):
 
         The hints for a node that is down stay, and the key's other owners have those writes.
         """
-        deadline = monotonic() + timeout
+        deadline = self._connection.now() + timeout
         while len(up) == len(self.layout().members):
             if not (hints := sum(each["counters"].get("hints_pending", 0) for each in up.values())):
                 break
-            if monotonic() >= deadline:
+            if self._connection.now() >= deadline:
                 return [f"{counted(hints, 'hint')} had not been delivered"]
             self._connection.pause(_HINT_POLL_S)
             up = self._members_up(list(up))

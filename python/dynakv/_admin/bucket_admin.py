@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 
 from dynakv._admin.bucket_changes import accept_loss
@@ -171,5 +170,5 @@ class BucketAdmin(UserAdmin):
         while (result := self._run(clearing.poll(limit), timeout)) is None:
             if progress is not None:
                 progress(*clearing.progress)
-            time.sleep(clearing.interval)
+            self._connection.pause(clearing.interval)
         return result

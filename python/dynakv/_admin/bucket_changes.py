@@ -6,13 +6,14 @@ ended, and returns the result. So blocking clients and asyncio share it.
 
 from __future__ import annotations
 
-import time
+import difflib
 from collections.abc import Callable, Generator, Mapping
 from typing import Any, TypeVar
 
 from dynakv import _core
 from dynakv._common.arguments import bucket_name, listed_bucket_name
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError, RequestTimeout
+from dynakv._common.sources import steady_now
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
 from dynakv._server.config import BucketChanges, property_texts
@@ -27,11 +28,12 @@ DEFAULTS = b""
 # Members that have a newer layout tell the client of it a moment after they are asked.
 LAYOUT_PATIENCE_S = 10.0
 _ANY_NODE = "0" * 32
+_CONFLICTS = ("siblings", "lww", "crdt", "strong")
 
 
-def check_patience(since: float) -> None:
-    """Raise when the client has lacked its members' newest layout since then (monotonic)."""
-    if time.monotonic() - since > LAYOUT_PATIENCE_S:
+def check_patience(waited: float) -> None:
+    """Raise when the client has lacked its members' newest layout for too many seconds."""
+    if waited > LAYOUT_PATIENCE_S:
         raise RequestTimeout("timed out fetching the cluster's newer layout; reconnect the client")
 
 
@@ -103,9 +105,32 @@ def create_bucket(
     return layout
 
 
+def check_conflict(latest: Callable[[], Layout], name: str, conflict: str) -> Steps[None]:
+    """Raise unless the bucket has this conflict policy; ask a node if it seems to have another."""
+    if conflict not in _CONFLICTS:
+        raise ConfigError(f'conflict is {conflict!r}; use "siblings", "lww", "crdt" or "strong"')
+    bucket = bucket_name(name)
+    if latest().properties(bucket)["conflict"] == conflict:
+        return
+    (answer,) = (yield ask_any_node).take_statuses()
+    if isinstance(answer, DynakvError):
+        raise answer
+    layout = latest()
+    if answer["layout_version"] > layout.version:
+        layout = yield from newest_layout(latest)
+    if (present := layout.properties(bucket)["conflict"]) == conflict:
+        return
+    message = f"bucket {name!r} has conflict={present!r}, not {conflict!r}"
+    if name in layout.buckets:
+        raise ConfigError(message)
+    similar = difflib.get_close_matches(name, list(layout.buckets), 1)
+    advice = f"did you mean {similar[0]!r}?" if similar else "check its name, or call create_bucket"
+    raise ConfigError(f"{message}, because it was never created; {advice}")
+
+
 def _current_layout(latest: Callable[[], Layout]) -> Steps[Layout]:
     """Return a layout as new as that of one node, without waiting for members that are down."""
-    batch = yield _ask_any_node
+    batch = yield ask_any_node
     (answer,) = batch.take_statuses()
     if isinstance(answer, DynakvError) or answer["layout_version"] > latest().version:
         return (yield from newest_layout(latest))
@@ -199,14 +224,14 @@ def _has_keys(layout: Layout, bucket: bytes) -> Steps[bool]:
 
 def newest_layout(latest: Callable[[], Layout]) -> Steps[Layout]:
     """Ask the members how far the layout is; the client learns of a newer one by that."""
-    begun = time.monotonic()
+    begun = steady_now()
     while True:
         layout = latest()
         batch = yield _ask_members(layout)
         answers = [a for a in batch.take_statuses() if not isinstance(a, DynakvError)]
         if all(answer["layout_version"] <= layout.version for answer in answers):
             return layout
-        check_patience(begun)
+        check_patience(steady_now() - begun)
 
 
 def responsive_members(latest: Callable[[], Layout]) -> Steps[list[str]]:
@@ -214,14 +239,15 @@ def responsive_members(latest: Callable[[], Layout]) -> Steps[list[str]]:
 
     A request to a member that is down would take its whole timeout.
     """
-    batch = yield _ask_any_node
+    batch = yield ask_any_node
     (answer,) = batch.take_statuses()
     peers = [] if isinstance(answer, DynakvError) else answer["peers"]
     down = {peer["id"] for peer in peers if not peer["connected"] or peer["state"] != "alive"}
     return [member.id for member in latest().members if member.id not in down]
 
 
-def _ask_any_node(native: _core.Client, timeout: float, tag: int) -> _core.Batch:
+def ask_any_node(native: _core.Client, timeout: float, tag: int) -> _core.Batch:
+    """Request the status of one node that the client can reach."""
     return native.status([_ANY_NODE], b"", b"", min(timeout, 1.0), tag)
 
 

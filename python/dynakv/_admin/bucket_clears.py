@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
@@ -18,6 +17,7 @@ from dynakv._admin.bucket_stats import ask_for_reports
 from dynakv._common.arguments import bucket_name
 from dynakv._common.exceptions import CorruptionError, QuorumUnavailable, RequestTimeout
 from dynakv._common.reading import by_name
+from dynakv._common.sources import steady_now
 from dynakv._core import Layout
 
 _POLL_INTERVAL_MIN_S = 0.002
@@ -73,7 +73,7 @@ class Clearing:
 
     def begin(self) -> Steps[None]:
         """Have the layout chosen that removes the data."""
-        begun = time.monotonic()
+        begun = steady_now()
         while True:
             statuses = yield from self._survey()
             layout = self._latest()
@@ -82,7 +82,7 @@ class Clearing:
                 for member in layout.members
             ]
             if max(versions) > layout.version:
-                check_patience(begun)
+                check_patience(steady_now() - begun)
                 continue
             self._old_quorum = write_quorum(layout, self._bucket)
             silent = _names_without(layout, set(statuses))
@@ -96,9 +96,9 @@ class Clearing:
             is_cleared = chosen.cleared_in(self._bucket) >= proposal.version
             if is_cleared and not (self._drop and self._name in chosen.buckets):
                 self._version = proposal.version
-                self._progress_at = time.monotonic()
+                self._progress_at = steady_now()
                 return
-            begun = time.monotonic()  # another change was chosen first
+            begun = steady_now()  # another change was chosen first
 
     def poll(self, timeout: float) -> Steps[ClearResult | None]:
         """Return the result once every member that responds has erased its data."""
@@ -112,7 +112,7 @@ class Clearing:
         is_exposed = len(uninformed) >= self._old_quorum and not self._force
         if self._finished and not unfinished and not is_exposed:
             return ClearResult(self._version, _names_without(layout, self._finished))
-        if time.monotonic() - self._progress_at > timeout:
+        if steady_now() - self._progress_at > timeout:
             late = ", ".join(_names_without(layout, self._finished))
             reason = self._stale_quorum(uninformed) if is_exposed else f"{late} did not finish"
             raise RequestTimeout(
@@ -126,7 +126,7 @@ class Clearing:
         self._informed.add(node)
         left = report["slots_to_erase"]
         if left != self._slots_left.get(node):
-            self._progress_at = time.monotonic()
+            self._progress_at = steady_now()
         self._slots_left[node] = left
         self._slots_total[node] = max(left, self._slots_total.get(node, 0))
         if left > 0:

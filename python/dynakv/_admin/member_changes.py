@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace as replace_fields
@@ -14,6 +13,7 @@ from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import down_members, listed, obstacles, spare_nodes
 from dynakv._admin.plan import Newcomer, Plan, name_of, plan
 from dynakv._common.exceptions import ConfigError, DynakvError, QuorumTimeout, RequestTimeout
+from dynakv._common.sources import steady_now
 from dynakv._core import Layout, Member
 from dynakv._server.shards import machine_of
 from dynakv._server.status import NodeStatus, node_status
@@ -158,7 +158,7 @@ def _may_end_move(
 
     The nodes cannot check it, because the step does not name the dead.
     """
-    begun = time.monotonic()
+    begun = steady_now()
     names = {member.name for member in dead}
     while True:
         statuses = yield from _statuses(layout)
@@ -185,7 +185,7 @@ def _may_end_move(
         ]
         if not behind:
             return True
-        if time.monotonic() - begun > LAYOUT_PATIENCE_S:
+        if steady_now() - begun > LAYOUT_PATIENCE_S:
             raise RequestTimeout(
                 f"the change in progress must end first, but {listed(behind)} did not confirm "
                 f"layout {layout.version}; check dynakv status, and try again"

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from dynakv._admin.snapshots import probe
-from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import (
     ConfigError,
     CorruptionError,
@@ -48,7 +47,7 @@ def reclaim_space(
     on_progress: Callable[[str, int, int | None], None],
 ) -> dict[str, Outcome]:
     """See `Admin.reclaim_space`."""
-    begun = monotonic()
+    begun = connection.now()
     batch = connection.native.reclaim_space([member.id for member in members], _REQUEST_TIMEOUT_S)
     batch.wait()
     outcomes: dict[str, Outcome] = {}
@@ -70,7 +69,7 @@ def reclaim_space(
         for member, answer in zip(
             list(pending), probe(connection.native, list(pending)), strict=True
         ):
-            status, now = node_status(member, answer), monotonic()
+            status, now = node_status(member, answer), connection.now()
             outcome: Outcome | None = None
             if status.state == "up":
                 heard_at[member] = now

@@ -19,7 +19,6 @@ from dynakv._admin.snapshots import check_admin, probe
 from dynakv._backup.format import Properties, Settings
 from dynakv._backup.requests import Requests
 from dynakv._backup.source import Selection, Source
-from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import AuthError, ConfigError, DynakvError
 from dynakv._common.names import name_from
 from dynakv._common.reading import counted, readable
@@ -178,8 +177,10 @@ class SettingsRestore:
         if name is None and changes.items() <= before.properties(bucket).items():
             return
         layout = self._run(change_bucket(self._native.layout, name, changes, is_new=False))
-        deadline = monotonic() + _MOVE_TIMEOUT_S
-        while before.stage == "settled" != layout.stage and monotonic() < deadline:
+        deadline = self._requests.connection.now() + _MOVE_TIMEOUT_S
+        while (
+            before.stage == "settled" != layout.stage and self._requests.connection.now() < deadline
+        ):
             self._requests.connection.pause(_MOVE_POLL_S)
             layout = self._newest()
 

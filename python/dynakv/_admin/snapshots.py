@@ -8,7 +8,6 @@ from collections.abc import Sequence
 
 from dynakv import _core
 from dynakv._common.arguments import utf8
-from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import AuthError, ConfigError, DynakvError, NoNodesAvailable
 from dynakv._core import Member
 from dynakv._data.requests import Connection
@@ -60,18 +59,18 @@ def _await_snapshots(
     outcomes: dict[str, str | DynakvError],
 ) -> None:
     """Collect the answers. A request would wait for a dead node until its timeout, so probe."""
-    probed_at = monotonic()
+    probed_at = connection.now()
     heard_at = dict.fromkeys(pending, probed_at)
     while pending:
         connection.pause(_POLL_S)
         for member in [each for each, batch in pending.items() if batch.done]:
             (made,) = pending.pop(member).take_backups()
             outcomes[member.name] = os.fsdecode(made) if isinstance(made, bytes) else made
-        if not pending or monotonic() - probed_at < _PROBE_INTERVAL_S:
+        if not pending or connection.now() - probed_at < _PROBE_INTERVAL_S:
             continue
         waiting = list(pending)
         statuses = probe(connection.native, waiting)
-        probed_at = monotonic()
+        probed_at = connection.now()
         for member, status in zip(waiting, statuses, strict=True):
             is_gone = isinstance(status, NoNodesAvailable)
             if not isinstance(status, DynakvError) or pending[member].done:

@@ -13,6 +13,7 @@ from dynakv._admin.users import (
     without,
 )
 from dynakv._common.arguments import Seconds, as_seconds
+from dynakv._common.sources import using
 from dynakv._core import Layout
 from dynakv._data.requests import Connection
 
@@ -145,11 +146,12 @@ class UserAdmin:
     def _run(self, steps: Steps[Result], timeout: Seconds) -> Result:
         limit = as_seconds("timeout", timeout)
         try:
-            question = next(steps)
-            while True:
-                batch = question(self._connection.native, limit, 0)
-                batch.wait()
-                question = steps.send(batch)
+            with using(self._connection.sources):
+                question = next(steps)
+                while True:
+                    batch = question(self._connection.native, limit, 0)
+                    batch.wait()
+                    question = steps.send(batch)
         except StopIteration as end:
             result: Result = end.value
             return result

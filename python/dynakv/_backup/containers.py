@@ -6,7 +6,6 @@ with the last part. An upload that is abandoned expires.
 
 from __future__ import annotations
 
-import secrets
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
@@ -98,7 +97,7 @@ class Containers:
 
     def write(self, content: Content, version: int, is_wanted: Callable[[], bool]) -> bool:
         """Write a key if it still has the version, and `is_wanted` once all elements were taken."""
-        upload, number = secrets.randbits(64), 0
+        upload, number = self._requests.connection.sources.random.getrandbits(64), 0
         try:
             parts = in_parts(content.elements)
             part = next(parts, [])

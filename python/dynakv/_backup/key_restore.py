@@ -7,8 +7,6 @@ read finds those, and the restored values are removed again.
 
 from __future__ import annotations
 
-import secrets
-import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
@@ -25,7 +23,6 @@ from dynakv._backup.format import Properties, Record
 from dynakv._backup.largest_values import is_too_large, put_largest
 from dynakv._backup.quorums import overlapping_r
 from dynakv._backup.requests import Pending, Requests
-from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import DynakvError
 from dynakv._common.item_keys import KeyName, bucket_of
 from dynakv._data.size_estimate import BATCH_BYTES, SizeEstimate
@@ -135,7 +132,9 @@ class KeyRestore:
         dry_run: bool,
     ) -> None:
         self._requests, self._properties_of, self._dry_run = requests, properties_of, dry_run
-        self._writes = _core.RestoreWrites(secrets.randbits(64), overwrite)
+        self._writes = _core.RestoreWrites(
+            requests.connection.sources.random.getrandbits(64), overwrite
+        )
         self._buckets: dict[bytes, _Bucket] = {}
         self._reading, self._merging, self._checking = _Stage(), _Stage(), _Stage()
         self._settling: deque[tuple[float, _Written]] = deque()
@@ -171,7 +170,7 @@ class KeyRestore:
             if first is None:
                 yield record
                 continue
-            if 0 < first.expires_at_ms <= time.time() * 1000:
+            if 0 < first.expires_at_ms <= self._requests.connection.wall_clock() * 1000:
                 self.counts.expired += 1
                 continue
             parts = chain([first], (Part.of(each[2]) for each in group))  # noqa: B031
@@ -208,7 +207,9 @@ class KeyRestore:
     def _finish_writes(self) -> None:
         self._merging.drain()
         while self._settling:
-            self._requests.connection.pause(max(0.0, self._settling[0][0] - monotonic()))
+            self._requests.connection.pause(
+                max(0.0, self._settling[0][0] - self._requests.connection.now())
+            )
             self._check(self._settling.popleft()[1])
         self._checking.drain()
 
@@ -282,10 +283,10 @@ class KeyRestore:
         elif written.bucket.conflict == "lww":  # a concurrent write wins by its timestamp
             self.counts.restored += len(written.keys)
         else:
-            self._settling.append((monotonic() + SETTLE_S, written))
+            self._settling.append((self._requests.connection.now() + SETTLE_S, written))
 
     def _check_settled(self) -> None:
-        now = monotonic()
+        now = self._requests.connection.now()
         while self._settling and self._settling[0][0] <= now:
             self._check(self._settling.popleft()[1])
 

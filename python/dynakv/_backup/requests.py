@@ -7,7 +7,6 @@ from typing import Any, Generic, TypeVar
 
 from dynakv import _core
 from dynakv._backup.format import Record
-from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ConditionFailed, DynakvError, StaleError
 from dynakv._common.options import Quorum, RequestOptions, quorum_number
 from dynakv._data.requests import PART, Connection
@@ -42,10 +41,10 @@ class Pending(Generic[Item, Outcome]):
         outcomes = self._take(self._batch)
         if not any(issubclass(kind, DynakvError) for kind in set(map(type, outcomes))):
             return outcomes
-        deadline, backoff = monotonic() + self._requests.timeout, _BACKOFF_S
+        deadline, backoff = self._requests.connection.now() + self._requests.timeout, _BACKOFF_S
         while failed := [at for at, each in enumerate(outcomes) if _is_failure(each)]:
             for at in failed:
-                if not _may_pass(outcomes[at]) or monotonic() >= deadline:
+                if not _may_pass(outcomes[at]) or self._requests.connection.now() >= deadline:
                     raise outcomes[at]
             self._requests.connection.pause(backoff)
             backoff = min(2 * backoff, _BACKOFF_MAX_S)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial as partial_call
 from typing import Protocol
@@ -163,13 +162,13 @@ class AsyncAdmin:
 
     async def moves_left(self, *, timeout: Seconds = 1.0) -> list[str]:
         """Return the remaining rebalancing work; see `Admin.moves_left`."""
-        begun = time.monotonic()
+        begun = self._client._connection.now()
         while True:
             statuses = await self.status(timeout=timeout)
             layout = self.layout()
             if all(status.layout_version <= layout.version for status in statuses):
                 return missing_moves(layout, statuses)
-            check_patience(begun)
+            check_patience(self._client._connection.now() - begun)
 
     async def reclaim_space(
         self,
@@ -184,7 +183,7 @@ class AsyncAdmin:
         """
         admin = Admin(self._client._connection)
         work = partial_call(admin.reclaim_space, nodes, timeout=timeout)
-        return await run_cancellable(work, on_progress)
+        return await run_cancellable(self._client._wakeup, work, on_progress)
 
     async def where(
         self, key: Key, *, bucket: str = "default", timeout: Seconds = 1.0
@@ -267,7 +266,7 @@ class AsyncAdmin:
     ) -> dict[str, str | DynakvError]:
         """Have every node make a snapshot of its store; see `Admin.backup`."""
         admin = Admin(self._client._connection)
-        return await asyncio.to_thread(lambda: admin.backup(name, timeout=timeout))
+        return await self._client._wakeup.run_blocking(lambda: admin.backup(name, timeout=timeout))
 
     async def backup_to(
         self,
@@ -284,7 +283,7 @@ class AsyncAdmin:
         """
         admin = Admin(self._client._connection)
         work = partial_call(admin.backup_to, location, name, resume=resume, timeout=timeout)
-        return await run_cancellable(work, on_progress)
+        return await run_cancellable(self._client._wakeup, work, on_progress)
 
     async def restore(
         self,
@@ -316,7 +315,7 @@ class AsyncAdmin:
             partial=partial,
             users=users,
         )
-        return await run_cancellable(work, on_progress)
+        return await run_cancellable(self._client._wakeup, work, on_progress)
 
     async def _clear(self, clearing: Clearing, timeout: Seconds) -> ClearResult:
         limit = as_seconds("timeout", timeout)

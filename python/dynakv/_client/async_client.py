@@ -9,8 +9,10 @@ from types import TracebackType
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from dynakv._client.async_admin import AsyncAdmin
-from dynakv._client.client import flows_of, open_native
+from dynakv._client.client import Client, Conflict, expect_conflict
 from dynakv._client.connecting import connecting
+from dynakv._client.opening import Terms, checked_terms, open_connection
+from dynakv._client.simulated import running_connector
 from dynakv._common.arguments import Seconds, bucket_name
 from dynakv._common.lifecycle import close_at_exit
 from dynakv._common.options import OptionArguments, RequestOptions, RetryPolicy
@@ -44,6 +46,7 @@ class AsyncClient(AsyncBucket[bytes]):
         self,
         name: str,
         *,
+        conflict: Conflict | None = None,
         codec: Codec[V],
         resolver: Resolver[V] | None = None,
         **options: Unpack[OptionArguments],
@@ -53,6 +56,7 @@ class AsyncClient(AsyncBucket[bytes]):
         self,
         name: str,
         *,
+        conflict: Conflict | None = None,
         resolver: Resolver[bytes] | None = None,
         **options: Unpack[OptionArguments],
     ) -> AsyncBucket[bytes]: ...
@@ -60,16 +64,21 @@ class AsyncClient(AsyncBucket[bytes]):
         self,
         name: str,
         *,
+        conflict: Conflict | None = None,
         codec: Codec[Any] = bytes_codec,
         resolver: Resolver[Any] | None = None,
         **options: Unpack[OptionArguments],
     ) -> AsyncBucket[Any]:
-        """Return a handle on a bucket; see `Client.bucket`."""
+        """Return a handle on a bucket; see `Client.bucket`.
+
+        If `conflict` differs from the cached layout, the call blocks while it asks a node.
+        """
         bucket: AsyncBucket[Any] = AsyncBucket()
         bucket._become(self, codec)
         bucket._name = bucket_name(name)
         bucket._resolver = resolver or self._resolver
         bucket._options = self._merged(options)
+        expect_conflict(self._connection, name, conflict)
         bucket._wakeup = self._wakeup
         return bucket
 
@@ -85,7 +94,7 @@ class AsyncClient(AsyncBucket[bytes]):
         session._become(self, self._codec)
         session._wakeup = self._wakeup
         session._is_owner = False
-        session._flow = session._own_flow = Flow(self._connection.native.forget_flow)
+        session._flow = session._own_flow = self._connection.new_flow()
         return session
 
     async def buckets(self, **options: Unpack[OptionArguments]) -> list[str]:
@@ -153,6 +162,15 @@ class AsyncSession(AsyncClient):
         self._own_flow.forget()
 
 
+def unbound_client(blocking: Client) -> AsyncClient:
+    """Return a client on the same connection, for the event loop that first uses it."""
+    client = AsyncClient()
+    Terms(options=blocking._options).set_up(client, blocking._connection)
+    client._wakeup = Wakeup(blocking._connection.native)
+    client._is_owner = True
+    return client
+
+
 @connecting
 async def connect_async(
     contact_points: str | Sequence[str] = "127.0.0.1:7400",
@@ -169,7 +187,8 @@ async def connect_async(
 ) -> AsyncClient:
     """Connect to a cluster with asyncio; see `connect`.
 
-    Await the call, or use it in ``async with``, which also closes the client.
+    Await the call, or use it in ``async with``, which also closes the client. Inside
+    `Simulation.run`, it connects to the simulated cluster.
 
     Returns
     -------
@@ -185,25 +204,24 @@ async def connect_async(
     >>> asyncio.run(main())
     3
     """
-    connection, chosen = await asyncio.to_thread(
-        open_native,
+    terms = checked_terms(
         contact_points,
-        options,
-        retry,
-        connect_timeout,
-        max_in_flight,
-        prefer,
-        tls,
-        auth,
+        options=options,
+        retry=retry,
+        resolver=resolver,
+        sessions=sessions,
+        connect_timeout=connect_timeout,
+        max_in_flight=max_in_flight,
+        prefer=prefer,
+        tls=tls,
+        auth=auth,
     )
+    if connector := running_connector():
+        return await connector.connect_async(terms)
     client = AsyncClient()
-    client._connection = connection
-    client._name = b"default"
-    client._codec = bytes_codec
-    client._resolver = resolver
-    client._options = chosen
-    client._flow = flows_of(connection, sessions=sessions)
-    client._wakeup = Wakeup(connection.native)
+    terms.set_up(client, await asyncio.to_thread(open_connection, terms))
+    client._wakeup = Wakeup(client._connection.native)
+    client._wakeup.bind()
     client._is_owner = True
     close_at_exit(client)
     return client

@@ -8,11 +8,14 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from dynakv._backup.stored import OnProgress
+from dynakv._data.loop import Wakeup
 
 Result = TypeVar("Result")
 
 
-async def run_cancellable(work: Callable[..., Result], on_progress: OnProgress | None) -> Result:
+async def run_cancellable(
+    wakeup: Wakeup, work: Callable[..., Result], on_progress: OnProgress | None
+) -> Result:
     """Call ``work(on_progress=...)`` in a thread; once cancelled, it ends at its next report."""
     cancelled = threading.Event()
 
@@ -23,6 +26,6 @@ async def run_cancellable(work: Callable[..., Result], on_progress: OnProgress |
             on_progress(stage, done, total)
 
     try:
-        return await asyncio.to_thread(work, on_progress=report)
+        return await wakeup.run_blocking(lambda: work(on_progress=report))
     finally:
         cancelled.set()

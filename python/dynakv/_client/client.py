@@ -3,32 +3,26 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from types import TracebackType
-from typing import Any, Self, TypedDict, TypeVar, Unpack, overload
+from typing import Any, Literal, Self, TypedDict, TypeVar, Unpack, overload
 
 from dynakv import _core
 from dynakv._admin.admin import Admin
-from dynakv._admin.plan import datacenter_of
-from dynakv._admin.users import login_of
-from dynakv._common.arguments import Seconds, as_seconds, bucket_name, check_number, utf8
-from dynakv._common.exceptions import ArgumentTypeError, ConfigError
-from dynakv._common.lifecycle import close_at_exit, fill_standard_streams
-from dynakv._common.options import (
-    DEFAULT_TIMEOUT,
-    OptionArguments,
-    RequestOptions,
-    RetryPolicy,
-    parse_contact_points,
-)
-from dynakv._common.paths import absolute_path
+from dynakv._admin.bucket_changes import check_conflict
+from dynakv._client.opening import checked_terms, open_connection
+from dynakv._client.simulated import running_connector
+from dynakv._common.arguments import Seconds, bucket_name
+from dynakv._common.lifecycle import close_at_exit
+from dynakv._common.options import DEFAULT_TIMEOUT, OptionArguments, RequestOptions, RetryPolicy
 from dynakv._data.bucket import Bucket
-from dynakv._data.flows import Flow, ImplicitFlows, no_flow
+from dynakv._data.flows import Flow
 from dynakv._data.requests import PART, Connection, all_buckets
 from dynakv._values.codecs import Codec, bytes_codec
 from dynakv._values.results import Resolver
 
 V = TypeVar("V")
+Conflict = Literal["siblings", "lww", "crdt", "strong"]
 
 
 class ConnectArguments(TypedDict, total=False):
@@ -45,7 +39,11 @@ class ConnectArguments(TypedDict, total=False):
     auth: tuple[str, str] | None
 
 
-WINDOW = 4096  # operations of one call that are on their way together
+def expect_conflict(connection: Connection, name: str, conflict: Conflict | None) -> None:
+    """Raise unless the bucket has this conflict policy; see `Client.bucket`."""
+    if conflict is not None:
+        admin = Admin(connection)
+        admin._run(check_conflict(admin.layout, name, conflict), DEFAULT_TIMEOUT)
 
 
 class Client(Bucket[bytes]):
@@ -66,6 +64,7 @@ class Client(Bucket[bytes]):
         self,
         name: str,
         *,
+        conflict: Conflict | None = None,
         codec: Codec[V],
         resolver: Resolver[V] | None = None,
         **options: Unpack[OptionArguments],
@@ -75,6 +74,7 @@ class Client(Bucket[bytes]):
         self,
         name: str,
         *,
+        conflict: Conflict | None = None,
         resolver: Resolver[bytes] | None = None,
         **options: Unpack[OptionArguments],
     ) -> Bucket[bytes]: ...
@@ -82,6 +82,7 @@ class Client(Bucket[bytes]):
         self,
         name: str,
         *,
+        conflict: Conflict | None = None,
         codec: Codec[Any] = bytes_codec,
         resolver: Resolver[Any] | None = None,
         **options: Unpack[OptionArguments],
@@ -93,11 +94,19 @@ class Client(Bucket[bytes]):
         name : str
             The bucket's name. A bucket does not have to be created first; without explicit
             properties, it uses the cluster's defaults.
+        conflict : "siblings", "lww", "crdt" or "strong", optional
+            The conflict policy that the bucket must have, so that a mistyped name is an error. The
+            call sends a request only if the client's cached layout disagrees.
         codec : Codec
             Encodes and decodes values: `bytes_codec`, `str_codec`, `json_codec` or a custom
             `Codec`.
         resolver : callable, optional
             Merges siblings; see `dynakv.resolvers`.
+
+        Raises
+        ------
+        ConfigError
+            If the bucket has a different conflict policy than `conflict`.
 
         Examples
         --------
@@ -112,6 +121,7 @@ class Client(Bucket[bytes]):
         bucket._name = bucket_name(name)
         bucket._resolver = resolver or self._resolver
         bucket._options = self._merged(options)
+        expect_conflict(self._connection, name, conflict)
         return bucket
 
     def with_options(self, **options: Unpack[OptionArguments]) -> Self:
@@ -135,7 +145,7 @@ class Client(Bucket[bytes]):
         session = Session()
         session._become(self, self._codec)
         session._is_owner = False
-        session._flow = session._own_flow = Flow(self._connection.native.forget_flow)
+        session._flow = session._own_flow = self._connection.new_flow()
         return session
 
     def buckets(self, **options: Unpack[OptionArguments]) -> list[str]:
@@ -215,53 +225,6 @@ class Session(Client):
         self._own_flow.forget()
 
 
-def open_native(
-    contact_points: str | Sequence[str],
-    options: RequestOptions | None,
-    retry: RetryPolicy | None,
-    connect_timeout: Seconds,
-    max_in_flight: int,
-    prefer: str | None,
-    tls: str | os.PathLike[str] | None,
-    auth: tuple[str, str] | None,
-) -> tuple[Connection, RequestOptions]:
-    """Connect; shared by both faces."""
-    addresses, chosen = parse_contact_points(contact_points, options or RequestOptions())
-    retry = retry or RetryPolicy()
-    patience = as_seconds("connect_timeout", connect_timeout)
-    check_number("max_in_flight", max_in_flight, 1, 1 << 20)
-    timeout = chosen.timeout_s or DEFAULT_TIMEOUT
-    if prefer is not None and not isinstance(prefer, str):
-        raise ArgumentTypeError(f'prefer is {prefer!r}; use the name of a member, such as "n2"')
-    utf8("prefer", prefer or "")
-    directory = b"" if tls is None else os.fsencode(absolute_path("tls", tls))
-    user, password = login_of(auth)
-    fill_standard_streams()
-    native = _core.Client.connect(
-        addresses,
-        timeout,
-        (retry.attempts, retry.pause_s),
-        max_in_flight,
-        patience,
-        prefer or "",
-        (directory, user, password),
-    )
-    members = native.layout().members
-    names = {member.name for member in members} | {datacenter_of(member.zone) for member in members}
-    if prefer is not None and prefer not in names:
-        native.close()
-        raise ConfigError(
-            f"prefer is {prefer!r}, which is not a member or a datacenter; valid names are: "
-            + ", ".join(sorted(names))
-        )
-    return Connection(native, timeout, min(WINDOW, max_in_flight)), chosen
-
-
-def flows_of(connection: Connection, *, sessions: bool) -> Callable[[], Flow]:
-    """Return what tells the current flow."""
-    return ImplicitFlows(connection.native.forget_flow).current if sessions else no_flow
-
-
 def connect(
     contact_points: str | Sequence[str] = "127.0.0.1:7400",
     *,
@@ -275,7 +238,7 @@ def connect(
     tls: str | os.PathLike[str] | None = None,
     auth: tuple[str, str] | None = None,
 ) -> Client:
-    """Connect to a cluster.
+    """Connect to a cluster; inside `Simulation.run`, to the simulated one.
 
     Parameters
     ----------
@@ -323,16 +286,22 @@ def connect(
     ...     len(client.layout.members)
     3
     """
-    connection, chosen = open_native(
-        contact_points, options, retry, connect_timeout, max_in_flight, prefer, tls, auth
+    terms = checked_terms(
+        contact_points,
+        options=options,
+        retry=retry,
+        resolver=resolver,
+        sessions=sessions,
+        connect_timeout=connect_timeout,
+        max_in_flight=max_in_flight,
+        prefer=prefer,
+        tls=tls,
+        auth=auth,
     )
+    if connector := running_connector():
+        return connector.connect(terms)
     client = Client()
-    client._connection = connection
-    client._name = b"default"
-    client._codec = bytes_codec
-    client._resolver = resolver
-    client._options = chosen
-    client._flow = flows_of(connection, sessions=sessions)
+    terms.set_up(client, open_connection(terms))
     client._is_owner = True
     close_at_exit(client)
     return client

@@ -14,6 +14,7 @@ from dynakv import _core
 from dynakv._common.arguments import ADDRESS_BYTES_MAX, Seconds, as_seconds, check_number, utf8
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, RequestTimeout
+from dynakv._common.sources import Clock, steady_clocks
 
 Quorum = int | Literal["quorum", "all", "local_quorum", "each_quorum"]
 ReadRepair = Literal["off", "background", "blocking"]
@@ -192,7 +193,10 @@ def check_read_repair(mode: object, *, optional: bool = False) -> None:
         raise ConfigError(f'read_repair is {mode!r}; use "off", "background" or "blocking"')
 
 
-_deadline: ContextVar[float | None] = ContextVar("dynakv_deadline", default=None)
+# The end by each clock. None stands for the clocks of simulations that are created in the block.
+_deadline: ContextVar[dict[Clock | None, float] | None] = ContextVar(
+    "dynakv_deadline", default=None
+)
 
 
 @contextmanager
@@ -200,7 +204,8 @@ def deadline(timeout: Seconds) -> Iterator[None]:
     """Set a common deadline, `timeout` seconds from now, for all requests in a ``with`` block.
 
     A nested block can shorten the deadline but not extend it. The deadline applies across ``await``
-    and to tasks created inside the block. It does not apply to the release of a lock.
+    and to tasks created inside the block. It does not apply to the release of a lock. For the
+    clients of a `Simulation`, it is measured in virtual time.
 
     Parameters
     ----------
@@ -220,16 +225,19 @@ def deadline(timeout: Seconds) -> Iterator[None]:
     ...         time_left(default=5.0) <= 0.2
     True
     """
-    end = monotonic() + as_seconds("timeout", timeout)
-    outer = _deadline.get()
-    token = _deadline.set(end if outer is None else min(outer, end))
+    seconds = as_seconds("timeout", timeout)
+    ends: dict[Clock | None, float] = {clock: clock() + seconds for clock in steady_clocks()}
+    ends[None] = seconds
+    if outer := _deadline.get():
+        ends = {clock: min(end, outer.get(clock, outer[None])) for clock, end in ends.items()}
+    token = _deadline.set(ends)
     try:
         yield
     finally:
         _deadline.reset(token)
 
 
-def time_left(default: float) -> float:
+def time_left(default: float, clock: Clock = monotonic) -> float:
     """Seconds that a request may take now: `default`, or less inside a deadline block.
 
     Raises
@@ -237,10 +245,10 @@ def time_left(default: float) -> float:
     RequestTimeout
         The deadline is over.
     """
-    end = _deadline.get()
-    if end is None:
+    ends = _deadline.get()
+    if ends is None:
         return default
-    left = end - monotonic()
+    left = ends.get(clock, ends[None]) - clock()
     if left <= 0:
         raise RequestTimeout("the deadline() block has expired; the request was not sent")
     return min(default, left)

@@ -14,6 +14,7 @@ from collections.abc import (
 )
 from contextlib import closing
 from datetime import datetime
+from functools import partial
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from dynakv import _core
@@ -22,6 +23,7 @@ from dynakv._common.exceptions import DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Context
+from dynakv._data.async_results import AsyncResults, Steps
 from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.flows import of_caller
 from dynakv._data.locks import AsyncLock
@@ -157,17 +159,17 @@ class AsyncKeyOperations(BucketBase[V]):
     async def update(
         self,
         key: Key,
-        fn: Callable[[V | None], V],
+        fn: Callable[[V | None], V] | Callable[[V | None], Awaitable[V]],
         *,
         resolver: Resolver[V] | None = None,
         attempts: int = ATTEMPTS,
         ttl: UpdateTtl = "keep",
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
-        """Read a key, apply `fn` to its value and write the result; see `Bucket.update`."""
+        """Read a key, apply `fn`, which may be async, and write the result; see `Bucket.update`."""
         update = Update(self, resolver, attempts, ttl)
         while True:
-            terms = update.apply(fn, await self.get(key, **options))
+            terms = await update.apply_async(fn, await self.get(key, **options))
             try:
                 wrote = await self.put(key, update.value, if_context=True, **terms, **options)
             except DynakvError as error:
@@ -202,19 +204,23 @@ class AsyncKeyOperations(BucketBase[V]):
     def watch(
         self, key: Key, *, every: Seconds = 0.5, **options: Unpack[OptionArguments]
     ) -> AsyncGenerator[GetResult[V], None]:
-        """Yield each new state of a key, with ``async for``; see `Bucket.watch`."""
-        bucket = self._in_current_flow()
-        return bucket._watch(key, as_seconds("every", every), options)
+        """Yield each new state of a key, with ``async for``; see `Bucket.watch`.
 
-    async def _watch(
-        self, key: Key, pause: float, options: OptionArguments
-    ) -> AsyncGenerator[GetResult[V], None]:
-        with Watch(self, key, pause) as watch:
+        The watch continues after a timeout or cancellation of ``anext``.
+        """
+        watch = Watch(self, key, as_seconds("every", every))
+        steps = partial(self._in_current_flow()._changes, watch, encode_key(key), options)
+        return AsyncResults(self._wakeup, steps(), restart=steps)
+
+    def _changes(self, watch: Watch, key: bytes, options: OptionArguments) -> Steps[GetResult[V]]:
+        with watch:
             while True:
-                found = await self.get(key, **options)
+                batch = self._start_get((key,), self._merged(options), self._wakeup.next_tag())
+                yield batch
+                found = self._got(key, batch.take_get())
                 if watch.is_new(found):
                     yield found
-                await self._wakeup.finished(watch.start_wait(found, self._wakeup.next_tag()))
+                yield watch.start_wait(found, self._wakeup.next_tag())
 
     @of_caller
     async def get_many(
@@ -292,18 +298,17 @@ class AsyncKeyOperations(BucketBase[V]):
         merged = self._merged(options)
         bucket = self._in_current_flow()
         scan = Scan(encode_key(prefix), page_size, merged, only_siblings=siblings)
-        return bucket._scan(scan, self._place_behind(after))
+        return AsyncResults(self._wakeup, bucket._scan(scan, self._place_behind(after)))
 
-    async def _scan(self, scan: Scan, place: bytes) -> AsyncIterator[GetResult[V]]:
+    def _scan(self, scan: Scan, place: bytes) -> Steps[GetResult[V]]:
         while True:
             page = self._start_scan(scan, place, self._wakeup.next_tag())
-            await self._wakeup.finished(page)
+            yield page
             keys, place = page.take_scan()
             if keys:
                 values = self._start_peek(keys, scan.options, self._wakeup.next_tag())
-                await self._wakeup.finished(values)
-                for found in self._existing(scan, keys, values):
-                    yield found
+                yield values
+                yield from self._existing(scan, keys, values)
             if not place:
                 return
 
@@ -359,8 +364,8 @@ class AsyncBucket(AsyncKeyOperations[V]):
 
     def collections(self, **options: Unpack[OptionArguments]) -> AsyncIterator[bytes]:
         """Iterate over the partition keys, with ``async for``; see `Bucket.collections`."""
-        return self._wakeup.results_of(
-            partition_keys(self, self._merged(options), self._wakeup.next_tag)
+        return AsyncResults(
+            self._wakeup, partition_keys(self, self._merged(options), self._wakeup.next_tag)
         )
 
 
@@ -383,7 +388,7 @@ class AsyncCollection(CollectionBase[V], AsyncKeyOperations[V]):
         wanted = Range(reverse=reverse, limit=limit, page_size=page_size)
         wanted = wanted.within(start, stop, prefix, after)
         merged, next_tag = self._merged(options), self._wakeup.next_tag
-        return self._wakeup.results_of(self._in_current_flow()._items(wanted, merged, next_tag))
+        return AsyncResults(self._wakeup, self._in_current_flow()._items(wanted, merged, next_tag))
 
     async def transact(
         self,
@@ -406,8 +411,13 @@ class AsyncCollection(CollectionBase[V], AsyncKeyOperations[V]):
     ) -> int:
         """Delete the items of a range, and return their number; see `Collection.delete_range`."""
         wanted = Range().within(start, stop, prefix)
-        steps = self._deletions(wanted, self._merged(options), self._wakeup.next_tag)
-        return max([count async for count in self._wakeup.results_of(steps)], default=0)
+        count = 0
+        for step in self._deletions(wanted, self._merged(options), self._wakeup.next_tag):
+            if isinstance(step, int):
+                count = step
+            else:
+                await self._wakeup.finished(step)
+        return count
 
     def scan(
         self,
@@ -422,4 +432,4 @@ class AsyncCollection(CollectionBase[V], AsyncKeyOperations[V]):
         wanted = Range(page_size=page_size).within(prefix=prefix, after=after)
         merged, next_tag = self._merged(options), self._wakeup.next_tag
         steps = self._in_current_flow()._items(wanted, merged, next_tag, siblings=siblings)
-        return self._wakeup.results_of(steps)
+        return AsyncResults(self._wakeup, steps)

@@ -20,7 +20,6 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
-import itertools
 import sys
 import threading
 import weakref
@@ -31,7 +30,6 @@ from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeVar, cast
 P = ParamSpec("P")
 R = TypeVar("R")
 
-_numbers = itertools.count(1)  # 0 means: no flow
 _running_loop = asyncio._get_running_loop
 
 
@@ -60,8 +58,8 @@ class Flow:
 
     __slots__ = ("__weakref__", "_forget", "number")
 
-    def __init__(self, forget: Callable[[int], None], number: int | None = None) -> None:
-        self.number = next(_numbers) if number is None else number
+    def __init__(self, forget: Callable[[int], None], number: int) -> None:
+        self.number = number  # 0 means: no flow
         self._forget = forget
 
     def __call__(self) -> Flow:
@@ -83,8 +81,8 @@ class _PerThread(threading.local):
 class ImplicitFlows:
     """The flow of the running task, or of the thread when none is running, or a prompt's."""
 
-    def __init__(self, forget: Callable[[int], None]) -> None:
-        self._forget = forget
+    def __init__(self, new_flow: Callable[[], Flow]) -> None:
+        self._new_flow = new_flow
         self._of_thread = _PerThread()
         self._of_task: weakref.WeakKeyDictionary[asyncio.Task[object], Flow] = (
             weakref.WeakKeyDictionary()
@@ -98,7 +96,7 @@ class ImplicitFlows:
                 flow = self._of_task.get(task)
                 if flow is None:
                     is_thread = _is_of_thread(task) or _is_of_prompt(task)
-                    flow = self._flow_of_thread() if is_thread else Flow(self._forget)
+                    flow = self._flow_of_thread() if is_thread else self._new_flow()
                     self._of_task[task] = flow
                 return flow
         return self._flow_of_thread()
@@ -106,7 +104,7 @@ class ImplicitFlows:
     def _flow_of_thread(self) -> Flow:
         flow = self._of_thread.flow
         if flow is None:
-            flow = self._of_thread.flow = Flow(self._forget)
+            flow = self._of_thread.flow = self._new_flow()
         return flow
 
 

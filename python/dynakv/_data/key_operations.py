@@ -290,16 +290,12 @@ class KeyOperations(BucketMany[V]):
         >>> found.value
         b'on its way'
         """
-        pause = as_seconds("every", every)
-        with Watch(self, key, pause) as watch:
+        with Watch(self, key, as_seconds("every", every)) as watch:
             while True:
                 found = self.get(key, **options)
                 if watch.is_new(found):
                     yield found
-                if self._connection.has_notices:
-                    watch.start_wait(found, 0).wait()
-                else:
-                    self._connection.pause(pause)
+                watch.start_wait(found, 0).wait()
 
     def counter(self, key: Key) -> Counter:
         """Return a handle on the counter under a key. The bucket must be ``crdt`` or ``strong``."""

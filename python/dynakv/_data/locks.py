@@ -21,7 +21,7 @@ from dynakv._common.exceptions import (
 )
 from dynakv._common.item_keys import encode_lock_name, item_key, item_keyspace
 from dynakv._common.names import name_from
-from dynakv._common.options import RequestOptions, time_left
+from dynakv._common.options import RequestOptions
 from dynakv._data.loop import Wakeup
 from dynakv._data.requests import BucketBase
 from dynakv._data.strong_requests import Waits, waited
@@ -105,7 +105,9 @@ class LockBase:
     def _request(self, action: int, claim: int, ttl: float = 0, wait: float = 0) -> Waits[int]:
         # A node waits for at most half of a request's time. A release ignores `deadline`, because
         # it is most needed when that has expired.
-        timeout = self._timeout if action == _RELEASE else time_left(self._timeout + 2 * wait)
+        timeout = self._timeout
+        if action != _RELEASE:
+            timeout = self._bucket._connection.time_left(timeout + 2 * wait)
         return (yield from self._send((action, claim, ttl, wait), timeout))
 
     def _send(self, request: tuple[int, int, float, float], timeout: float) -> Waits[int]:
@@ -133,15 +135,15 @@ class LockBase:
     def _wait_for_it(self, is_wanted: Callable[[], bool]) -> Waits[None]:
         connection = self._bucket._connection
         # After an acquisition in doubt, the same holder finds that it has the lock.
-        self._holder = self._holder or connection.random.getrandbits(64) | 1
-        end, left = connection.steady_clock() + self._wait, self._wait
+        self._holder = self._holder or connection.sources.random.getrandbits(64) | 1
+        end, left = connection.now() + self._wait, self._wait
         while True:
             with suppress(ConditionFailed):
                 wait = min(left, _WAIT_SLICE_S)
                 self._token = yield from self._request(_ACQUIRE, self._holder, self._ttl, wait)
                 self._holder, self._is_held, self._is_lost = 0, True, False
                 return
-            if (left := end - connection.steady_clock()) <= 0 or not is_wanted():
+            if (left := end - connection.now()) <= 0 or not is_wanted():
                 waited_for = f" after {self._wait:g} s" if self._wait else ""
                 raise LockTimeout(f"{self._title} has another holder{waited_for}")
 

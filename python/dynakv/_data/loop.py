@@ -7,7 +7,7 @@ drains the completion queue and wakes the task that waits for each batch.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import Callable
 from typing import TypeVar
 
 from dynakv import _core
@@ -24,18 +24,29 @@ CORK_FROM = 4
 
 
 class Wakeup:
-    """Between one native client and the event loop that it was made in."""
+    """Between one native client and the event loop that first uses it."""
+
+    _loop: asyncio.AbstractEventLoop
 
     def __init__(self, native: _core.Client) -> None:
         self._native = native
-        self._loop = asyncio.get_running_loop()
+        self._is_bound = self._is_closed = False
         #: By tag: what a task waits on, and when that is overdue.
         self._waiting: dict[int, tuple[asyncio.Future[None], float]] = {}
         #: One timer for all of them: asyncio's timers cost more than the rest of a wait.
         self._guard: asyncio.TimerHandle | None = None
         self._tag = 0
-        self._fd = native.completion_fd
-        self._loop.add_reader(self._fd, self._drain)
+
+    def bind(self) -> None:
+        """Belong to the running loop from now on."""
+        if self._is_bound:
+            raise ConfigError(
+                "this client belongs to another event loop; call connect_async() in the current "
+                "loop"
+            )
+        self._loop, self._is_bound = asyncio.get_running_loop(), True
+        if not self._is_closed:
+            self._listen()
 
     def next_tag(self) -> int:
         """Name a batch that is about to be submitted.
@@ -45,23 +56,20 @@ class Wakeup:
         ConfigError
             Another loop is running than the one this client belongs to.
         """
-        if asyncio.get_running_loop() is not self._loop:
-            raise ConfigError(
-                "this client belongs to another event loop; call connect_async() in the current "
-                "loop"
-            )
+        if not self._is_bound or asyncio.get_running_loop() is not self._loop:
+            self.bind()
         self._tag += 1
         return self._tag
 
-    async def finished(self, batch: _core.Batch) -> None:
-        """Wait for the end of a batch; cancelling the waiter ends the batch's requests.
+    async def finished(self, batch: _core.Batch, *, cancels: bool = True) -> None:
+        """Wait for the end of a batch; by default, cancelling the waiter ends its requests.
 
         Raises
         ------
         RequestTimeout
             The batch did not end in time; not expected.
         """
-        if self._fd < 0:  # closed: nobody drains, and the batch has ended already
+        if self._is_closed:  # nobody drains, and the batch has ended already
             if not batch.done:
                 raise ClosedError("the client is closed")
             return
@@ -71,22 +79,15 @@ class Wakeup:
         tag = batch.tag
         self._waiting[tag] = future, self._loop.time() + batch.timeout + GRACE_S
         if self._guard is None:
-            self._guard = self._loop.call_later(GRACE_S, self._end_overdue)
+            self._set_guard()
         try:
             await future
         except BaseException:
-            batch.cancel()
+            if cancels:
+                batch.cancel()
             raise
         finally:
             self._waiting.pop(tag, None)
-
-    async def results_of(self, steps: Iterator[_core.Batch | R]) -> AsyncIterator[R]:
-        """Wait for each batch among the steps, and yield the results."""
-        for step in steps:
-            if isinstance(step, _core.Batch):
-                await self.finished(step)
-            else:
-                yield step
 
     async def result_of(self, waits: Waits[R]) -> R:
         """Wait for each batch, and return the result."""
@@ -97,20 +98,35 @@ class Wakeup:
             result: R = end.value
             return result
 
+    async def run_blocking(self, work: Callable[[], R]) -> R:
+        """Return the result of work that uses the client's blocking API."""
+        return await asyncio.to_thread(work)
+
     def close(self) -> None:
         """Stop watching and wake everybody. REQUIRES: the native client is closed."""
-        if self._fd < 0:
+        if self._is_closed:
             return
+        self._is_closed = True
         if self._guard is not None:
             self._guard.cancel()
-        if not self._loop.is_closed():
-            self._loop.remove_reader(self._fd)
-            self._drain()
+        if self._is_bound and not self._loop.is_closed():
+            self._stop_listening()
+            self.drain()
             for tag in list(self._waiting):
                 self._wake(tag, ClosedError("the client was closed", in_doubt=True))
-        self._fd = -1
 
-    def _drain(self) -> None:
+    def _listen(self) -> None:
+        self._fd = self._native.completion_fd
+        self._loop.add_reader(self._fd, self.drain)
+
+    def _stop_listening(self) -> None:
+        self._loop.remove_reader(self._fd)
+
+    def _set_guard(self) -> None:
+        self._guard = self._loop.call_later(GRACE_S, self._end_overdue) if self._waiting else None
+
+    def drain(self) -> None:
+        """Wake the tasks whose batches have ended."""
         tags = self._native.drain()
         for tag in tags:
             self._wake(tag, None)
@@ -128,7 +144,7 @@ class Wakeup:
                     "the request was still pending long after its deadline", in_doubt=True
                 ),
             )
-        self._guard = self._loop.call_later(GRACE_S, self._end_overdue) if self._waiting else None
+        self._set_guard()
 
     def _wake(self, tag: int, error: Exception | None) -> None:
         future, _ = self._waiting.get(tag, (None, 0.0))

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import inspect
+import itertools
 import time
 import warnings
 from collections import deque
-from collections.abc import Callable, Generator, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from random import Random, SystemRandom, uniform
 from typing import Any, Generic, NoReturn, TypeVar, cast
 
 from dynakv import _core
@@ -24,6 +24,7 @@ from dynakv._common.exceptions import (
 from dynakv._common.expiry import PERMANENT, Expiry
 from dynakv._common.names import name_bytes, name_from
 from dynakv._common.options import OptionArguments, ReadRepair, RequestOptions, time_left
+from dynakv._common.sources import REAL, Sources
 from dynakv._core import Context
 from dynakv._data.flows import Flow
 from dynakv._data.steps import ALWAYS, Step
@@ -97,11 +98,27 @@ class Connection:
     pause: Callable[[float], None] = time.sleep
     """Lets time pass between two attempts of an update."""
     wall_clock: Callable[[], float] = time.time
-    steady_clock: Callable[[], float] = time.monotonic
-    random: Random = field(default_factory=SystemRandom)
-    """Draws the IDs of lock holders."""
-    has_notices: bool = True
-    """Whether nodes can notify watchers; a simulated client polls."""
+    sources: Sources = REAL
+    numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
+    """The IDs of flows and watches."""
+    loses_notices: bool = False
+    """The network loses single messages, so watchers must also poll."""
+
+    def new_flow(self) -> Flow:
+        """Return a flow that has seen nothing."""
+        return Flow(self.native.forget_flow, next(self.numbers))
+
+    def now(self) -> float:
+        """Return seconds by the steady clock."""
+        return self.sources.steady_clock()
+
+    def time_left(self, default: float) -> float:
+        """Return the seconds that a request may take; raises when a block's deadline is over."""
+        return time_left(default, self.sources.steady_clock)
+
+    def backoff(self, attempt: int) -> float:
+        """Return the seconds to wait after a conflict; random, so that rivals separate."""
+        return self.sources.random.uniform(0, min(0.2, 0.005 * 2 ** min(attempt, 6)))
 
     def __reduce__(self) -> NoReturn:
         raise ArgumentTypeError(
@@ -195,11 +212,6 @@ def _warn(message: str) -> None:
     warnings.warn(message, SiblingsWarning, stacklevel=level)
 
 
-def backoff(attempt: int) -> float:
-    """Seconds to wait before another attempt of an update; random, so that rivals part."""
-    return uniform(0, min(0.2, 0.005 * 2 ** min(attempt, 6)))
-
-
 class BucketBase(Generic[V]):
     """A bucket as its requests see it: names, defaults, and the flow they belong to."""
 
@@ -239,7 +251,7 @@ class BucketBase(Generic[V]):
 
     def _time(self, options: RequestOptions) -> float:
         """Seconds that a request may take; raises when a block's deadline is over."""
-        return time_left(options.timeout_s or self._connection.timeout)
+        return self._connection.time_left(options.timeout_s or self._connection.timeout)
 
     def _stored_key(self, key: bytes) -> bytes:
         """Return the key as nodes know it within `_name`."""

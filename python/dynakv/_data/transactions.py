@@ -21,9 +21,10 @@ from dynakv._common.names import name_bytes
 from dynakv._common.options import RequestOptions
 from dynakv._common.portable import PortableGot
 from dynakv._common.reading import counted
+from dynakv._data.async_results import AsyncResults
 from dynakv._data.loop import Wakeup
 from dynakv._data.ranges import NextTag, Range
-from dynakv._data.requests import PART, BucketBase, backoff
+from dynakv._data.requests import PART, BucketBase
 from dynakv._data.strong_requests import ITEMS_MAX, Page, Request, Waits, Write, waited
 from dynakv._values.results import GetResult
 
@@ -287,8 +288,8 @@ class AsyncTransaction(Generic[V]):
     ) -> AsyncIterator[GetResult[V]]:
         """Iterate over items, with ``async for``; see `Transaction.range`."""
         wanted = self._attempt.unbounded(reverse=reverse, limit=limit, page_size=page_size)
-        return self._wakeup.results_of(
-            self._attempt.range(wanted.within(start, stop, prefix, after))
+        return AsyncResults(
+            self._wakeup, self._attempt.range(wanted.within(start, stop, prefix, after))
         )
 
 
@@ -335,7 +336,7 @@ def transact(
         finally:
             attempt.is_over = True
         if number < attempts:
-            keys._connection.pause(backoff(number))
+            keys._connection.pause(keys._connection.backoff(number))
     raise _exhausted(attempt.conflict, attempts)
 
 
@@ -363,5 +364,5 @@ async def transact_async(
         finally:
             attempt.is_over = True
         if number < attempts:
-            await asyncio.sleep(backoff(number))
+            await asyncio.sleep(keys._connection.backoff(number))
     raise _exhausted(attempt.conflict, attempts)

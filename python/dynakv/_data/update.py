@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import inspect
+from collections.abc import Awaitable, Callable
 from datetime import datetime
-from typing import Generic, Literal, TypedDict, TypeVar
+from typing import Generic, Literal, TypedDict, TypeVar, cast
 
 from dynakv._common.arguments import Seconds, check_number
 from dynakv._common.exceptions import (
@@ -16,8 +17,9 @@ from dynakv._common.exceptions import (
 )
 from dynakv._common.expiry import NEVER, expiry_of
 from dynakv._common.portable import PortableGot
+from dynakv._common.sources import using
 from dynakv._core import Context
-from dynakv._data.requests import ATTEMPTS, STRONG_ATTEMPTS, BucketBase, backoff
+from dynakv._data.requests import ATTEMPTS, STRONG_ATTEMPTS, BucketBase
 from dynakv._values.results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
@@ -52,9 +54,26 @@ class Update(Generic[V]):
 
     def apply(self, fn: Callable[[V | None], V], found: GetResult[V]) -> PutArguments:
         """Begin an attempt, which writes `value`."""
+        with using(self._bucket._connection.sources):
+            value = fn(self._value_of(found))
+        if inspect.iscoroutine(value):
+            value.close()
+            raise ArgumentTypeError("an async function needs the update of connect_async()")
+        return self._begin(found, value)
+
+    async def apply_async(
+        self, fn: Callable[[V | None], V | Awaitable[V]], found: GetResult[V]
+    ) -> PutArguments:
+        """The same for a function that may be async."""
+        value = fn(self._value_of(found))
+        return self._begin(found, cast(V, await value if inspect.isawaitable(value) else value))
+
+    def _value_of(self, found: GetResult[V]) -> V | None:
+        return found.resolve(self._resolver).value if found.exists else None
+
+    def _begin(self, found: GetResult[V], value: V) -> PutArguments:
         self._attempt += 1
-        self._found = found
-        self.value = fn(found.resolve(self._resolver).value if found.exists else None)
+        self._found, self.value = found, value
         if self._expiry is None:
             return {"context": found.context, "expires_at": found.expires_at}
         return {"context": found.context, "ttl": self._expiry.ttl or None}
@@ -62,7 +81,7 @@ class Update(Generic[V]):
     def pause_after(self, error: DynakvError) -> float | None:
         """Return the seconds before the next attempt; None if none follows this error."""
         is_repeated = not self._is_last() and isinstance(error, ConditionFailed)
-        return backoff(self._attempt) if is_repeated else None
+        return self._bucket._connection.backoff(self._attempt) if is_repeated else None
 
     def may_add_sibling(self, error: DynakvError) -> bool:
         """Whether the last attempt may write without the condition that has failed."""

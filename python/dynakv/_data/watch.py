@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-import itertools
 import math
 from typing import Any, Self
 
 from dynakv import _core
 from dynakv._common.arguments import Key, encode_key
 from dynakv._common.expiry import NEVER
-from dynakv._common.options import time_left
 from dynakv._data.requests import BucketBase
 from dynakv._values.results import GetResult
 
 _MILLISECOND = 0.001
-_watch_ids = itertools.count(1)
 
 
 class Watch:
@@ -36,15 +33,16 @@ class Watch:
 
     def start_wait(self, found: GetResult[Any], tag: int) -> _core.Batch:
         """Return a batch that is done when `found` may be out of date."""
-        self._id = self._id or next(_watch_ids)
-        timeout = time_left(self._valid_for(found))
+        self._id = self._id or next(self._connection.numbers)
+        timeout = self._connection.time_left(self._valid_for(found))
         wait = self._id, *self._name, self._interval, 0.0 if timeout == math.inf else timeout
         return _core.await_change(self._connection.native, wait, tag)
 
     def _valid_for(self, found: GetResult[Any]) -> float:
         """Return the seconds after which a read is needed even if no owner reports a change."""
         # A read that fallbacks answered may have missed what the owners already hold.
-        seconds = math.inf if found.strict else self._interval
+        is_reliable = found.strict and not self._connection.loses_notices
+        seconds = math.inf if is_reliable else self._interval
         expiry_ms = min({each._expires_at_ms for each in found.siblings} - {NEVER}, default=None)
         if expiry_ms is None:
             return seconds
@@ -59,3 +57,4 @@ class Watch:
     def __exit__(self, *_: object) -> None:
         if self._id:
             _core.end_watch(self._connection.native, self._id)
+        self._id = 0

@@ -14,6 +14,7 @@ from typing import Any, Literal, Self, Unpack
 from dynakv._client.async_client import AsyncClient, connect_async
 from dynakv._client.client import Client, ConnectArguments, connect
 from dynakv._client.connecting import connecting
+from dynakv._client.simulated import running_connector
 from dynakv._common.arguments import Seconds, as_seconds, bucket_name
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import (
@@ -119,6 +120,11 @@ class LocalCluster(ClusterWaits):
                 f"tls is {tls!r}; use True to have the cluster generate certificates"
             )
         patience = as_seconds("start_timeout", start_timeout)
+        if running_connector():
+            raise ConfigError(
+                "real nodes cannot start inside Simulation.run, where connect() and "
+                "connect_async() reach the simulated cluster"
+            )
         self._mode = mode
         self._owner_pid = os.getpid()
         self._clients: weakref.WeakSet[Client | AsyncClient] = weakref.WeakSet()

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Generic, Literal, TypeVar, Unpack
 
 from dynakv import _core
+from dynakv._client.async_client import AsyncClient
 from dynakv._client.client import Client
 from dynakv._common.arguments import Key, Seconds, encode_key
 from dynakv._common.exceptions import ConfigError, DynakvError
@@ -95,8 +96,7 @@ class SimClient(Client):
     """A client of a simulation; returned by `Simulation.client`.
 
     It supports every operation of `Client`, and each call advances virtual time until it completes.
-    A client is a single session, regardless of the calling thread. `dynakv.deadline` measures real
-    time, so use ``timeout=`` instead.
+    A client is a single session, regardless of the calling thread.
     """
 
     client_name: str
@@ -129,6 +129,15 @@ class SimClient(Client):
         items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
         batch = self._start_put(items, self._merged(options), 0, context, condition, expiry)
         return Pending(batch, lambda: self._wrote(encoded, batch))
+
+
+class AsyncSimClient(AsyncClient):
+    """An asyncio client of a simulation; returned by `Simulation.client_async`.
+
+    It supports every operation of `AsyncClient`, and each task has its own session.
+    """
+
+    client_name: str
 
 
 def check_choice(name: str, value: str, choices: tuple[str, ...]) -> None:

@@ -3,22 +3,63 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable
+from random import Random
+from typing import Literal
 
 from dynakv import _core
 from dynakv._common.arguments import Seconds, as_seconds, check_number, check_real
 from dynakv._common.exceptions import ConfigError
-from dynakv._sim.sim_client import SimClient
+from dynakv._common.sources import Sources
+from dynakv._sim.hosts import Hosts
+from dynakv._sim.random_faults import KINDS, FaultKind, RandomFaults, checked_kinds
+from dynakv._sim.sim_client import AsyncSimClient, SimClient, SimNode
 
-Host = int | str | SimClient
+Host = int | str | SimClient | AsyncSimClient
+
+_LONGEST_FAULT_MIN_S = 0.01
 
 
-class SimFaults:
+class SimFaults(ABC):
     """The fault injection methods of `Simulation`."""
 
     _native: _core.Simulation
-    _count: int
-    _names: list[str]  # of the clients
+    _hosts: Hosts
+    _sources: Sources
+    _random_faults: RandomFaults | None = None
+
+    @property
+    def nodes(self) -> tuple[SimNode, ...]:
+        """The current state of each node."""
+        return tuple(self._node_state(i) for i in range(len(self._hosts.nodes)))
+
+    def start_faults(
+        self, kinds: FaultKind | Iterable[FaultKind] = KINDS, *, longest: Seconds = 10.0
+    ) -> None:
+        """Inject random faults, one at a time, until `stop_faults`. The seed determines them.
+
+        Parameters
+        ----------
+        kinds : iterable of str
+            Some of "crash", "power loss", "pause" and "slow", which affect one node; "partition",
+            which separates a minority of the nodes and about half of the clients from the rest;
+            and "hold", which delays the messages from or to one node or client.
+        longest : float, virtual seconds
+            The longest duration of a fault. The shortest is a thousandth of it.
+        """
+        chosen, seconds = checked_kinds(kinds), as_seconds("longest", longest)
+        if seconds < _LONGEST_FAULT_MIN_S:
+            raise ConfigError(f"longest is {longest!r}; use {_LONGEST_FAULT_MIN_S} s or more")
+        self.stop_faults()
+        random = Random(self._sources.random.getrandbits(64))
+        self._random_faults = RandomFaults(self, chosen, seconds, random)
+
+    def stop_faults(self) -> None:
+        """End the faults of `start_faults`. Messages that are held back still arrive late."""
+        if self._random_faults is not None:
+            self._random_faults.stop()
+        self._random_faults = None
 
     def partition(
         self, a: Host | Iterable[Host], b: Host | Iterable[Host], *, one_way: bool = False
@@ -27,11 +68,11 @@ class SimFaults:
 
         A host is a node index, a client, or a client's name. Hosts in neither group can reach both.
         """
-        self._native.partition(self._hosts(a), self._hosts(b), one_way)
+        self._native.partition(self._numbers_of(a), self._numbers_of(b), one_way)
 
     def mend(self, a: Host | Iterable[Host], b: Host | Iterable[Host]) -> None:
         """Remove all partitions between hosts `a` and hosts `b`, leaving the others in place."""
-        self._native.mend(self._hosts(a), self._hosts(b))
+        self._native.mend(self._numbers_of(a), self._numbers_of(b))
 
     def heal(self) -> None:
         """Remove all partitions."""
@@ -43,7 +84,7 @@ class SimFaults:
         They arrive when that time is over. The other direction is not affected.
         """
         span = as_seconds("seconds", seconds, or_zero=True)
-        for sender, receiver in itertools.product(self._hosts(a), self._hosts(b)):
+        for sender, receiver in itertools.product(self._numbers_of(a), self._numbers_of(b)):
             self._native.hold(sender, receiver, span)
 
     def crash(self, i: int, *, lose_unsynced: bool = False) -> None:
@@ -104,19 +145,32 @@ class SimFaults:
             check_number("size", size, 0, 1 << 40)
         self._native.disk_capacity(self._node(i), size)
 
-    def _node(self, i: int) -> int:
-        check_number("node", i, 0, self._count - 1)
-        return i
+    @abstractmethod
+    def _schedule_in(self, seconds: float, fn: Callable[[], object]) -> None: ...
 
-    def _hosts(self, given: Host | Iterable[Host]) -> list[int]:
-        single = isinstance(given, (int, str, SimClient))
+    def _node(self, i: int) -> int:
+        """Return the host of the node with this index."""
+        check_number("node", i, 0, len(self._hosts.nodes) - 1)
+        return self._hosts.nodes[i]
+
+    def _node_state(self, i: int) -> SimNode:
+        fields = self._native.node(self._node(i))
+        state: Literal["running", "paused", "down"] = "running" if fields["running"] else "down"
+        if fields["running"] and fields["paused"]:
+            state = "paused"
+        return SimNode(
+            i, fields["name"], fields["id"], state, fields["ready"], dict(fields["counters"])
+        )
+
+    def _numbers_of(self, given: Host | Iterable[Host]) -> list[int]:
+        single = isinstance(given, (int, str, SimClient, AsyncSimClient))
         hosts: Iterable[Host] = [given] if single else given  # type: ignore[list-item,assignment]
         return [self._host(host) for host in hosts]
 
     def _host(self, host: Host) -> int:
-        name = host.client_name if isinstance(host, SimClient) else host
+        name = host.client_name if isinstance(host, (SimClient, AsyncSimClient)) else host
         if not isinstance(name, str):
             return self._node(name)
-        if name not in self._names:
+        if name not in self._hosts.clients:
             raise ConfigError(f"there is no client {name!r}; create it first: sim.client({name!r})")
-        return self._count + self._names.index(name)
+        return self._hosts.clients[name]

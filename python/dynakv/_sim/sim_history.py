@@ -5,7 +5,7 @@ from __future__ import annotations
 import heapq
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal, cast, overload
 
 from dynakv import _core
@@ -14,12 +14,14 @@ from dynakv._common.exceptions import ConditionFailed, ConfigError, DynakvError
 from dynakv._common.item_keys import KeyName
 from dynakv._common.reading import readable
 from dynakv._core import Context
+from dynakv._sim.operation_words import words_of
 from dynakv._values.siblings import Dot
 
-Verb = Literal["get", "put", "delete", "operate"]
+Verb = Literal["get", "put", "delete", "operate", "lock", "transact", "range", "scan", "look_up"]
 Outcome = Literal["ok", "fail", "unknown"]
 
 _CONDITIONS = ("", "overwrite", "if_absent", "if_context")
+_ON_REQUEST = frozenset({"lock", "transact", "range", "scan", "look_up"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +36,9 @@ class Operation:
     flow : int
         The ID of the session within the client; 0 for none.
     verb : "get", "put", "delete" or "operate"
-        "operate" is a write to a counter, set or map.
+        "operate" is a write to a counter, set or map. `History.full` adds "lock", "transact" for
+        each read and commit of a transaction, "range", "scan", and "look_up" for a read of a part
+        of a set or map.
     bucket : str
     key : bytes
     value : bytes or None
@@ -56,8 +60,15 @@ class Operation:
     dot : Dot or None
         The identifier of the write.
     collection : bytes or None
-        For an item, its partition key; `key` is then its sort key. Range reads, transactions, locks
-        and reads of a part of a set or map are not recorded.
+        For an item, its partition key; `key` is then its sort key. The key of a transaction, a
+        range or a scan is empty.
+    action, result : str
+        The request and its answer in words, such as "add 1" and "7", or "acquire" and "held by
+        another". The result is empty if there is nothing to add to `outcome`.
+    token : int or None
+        The fencing token of an operation on a lock.
+    ttl : float or None
+        The seconds for which a lock was requested or extended.
     """
 
     client: str
@@ -76,6 +87,10 @@ class Operation:
     context: Context | None = None
     dot: Dot | None = None
     collection: bytes | None = None
+    action: str = field(default="", compare=False)
+    result: str = field(default="", compare=False)
+    token: int | None = field(default=None, compare=False)
+    ttl: float | None = field(default=None, compare=False)
 
     def __repr__(self) -> str:
         end = "…" if self.end is None else f"{self.end:.6f}"
@@ -83,6 +98,9 @@ class Operation:
         told = self.outcome if self.error is None else f"{self.outcome} ({self.error})"
         if self.verb == "get" and self.outcome == "ok":
             told += f" {list(self.siblings)!r}"
+        elif self.verb in _ON_REQUEST:
+            asked = f"{self.verb} {self.collection or self.key!r}: {self.action}"
+            told = self.outcome + (f" ({self.result})" if self.result else "")
         return f"<{self.start:.6f}–{end} {self.client}: {asked} → {told}>"
 
 
@@ -106,14 +124,34 @@ class History(Sequence[Operation]):
     """
 
     def __init__(self, operations: Iterable[Operation]) -> None:
-        self._operations = tuple(operations)
+        self._operations = self._all = tuple(operations)
+
+    @classmethod
+    def _of_keys(cls, operations: Iterable[Operation]) -> History:
+        history = cls(operations)
+        history._operations = tuple(op for op in history._all if op.verb not in _ON_REQUEST)
+        return history
+
+    def full(self) -> History:
+        """Return this history with its locks, transactions, ranges, scans and partial reads.
+
+        Examples
+        --------
+        >>> sim = dynakv.Simulation(nodes=3, seed=1, buckets={"locks": {"conflict": "strong"}})
+        >>> with sim.client().bucket("locks").lock("report"):
+        ...     pass
+        >>> len(sim.history), [operation.action for operation in sim.history.full()]
+        (0, ['acquire', 'release'])
+        """
+        return History(self._all)
 
     def of_key(
         self, key: str | bytes, *, bucket: str = "default", collection: str | bytes | None = None
     ) -> History:
-        """Return the operations on one key, or on one item of a collection."""
+        """Return the operations on one key or lock, or on one item of a collection."""
         wanted = bucket, None if collection is None else encode_key(collection), encode_key(key)
-        return History(op for op in self if (op.bucket, op.collection, op.key) == wanted)
+        found = (op for op in self._all if (op.bucket, op.collection, op.key) == wanted)
+        return History(found) if self._operations is self._all else History._of_keys(found)
 
     def to_edn(self, *, form: Literal["siblings", "register", "txn"] = "siblings") -> str:
         """Return the history in Jepsen's EDN format, with one line per invocation or completion.
@@ -169,7 +207,7 @@ class History(Sequence[Operation]):
 
     def _check_registers(self) -> None:
         for op in self:
-            if op.verb == "operate":
+            if op.verb == "operate" or op.verb in _ON_REQUEST:
                 raise ConfigError(f'{op!r} is not a register operation; use form="siblings"')
             if op.verb == "get" and len(op.siblings) > 1:
                 raise ConfigError(
@@ -306,7 +344,9 @@ def _edn_key(op: Operation) -> bytes | list[bytes]:
 
 
 def _as_siblings(op: Operation, is_ok: bool) -> dict[str, Any]:  # noqa: FBT001
-    value = list(op.siblings) if is_ok and op.verb == "get" else op.value
+    value: object = list(op.siblings) if is_ok and op.verb == "get" else op.value
+    if op.verb in _ON_REQUEST:
+        value = [op.action, op.result if is_ok else None]
     return {"f": Keyword(op.verb), "bucket": op.bucket, "key": _edn_key(op), "value": value}
 
 
@@ -348,14 +388,16 @@ def _as_json(op: Operation, process: int) -> dict[str, Any]:
         "siblings": [text_of(value) for value in op.siblings],
         "context": None if op.context is None else bytes(op.context).hex(),
         "dot": None if op.dot is None else str(op.dot),
+        **({"action": op.action, "result": op.result} if op.verb in _ON_REQUEST else {}),
     }
 
 
 def operation_from(row: _core._HistoryRow, names: Sequence[str]) -> Operation | None:
     """Make an operation of what the native module kept; None for one that is not about data."""
-    client, flow, verb, bucket, key, value, based_on, condition, start, end, told = row
-    if verb in ("status", "range", "look_up", "transact", "lock") or bucket is None or key is None:
+    client, flow, verb, bucket, key, value, based_on, condition, detail, start, end, told = row
+    if not bucket:  # a status request, or a listing of the buckets
         return None
+    key = key or b""
     outcome: Outcome = "unknown"
     error = context = dot = None
     siblings: tuple[bytes, ...] = ()
@@ -365,6 +407,8 @@ def operation_from(row: _core._HistoryRow, names: Sequence[str]) -> Operation | 
         error = told.code
         if isinstance(told, ConditionFailed) and isinstance(told.result, _core.Got):
             siblings = tuple(fields[0] for fields in told.result.siblings())
+    elif told is not None and verb in _ON_REQUEST:
+        outcome = "ok"
     elif isinstance(told, _core.Got):
         outcome, context = "ok", told.context
         siblings = tuple(fields[0] for fields in told.siblings())
@@ -373,6 +417,8 @@ def operation_from(row: _core._HistoryRow, names: Sequence[str]) -> Operation | 
         actor, counter = told.dot
         dot = Dot(actor, counter) if counter else None
     name = KeyName.from_stored(bucket, key)
+    if verb == "lock":
+        name = KeyName(name.bucket, None, name.collection or b"")
     return Operation(
         client=names[client],
         flow=flow,
@@ -390,4 +436,5 @@ def operation_from(row: _core._HistoryRow, names: Sequence[str]) -> Operation | 
         context=context,
         dot=dot,
         collection=name.collection,
+        **words_of(verb, (bucket, key), detail, told)._asdict(),
     )

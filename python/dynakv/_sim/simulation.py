@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
+import copy
+import functools
+import inspect
+import threading
 import weakref
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from random import Random
-from typing import Literal, NamedTuple
+from typing import Any, Literal, TypeVar
 
 from dynakv import _core
+from dynakv._client.connecting import connecting
+from dynakv._client.opening import Terms
 from dynakv._common.arguments import (
     LIFETIME_MAX_S,
     Key,
@@ -19,79 +26,26 @@ from dynakv._common.arguments import (
     encode_key,
 )
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, InternalError
-from dynakv._common.options import DEFAULT_TIMEOUT, Quorum, ReadRepair, RequestOptions
-from dynakv._data.flows import Flow
-from dynakv._data.requests import Connection
+from dynakv._common.item_keys import KeyName, encode_partition_key, encode_sort_key
+from dynakv._common.options import DEFAULT_TIMEOUT, Quorum, ReadRepair
+from dynakv._common.sources import Sources, register_virtual_clock
 from dynakv._server.cluster_config import cluster_config
-from dynakv._server.config import BucketChanges
-from dynakv._sim.sim_client import SimClient, SimEvent, SimNode, check_choice, permille
+from dynakv._server.config import BucketChanges, NodeConfig
+from dynakv._sim.application import run_application
+from dynakv._sim.connections import Connections
+from dynakv._sim.event_loop import LoopOptions
+from dynakv._sim.hosts import Hosts
+from dynakv._sim.replicas import Hint, Replica, hints_of, replicas_of
+from dynakv._sim.sim_client import AsyncSimClient, SimClient, SimEvent, check_choice, permille
 from dynakv._sim.sim_faults import SimFaults
 from dynakv._sim.sim_history import History, Operation, operation_from
-from dynakv._values.codecs import bytes_codec
+from dynakv._sim.snapshot import Face, Numbers, Setup, Snapshot
 
+R = TypeVar("R")
+
+_NODES_MAX = 1000
 _START_LIMIT = 60.0  # virtual seconds until every node has found every other
-_CONNECT_TIME = 0.02  # virtual seconds in which a new client has dialled
-_PAUSE = 0.02  # between two attempts of an update
-# A client is one session. Its number is beyond those of real flows.
-_FLOW = Flow(lambda _: None, 1 << 62)
-
-
-class _Face(NamedTuple):
-    """What the native simulation does not know."""
-
-    nodes: int
-    timeout: float
-    names: tuple[str, ...] = ()
-    action_count: int = 0
-
-
-class Snapshot:
-    """A simulation's state, recorded as the calls that led to it; see `Simulation.snapshot`.
-
-    Attributes
-    ----------
-    now : float
-        The virtual time.
-    trace_hash : int
-    calls : int
-        The number of calls that `fork` replays.
-    """
-
-    __slots__ = ("_face", "_native")
-
-    def __init__(self, native: _core.SimSnapshot, face: _Face) -> None:
-        self._native = native
-        self._face = face
-
-    @property
-    def now(self) -> float:
-        return self._native.now
-
-    @property
-    def trace_hash(self) -> int:
-        return self._native.trace_hash
-
-    @property
-    def calls(self) -> int:
-        return self._native.calls
-
-    def fork(self) -> Simulation:
-        """Return a new, independent simulation in the recorded state.
-
-        It has the same clients and session state; get a client with ``fork.client(name)``. See
-        `Simulation.fork`.
-
-        Raises
-        ------
-        InternalError
-            If the replay diverged from the original run, which indicates a bug.
-        """
-        fork = Simulation.__new__(Simulation)
-        fork._become(self._native.fork(), self._face)
-        return fork
-
-    def __repr__(self) -> str:
-        return f"<Snapshot of {self._face.nodes} nodes at {self.now:.3f} s, {self.calls} calls>"
+_INTRODUCTION_LIMIT = 10.0  # until gossip has spread word of a new node
 
 
 class Simulation(SimFaults):
@@ -178,7 +132,8 @@ class Simulation(SimFaults):
         timeout: Seconds = DEFAULT_TIMEOUT,
         attempts: int = 4,
     ) -> None:
-        check_number("nodes", nodes, 1, 1000)
+        arguments = {name: value for name, value in locals().items() if name != "self"}
+        check_number("nodes", nodes, 1, _NODES_MAX)
         check_number("seed", seed, 0, 2**64 - 1)
         check_choice("network", network, ("stream", "hostile"))
         timeout_s = as_seconds("timeout", timeout)
@@ -217,20 +172,27 @@ class Simulation(SimFaults):
             repeat_permille=permille("repeat", repeat) if hostile else 0,
             attempts=attempts,
         )
-        self._become(native, _Face(nodes, timeout_s))
+        hosts = Hosts()
+        for _ in range(nodes):
+            hosts.add_node()
+        setup = Setup(arguments, timeout_s, hostile, tuple(zones))
+        self._become(native, Face(setup, hosts, Random(seed)))
         if not self._native.run_until_ready(_START_LIMIT):
             raise InternalError(
                 f"the nodes did not connect to each other within {_START_LIMIT:g} s"
             )
+        self._setup = setup._replace(started=self._position)
 
-    def _become(self, native: _core.Simulation, face: _Face) -> None:
+    def _become(self, native: _core.Simulation, face: Face) -> None:
         self._native = native
-        self._names = list(face.names)
-        self._count = face.nodes
-        self._timeout = face.timeout
-        self._clients: dict[str, SimClient] = {}
+        self._setup = face.setup
+        self._hosts = copy.deepcopy(face.hosts)
+        self._sources = Sources(lambda: native.now, copy.copy(face.random))
+        register_virtual_clock(self._sources.steady_clock)
+        self._numbers = Numbers(face.next_number)
+        self._connections = Connections(self)
         self._actions: dict[int, Callable[[], object]] = {}
-        self._action_count = face.action_count  # numbers before it are those of another's actions
+        self._awaited_actions: set[int] = set()
         self._trace: list[SimEvent] = []
         self._ended: list[Operation | None] = []
         self._native.set_runner(weakref.WeakMethod(self._run_due))
@@ -244,50 +206,124 @@ class Simulation(SimFaults):
         the first node and sends requests to any owner. With `via` instead, it is located with the
         node of that index and prefers it.
         """
+        return self._connections.client(name, self._preference(name, datacenter, via))
+
+    @connecting
+    async def client_async(
+        self, name: str = "client", datacenter: str = "", *, via: int | None = None
+    ) -> AsyncSimClient:
+        """Return an asyncio client, inside `run`. The arguments are those of `client`.
+
+        Clients with the same name are on the same host, so a partition affects all of them.
+        """
+        terms = Terms(prefer=self._preference(name, datacenter, via))
+        return await self._connections.client_async(name, terms)
+
+    def _preference(self, name: str, datacenter: str, via: int | None) -> str:
         if via is not None and datacenter:
             raise ConfigError("datacenter and via are mutually exclusive; pass only one")
-        preferred = datacenter if via is None else f"n{self._node(via)}"
+        preferred = datacenter if via is None else self._hosts.names[self._node(via)]
         if not isinstance(name, str) or not name:
             raise ArgumentTypeError(
                 f'a client\'s name must be a non-empty str such as "alice", not {name!r}'
             )
-        if name not in self._clients:
-            is_new = name not in self._names
-            if is_new:
-                native = self._native.client(preferred)
-                self._names.append(name)
-            else:
-                native = self._native.take_client(self._names.index(name))
-            self._clients[name] = self._made_client(name, native)
-            if is_new:
-                self.run_for(_CONNECT_TIME)
-        return self._clients[name]
+        return preferred
 
-    def _made_client(self, name: str, native: _core.Client) -> SimClient:
-        client = SimClient()
-        client._connection = Connection(
-            native,
-            self._timeout,
-            4096,
-            lambda _: self.run_for(_PAUSE),
-            lambda: self.now,
-            lambda: self.now,
-            Random(f"{name} {self.now}"),  # a fork makes its clients anew
-            has_notices=False,
-        )
-        client._name = b"default"
-        client._codec = bytes_codec
-        client._resolver = None
-        client._options = RequestOptions(timeout=self._timeout)
-        client._flow = lambda: _FLOW
-        client._is_owner = True
-        client.client_name = name
-        return client
+    def run(
+        self,
+        main: Coroutine[Any, Any, R],
+        *,
+        timeout: Seconds = 3600.0,
+        inline_threads: bool = False,
+    ) -> R:
+        """Run a coroutine in virtual time and return its result, as `asyncio.run` does.
+
+        Inside, `connect_async` and `connect` return new clients of this simulation, whatever the
+        address. Their names are "app1", "app2" and so on. The module `random` is seeded. A blocking
+        call, such as `run_for`, lets time pass while no task runs.
+
+        Parameters
+        ----------
+        main : coroutine
+        timeout : float, virtual seconds
+            The time after which the run fails.
+        inline_threads : bool
+            Whether `asyncio.to_thread` and ``run_in_executor`` call their function directly instead
+            of raising. The functions that anyio would run in threads are always called directly.
+
+        Raises
+        ------
+        SimulationError
+            After a deadlock or the timeout, or if the code uses a real socket, process or thread.
+
+        Examples
+        --------
+        >>> async def main():
+        ...     async with dynakv.connect_async("db.example:7400") as kv:
+        ...         await kv.put("session", b"ann", ttl=60)
+        ...         await asyncio.sleep(61)
+        ...         return await kv.get_value("session", "expired")
+        >>> dynakv.Simulation(nodes=3, seed=1).run(main())
+        'expired'
+        """
+        if not asyncio.iscoroutine(main):
+            raise ArgumentTypeError(f"run takes a coroutine, such as main(), not {main!r}")
+        try:
+            options = LoopOptions(
+                self._native,
+                self._connections,
+                lambda: bool(self._awaited_actions),
+                as_seconds("timeout", timeout, most=LIFETIME_MAX_S),
+                inline_threads,
+                threading.Event(),
+            )
+            return run_application(main, options, self._sources)
+        finally:
+            if inspect.iscoroutine(main) and inspect.getcoroutinestate(main) == "CORO_CREATED":
+                main.close()
+
+    def add_node(self, *, zone: str | None = None) -> int:
+        """Start an additional node, run until the others have heard of it, and return its index.
+
+        The node owns no slots until a membership change adds it. It is on neither side of an
+        earlier partition.
+
+        Parameters
+        ----------
+        zone : str, optional
+            Default: the next of the simulation's ``zones``.
+
+        Examples
+        --------
+        >>> sim = dynakv.Simulation(nodes=3, seed=1)
+        >>> sim.add_node()
+        3
+        >>> admin = sim.client().admin
+        >>> admin.commit(admin.plan(join=["n3"])).stage
+        'moving'
+        """
+        count, zones = len(self._hosts.nodes), self._setup.zones
+        check_number("nodes", count + 1, 1, _NODES_MAX)
+        config = NodeConfig(storage="memory")
+        if zone is not None or zones:
+            config = config.changed(zone=zones[count % len(zones)] if zone is None else zone)
+        self._native.add_node(config.zone)
+        index = self._hosts.add_node()
+        is_known = functools.partial(self._native.is_known_everywhere, self._node(index))
+        self.run_until(is_known, timeout=_INTRODUCTION_LIMIT)
+        return index
 
     @property
     def now(self) -> float:
         """Virtual seconds since the start."""
         return self._native.now
+
+    def time(self) -> float:
+        """Return the virtual wall clock, as `time.time` would. It starts at 2026-01-01 UTC."""
+        return self._native.wall_ms / 1000
+
+    def _pause(self, seconds: float) -> None:
+        self._native.run_for(seconds)
 
     def run_for(self, seconds: Seconds) -> None:
         """Advance virtual time by `seconds`."""
@@ -315,20 +351,35 @@ class Simulation(SimFaults):
             raise ConfigError(
                 f"t is {t!r}, which is before the current time {self.now}; use sim.now + seconds"
             )
-        self._action_count += 1
-        self._actions[self._action_count] = fn
-        self._native.at(t, self._action_count)
+        self._awaited_actions.add(self._schedule(t, fn))
+
+    def _schedule(self, t: float, fn: Callable[[], object]) -> int:
+        number = next(self._numbers)
+        self._actions[number] = fn
+        self._native.at(t, number)
+        return number
+
+    def _schedule_in(self, seconds: float, fn: Callable[[], object]) -> None:
+        self._schedule(self.now + seconds, fn)
 
     def _run_due(self, numbers: list[int]) -> None:
         for number in numbers:
             action = self._actions.pop(number, None)  # a fork has none of before
+            self._awaited_actions.discard(number)
             if action is not None:
                 action()
 
     def snapshot(self) -> Snapshot:
         """Return a cheap snapshot from which the current state can be recreated."""
-        face = _Face(self._count, self._timeout, tuple(self._names), self._action_count)
+        hosts, random = copy.deepcopy(self._hosts), copy.copy(self._sources.random)
+        face = Face(self._setup, hosts, random, self._numbers.upcoming)
         return Snapshot(self._native.snapshot(), face)
+
+    @property
+    def _position(self) -> tuple[int, float, int]:
+        """What changes with every call that affects the run."""
+        snapshot = self._native.snapshot()
+        return snapshot.calls, snapshot.now, snapshot.trace_hash
 
     def fork(self) -> Simulation:
         """Return a new, independent simulation in the same state as this one.
@@ -338,8 +389,8 @@ class Simulation(SimFaults):
         calls. This takes as much memory as the original run, and as much time, excluding Python
         code. The fork's history and trace include everything before the fork.
 
-        Callbacks of `at` that are not yet due are not copied. `Pending` requests continue in the
-        fork, but their handles belong to the original simulation.
+        Callbacks of `at` that are not yet due, `start_faults` and asyncio tasks are not copied.
+        `Pending` requests continue in the fork, but their handles belong to the original.
 
         Raises
         ------
@@ -368,13 +419,37 @@ class Simulation(SimFaults):
 
     def where(self, key: Key, *, bucket: str = "default") -> tuple[int, ...]:
         """Return the indices of the key's owners, in preference order."""
-        name = bucket_name(bucket)
-        return tuple(self._native.where(self.layout._hashed_key(encode_key(key), name), name))
+        return self._owners(bucket_name(bucket), encode_key(key))
+
+    def _owners(self, bucket: bytes, key: bytes) -> tuple[int, ...]:
+        hosts = self._native.where(self.layout._hashed_key(key, bucket), bucket)
+        return tuple(map(self._hosts.nodes.index, hosts))
+
+    def replicas(
+        self, key: Key, *, bucket: str = "default", collection: Key | None = None
+    ) -> tuple[Replica, ...]:
+        """Return what each node has stored for a key, or for an item of `collection`.
+
+        It reads the disks, also of nodes that are down, and does not affect the run.
+
+        Examples
+        --------
+        >>> sim = dynakv.Simulation(nodes=3, seed=1)
+        >>> sim.crash(2)
+        >>> _ = sim.client().put("k", b"v")
+        >>> [replica.values for replica in sim.replicas("k")]
+        [[b'v'], [b'v'], []]
+        """
+        name = KeyName(bucket_name(bucket), None, encode_key(key))
+        if collection is not None:
+            name = KeyName(name.bucket, encode_partition_key(collection), encode_sort_key(key))
+        owners = self._owners(name.bucket, name.collection or name.key)
+        return replicas_of(self._native, name, owners)
 
     @property
-    def nodes(self) -> tuple[SimNode, ...]:
-        """The current state of each node."""
-        return tuple(self._node_state(i) for i in range(self._count))
+    def hints(self) -> tuple[Hint, ...]:
+        """The hints that wait on the nodes' disks. Reading them does not affect the run."""
+        return hints_of(self._native)
 
     @property
     def metrics(self) -> dict[str, dict[str, int]]:
@@ -388,19 +463,19 @@ class Simulation(SimFaults):
 
     @property
     def history(self) -> History:
-        """All client operations so far. In-flight operations have no end time."""
-        native, names = self._native, self._names
+        """The client operations so far; see `History.full`. Those in flight have no end time."""
+        native, names = self._native, list(self._hosts.clients)
         rows = native.history(len(self._ended))
         operations = [operation_from(row, names) for row in rows]
         known = next((i for i, row in enumerate(rows) if row[-1] is None), len(rows))
         self._ended += operations[:known]  # these will not change
-        return History(op for op in (*self._ended, *operations[known:]) if op is not None)
+        return History._of_keys(op for op in (*self._ended, *operations[known:]) if op is not None)
 
     @property
     def trace(self) -> tuple[SimEvent, ...]:
         """All trace events so far."""
         for at, kind, host, peer, detail in self._native.trace(len(self._trace)):
-            event = SimEvent(at, kind, self._host_name(host), self._host_name(peer), detail)
+            event = SimEvent(at, kind, self._hosts.name_of(host), self._hosts.name_of(peer), detail)
             self._trace.append(event)
         return tuple(self._trace)
 
@@ -410,18 +485,4 @@ class Simulation(SimFaults):
         return self._native.trace_hash
 
     def __repr__(self) -> str:
-        return f"<Simulation of {self._count} nodes at {self.now:.3f} s>"
-
-    def _node_state(self, i: int) -> SimNode:
-        fields = self._native.node(i)
-        state: Literal["running", "paused", "down"] = "running" if fields["running"] else "down"
-        if fields["running"] and fields["paused"]:
-            state = "paused"
-        return SimNode(
-            i, fields["name"], fields["id"], state, fields["ready"], dict(fields["counters"])
-        )
-
-    def _host_name(self, host: int) -> str | None:
-        if host < self._count:
-            return f"n{host}" if host >= 0 else None
-        return self._names[host - self._count]
+        return f"<Simulation of {len(self._hosts.nodes)} nodes at {self.now:.3f} s>"

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-import secrets
 from collections.abc import Iterable, Iterator, Sequence, Set
 from typing import TypeVar
 
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError
+from dynakv._common.sources import random_bits
 from dynakv._values.codecs import Codec
 from dynakv._values.siblings import Sibling
 
@@ -25,7 +25,7 @@ def _checked(item: object) -> str:
 
 
 def _new_tag() -> frozenset[str]:
-    return frozenset({secrets.token_hex(TAG_BYTES)})
+    return frozenset({random_bits(8 * TAG_BYTES).to_bytes(TAG_BYTES).hex()})
 
 
 class Items(Set[str]):

@@ -13,7 +13,7 @@ from dynakv._common.exceptions import ArgumentTypeError, DynakvError
 from dynakv._core import Context
 from dynakv._data.bucket import Bucket
 from dynakv._sim.sim_client import Pending
-from dynakv._sim.sim_history import Operation
+from dynakv._sim.sim_history import Operation, Verb
 from dynakv._sim.simulation import Simulation
 from dynakv._values.results import GetResult, PutResult, StandIn
 from dynakv._values.siblings import Dot
@@ -30,7 +30,8 @@ class Recorded:
     began, ended : float, seconds
         Start and end time on the recorder's clock.
     client : str
-    verb : "get", "put", "delete" or "operate"
+    verb : str
+        As in `dynakv.sim.Operation`; a recorder keeps "get", "put" and "delete".
     key : bytes
     outcome : "ok", "conflict", "failed" or "in doubt"
         "conflict" is a read that returned siblings; "failed" means that the request was not
@@ -49,12 +50,14 @@ class Recorded:
         The error code.
     hinted : tuple of StandIn
         The fallback nodes that stored a hint, each with the unavailable owner that it is for.
+    action, result, token, ttl
+        Of a simulation's operation; see `dynakv.sim.Operation`.
     """
 
     began: float
     ended: float
     client: str
-    verb: Literal["get", "put", "delete", "operate"]
+    verb: Verb
     key: bytes
     outcome: Literal["ok", "conflict", "failed", "in doubt"]
     value: object = None
@@ -64,6 +67,10 @@ class Recorded:
     acked: tuple[str, ...] = ()
     error: str = ""
     hinted: tuple[StandIn, ...] = ()
+    action: str = ""
+    result: str = ""
+    token: int | None = None
+    ttl: float | None = None
 
 
 class Recorder:
@@ -202,11 +209,15 @@ def operation_of(item: object) -> Recorded | None:
         ended=float("inf") if item.end is None else item.end,
         client=item.client,
         verb=item.verb,
-        key=item.key,
+        key=item.key or item.collection or b"",
         outcome=outcome,
         value=item.value if item.verb == "put" else item.siblings,
         dot=item.dot,
         context=item.context,
         siblings=tuple((None, value, None) for value in item.siblings),
         error=item.error or "",
+        action=item.action,
+        result=item.result,
+        token=item.token,
+        ttl=item.ttl,
     )

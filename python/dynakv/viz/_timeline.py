@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import asdict
@@ -16,13 +17,14 @@ from dynakv.viz._timeline_marks import (
     COLUMNS,
     draw_columns,
     draw_cut,
+    draw_holding,
     draw_key,
     draw_operations,
     draw_points,
     draw_span,
     said,
 )
-from dynakv.viz._trace import BELIEFS, Cut, Span, Trace, cuts_of, read_trace, spans_of
+from dynakv.viz._trace import BELIEFS, Cut, Span, Trace, cuts_of, holdings_of, read_trace, spans_of
 
 _LANES_MAX = 40
 _POINTS_MAX = 1500  # more points are counted in columns
@@ -38,6 +40,7 @@ _LASTING = {
     "resume",
     "block",
     "block one way",
+    "unblock",
     "heal",
 }
 
@@ -50,7 +53,7 @@ def timeline(
     end: float | None = None,
     animate: bool = False,
 ) -> Figure:
-    """Draw crashes, pauses, partitions and operations, with a lane for each node and client.
+    """Draw crashes, pauses, partitions, operations and locks, with a lane for each host.
 
     Failure detector events are not shown; see `gossip` for those.
 
@@ -58,8 +61,8 @@ def timeline(
     ----------
     trace : Simulation, or iterable of SimEvent and of operations
     operations : Recorder, dynakv.sim.History, or iterable of their operations, optional
-        Client operations: a triangle is a put, a circle a get, a square a delete. Default: the
-        simulation's own history, which does not record which nodes acknowledged a write.
+        Client operations. Default: the simulation's full history, with locks and transactions,
+        which does not record which nodes acknowledged a write.
     start, end : float, seconds, optional
         The time range to draw.
     animate : bool
@@ -70,6 +73,7 @@ def timeline(
     axis = Axis(read.start if start is None else start, read.end if end is None else end)
     spans = [s for s in spans_of(read) if s.end >= axis.start and s.start <= axis.end]
     cuts = [c for c in cuts_of(read) if c.end >= axis.start and c.start <= axis.end]
+    locks = [h for h in holdings_of(read) if h.end >= axis.start and h.start <= axis.end]
     done = [o for o in read.operations if axis.start <= o.began <= axis.end]
     points = [
         e
@@ -95,6 +99,7 @@ def timeline(
     root.add(*(draw_cut(cut, rows, axis, busy) for cut in cuts))
     root.add(lane_lines(rows))
     root.add(*(draw_span(span, rows, axis) for span in spans[:_SPANS_MAX]))
+    root.add(*(draw_holding(held, rows, axis) for held in locks[:_SPANS_MAX]))
     if folded:
         root.add(draw_columns(points, done, rows, axis))
     else:
@@ -112,6 +117,7 @@ def timeline(
         "operations": dict(sorted(outcomes.items())),
         "spans": [asdict(span) for span in spans],
         "partitions": [asdict(cut) for cut in cuts],
+        "locks": [asdict(held) for held in locks],
         "folded": folded,
     }
     return Figure(title, root, _as_text(title, words, read, spans, cuts, done), data)
@@ -175,10 +181,12 @@ def _as_text(
             )
         )
     for operation in done:
-        what = f"{said(operation)} ({readable(operation.key)})"
+        what = said(operation) + (f" ({readable(operation.key)})" if operation.key else "")
         by = f"{operation.outcome}"
         if operation.verb != "get" and operation.acked:  # only a recorder knows
             by += f", acknowledged by {', '.join(operation.acked)}"
+        if operation.verb == "lock" and 0.01 < operation.ended - operation.began < math.inf:
+            by += f" at {operation.ended:.3f}"
         by += "".join(f", hint at {hint}" for hint in operation.hinted)
         rows.append((operation.began, [f"{operation.began:.3f}", operation.client, what, by]))
     rows.sort(key=lambda row: row[0])

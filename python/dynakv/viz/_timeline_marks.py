@@ -11,12 +11,24 @@ from dynakv.viz._lanes import RIGHT, Axis
 from dynakv.viz._recorder import Recorded
 from dynakv.viz._style import BAD, GOOD, LINK, SPECIAL, WARN, cross, label, marker
 from dynakv.viz._svg import Element, group
-from dynakv.viz._trace import Cut, Span
+from dynakv.viz._trace import Cut, Holding, Span
 
 COLUMNS = 168
 _LABELS_MAX = 42
+_WORDS_MAX = 36
 
-_SHAPES = {"put": "triangle", "get": "circle", "delete": "square", "operate": "diamond"}
+# By verb: the shape, and its name in the key.
+_SHAPES = {
+    "put": ("triangle", "put"),
+    "get": ("circle", "get"),
+    "look_up": ("circle", "get"),
+    "range": ("down", "range"),
+    "scan": ("down", "range"),
+    "delete": ("square", "delete"),
+    "operate": ("diamond", "counter, set or map"),
+    "lock": ("star", "lock"),
+    "transact": ("hexagon", "transaction"),
+}
 _COLORS = {"ok": GOOD, "conflict": SPECIAL, "failed": BAD, "in doubt": WARN}
 _SIDES = ("#56B4E9", "#E69F00")
 
@@ -84,6 +96,20 @@ def draw_span(span: Span, rows: dict[str, float], axis: Axis) -> Element:
     return made
 
 
+def draw_holding(held: Holding, rows: dict[str, float], axis: Axis) -> Element:
+    """Return a bar below the holder's lane."""
+    if held.client not in rows:
+        return group()
+    y, left = rows[held.client] + 7, axis.x(held.start)
+    width = max(1.5, axis.x(held.end) - left)
+    words = f"holds {held.lock}" + (", expired" if held.expired else "")
+    tip = f"{held.client} {words}: token {held.token}, {held.start:.3f} s to {held.end:.3f} s"
+    made = group(Element("rect", x=left, y=y, width=width, height=11, fill=LINK), tooltip=tip)
+    if width > 60:
+        made.add(label(words, left + 8, y + 9.5, "on-dark small", width=width - 12, size=11))
+    return made
+
+
 def draw_points(points: list[SimEvent], rows: dict[str, float], axis: Axis) -> list[Element]:
     made = []
     for event in points:
@@ -140,12 +166,13 @@ def draw_operations(
                         sign, right, rows[node], 3.5, fill=color, class_="edge", stroke_width=0.6
                     ),
                 )
-        shape = _SHAPES[operation.verb]
+        shape, _ = _SHAPES[operation.verb]
         mark.add(marker(shape, right, y, 6, fill=fill, class_="edge", stroke_width=0.8))
         if operation.outcome in ("failed", "in doubt"):
             mark.add(cross(right, y, 4, "#1b1f24"))
         if len(done) <= _LABELS_MAX:
             before = free.get(operation.client, 0.0)
+            value = _short(value, None if operation.verb == "get" else _WORDS_MAX)
             width = 6.4 * len(value)
             free[operation.client] = max(before, right + 9)
             if right + 6 > before and right + width + 9 < following[number]:
@@ -170,16 +197,16 @@ def _following(done: list[Recorded], axis: Axis) -> list[float]:
 def said(operation: Recorded) -> str:
     value = operation.value
     if operation.verb == "get":
-        found = [_short(each) for _, each, _ in operation.siblings]
+        found = [_short(each) or operation.result for _, each, _ in operation.siblings]
         return "get " + (" | ".join(found) or (operation.error or "(no value)"))
-    if operation.verb in ("delete", "operate"):
-        return operation.verb
-    return f"put {_short(value)}"
+    action = f"put {_short(value)}" if operation.verb == "put" else operation.action
+    result = operation.result or operation.error
+    return (action or operation.verb) + (f" → {result}" if result else "")
 
 
-def _short(value: object) -> str:
+def _short(value: object, most: int | None = 22) -> str:
     text = readable(value) if isinstance(value, bytes) else str(value)
-    return text if len(text) <= 22 else text[:21] + "…"
+    return text if most is None or len(text) <= most else text[: most - 1] + "…"
 
 
 def draw_columns(
@@ -215,10 +242,10 @@ def draw_columns(
 def draw_key(y: float, done: list[Recorded], points: Sequence[SimEvent]) -> Element:
     made = group()
     x = 16.0
-    for verb, shape in _SHAPES.items():
-        if any(operation.verb == verb for operation in done):
-            made.add(marker(shape, x + 6, y - 4, 5, class_="ink"), label(verb, x + 16, y, "small"))
-            x += 32 + 6.4 * len(verb)
+    verbs = {operation.verb for operation in done}
+    for shape, name in dict(sign for verb, sign in _SHAPES.items() if verb in verbs).items():
+        made.add(marker(shape, x + 6, y - 4, 5, class_="ink"), label(name, x + 16, y, "small"))
+        x += 32 + 6.4 * len(name)
     for outcome, fill in _COLORS.items():
         if any(operation.outcome == outcome for operation in done):
             told = {"conflict": "found siblings"}.get(outcome, outcome)

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from dynakv._common.exceptions import ArgumentTypeError
+from dynakv._common.reading import readable
 from dynakv._sim.sim_client import SimEvent
 from dynakv._sim.simulation import Simulation
 from dynakv.viz._recorder import Recorded, operation_of
@@ -40,6 +41,18 @@ class Cut:
 
 
 @dataclass
+class Holding:
+    """A client held a lock, until its release or its expiry."""
+
+    client: str
+    lock: str
+    token: int
+    start: float
+    end: float
+    expired: bool
+
+
+@dataclass
 class Trace:
     """What a figure draws of a run."""
 
@@ -64,9 +77,9 @@ def read_trace(source: object, operations: Iterable[Recorded] | None) -> Trace:
     end = 0.0
     items: Iterable[object]
     if isinstance(source, Simulation):
-        items = [*source.trace, *(source.history if operations is None else operations)]
+        items = [*source.trace, *(source.history.full() if operations is None else operations)]
         hosts.update(node.name for node in source.nodes)
-        hosts.update(source._clients)
+        hosts.update(source._hosts.clients)
         end = source.now
     elif isinstance(source, Iterable):
         items = [*source, *(operations or ())]
@@ -143,6 +156,7 @@ def spans_of(trace: Trace) -> list[Span]:
 def cuts_of(trace: Trace) -> list[Cut]:
     """Return the partitions; those that were begun at one time are one."""
     found: list[Cut] = []
+    blocked: list[set[frozenset[str | None]]] = []  # the links of each
     for event in trace.events:
         if event.kind in ("block", "block one way") and event.host and event.peer:
             one_way = event.kind != "block"
@@ -150,6 +164,8 @@ def cuts_of(trace: Trace) -> list[Cut]:
             if last is None or last.start != event.at or last.one_way != one_way:
                 last = Cut(event.at, -1.0, one_way)
                 found.append(last)
+                blocked.append(set())
+            blocked[-1].add(frozenset((event.host, event.peer)))
             if event.host not in last.a:
                 last.a.append(event.host)
             if event.peer not in last.b:
@@ -158,7 +174,31 @@ def cuts_of(trace: Trace) -> list[Cut]:
             for cut in found:
                 if cut.end < 0:
                     cut.end = event.at
+        elif event.kind == "unblock":
+            for cut, links in zip(found, blocked, strict=True):
+                links.discard(frozenset((event.host, event.peer)))
+                if cut.end < 0 and not links:
+                    cut.end = event.at
     for cut in found:
         if cut.end < 0:
             cut.end = trace.end
     return found
+
+
+def holdings_of(trace: Trace) -> list[Holding]:
+    """Return who held which lock. An expiry is counted from the reply, so it is an upper bound."""
+    found: dict[tuple[bytes, int], Holding] = {}
+    for step in trace.operations:
+        if step.verb != "lock" or step.outcome != "ok" or step.token is None:
+            continue
+        name = step.key, step.token
+        if step.action == "acquire" and name not in found:
+            held = Holding(step.client, readable(step.key), step.token, step.ended, 0, expired=True)
+            found[name] = held
+        if name in found and step.action != "inspect":
+            found[name].end = step.ended + (step.ttl or 0) * (step.action != "release")
+            found[name].expired = step.action != "release"
+    for held in found.values():
+        if held.end > trace.end:
+            held.end, held.expired = trace.end, False
+    return list(found.values())

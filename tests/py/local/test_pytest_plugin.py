@@ -12,7 +12,7 @@ pytest_plugins = ["pytester"]
 
 @pytest.fixture
 def inner(pytester: pytest.Pytester) -> pytest.Pytester:
-    pytester.makeini("[pytest]\naddopts = --strict-markers -W error\n")
+    pytester.makeini("[pytest]\naddopts = --strict-markers -W error -p no:asyncio\n")
     return pytester
 
 
@@ -132,8 +132,8 @@ def test_a_failure_prints_the_seed_and_what_replays_it(inner: pytest.Pytester) -
             "*dynakv simulation*",
             f"seed {seeds[0]}, 0.* virtual seconds, hash *",
             "  0.*  crash n1*",
-            f"replay: pytest test_it.py::test_it --dynakv-seed={seeds[0]}",
-            f"replay: pytest 'test_it.py::test_words[[]a b]' --dynakv-seed={seeds[1]}",
+            f"replay: PYTHONHASHSEED=* pytest test_it.py::test_it --dynakv-seed={seeds[0]}",
+            f"replay: * pytest 'test_it.py::test_words[[]a b]' --dynakv-seed={seeds[1]}",
         ]
     )
     assert seeds_of(run(inner, FAILING)) == seeds, "a test is the same in each run"

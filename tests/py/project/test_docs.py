@@ -114,6 +114,7 @@ def test_the_site_is_built_without_a_warning() -> None:
     )
     assert (built.returncode, built.stderr) == (0, ""), built.stdout
     assert "dynakv.Bucket.update" in (ROOT / "build/docs/html/reference/python.html").read_text()
+    assert ".svg" in (ROOT / "build/docs/html/notebooks/00_quickstart.html").read_text()
 
 
 def test_the_configuration_of_a_node_in_the_page_on_running_clusters_is_one(

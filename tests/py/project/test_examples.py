@@ -121,17 +121,18 @@ def test_two_link_shorteners_share_names_limits_and_clicks(nodes: dynakv.LocalCl
     asyncio.run(main())
 
 
-@pytest.mark.extended
-def test_the_tests_of_an_application_run() -> None:
+@pytest.mark.thorough
+@pytest.mark.parametrize(("name", "count"), [("voting", 2), ("link_shortener", 11)])
+def test_the_tests_of_an_application_run(name: str, count: int) -> None:
     ran = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_voting.py"],
+        [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"test_{name}.py"],
         cwd=EXAMPLES,
         capture_output=True,
         text=True,
         timeout=120,
     )
     assert ran.returncode == 0, ran.stdout
-    assert "2 passed" in ran.stdout
+    assert f"{count} passed" in ran.stdout
 
 
 @pytest.mark.extended

@@ -161,6 +161,9 @@ BANNED_IN_TESTS = {
     "sleep": r"\bsleep_(?:for|until)\b|\bu?sleep\s*\(|\btime\.sleep\b|from time import.*\bsleep"
 }
 
+# Their asyncio.sleep takes virtual time.
+SIMULATED_TESTS = {"test_sim_asyncio.py", "test_pytest_plugin_async.py"}
+
 SKIPPED = {".git", ".venv", "build", "dist", "__pycache__", "testdata", "node_modules"}
 TEXT = (*CODE, ".md", ".toml", ".json", ".cmake", ".txt", ".ipynb", ".yaml", ".yml", ".sh", "")
 
@@ -384,7 +387,10 @@ def check_words(root: Path) -> list[str]:
         banned = dict(BANNED_ANYWHERE)
         if path.relative_to(root).parts[0] == "tests" and path.name != "test_tidy.py":
             banned |= BANNED_IN_TESTS
-        lines = path.read_text().splitlines()
+        text = path.read_text()
+        if path.name in SIMULATED_TESTS:
+            text = text.replace("asyncio.sleep", "")
+        lines = text.splitlines()
         found += [finding(root, path, *each) for each in matching(banned, lines)]
     return found
 

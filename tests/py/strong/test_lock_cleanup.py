@@ -1,10 +1,11 @@
 """A with block leaves no lock behind, whatever ends it."""
 
 import asyncio
+import time
 
 import dynakv
 import pytest
-from dynakv._common import options
+from dynakv._common import clock
 from dynakv._data import locks
 
 TTL = 3600
@@ -13,8 +14,8 @@ TTL = 3600
 @pytest.fixture
 def expire(monkeypatch):
     """Return a function that lets the deadlines which have begun expire."""
-    now = options.monotonic
-    return lambda: monkeypatch.setattr(options, "monotonic", lambda: now() + TTL)
+    later = (lambda: time.monotonic() + TTL,)
+    return lambda: monkeypatch.setattr(clock.monotonic, "__defaults__", later)
 
 
 def test_a_lock_is_released_after_the_deadline(bucket, key, expire):

@@ -1,4 +1,4 @@
-"""The notebooks: committed clean, each tells a story with figures and asserts, and all run."""
+"""The notebooks: committed with outputs, each tells a story with figures, and all run."""
 
 from __future__ import annotations
 
@@ -33,12 +33,21 @@ def test_the_notebooks_are_found() -> None:
     )
 
 
+def test_the_notebooks_are_small_and_listed() -> None:
+    assert sum(path.stat().st_size for path in FOLDER.glob("*.ipynb")) < 5_000_000
+    page = (ROOT / "docs/notebooks.md").read_text()
+    assert [name for name in NOTEBOOKS if f"../notebooks/{name}.ipynb" not in page] == []
+
+
 @pytest.mark.parametrize("name", NOTEBOOKS)
-def test_a_notebook_is_committed_clean(name: str) -> None:
-    for cell in cells(name):
-        assert cell["metadata"] == {}
-        assert cell.get("outputs", []) == []
-        assert cell.get("execution_count") is None
+def test_a_notebook_is_committed_with_portable_outputs(name: str) -> None:
+    assert all(cell["metadata"] == {} for cell in cells(name))
+    code = [cell for cell in cells(name) if cell["cell_type"] == "code"]
+    counts = [cell["execution_count"] for cell in code]
+    assert counts == list(range(1, len(code) + 1)), "run ./dev notebooks"
+    types = [kind for cell in code for output in cell["outputs"] for kind in output.get("data", ())]
+    assert set(types) == {"image/svg+xml", "text/plain"}
+    assert types.count("image/svg+xml") >= 2
     metadata = json.loads((FOLDER / f"{name}.ipynb").read_text())["metadata"]
     assert metadata == {
         "kernelspec": {"display_name": "Python 3", "language": "python", "name": "python3"},
@@ -79,15 +88,27 @@ def test_a_notebook_runs(name: str, tmp_path: Path) -> None:
     for module in ("nbclient", "nbconvert", "ipykernel"):
         assert importlib.util.find_spec(module), f"{module}: the extra notebooks is missing"
     before = (FOLDER / f"{name}.ipynb").read_bytes()
-    done = build(name, "--out", tmp_path, "--no-pictures")
+    done = build(name, "--keep", "--out", tmp_path, "--no-pictures")
     assert done.returncode == 0, done.stdout + done.stderr
     page = (tmp_path / f"{name}.html").read_text()
-    assert page.count('role="img"') >= 2
+    assert page.count("image/svg+xml;base64") >= 2
     assert (FOLDER / f"{name}.ipynb").read_bytes() == before
 
 
 @pytest.mark.extended
-def test_a_notebook_whose_assertion_fails_fails(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "name", [name for name in NOTEBOOKS if "LocalCluster" not in "".join(sources(name, "code"))]
+)
+def test_a_simulated_notebook_has_the_same_outputs_in_each_run(name: str, tmp_path: Path) -> None:
+    for run in ("first", "second"):
+        assert build(name, "--keep", "--out", tmp_path / run, "--no-pictures").returncode == 0
+    first, second = (path.read_text() for path in tmp_path.glob("*/*.ipynb"))
+    assert first == second
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("source", ["assert 1 == 2", "import os; os.getcwd()"])
+def test_a_failed_assertion_or_a_local_path_fails(source: str, tmp_path: Path) -> None:
     shutil.copy(FOLDER / "build.py", tmp_path / "build.py")
     notebook = json.loads((FOLDER / f"{NOTEBOOKS[0]}.ipynb").read_text())
     notebook["cells"] = [
@@ -97,7 +118,7 @@ def test_a_notebook_whose_assertion_fails_fails(tmp_path: Path) -> None:
             "metadata": {},
             "execution_count": None,
             "outputs": [],
-            "source": ["assert 1 == 2"],
+            "source": [source],
         }
     ]
     (tmp_path / "wrong.ipynb").write_text(json.dumps(notebook))

@@ -21,6 +21,15 @@ void ClientHost::start(OperationId id, AnyOperation&& operation) {
   take_effects(out);
 }
 
+void ClientHost::cancel(OperationId id) {
+  Outbox out;
+  session_.withdraw(now(), id, out);
+  const bool in_doubt = session_.cancel(id);
+  take_effects(out);
+  setup_.on_reply({id, ErrorReply{.error = {ErrorCode::closed, "the operation was cancelled"},
+                                  .in_doubt = in_doubt}});
+}
+
 void ClientHost::await_change(WatchWait wait) {
   Outbox out;
   watches_.wait(now(), std::move(wait), out);

@@ -33,6 +33,8 @@ class ClientHost {
   /// Without a layout, it asks the nodes for one.
   void open(const Layout* layout);
   void start(OperationId id, AnyOperation&& operation);
+  /// The operation, which has no reply yet, gets the error `closed`.
+  void cancel(OperationId id);
   void await_change(WatchWait wait);
   void end_watch(WatchId watch);
 

@@ -25,7 +25,15 @@ bool SimConnections::are_all_nodes_connected() const {
   return node_links_up_ == count * (count - 1);
 }
 
-void SimConnections::add_client() { resize(host_count() + 1); }
+void SimConnections::add_client() {
+  resize(host_count() + 1);
+  is_client_.back() = true;
+}
+
+void SimConnections::add_node() {
+  resize(host_count() + 1);
+  ++node_count_;
+}
 
 void SimConnections::connect_all(int host) {
   for (int other = 0; other < host_count(); ++other) {
@@ -91,6 +99,7 @@ bool SimConnections::is_serving(int host) const {
 
 void SimConnections::resize(int count) {
   connections_.resize(static_cast<std::size_t>(count));
+  is_client_.resize(connections_.size());
   for (auto& row : connections_) row.resize(connections_.size());
 }
 

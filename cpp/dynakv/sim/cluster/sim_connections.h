@@ -1,8 +1,8 @@
 // The connections between simulated hosts: dialling, the handshake, and when each side notices that
 // a connection is lost. SimNetwork carries the frames.
 //
-// Hosts are numbered as in Simulation: nodes first, then clients. Two nodes have one connection in
-// each direction; a client's connection to a node carries both.
+// Hosts are numbered as in Simulation. Two nodes have one connection in each direction; a client's
+// connection to a node carries both.
 #pragma once
 
 #include <cstdint>
@@ -46,8 +46,9 @@ class SimConnections {
   bool is_up(int from, int to) const { return connection(from, to).is_up; }
   bool are_all_nodes_connected() const;
 
-  /// Adds a host with the next number, which is not connected yet.
+  /// Each adds a host with the next number, which is not connected yet.
   void add_client();
+  void add_node();
   /// Dials from the host to every node and, if it is a node, from every other host to it.
   void connect_all(int host);
   /// A new process of the node has started: connections to its predecessor end, and all redial.
@@ -81,7 +82,7 @@ class SimConnections {
   };
 
   int host_count() const { return static_cast<int>(connections_.size()); }
-  bool is_client(int host) const { return host >= node_count_; }
+  bool is_client(int host) const { return is_client_[static_cast<std::size_t>(host)]; }
   bool is_serving(int host) const;
   Connection& connection(int from, int to) {
     return connections_[static_cast<std::size_t>(from)][static_cast<std::size_t>(to)];
@@ -104,6 +105,7 @@ class SimConnections {
   SimNetwork& network_;
   Random random_;
   int node_count_;
+  std::vector<bool> is_client_;
   /// One row per sender; a thousand nodes have a million entries.
   std::vector<std::vector<Connection>> connections_;
   /// Directions between nodes that are up. Counted, because callers ask after every event.

@@ -22,6 +22,8 @@ namespace {
 /// The end of a process is noticed when the operating system resets its connections.
 constexpr Duration kResetNoticedMean = milliseconds(5);
 
+std::string address_of(const std::string& name) { return name + ":7400"; }
+
 }  // namespace
 
 Simulation::Simulation(SimulationOptions options)
@@ -41,31 +43,17 @@ Simulation::Simulation(SimulationOptions options)
   }
   std::vector<Member> members;
   for (int i = 0; i < options_.node_count; ++i) {
-    SimNodeOptions node_options;
-    if (!options_.zones.empty()) {
-      node_options.core.zone = options_.zones[static_cast<std::size_t>(i) % options_.zones.size()];
-    }
-    put_into(i, datacenter_of(node_options.core.zone));
-    node_options.core.name = "n" + std::to_string(i);
-    node_options.core.address = node_options.core.name + ":7400";
-    node_options.core.protocol = options_.protocol;
-    node_options.core.ring_source = shared_ring();
-    if (const auto& all = options_.interpreters; !all.empty()) {
-      node_options.core.interpreter = all[static_cast<std::size_t>(i) % all.size()];
-    }
-    node_options.core.effects_wait_for_sync = options_.sync_before_effects;
-    node_options.sync_delay_mean = options_.sync_delay_mean;
-    node_options.store = options_.store;
-    nodes_.push_back(
-        std::make_unique<SimNode>(static_cast<SimWorld&>(*this), i, node_options,
-                                  random_.stream("node", static_cast<std::uint64_t>(i))));
+    const auto& zones = options_.zones;
+    const std::string zone =
+        zones.empty() ? NodeCoreOptions().zone : zones[static_cast<std::size_t>(i) % zones.size()];
+    make_node(zone);
     DYNAKV_CHECK(node(i).start().has_value());
     hosts_[node(i).id()] = i;
     Member member;
     member.id = node(i).id();
-    member.name = node_options.core.name;
-    member.address = node_options.core.address;
-    member.zone = node_options.core.zone;
+    member.name = node(i).name();
+    member.address = address_of(member.name);
+    member.zone = zone;
     if (!options_.capacities.empty()) {
       member.capacity_percent =
           options_.capacities[static_cast<std::size_t>(i) % options_.capacities.size()];
@@ -81,6 +69,38 @@ Simulation::Simulation(SimulationOptions options)
 }
 
 Simulation::~Simulation() = default;
+
+void Simulation::make_node(const std::string& zone) {
+  const int host = host_count();
+  const std::size_t index = node_hosts_.size();
+  put_into(host, datacenter_of(zone));
+  SimNodeOptions options;
+  options.core.zone = zone;
+  options.core.name = "n" + std::to_string(index);
+  options.core.address = address_of(options.core.name);
+  options.core.protocol = options_.protocol;
+  options.core.ring_source = shared_ring();
+  if (const auto& all = options_.interpreters; !all.empty()) {
+    options.core.interpreter = all[index % all.size()];
+  }
+  options.core.effects_wait_for_sync = options_.sync_before_effects;
+  options.sync_delay_mean = options_.sync_delay_mean;
+  options.store = options_.store;
+  processes_.push_back({.node = std::make_unique<SimNode>(static_cast<SimWorld&>(*this), host,
+                                                          options, random_.stream("node", index))});
+  node_hosts_.push_back(host);
+}
+
+int Simulation::add_node(const std::string& zone) {
+  DYNAKV_CHECK(options_.wire_versions.empty());
+  const int host = host_count();
+  clocks_.emplace_back();
+  connections_.add_node();
+  make_node(zone);
+  DYNAKV_CHECK(restart(host).has_value());
+  hosts_[node(host).id()] = host;
+  return host;
+}
 
 RingSource Simulation::shared_ring() {
   return [this](const Layout& layout) {
@@ -115,11 +135,11 @@ void Simulation::put_into(int host, const std::string& datacenter) {
   if (known == datacenters_.end()) datacenters_.push_back(datacenter);
 }
 
-int Simulation::add_client(const std::string& datacenter) {
-  const int client = static_cast<int>(clients_.size());
-  ClientOptions options = options_.client;
+int Simulation::add_client(const std::string& datacenter, ClientOptions options,
+                           const Layout* layout) {
+  const int client = client_count();
   if (!datacenter.empty()) options.prefer = datacenter;
-  const int host = node_count() + client;
+  const int host = host_count();
   ClientHost::Setup setup{.host = host, .options = std::move(options), .rings = shared_ring()};
   setup.knows_multi_get = [this](const NodeId& node) {
     return first_version_of(MultiGet()) <= wire_version_of(host_of(node));
@@ -131,29 +151,30 @@ int Simulation::add_client(const std::string& datacenter) {
     replies_[reply.operation] = std::move(reply);
   };
   setup.on_woken = [this](WatchId watch) { on_woken(watch); };
-  clients_.push_back(
-      std::make_unique<ClientHost>(static_cast<SimWorld&>(*this), std::move(setup),
-                                   random_.stream("client", static_cast<std::uint64_t>(client))));
+  processes_.push_back({.client = std::make_unique<ClientHost>(
+                            static_cast<SimWorld&>(*this), std::move(setup),
+                            random_.stream("client", static_cast<std::uint64_t>(client)))});
+  client_hosts_.push_back(host);
   // As in ClientOptions::prefer, the name of a member is accepted too.
-  const Member* member = layout_.find_by_name(datacenter);
+  const Member* member = (layout != nullptr ? *layout : layout_).find_by_name(datacenter);
   const std::string home =
       member != nullptr ? std::string(datacenter_of(member->zone)) : datacenter;
   put_into(host, home.empty() ? datacenters_.front() : home);
   hosts_[session(client).id()] = host;
   clocks_.emplace_back();
   connections_.add_client();
-  client_at(host).open(options_.clients_are_told ? &layout_ : nullptr);
+  client_at(host).open(layout);
   connections_.connect_all(host);
   return client;
 }
 
 ClientSession& Simulation::session(int client) {
-  return client_at(node_count() + client).session();
+  return client_at(host_of_client(client)).session();
 }
 
 OperationId Simulation::start(int client, SimOperation operation) {
   const auto id = static_cast<OperationId>(++operation_count_);
-  client_at(node_count() + client).start(id, std::move(operation));
+  client_at(host_of_client(client)).start(id, std::move(operation));
   return id;
 }
 
@@ -166,11 +187,11 @@ std::optional<Reply> Simulation::take_reply(OperationId operation) {
 }
 
 void Simulation::await_change(int client, WatchWait wait) {
-  client_at(node_count() + client).await_change(std::move(wait));
+  client_at(host_of_client(client)).await_change(std::move(wait));
 }
 
 void Simulation::end_watch(int client, WatchId watch) {
-  client_at(node_count() + client).end_watch(watch);
+  client_at(host_of_client(client)).end_watch(watch);
 }
 
 Now Simulation::now_at(int host) { return clock(host).read(now()); }
@@ -288,22 +309,23 @@ int Simulation::host_of(const NodeId& id) const {
 
 bool Simulation::all_ready() const {
   return connections_.are_all_nodes_connected() &&
-         std::all_of(nodes_.begin(), nodes_.end(),
-                     [](const auto& n) { return n->is_running() && n->core().is_ready(); });
+         std::ranges::all_of(node_hosts_, [this](int host) {
+           return node(host).is_running() && node(host).core().is_ready();
+         });
 }
 
 const Layout* Simulation::newest_layout() const {
   const Layout* newest = nullptr;
-  for (const auto& each : nodes_) {
-    const Layout* own = each->has_layout() ? each->core().layout() : nullptr;
+  for (const int host : node_hosts_) {
+    const Layout* own = node(host).has_layout() ? node(host).core().layout() : nullptr;
     if (own != nullptr && (newest == nullptr || own->version > newest->version)) newest = own;
   }
   return newest;
 }
 
 bool Simulation::is_moving() const {
-  return std::ranges::any_of(nodes_, [](const auto& each) {
-    return each->has_layout() && each->core().layout()->move.stage != MoveStage::settled;
+  return std::ranges::any_of(node_hosts_, [this](int host) {
+    return node(host).has_layout() && node(host).core().layout()->move.stage != MoveStage::settled;
   });
 }
 
@@ -432,7 +454,7 @@ void Simulation::mend(const std::vector<int>& a, const std::vector<int>& b) {
 void Simulation::heal() {
   trace({now(), "heal", -1, -1, {}});
   for (int from = 0; from < host_count(); ++from) {
-    for (int to = 0; to < node_count(); ++to) connections_.end_if_blocked(from, to);
+    for (const int to : node_hosts_) connections_.end_if_blocked(from, to);
   }
   network_.unblock_all();
 }
@@ -459,11 +481,11 @@ void Simulation::identity_changed(int i) {
 }
 
 NodeId Simulation::id_of(int host) {
-  return is_client(host) ? session(host - node_count()).id() : node(host).id();
+  return is_client(host) ? client_at(host).session().id() : node(host).id();
 }
 
 const Greeter& Simulation::greeter(int host) {
-  if (is_client(host)) return session(host - node_count());
+  if (is_client(host)) return client_at(host).session();
   return node(host).greeter();
 }
 

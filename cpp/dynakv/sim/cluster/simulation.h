@@ -1,8 +1,9 @@
 // A whole cluster on virtual time: the very NodeCore and ClientSession that real processes run,
 // with simulated disks and network, every fault at hand, and one seed that repeats the run.
 //
-// Hosts are numbered: nodes first, then clients in the order of their making. Messages pass through
-// the real codec. Same options and same calls give the same run, to the trace hash.
+// Hosts are numbered: the initial nodes first, then clients and added nodes in the order of their
+// making. Messages pass through the real codec. Same options and same calls give the same run, to
+// the trace hash.
 //
 // Threads: one strand. Source: INVARIANTS §3.1; FoundationDB's and TigerBeetle's simulators.
 #pragma once
@@ -85,11 +86,19 @@ class Simulation final : private SimWorld, private SimEndpoints {
   // Clients.
   /// `datacenter`: where it is, and whose nodes it asks first. Empty: that of the first node,
   /// without a preference but that of the options.
-  int add_client(const std::string& datacenter = {});
+  int add_client(const std::string& datacenter = {}) {
+    return add_client(datacenter, options_.client, options_.clients_are_told ? &layout_ : nullptr);
+  }
+  /// Without a layout, the client asks the nodes for one.
+  int add_client(const std::string& datacenter, ClientOptions options, const Layout* layout);
+  int client_count() const { return static_cast<int>(client_hosts_.size()); }
+  int host_of_client(int client) const { return client_hosts_[static_cast<std::size_t>(client)]; }
   ClientSession& session(int client);
   OperationId start(int client, SimOperation operation);
   /// The id that the next start() will give.
   OperationId next_operation() const { return static_cast<OperationId>(operation_count_ + 1); }
+  /// See ClientHost::cancel().
+  void cancel(int client, OperationId id) { client_at(host_of_client(client)).cancel(id); }
   /// The reply, once; nothing while the operation is on its way.
   std::optional<Reply> take_reply(OperationId operation);
   /// As WatchTable::wait() and end(). The end of a wait is passed to `on_woken`.
@@ -118,7 +127,7 @@ class Simulation final : private SimWorld, private SimEndpoints {
   ShortList<NodeId> callable_peers(int node) const;
   void send_call(int node, const Send& call) { send(node, call.to, call.message); }
 
-  // Faults. Each is idempotent; a node's number is 0 to node_count - 1.
+  // Faults. Each is idempotent; a node's number is that of its host.
   void crash(int node, bool lose_power = false);
   Status restart(int node);
   /// Turns the machine of a node that does not run off and on again.
@@ -148,10 +157,15 @@ class Simulation final : private SimWorld, private SimEndpoints {
   /// Ends all disturbances for good.
   void calm();
 
-  SimNode& node(int i) { return *nodes_[static_cast<std::size_t>(i)]; }
-  const SimNode& node(int i) const { return *nodes_[static_cast<std::size_t>(i)]; }
-  int node_count() const { return static_cast<int>(nodes_.size()); }
-  int host_count() const { return node_count() + static_cast<int>(clients_.size()); }
+  /// Starts a node that is not a member, and returns its host. REQUIRES: no `wire_versions`.
+  int add_node(const std::string& zone);
+  SimNode& node(int i) { return *processes_[static_cast<std::size_t>(i)].node; }
+  const SimNode& node(int i) const { return *processes_[static_cast<std::size_t>(i)].node; }
+  /// Of the initial nodes.
+  int node_count() const { return options_.node_count; }
+  /// Of all nodes.
+  const std::vector<int>& node_hosts() const { return node_hosts_; }
+  int host_count() const { return static_cast<int>(processes_.size()); }
   int host_of(const NodeId& id) const override;
   std::uint8_t wire_version_of(int host) const;
   const Layout& layout() const { return layout_; }
@@ -178,14 +192,20 @@ class Simulation final : private SimWorld, private SimEndpoints {
   std::uint64_t event_count() const { return events_.run_count(); }
   const std::vector<SimEvent>& trace_log() const { return trace_; }
   const SimulationOptions& options() const { return options_; }
+  void remark(SimEvent event) override;
 
  private:
+  /// One of the two.
+  struct Process {
+    std::unique_ptr<SimNode> node;
+    std::unique_ptr<ClientHost> client;
+  };
+
   EventQueue& events() override { return events_; }
   void send(int from, std::span<const NodeId> to, const Message& message) override;
   void host_failed(int host, const std::string& reason) override;
   void identity_changed(int host) override;
   void trace(SimEvent event) override;
-  void remark(SimEvent event) override;
   bool is_tracing() const override { return options_.tracing; }
   const Disturbances& disturbances() const override { return options_.disturbances; }
 
@@ -200,22 +220,24 @@ class Simulation final : private SimWorld, private SimEndpoints {
   void answer_unknown(int from, int to, const Message& message);
   void remark_repair(int from, int to, const Message& message);
 
-  bool is_client(int host) const { return host >= node_count(); }
+  bool is_client(int host) const { return !processes_[static_cast<std::size_t>(host)].node; }
+  /// Adds the next host, which is not started yet.
+  void make_node(const std::string& zone);
   void put_into(int host, const std::string& datacenter);
   void deliver(int to, int from, const NodeId& sender, const Bytes& frame);
   /// All nodes and clients share the rings of layouts with the same places.
   RingSource shared_ring();
-  ClientHost& client_at(int host) {
-    return *clients_[static_cast<std::size_t>(host - node_count())];
-  }
+  ClientHost& client_at(int host) { return *processes_[static_cast<std::size_t>(host)].client; }
   HostClock& clock(int host) { return clocks_[static_cast<std::size_t>(host)]; }
   void mix(BytesView kind, std::uint64_t a, std::uint64_t b);
 
   SimulationOptions options_;
   Random random_;
   EventQueue events_;
-  std::vector<std::unique_ptr<SimNode>> nodes_;
-  std::vector<std::unique_ptr<ClientHost>> clients_;
+  /// By host.
+  std::vector<Process> processes_;
+  std::vector<int> node_hosts_;
+  std::vector<int> client_hosts_;
   SimNetwork network_;
   SimConnections connections_;
   std::map<NodeId, int> hosts_;

@@ -1,0 +1,114 @@
+"""What `connect` and `connect_async` share: their checked arguments, and the connection."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from dynakv import _core
+from dynakv._admin.plan import datacenter_of
+from dynakv._admin.users import login_of
+from dynakv._common.arguments import Seconds, as_seconds, check_number, utf8
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError
+from dynakv._common.lifecycle import fill_standard_streams
+from dynakv._common.options import (
+    DEFAULT_TIMEOUT,
+    RequestOptions,
+    RetryPolicy,
+    parse_contact_points,
+)
+from dynakv._common.paths import absolute_path
+from dynakv._data.flows import ImplicitFlows, no_flow
+from dynakv._data.requests import BucketBase, Connection
+from dynakv._values.codecs import bytes_codec
+from dynakv._values.results import Resolver
+
+WINDOW = 4096  # operations of one call that are on their way together
+
+
+@dataclass(frozen=True)
+class Terms:
+    """The arguments of `connect`."""
+
+    addresses: Sequence[str] = ()
+    options: RequestOptions = field(default_factory=RequestOptions)
+    retry: RetryPolicy | None = None
+    resolver: Resolver[Any] | None = None
+    sessions: bool = True
+    connect_timeout: float = 5.0
+    max_in_flight: int = WINDOW
+    prefer: str | None = None
+    credentials: tuple[bytes, bytes, bytes] = (b"", b"", b"")
+
+    @property
+    def window(self) -> int:
+        return min(WINDOW, self.max_in_flight)
+
+    def check_preference(self, layout: _core.Layout) -> None:
+        """Raise unless `prefer` names a member or a datacenter."""
+        names = {name for it in layout.members for name in (it.name, datacenter_of(it.zone))}
+        if self.prefer is not None and self.prefer not in names:
+            raise ConfigError(
+                f"prefer is {self.prefer!r}, which is not a member or a datacenter; valid names "
+                "are: " + ", ".join(sorted(names))
+            )
+
+    def set_up(self, client: BucketBase[bytes], connection: Connection) -> None:
+        """Make a new client the handle on the connection's default bucket."""
+        client._connection = connection
+        client._name = b"default"
+        client._codec = bytes_codec
+        client._resolver = self.resolver
+        client._options = self.options
+        client._flow = ImplicitFlows(connection.new_flow).current if self.sessions else no_flow
+
+
+def checked_terms(
+    contact_points: str | Sequence[str],
+    *,
+    options: RequestOptions | None,
+    retry: RetryPolicy | None,
+    resolver: Resolver[Any] | None,
+    sessions: bool,
+    connect_timeout: Seconds,
+    max_in_flight: int,
+    prefer: str | None,
+    tls: str | os.PathLike[str] | None,
+    auth: tuple[str, str] | None,
+) -> Terms:
+    """Return the arguments of `connect`, or raise `ConfigError`."""
+    addresses, chosen = parse_contact_points(contact_points, options or RequestOptions())
+    patience = as_seconds("connect_timeout", connect_timeout)
+    check_number("max_in_flight", max_in_flight, 1, 1 << 20)
+    if prefer is not None and not isinstance(prefer, str):
+        raise ArgumentTypeError(f'prefer is {prefer!r}; use the name of a member, such as "n2"')
+    utf8("prefer", prefer or "")
+    directory = b"" if tls is None else os.fsencode(absolute_path("tls", tls))
+    credentials = directory, *login_of(auth)
+    return Terms(
+        addresses, chosen, retry, resolver, sessions, patience, max_in_flight, prefer, credentials
+    )
+
+
+def open_connection(terms: Terms) -> Connection:
+    """Connect to real nodes; this blocks."""
+    retry = terms.retry or RetryPolicy()
+    timeout = terms.options.timeout_s or DEFAULT_TIMEOUT
+    fill_standard_streams()
+    native = _core.Client.connect(
+        list(terms.addresses),
+        timeout,
+        (retry.attempts, retry.pause_s),
+        terms.max_in_flight,
+        terms.connect_timeout,
+        terms.prefer or "",
+        terms.credentials,
+    )
+    try:
+        terms.check_preference(native.layout())
+    except ConfigError:
+        native.close()
+        raise
+    return Connection(native, timeout, terms.window)

@@ -1,0 +1,66 @@
+"""The clock and the random numbers of code that is not given a connection.
+
+They are this machine's, except while a simulated connection or `Simulation.run` is calling.
+"""
+
+from __future__ import annotations
+
+import threading
+import weakref
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from random import Random, SystemRandom
+
+from dynakv._common.clock import monotonic
+
+Clock = Callable[[], float]
+
+
+@dataclass(frozen=True)
+class Sources:
+    """A steady clock and a random number generator."""
+
+    steady_clock: Clock
+    random: Random
+
+
+REAL = Sources(monotonic, SystemRandom())
+_current = ContextVar("dynakv_sources", default=REAL)
+_virtual_clocks: weakref.WeakSet[Clock] = weakref.WeakSet()
+_virtual_clocks_lock = threading.Lock()
+
+
+@contextmanager
+def using(sources: Sources) -> Iterator[None]:
+    """Make `sources` those of `steady_now` and `random_bits` in a ``with`` block."""
+    token = _current.set(sources)
+    try:
+        yield
+    finally:
+        _current.reset(token)
+
+
+def steady_now() -> float:
+    """Return seconds by the current steady clock."""
+    return _current.get().steady_clock()
+
+
+def random_bits(count: int) -> int:
+    """Return a number of `count` bits from the current generator."""
+    return _current.get().random.getrandbits(count)
+
+
+def register_virtual_clock(clock: Clock) -> None:
+    """Have `steady_clocks` include this clock while it exists. It must begin at zero."""
+    with _virtual_clocks_lock:
+        _virtual_clocks.add(clock)
+
+
+def steady_clocks() -> list[Clock]:
+    """Return the real clock, and that of each simulation."""
+    if not _virtual_clocks:
+        return [monotonic]
+    with _virtual_clocks_lock:
+        return [monotonic, *_virtual_clocks]

@@ -1,0 +1,245 @@
+"""An asyncio event loop in a simulation's virtual time.
+
+Where a real loop waits for its sockets, this one runs the simulation until a request ends or a
+timer is due.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import itertools
+import selectors
+import threading
+from collections.abc import Callable, Coroutine, Iterator
+from contextvars import Context
+from dataclasses import dataclass
+from typing import Any, NoReturn, TypeVar, TypeVarTuple
+
+from dynakv import _core
+from dynakv._client.simulated import Connector
+from dynakv._data.loop import Wakeup
+
+R = TypeVar("R")
+Ts = TypeVarTuple("Ts")
+
+# A loop that is never idle takes this long for each further turn, or polling would stop time.
+_FREE_TURNS, _TURN_S = 100, 20e-6
+# Another thread can interrupt the run after each slice.
+_SLICE_S = 1.0
+# For the tasks that are cancelled at the end.
+_CLEANUP_S = 60.0
+# Automatic garbage collection would run finalizers at times that differ between runs.
+_TURNS_PER_COLLECTION, _TURNS_PER_FULL_COLLECTION = 100, 50_000
+_LISTED_TASKS_MAX = 20
+_REAL_IO = """
+    add_reader add_writer connect_accepted_socket connect_read_pipe connect_write_pipe
+    create_connection create_datagram_endpoint create_server create_unix_connection
+    create_unix_server getaddrinfo getnameinfo sock_accept sock_connect sock_recv sock_recv_into
+    sock_recvfrom sock_recvfrom_into sock_sendall sock_sendfile sock_sendto subprocess_exec
+    subprocess_shell
+""".split()  # noqa: SIM905
+
+
+class SimulationError(RuntimeError):
+    """Raised if code in `Simulation.run` cannot finish, or uses a real socket, process or thread.
+
+    It is not a `DynakvError`, so that an application does not take it for a fault of the cluster.
+    """
+
+
+def refuse_real_io(what: str) -> NoReturn:
+    """Raise the error for an operation outside the simulation."""
+    raise SimulationError(
+        f"{what} needs a real socket or process, which a simulation cannot control; replace that "
+        "service by an object in the test, or call an ASGI application through httpx.ASGITransport"
+    )
+
+
+@dataclass(frozen=True)
+class LoopOptions:
+    """What a loop needs of its simulation and of the caller of `Simulation.run`."""
+
+    native: _core.Simulation
+    connector: Connector
+    has_actions: Callable[[], bool]
+    """Whether a callback of `Simulation.at` is pending, which might wake a task."""
+    timeout: float
+    inlines_threads: bool
+    interrupted: threading.Event
+
+
+class _Future(asyncio.Future[Any]):
+    """Hashed by creation order, so that sets of futures iterate alike in each run."""
+
+    def __init__(self, *, loop: SimLoop) -> None:
+        self._number = next(loop.numbers)
+        super().__init__(loop=loop)
+
+    def __hash__(self) -> int:
+        return self._number
+
+
+class _Task(asyncio.Task[Any]):
+    """The same for tasks; a `TaskGroup` cancels them in the order of its set."""
+
+    def __init__(self, loop: Any, coroutine: Any, **options: Any) -> None:
+        self._number: int = next(loop.numbers)
+        super().__init__(coroutine, loop=loop, **options)
+
+    def __hash__(self) -> int:
+        return self._number
+
+
+class _Selector(selectors.SelectSelector):
+    def __init__(self, wait: Callable[[float | None], None]) -> None:
+        super().__init__()
+        self._wait = wait
+
+    def select(self, timeout: float | None = None) -> list[Any]:
+        self._wait(timeout)
+        return []
+
+
+class SimLoop(asyncio.SelectorEventLoop):
+    """The loop of `Simulation.run`."""
+
+    def __init__(self, options: LoopOptions) -> None:
+        self._options, self._native = options, options.native
+        self.dynakv_connector = options.connector
+        self.numbers = itertools.count()
+        self.wakeups: list[SimWakeup] = []
+        self._ends_at = self._native.now + options.timeout
+        self._turns = self._busy_turns = 0
+        self._thread = threading.current_thread()
+        self._older_threads = set(threading.enumerate())
+        self._intruder: str | None = None
+        super().__init__(_Selector(self._wait))
+        self.set_task_factory(_Task)
+
+    def time(self) -> float:
+        return self._native.now
+
+    def create_future(self) -> asyncio.Future[Any]:
+        return _Future(loop=self)
+
+    def call_soon_threadsafe(
+        self, callback: Callable[[*Ts], object], *args: *Ts, context: Context | None = None
+    ) -> asyncio.Handle:
+        if threading.current_thread() is not self._thread:
+            self._intruder = threading.current_thread().name
+        return super().call_soon_threadsafe(callback, *args, context=context)
+
+    def run_in_executor(
+        self, executor: Any, func: Callable[[*Ts], R], *args: *Ts
+    ) -> asyncio.Future[R]:
+        if not self._options.inlines_threads:
+            raise SimulationError(
+                "asyncio.to_thread and run_in_executor need a real thread, whose timing a "
+                "simulation cannot control; with inline_threads=True, they call directly"
+            )
+
+        async def call() -> R:
+            return func(*args)
+
+        return self.create_task(call())
+
+    def cancel_tasks(self) -> None:
+        """Cancel the remaining tasks, oldest first, and wait for them."""
+        self._ends_at = self.time() + _CLEANUP_S
+        while tasks := sorted(asyncio.all_tasks(self), key=hash):
+            for task in tasks:
+                task.cancel()
+            self.run_until_complete(asyncio.wait(tasks))
+
+    def _wait(self, timeout: float | None) -> None:
+        self._check_can_continue(timeout)
+        self._turns += 1
+        if self._turns % _TURNS_PER_COLLECTION == 0:
+            gc.collect(0 if self._turns % _TURNS_PER_FULL_COLLECTION else 2)
+        self._busy_turns = self._busy_turns + 1 if timeout == 0 else 0
+        if timeout != 0:
+            self._native.run_until_woken(min(timeout or _SLICE_S, _SLICE_S))
+        elif self._busy_turns > _FREE_TURNS:
+            self._native.run_for(_TURN_S)
+        for wakeup in self.wakeups:
+            wakeup.drain()
+
+    def _check_can_continue(self, timeout: float | None) -> None:
+        if self._options.interrupted.is_set():
+            self._options.interrupted.clear()
+            raise KeyboardInterrupt
+        if self._intruder is not None:
+            thread, self._intruder = self._intruder, None
+            raise SimulationError(
+                f"the thread {thread!r} has called into the event loop; a simulation cannot "
+                "control the timing of real threads, so use a task instead"
+            )
+        if self.time() > self._ends_at:
+            self._ends_at = self.time() + _CLEANUP_S
+            self._raise_stuck(
+                f"the code has not finished within {self._options.timeout:g} virtual seconds; "
+                "if it needs longer, raise the timeout of Simulation.run"
+            )
+        is_idle = timeout is None and not any(each.has_waiters for each in self.wakeups)
+        if is_idle and not self._options.has_actions():
+            self._raise_stuck(
+                f"deadlock at {self.time():.3f} virtual seconds: every task waits, and no timer or "
+                "request is pending"
+            )
+
+    def _raise_stuck(self, reason: str) -> NoReturn:
+        tasks = sorted(asyncio.all_tasks(self), key=hash)
+        lines = [reason, *(f"  {_position(task)}" for task in tasks[:_LISTED_TASKS_MAX])]
+        if len(tasks) > _LISTED_TASKS_MAX:
+            lines.append(f"  and {len(tasks) - _LISTED_TASKS_MAX:,} more tasks")
+        if new := [each.name for each in threading.enumerate() if each not in self._older_threads]:
+            lines.append(f"A simulation does not wait for real threads, such as {new[0]!r}.")
+        raise SimulationError("\n".join(lines))
+
+
+def _refusing(name: str) -> Callable[..., NoReturn]:
+    return lambda *_, **__: refuse_real_io(f"loop.{name}()")
+
+
+for _name in _REAL_IO:
+    setattr(SimLoop, _name, _refusing(_name))
+
+
+def _frames(coroutine: Coroutine[Any, Any, Any] | object) -> Iterator[Any]:
+    while (frame := getattr(coroutine, "cr_frame", None)) is not None:
+        yield frame
+        coroutine = getattr(coroutine, "cr_await", None)
+
+
+def _position(task: asyncio.Task[Any]) -> str:
+    """Say where a task waits, in the innermost coroutine that is not a library's."""
+    frames = list(_frames(task.get_coro()))
+    libraries = ("asyncio.", "anyio.", "dynakv._")
+    own = [it for it in frames if not it.f_globals.get("__name__", "").startswith(libraries)]
+    if not frames:
+        return repr(task)
+    frame = (own or frames)[-1]
+    return f"{frame.f_code.co_qualname} waits at {frame.f_code.co_filename}:{frame.f_lineno}"
+
+
+class SimWakeup(Wakeup):
+    """Wakes the tasks of one simulated client."""
+
+    _loop: SimLoop
+
+    @property
+    def has_waiters(self) -> bool:
+        return bool(self._waiting)
+
+    async def run_blocking(self, work: Callable[[], R]) -> R:
+        return work()
+
+    def _listen(self) -> None:
+        self._loop.wakeups.append(self)
+
+    def _stop_listening(self) -> None:
+        self._loop.wakeups.remove(self)
+
+    def _set_guard(self) -> None:
+        """No wake-up can be lost."""
