@@ -30,13 +30,15 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import functools
 import inspect
 import os
 import random
 import secrets
 import shlex
+import unittest
 import zlib
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -60,9 +62,10 @@ __all__ = [
 _SHOWN_EVENTS = 10  # of the trace, when a test fails
 
 # Of the marker, beside the arguments of the cluster and the simulation.
-_OWN_ARGUMENTS = {"single_partition", "seeds", "faults", "inline_threads", "run_timeout"}
+_RUN_ARGUMENTS = {"seeds", "faults", "inline_threads", "run_timeout"}
 _SEEDS_MAX = 1_000_000
 
+_FUNCTION = pytest.StashKey[Callable[..., object]]()
 _SEED = pytest.StashKey[int]()
 _SIMULATION = pytest.StashKey["dynakv.Simulation"]()
 
@@ -184,8 +187,14 @@ def dynakv_sim(request: pytest.FixtureRequest, dynakv_seed: int) -> Iterator[dyn
 
 
 @pytest.fixture
-def dynakv_async_sim(dynakv_sim: dynakv.Simulation) -> dynakv.Simulation:
+def dynakv_async_sim(
+    request: pytest.FixtureRequest, dynakv_sim: dynakv.Simulation
+) -> dynakv.Simulation:
     """Return ``dynakv_sim``. An async test that uses this fixture runs in its virtual time."""
+    if isinstance(request.instance, unittest.TestCase):
+        raise pytest.UsageError(
+            "unittest runs its tests itself; use dynakv_sim, and sim.run(main())"
+        )
     return dynakv_sim
 
 
@@ -211,21 +220,45 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any, None]:
+    """Note the test function before pytest-asyncio wraps it."""
+    if isinstance(item, pytest.Function) and "dynakv_async_sim" in item.fixturenames:
+        item.stash[_FUNCTION] = getattr(*_place_of_function(item))
+    yield
+
+
+@pytest.hookimpl(hookwrapper=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, Any, None]:
     """Run an async test of a simulation in virtual time, whichever plugin has claimed it."""
-    original = pyfuncitem.obj
-    if "dynakv_async_sim" in pyfuncitem.fixturenames:
-        test = inspect.unwrap(original, stop=inspect.iscoroutinefunction)
-        if inspect.iscoroutinefunction(test):
-            simulation, marked = pyfuncitem.stash[_SIMULATION], _marked(pyfuncitem)
-            options = {"inline_threads": marked.get("inline_threads", False)}
-            if "run_timeout" in marked:
-                options["timeout"] = marked["run_timeout"]
-            pyfuncitem.obj = lambda **arguments: simulation.run(test(**arguments), **options)
-    elif _needs_an_event_loop(pyfuncitem):
-        pyfuncitem.obj = lambda **arguments: asyncio.run(original(**arguments))
-    yield
-    pyfuncitem.obj = original
+    with pytest.MonkeyPatch.context() as patch:
+        if _FUNCTION in pyfuncitem.stash:
+            patch.setattr(*_place_of_function(pyfuncitem), _in_virtual_time(pyfuncitem))
+        elif _needs_an_event_loop(pyfuncitem):
+            test = pyfuncitem.obj
+            patch.setattr(pyfuncitem, "obj", lambda **given: asyncio.run(test(**given)))
+        yield
+
+
+def _place_of_function(item: pytest.Function) -> tuple[object, str]:
+    """Hypothesis calls the test function from a wrapper of its own."""
+    hypothesis = getattr(item.obj, "hypothesis", None)
+    return (item, "obj") if hypothesis is None else (hypothesis, "inner_test")
+
+
+def _in_virtual_time(item: pytest.Item) -> Callable[..., object]:
+    test, simulation, marked = item.stash[_FUNCTION], item.stash[_SIMULATION], _marked(item)
+    options = {"inline_threads": marked.get("inline_threads", False)}
+    if "run_timeout" in marked:
+        from dynakv._common.arguments import LIFETIME_MAX_S, as_seconds
+
+        options["timeout"] = as_seconds("run_timeout", marked["run_timeout"], most=LIFETIME_MAX_S)
+
+    @functools.wraps(test)
+    def call(*arguments: Any, **given: Any) -> object:
+        result = test(*arguments, **given)
+        return simulation.run(result, **options) if asyncio.iscoroutine(result) else result
+
+    return call
 
 
 def _needs_an_event_loop(item: pytest.Function) -> bool:
@@ -267,7 +300,14 @@ def _arguments(item: pytest.Item) -> tuple[dict[str, Any], dict[str, Any]]:
     of_config = {field.name for field in dataclasses.fields(dynakv.NodeConfig)}
     of_cluster = _keywords(inspect.signature(dynakv.LocalCluster)) | of_config
     of_simulation = _keywords(inspect.signature(dynakv.Simulation))
-    unknown = marker.kwargs.keys() - of_cluster - of_simulation - _OWN_ARGUMENTS
+    unknown = marker.kwargs.keys() - of_cluster - of_simulation - {"single_partition"}
+    if "dynakv_sim" in getattr(item, "fixturenames", ()):
+        unknown -= _RUN_ARGUMENTS
+    elif unused := unknown & _RUN_ARGUMENTS:
+        raise pytest.UsageError(
+            f"{item.nodeid}: {', '.join(sorted(unused))} in the dynakv marker needs the fixture "
+            "dynakv_sim or dynakv_async_sim"
+        )
     if unknown:
         raise pytest.UsageError(
             f"{item.nodeid}: the dynakv marker does not accept {', '.join(sorted(unknown))}; use "

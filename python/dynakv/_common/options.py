@@ -14,7 +14,7 @@ from dynakv import _core
 from dynakv._common.arguments import ADDRESS_BYTES_MAX, Seconds, as_seconds, check_number, utf8
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, RequestTimeout
-from dynakv._common.sources import Clock, steady_clocks
+from dynakv._common.sources import Clock, first_reading, steady_clocks
 
 Quorum = int | Literal["quorum", "all", "local_quorum", "each_quorum"]
 ReadRepair = Literal["off", "background", "blocking"]
@@ -193,7 +193,7 @@ def check_read_repair(mode: object, *, optional: bool = False) -> None:
         raise ConfigError(f'read_repair is {mode!r}; use "off", "background" or "blocking"')
 
 
-# The end by each clock. None stands for the clocks of simulations that are created in the block.
+# The end by each clock. Under None, the seconds for a simulation that is created in the block.
 _deadline: ContextVar[dict[Clock | None, float] | None] = ContextVar(
     "dynakv_deadline", default=None
 )
@@ -229,12 +229,16 @@ def deadline(timeout: Seconds) -> Iterator[None]:
     ends: dict[Clock | None, float] = {clock: clock() + seconds for clock in steady_clocks()}
     ends[None] = seconds
     if outer := _deadline.get():
-        ends = {clock: min(end, outer.get(clock, outer[None])) for clock, end in ends.items()}
+        ends = {clock: min(end, _end_by(clock, outer)) for clock, end in ends.items()}
     token = _deadline.set(ends)
     try:
         yield
     finally:
         _deadline.reset(token)
+
+
+def _end_by(clock: Clock | None, ends: dict[Clock | None, float]) -> float:
+    return ends[clock] if clock is None or clock in ends else first_reading(clock) + ends[None]
 
 
 def time_left(default: float, clock: Clock = monotonic) -> float:
@@ -248,7 +252,7 @@ def time_left(default: float, clock: Clock = monotonic) -> float:
     ends = _deadline.get()
     if ends is None:
         return default
-    left = ends.get(clock, ends[None]) - clock()
+    left = _end_by(clock, ends) - clock()
     if left <= 0:
         raise RequestTimeout("the deadline() block has expired; the request was not sent")
     return min(default, left)

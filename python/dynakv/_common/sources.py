@@ -28,7 +28,8 @@ class Sources:
 
 REAL = Sources(monotonic, SystemRandom())
 _current = ContextVar("dynakv_sources", default=REAL)
-_virtual_clocks: weakref.WeakSet[Clock] = weakref.WeakSet()
+# With the time at which each was registered.
+_virtual_clocks: weakref.WeakKeyDictionary[Clock, float] = weakref.WeakKeyDictionary()
 _virtual_clocks_lock = threading.Lock()
 
 
@@ -53,9 +54,14 @@ def random_bits(count: int) -> int:
 
 
 def register_virtual_clock(clock: Clock) -> None:
-    """Have `steady_clocks` include this clock while it exists. It must begin at zero."""
+    """Have `steady_clocks` include this clock while it exists."""
     with _virtual_clocks_lock:
-        _virtual_clocks.add(clock)
+        _virtual_clocks[clock] = clock()
+
+
+def first_reading(clock: Clock) -> float:
+    """Return the time at which a virtual clock was registered."""
+    return _virtual_clocks[clock]
 
 
 def steady_clocks() -> list[Clock]:

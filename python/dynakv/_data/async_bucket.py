@@ -215,9 +215,10 @@ class AsyncKeyOperations(BucketBase[V]):
     def _changes(self, watch: Watch, key: bytes, options: OptionArguments) -> Steps[GetResult[V]]:
         with watch:
             while True:
-                batch = self._start_get((key,), self._merged(options), self._wakeup.next_tag())
+                batch = self._start_peek((key,), self._merged(options), self._wakeup.next_tag())
                 yield batch
                 found = self._got(key, batch.take_get())
+                self._hand_over((found,))
                 if watch.is_new(found):
                     yield found
                 yield watch.start_wait(found, self._wakeup.next_tag())

@@ -7,6 +7,7 @@ results would then seem to be complete.
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import AsyncGenerator, Callable, Iterator
 from typing import Any, TypeVar
 
@@ -20,8 +21,8 @@ Steps = Iterator[_core.Batch | R]
 class AsyncResults(AsyncGenerator[R, None]):
     """Waits for each batch among `steps`, and yields the other items.
 
-    After a cancellation, it waits for the same batch again, so the steps must only read. With
-    `restart`, it instead cancels the batch, drops the steps, and continues with new ones.
+    After a cancellation, it waits for the same batch again, so the steps must only read. If that
+    batch has no deadline, it drops the steps instead, which ends the wait, and calls `restart`.
     """
 
     def __init__(
@@ -37,7 +38,7 @@ class AsyncResults(AsyncGenerator[R, None]):
         try:
             while True:
                 if self._batch is not None:
-                    await self._wakeup.finished(self._batch, cancels=self._restart is not None)
+                    await self._wakeup.finished(self._batch, cancels=False)
                     self._batch = None
                 step = next(self._steps)
                 if not isinstance(step, _core.Batch):
@@ -46,7 +47,7 @@ class AsyncResults(AsyncGenerator[R, None]):
         except StopIteration:
             raise StopAsyncIteration from None
         except asyncio.CancelledError:
-            if self._restart is not None:
+            if self._restart and self._batch and self._batch.timeout == math.inf:
                 self._steps, self._batch = self._restart(), None
             raise
         except BaseException:

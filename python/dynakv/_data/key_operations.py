@@ -295,7 +295,7 @@ class KeyOperations(BucketMany[V]):
                 found = self.get(key, **options)
                 if watch.is_new(found):
                     yield found
-                watch.start_wait(found, 0).wait()
+                self._connection.wait_for_change(watch.start_wait(found, 0))
 
     def counter(self, key: Key) -> Counter:
         """Return a handle on the counter under a key. The bucket must be ``crdt`` or ``strong``."""

@@ -116,6 +116,10 @@ class Connection:
         """Return the seconds that a request may take; raises when a block's deadline is over."""
         return time_left(default, self.sources.steady_clock)
 
+    def wait_for_change(self, wait: _core.Batch) -> None:
+        """Block until the wait of a watch has ended, which may be never."""
+        wait.wait()
+
     def backoff(self, attempt: int) -> float:
         """Return the seconds to wait after a conflict; random, so that rivals separate."""
         return self.sources.random.uniform(0, min(0.2, 0.005 * 2 ** min(attempt, 6)))

@@ -120,11 +120,7 @@ class LocalCluster(ClusterWaits):
                 f"tls is {tls!r}; use True to have the cluster generate certificates"
             )
         patience = as_seconds("start_timeout", start_timeout)
-        if running_connector():
-            raise ConfigError(
-                "real nodes cannot start inside Simulation.run, where connect() and "
-                "connect_async() reach the simulated cluster"
-            )
+        _refuse_in_simulation()
         self._mode = mode
         self._owner_pid = os.getpid()
         self._clients: weakref.WeakSet[Client | AsyncClient] = weakref.WeakSet()
@@ -242,6 +238,7 @@ class LocalCluster(ClusterWaits):
         **arguments
             See `dynakv.connect`.
         """
+        _refuse_in_simulation()
         client = connect(self._contact_points(via), **self._asking(via, arguments))
         self._clients.add(client)
         return client
@@ -251,6 +248,7 @@ class LocalCluster(ClusterWaits):
         self, via: int | None = None, **arguments: Unpack[ConnectArguments]
     ) -> AsyncClient:
         """Connect a new asyncio client on the running event loop; see `client`."""
+        _refuse_in_simulation()
         client = await connect_async(self._contact_points(via), **self._asking(via, arguments))
         self._clients.add(client)
         return client
@@ -414,3 +412,11 @@ class LocalCluster(ClusterWaits):
     def __repr__(self) -> str:
         up = sum(self.running)
         return f"<LocalCluster {up} of {len(self._nodes)} nodes up, mode={self._mode!r}>"
+
+
+def _refuse_in_simulation() -> None:
+    if running_connector():
+        raise ConfigError(
+            "real nodes cannot be used inside Simulation.run, where connect() and connect_async() "
+            "reach the simulated cluster"
+        )

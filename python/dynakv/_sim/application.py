@@ -15,7 +15,8 @@ from contextlib import contextmanager
 from typing import Any, TypeVar, cast
 
 from dynakv._common.sources import Sources, using
-from dynakv._sim.event_loop import LoopOptions, SimLoop, SimulationError, refuse_real_io
+from dynakv._sim.event_loop import LoopOptions, SimLoop, SimulationError, running_sim_loop
+from dynakv._sim.ordered_set import OrderedSet
 
 R = TypeVar("R")
 
@@ -41,27 +42,26 @@ def run_application(main: Coroutine[Any, Any, R], options: LoopOptions, sources:
 def _run(main: Coroutine[Any, Any, R], options: LoopOptions, sources: Sources) -> R:
     _forbid_blocking_sockets()
     with (
-        _inline_anyio_threads(),
+        _adapted_anyio(),
         _seeded_random(sources.random.getrandbits(64)),
         _without_automatic_gc(),
         using(sources),
         asyncio.Runner(loop_factory=lambda: SimLoop(options)) as runner,
     ):
+        loop = cast(SimLoop, runner.get_loop())
         try:
             return runner.run(main)
         finally:
-            cast(SimLoop, runner.get_loop()).cancel_tasks()
-
-
-def _is_simulating() -> bool:
-    return isinstance(asyncio._get_running_loop(), SimLoop)
+            loop.cancel_tasks()
+            if loop.refusal is not None and not isinstance(sys.exception(), KeyboardInterrupt):
+                raise loop.refusal
 
 
 @functools.cache  # an audit hook cannot be removed
 def _forbid_blocking_sockets() -> None:
     def audit(event: str, _: object) -> None:
-        if event in _SOCKET_EVENTS and _is_simulating():
-            refuse_real_io(f"{event}()")
+        if event in _SOCKET_EVENTS and (loop := running_sim_loop()):
+            loop.refuse_real_io(f"{event}()")
 
     sys.addaudithook(audit)
 
@@ -88,25 +88,34 @@ def _without_automatic_gc() -> Iterator[None]:
 
 
 @contextmanager
-def _inline_anyio_threads() -> Iterator[None]:
-    """Starlette and FastAPI pass each ``def`` endpoint and dependency to anyio's threads."""
+def _adapted_anyio() -> Iterator[None]:
+    """Starlette and FastAPI pass each ``def`` endpoint and dependency to anyio's threads.
+
+    anyio also cancels the children of a scope in the order of their addresses.
+    """
     try:
         to_thread: Any = importlib.import_module("anyio.to_thread")
-    except ImportError:
-        to_thread = None
-    if to_thread is None:
+        scope: Any = importlib.import_module("anyio._backends._asyncio").CancelScope
+    except (ImportError, AttributeError):
+        scope = None
+    if scope is None:
         yield
         return
-    original = to_thread.run_sync
+    run_in_thread, initialize = to_thread.run_sync, scope.__init__
 
     async def run_sync(func: Callable[..., Any], *args: Any, **options: Any) -> Any:
-        if not _is_simulating():
-            return await original(func, *args, **options)
+        if running_sim_loop() is None:
+            return await run_in_thread(func, *args, **options)
         await asyncio.sleep(0)
         return contextvars.copy_context().run(func, *args)
 
-    to_thread.run_sync = run_sync
+    def initialize_ordered(self: Any, *args: Any, **options: Any) -> None:
+        initialize(self, *args, **options)
+        if running_sim_loop() and hasattr(self, "_child_scopes"):
+            self._child_scopes = OrderedSet({})
+
+    to_thread.run_sync, scope.__init__ = run_sync, initialize_ordered
     try:
         yield
     finally:
-        to_thread.run_sync = original
+        to_thread.run_sync, scope.__init__ = run_in_thread, initialize

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from dynakv import _core
 from dynakv._admin.bucket_changes import ask_any_node
 from dynakv._client.opening import Terms
+from dynakv._client.simulated import running_connector
 from dynakv._common.exceptions import DynakvError, NoNodesAvailable
 from dynakv._data.flows import Flow
 from dynakv._data.requests import Connection
-from dynakv._sim.event_loop import SimulationError, SimWakeup
+from dynakv._sim.event_loop import SimulationError, SimWakeup, running_sim_loop
 from dynakv._sim.sim_client import AsyncSimClient, SimClient
 
 if TYPE_CHECKING:
@@ -21,6 +23,26 @@ if TYPE_CHECKING:
 _CONNECT_TIME = 0.02  # virtual seconds in which a new client has dialled
 # A client of `Simulation.client` is one session. Its number is beyond those of other flows.
 _FLOW = Flow(lambda _: None, 1 << 62)
+
+
+@dataclass(frozen=True, kw_only=True)
+class _SimConnection(Connection):
+    """A blocking call keeps the event loop from checking its limits, so this does it."""
+
+    sim: Simulation
+
+    def time_left(self, default: float) -> float:
+        _check_limits()
+        return super().time_left(default)
+
+    def wait_for_change(self, wait: _core.Batch) -> None:
+        while not self.sim.run_until(lambda: wait.done, timeout=1):
+            _check_limits()
+
+
+def _check_limits() -> None:
+    if loop := running_sim_loop():
+        loop.check_limits()
 
 
 class Connections:
@@ -42,7 +64,7 @@ class Connections:
 
     async def client_async(self, name: str, terms: Terms) -> AsyncSimClient:
         """See `Simulation.client_async`."""
-        if getattr(asyncio.get_running_loop(), "dynakv_connector", None) is not self:
+        if running_connector() is not self:
             raise SimulationError(
                 "a simulation's async clients need its own event loop; use sim.run(main()), or the "
                 "pytest fixture dynakv_async_sim"
@@ -104,7 +126,7 @@ class Connections:
             retry = (terms.retry.attempts, terms.retry.pause_s) if terms.retry else None
             index = sim._native.add_client(terms.prefer or "", retry)
             sim._hosts.add_client(name)
-        connection = Connection(
+        connection = _SimConnection(
             sim._native.client(index),
             terms.options.timeout_s or sim._setup.timeout,
             terms.window,
@@ -113,6 +135,7 @@ class Connections:
             sources=sim._sources,
             numbers=sim._numbers,
             loses_notices=sim._setup.is_hostile,
+            sim=sim,
         )
         terms.set_up(client, connection)
         client._is_owner = True

@@ -10,7 +10,9 @@ import asyncio
 import gc
 import itertools
 import selectors
+import sys
 import threading
+import weakref
 from collections.abc import Callable, Coroutine, Iterator
 from contextvars import Context
 from dataclasses import dataclass
@@ -19,6 +21,7 @@ from typing import Any, NoReturn, TypeVar, TypeVarTuple
 from dynakv import _core
 from dynakv._client.simulated import Connector
 from dynakv._data.loop import Wakeup
+from dynakv._sim.ordered_set import OrderedSet
 
 R = TypeVar("R")
 Ts = TypeVarTuple("Ts")
@@ -48,12 +51,10 @@ class SimulationError(RuntimeError):
     """
 
 
-def refuse_real_io(what: str) -> NoReturn:
-    """Raise the error for an operation outside the simulation."""
-    raise SimulationError(
-        f"{what} needs a real socket or process, which a simulation cannot control; replace that "
-        "service by an object in the test, or call an ASGI application through httpx.ASGITransport"
-    )
+def running_sim_loop() -> SimLoop | None:
+    """Return the running loop if it is a simulation's."""
+    loop = asyncio._get_running_loop()
+    return loop if isinstance(loop, SimLoop) else None
 
 
 @dataclass(frozen=True)
@@ -83,12 +84,16 @@ class _Future(asyncio.Future[Any]):
 class _Task(asyncio.Task[Any]):
     """The same for tasks; a `TaskGroup` cancels them in the order of its set."""
 
-    def __init__(self, loop: Any, coroutine: Any, **options: Any) -> None:
+    def __init__(self, coroutine: Any, *, loop: Any, **options: Any) -> None:
         self._number: int = next(loop.numbers)
         super().__init__(coroutine, loop=loop, **options)
 
     def __hash__(self) -> int:
         return self._number
+
+
+def _new_task(loop: Any, coroutine: Any, **options: Any) -> _Task:
+    return _Task(coroutine, loop=loop, **options)
 
 
 class _Selector(selectors.SelectSelector):
@@ -111,11 +116,35 @@ class SimLoop(asyncio.SelectorEventLoop):
         self.wakeups: list[SimWakeup] = []
         self._ends_at = self._native.now + options.timeout
         self._turns = self._busy_turns = 0
+        self._is_ending = False
         self._thread = threading.current_thread()
         self._older_threads = set(threading.enumerate())
-        self._intruder: str | None = None
+        self._overdue = (
+            f"the code has not finished within {options.timeout:g} virtual seconds; if it needs "
+            "longer, raise the timeout of Simulation.run, or run_timeout in the dynakv marker"
+        )
+        #: The first use of the real world. It fails the run even if the application catches it.
+        self.refusal: SimulationError | None = None
         super().__init__(_Selector(self._wait))
-        self.set_task_factory(_Task)
+        self._asyncgens: OrderedSet[object] = OrderedSet(weakref.WeakKeyDictionary())
+        self.set_task_factory(None)
+
+    def set_task_factory(self, factory: Any) -> None:
+        if sys.version_info >= (3, 12) and factory is asyncio.eager_task_factory:
+            factory = asyncio.create_eager_task_factory(_Task)
+        super().set_task_factory(factory or _new_task)
+
+    def refuse_real_io(self, what: str) -> NoReturn:
+        """Raise the error for an operation outside the simulation."""
+        raise self._refused(
+            f"{what} needs a real socket or process, which a simulation cannot control; replace "
+            "that service by an object, or call an ASGI application through httpx.ASGITransport"
+        )
+
+    def _refused(self, message: str) -> SimulationError:
+        error = SimulationError(message)
+        self.refusal = self.refusal or error
+        return error
 
     def time(self) -> float:
         return self._native.now
@@ -127,14 +156,17 @@ class SimLoop(asyncio.SelectorEventLoop):
         self, callback: Callable[[*Ts], object], *args: *Ts, context: Context | None = None
     ) -> asyncio.Handle:
         if threading.current_thread() is not self._thread:
-            self._intruder = threading.current_thread().name
+            self._refused(
+                f"the thread {threading.current_thread().name!r} has called into the event loop; a "
+                "simulation cannot control the timing of real threads, so use a task instead"
+            )
         return super().call_soon_threadsafe(callback, *args, context=context)
 
     def run_in_executor(
         self, executor: Any, func: Callable[[*Ts], R], *args: *Ts
     ) -> asyncio.Future[R]:
         if not self._options.inlines_threads:
-            raise SimulationError(
+            raise self._refused(
                 "asyncio.to_thread and run_in_executor need a real thread, whose timing a "
                 "simulation cannot control; with inline_threads=True, they call directly"
             )
@@ -147,6 +179,8 @@ class SimLoop(asyncio.SelectorEventLoop):
     def cancel_tasks(self) -> None:
         """Cancel the remaining tasks, oldest first, and wait for them."""
         self._ends_at = self.time() + _CLEANUP_S
+        self._overdue = f"tasks still run {_CLEANUP_S:g} virtual seconds after their cancellation"
+        self._is_ending = True
         while tasks := sorted(asyncio.all_tasks(self), key=hash):
             for task in tasks:
                 task.cancel()
@@ -165,22 +199,18 @@ class SimLoop(asyncio.SelectorEventLoop):
         for wakeup in self.wakeups:
             wakeup.drain()
 
-    def _check_can_continue(self, timeout: float | None) -> None:
+    def check_limits(self) -> None:
+        """Raise if the run was interrupted, or has reached its timeout."""
         if self._options.interrupted.is_set():
             self._options.interrupted.clear()
             raise KeyboardInterrupt
-        if self._intruder is not None:
-            thread, self._intruder = self._intruder, None
-            raise SimulationError(
-                f"the thread {thread!r} has called into the event loop; a simulation cannot "
-                "control the timing of real threads, so use a task instead"
-            )
         if self.time() > self._ends_at:
-            self._ends_at = self.time() + _CLEANUP_S
-            self._raise_stuck(
-                f"the code has not finished within {self._options.timeout:g} virtual seconds; "
-                "if it needs longer, raise the timeout of Simulation.run"
-            )
+            self._raise_stuck(self._overdue)
+
+    def _check_can_continue(self, timeout: float | None) -> None:
+        if self.refusal is not None and not self._is_ending:
+            raise self.refusal
+        self.check_limits()
         is_idle = timeout is None and not any(each.has_waiters for each in self.wakeups)
         if is_idle and not self._options.has_actions():
             self._raise_stuck(
@@ -199,7 +229,7 @@ class SimLoop(asyncio.SelectorEventLoop):
 
 
 def _refusing(name: str) -> Callable[..., NoReturn]:
-    return lambda *_, **__: refuse_real_io(f"loop.{name}()")
+    return lambda loop, *_, **__: loop.refuse_real_io(f"loop.{name}()")
 
 
 for _name in _REAL_IO:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable
+from dataclasses import dataclass, field
 from random import Random
-from typing import TYPE_CHECKING, Literal, get_args
+from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
 
+from dynakv import _core
 from dynakv._common.exceptions import ConfigError
 
 if TYPE_CHECKING:
@@ -15,7 +17,6 @@ if TYPE_CHECKING:
 FaultKind = Literal["crash", "power loss", "pause", "slow", "partition", "hold"]
 KINDS: tuple[FaultKind, ...] = get_args(FaultKind)
 
-_Remedy = Callable[[], None]
 # The shortest fault and the shortest gap, as parts of the longest fault. Requests take about a
 # millisecond, so even a short test meets a fault.
 _SHORTEST, _SHORTEST_GAP = 1e-3, 1e-4
@@ -30,75 +31,90 @@ def checked_kinds(kinds: FaultKind | Iterable[FaultKind]) -> list[FaultKind]:
     return [kind for kind in KINDS if kind in given]
 
 
+class Fault(NamedTuple):
+    """A lasting fault of a host, or of the link from it to `peer`."""
+
+    kind: Literal["down", "paused", "slow", "blocked"]
+    host: int
+    peer: int = -1
+
+
+@dataclass
+class FaultLedger:
+    """The faults in effect. The end of a random one must leave those of the test."""
+
+    own: set[Fault] = field(default_factory=set)
+    random: list[Fault] = field(default_factory=list)
+
+    def end_random(self, native: _core.Simulation) -> None:
+        ending, self.random = self.random, []
+        for kind, host, peer in ending:
+            if kind == "blocked":
+                self._unblock(native, host, peer)
+            elif Fault(kind, host) in self.own:
+                continue
+            elif kind == "slow":
+                native.slow(host, 1)
+            else:
+                (native.restart if kind == "down" else native.resume)(host)
+
+    def _unblock(self, native: _core.Simulation, one: int, other: int) -> None:
+        ways = [way for way in ((one, other), (other, one)) if Fault("blocked", *way) in self.own]
+        if len(ways) < 2:
+            native.mend([one], [other])
+        if len(ways) == 1:
+            native.partition([ways[0][0]], [ways[0][1]], True)  # noqa: FBT003
+
+
 class RandomFaults:
-    """Begins a fault, ends it, waits, and begins the next."""
+    """Begins a fault, ends it, waits, and begins the next, until `is_stopped` is set."""
 
     def __init__(
         self, sim: SimFaults, kinds: list[FaultKind], longest: float, random: Random
     ) -> None:
         self._sim, self._kinds, self._longest, self._random = sim, kinds, longest, random
-        self._remedy: _Remedy | None = None
-        self._is_stopped = False
-        self._wait_for_next()
-
-    def stop(self) -> None:
-        """End the present fault, and begin no other."""
-        self._is_stopped = True
+        self.is_stopped = False
         self._end()
 
     def _span(self, shortest: float, longest: float) -> float:
         """Each order of magnitude is equally likely."""
         return math.exp(self._random.uniform(math.log(shortest), math.log(longest)))
 
-    def _wait_for_next(self) -> None:
-        if not self._is_stopped:
-            self._sim._schedule_in(self._longest * self._span(_SHORTEST_GAP, 0.5), self._begin)
-
     def _begin(self) -> None:
-        if self._is_stopped:
-            return
-        seconds = self._longest * self._span(_SHORTEST, 1)
-        self._remedy = self._inject(self._random.choice(self._kinds), seconds)
-        self._sim._schedule_in(seconds, self._end)
+        if not self.is_stopped:
+            seconds = self._longest * self._span(_SHORTEST, 1)
+            self._sim._faults.random = self._inject(self._random.choice(self._kinds), seconds)
+            self._sim._schedule_in(seconds, self._end)
 
     def _end(self) -> None:
-        remedy, self._remedy = self._remedy, None
-        if remedy is not None:
-            remedy()
-        self._wait_for_next()
+        if not self.is_stopped:
+            self._sim._faults.end_random(self._sim._native)
+            self._sim._schedule_in(self._longest * self._span(_SHORTEST_GAP, 0.5), self._begin)
 
-    def _inject(self, kind: FaultKind, seconds: float) -> _Remedy | None:
-        sim, random = self._sim, self._random
+    def _inject(self, kind: FaultKind, seconds: float) -> list[Fault]:
+        native, random, nodes = self._sim._native, self._random, self._sim._hosts.nodes
+        clients = list(self._sim._hosts.clients.values())
         if kind == "partition":
-            return self._partition()
-        nodes = range(len(sim._hosts.nodes))
+            minority = random.sample(nodes, random.randint(1, max(1, (len(nodes) - 1) // 2)))
+            rest = [node for node in nodes if node not in minority]
+            for client in clients:
+                random.choice((minority, rest)).append(client)
+            native.partition(minority, rest, False)  # noqa: FBT003
+            return [Fault("blocked", one, other) for one in minority for other in rest]
         if kind == "hold":
-            clients = list(sim._hosts.clients)
-            hosts: Sequence[int | str] = clients if clients and random.random() < 0.5 else nodes
-            one = random.choice(hosts)
-            sides: list[list[int | str]] = [[one], [node for node in nodes if node != one]]
-            random.shuffle(sides)
-            sim.hold(sides[0], sides[1], seconds)
-            return None
+            one = random.choice(clients if clients and random.random() < 0.5 else nodes)
+            is_sender = random.random() < 0.5
+            for node in (node for node in nodes if node != one):
+                native.hold(*((one, node) if is_sender else (node, one)), seconds)
+            return []
         node = random.choice(nodes)
-        if sim.nodes[node].state != "running":  # by a fault of the test's own, which must last
-            return None
+        if any(fault.host == node and fault.kind != "blocked" for fault in self._sim._faults.own):
+            return []
         if kind == "pause":
-            sim.pause(node)
-            return lambda: sim.resume(node)
+            native.pause(node)
+            return [Fault("paused", node)]
         if kind == "slow":
-            sim.slow(node, round(self._span(2, _SLOWNESS_MAX)))
-            return lambda: sim.slow(node, 1)
-        sim.crash(node, lose_unsynced=kind == "power loss")
-        return lambda: sim.restart(node)
-
-    def _partition(self) -> _Remedy:
-        sim, random = self._sim, self._random
-        nodes = range(len(sim._hosts.nodes))
-        size = random.randint(1, max(1, (len(nodes) - 1) // 2))
-        minority: list[int | str] = [*sorted(random.sample(nodes, size))]
-        rest: list[int | str] = [node for node in nodes if node not in minority]
-        for client in sim._hosts.clients:
-            random.choice((minority, rest)).append(client)
-        sim.partition(minority, rest)
-        return lambda: sim.mend(minority, rest)
+            native.slow(node, round(self._span(2, _SLOWNESS_MAX)))
+            return [Fault("slow", node)]
+        native.crash(node, kind == "power loss")
+        return [Fault("down", node)]

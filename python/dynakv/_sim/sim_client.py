@@ -134,7 +134,8 @@ class SimClient(Client):
 class AsyncSimClient(AsyncClient):
     """An asyncio client of a simulation; returned by `Simulation.client_async`.
 
-    It supports every operation of `AsyncClient`, and each task has its own session.
+    It supports the operations of `AsyncClient`, and each task has its own session. Simulated nodes
+    have no directories, so they do not answer `AsyncAdmin.backup`; `backup_to` works.
     """
 
     client_name: str

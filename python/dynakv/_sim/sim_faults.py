@@ -13,7 +13,14 @@ from dynakv._common.arguments import Seconds, as_seconds, check_number, check_re
 from dynakv._common.exceptions import ConfigError
 from dynakv._common.sources import Sources
 from dynakv._sim.hosts import Hosts
-from dynakv._sim.random_faults import KINDS, FaultKind, RandomFaults, checked_kinds
+from dynakv._sim.random_faults import (
+    KINDS,
+    Fault,
+    FaultKind,
+    FaultLedger,
+    RandomFaults,
+    checked_kinds,
+)
 from dynakv._sim.sim_client import AsyncSimClient, SimClient, SimNode
 
 Host = int | str | SimClient | AsyncSimClient
@@ -21,11 +28,16 @@ Host = int | str | SimClient | AsyncSimClient
 _LONGEST_FAULT_MIN_S = 0.01
 
 
+def _links(senders: list[int], receivers: list[int]) -> set[Fault]:
+    return {Fault("blocked", *link) for link in itertools.product(senders, receivers)}
+
+
 class SimFaults(ABC):
     """The fault injection methods of `Simulation`."""
 
     _native: _core.Simulation
     _hosts: Hosts
+    _faults: FaultLedger
     _sources: Sources
     _random_faults: RandomFaults | None = None
 
@@ -38,6 +50,8 @@ class SimFaults(ABC):
         self, kinds: FaultKind | Iterable[FaultKind] = KINDS, *, longest: Seconds = 10.0
     ) -> None:
         """Inject random faults, one at a time, until `stop_faults`. The seed determines them.
+
+        Faults that you inject yourself stay in effect.
 
         Parameters
         ----------
@@ -58,8 +72,8 @@ class SimFaults(ABC):
     def stop_faults(self) -> None:
         """End the faults of `start_faults`. Messages that are held back still arrive late."""
         if self._random_faults is not None:
-            self._random_faults.stop()
-        self._random_faults = None
+            self._random_faults.is_stopped = True
+        self._faults.end_random(self._native)
 
     def partition(
         self, a: Host | Iterable[Host], b: Host | Iterable[Host], *, one_way: bool = False
@@ -68,15 +82,20 @@ class SimFaults(ABC):
 
         A host is a node index, a client, or a client's name. Hosts in neither group can reach both.
         """
-        self._native.partition(self._numbers_of(a), self._numbers_of(b), one_way)
+        ones, others = self._numbers_of(a), self._numbers_of(b)
+        self._native.partition(ones, others, one_way)
+        self._faults.own |= _links(ones, others) | (set() if one_way else _links(others, ones))
 
     def mend(self, a: Host | Iterable[Host], b: Host | Iterable[Host]) -> None:
         """Remove all partitions between hosts `a` and hosts `b`, leaving the others in place."""
-        self._native.mend(self._numbers_of(a), self._numbers_of(b))
+        ones, others = self._numbers_of(a), self._numbers_of(b)
+        self._native.mend(ones, others)
+        self._faults.own -= _links(ones, others) | _links(others, ones)
 
     def heal(self) -> None:
         """Remove all partitions."""
         self._native.heal()
+        self._faults.own = {fault for fault in self._faults.own if fault.kind != "blocked"}
 
     def hold(self, a: Host | Iterable[Host], b: Host | Iterable[Host], seconds: Seconds) -> None:
         """Hold back the messages that hosts `a` send to hosts `b` in the next `seconds`.
@@ -90,27 +109,34 @@ class SimFaults(ABC):
     def crash(self, i: int, *, lose_unsynced: bool = False) -> None:
         """Crash a node. With `lose_unsynced`, simulate a power failure that loses unsynced data."""
         self._native.crash(self._node(i), lose_unsynced)
+        self._note_down(i)
 
     def restart(self, i: int) -> None:
         """Restart a node that is down, with the data on its disk."""
         self._native.restart(self._node(i))
+        self._faults.own.discard(Fault("down", self._node(i)))
 
     def wipe(self, i: int) -> None:
         """Crash a node and erase its disk, so that it restarts without its identity or data."""
         self._native.wipe(self._node(i))
+        self._note_down(i)
 
     def pause(self, i: int) -> None:
         """Suspend a node's process until `resume`."""
         self._native.pause(self._node(i))
+        self._faults.own.add(Fault("paused", self._node(i)))
 
     def resume(self, i: int) -> None:
         """Resume a paused node."""
         self._native.resume(self._node(i))
+        self._faults.own.discard(Fault("paused", self._node(i)))
 
     def slow(self, i: int, factor: int) -> None:
         """Slow a node's processing, disk and messages by `factor`; 1 restores normal speed."""
         check_number("factor", factor, 1, 1_000_000)
         self._native.slow(self._node(i), factor)
+        own = self._faults.own
+        (own.discard if factor == 1 else own.add)(Fault("slow", self._node(i)))
 
     def skew(self, i: int, seconds: float) -> None:
         """Offset a node's wall clock by `seconds`; 0 removes the skew."""
@@ -147,6 +173,10 @@ class SimFaults(ABC):
 
     @abstractmethod
     def _schedule_in(self, seconds: float, fn: Callable[[], object]) -> None: ...
+
+    def _note_down(self, i: int) -> None:
+        self._faults.own.discard(Fault("paused", self._node(i)))
+        self._faults.own.add(Fault("down", self._node(i)))
 
     def _node(self, i: int) -> int:
         """Return the host of the node with this index."""

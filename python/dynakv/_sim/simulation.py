@@ -35,6 +35,7 @@ from dynakv._sim.application import run_application
 from dynakv._sim.connections import Connections
 from dynakv._sim.event_loop import LoopOptions
 from dynakv._sim.hosts import Hosts
+from dynakv._sim.random_faults import FaultLedger
 from dynakv._sim.replicas import Hint, Replica, hints_of, replicas_of
 from dynakv._sim.sim_client import AsyncSimClient, SimClient, SimEvent, check_choice, permille
 from dynakv._sim.sim_faults import SimFaults
@@ -176,7 +177,7 @@ class Simulation(SimFaults):
         for _ in range(nodes):
             hosts.add_node()
         setup = Setup(arguments, timeout_s, hostile, tuple(zones))
-        self._become(native, Face(setup, hosts, Random(seed)))
+        self._become(native, Face(setup, hosts, FaultLedger(), Random(seed)))
         if not self._native.run_until_ready(_START_LIMIT):
             raise InternalError(
                 f"the nodes did not connect to each other within {_START_LIMIT:g} s"
@@ -187,6 +188,7 @@ class Simulation(SimFaults):
         self._native = native
         self._setup = face.setup
         self._hosts = copy.deepcopy(face.hosts)
+        self._faults = copy.deepcopy(face.faults)
         self._sources = Sources(lambda: native.now, copy.copy(face.random))
         register_virtual_clock(self._sources.steady_clock)
         self._numbers = Numbers(face.next_number)
@@ -254,7 +256,8 @@ class Simulation(SimFaults):
         Raises
         ------
         SimulationError
-            After a deadlock or the timeout, or if the code uses a real socket, process or thread.
+            After a deadlock or the timeout, or if the code opens a socket, or asks the event loop
+            for a subprocess or a thread.
 
         Examples
         --------
@@ -372,7 +375,7 @@ class Simulation(SimFaults):
     def snapshot(self) -> Snapshot:
         """Return a cheap snapshot from which the current state can be recreated."""
         hosts, random = copy.deepcopy(self._hosts), copy.copy(self._sources.random)
-        face = Face(self._setup, hosts, random, self._numbers.upcoming)
+        face = Face(self._setup, hosts, copy.deepcopy(self._faults), random, self._numbers.upcoming)
         return Snapshot(self._native.snapshot(), face)
 
     @property
@@ -389,7 +392,8 @@ class Simulation(SimFaults):
         calls. This takes as much memory as the original run, and as much time, excluding Python
         code. The fork's history and trace include everything before the fork.
 
-        Callbacks of `at` that are not yet due, `start_faults` and asyncio tasks are not copied.
+        Callbacks of `at` that are not yet due, and asyncio tasks, are not copied. A fault of
+        `start_faults` lasts in the fork until its `stop_faults`, and no other follows.
         `Pending` requests continue in the fork, but their handles belong to the original.
 
         Raises

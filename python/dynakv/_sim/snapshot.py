@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from dynakv import _core
 from dynakv._sim.hosts import Hosts
+from dynakv._sim.random_faults import FaultLedger
 
 if TYPE_CHECKING:
     from dynakv._sim.simulation import Simulation
@@ -40,6 +41,7 @@ class Face(NamedTuple):
 
     setup: Setup
     hosts: Hosts
+    faults: FaultLedger
     random: Random
     next_number: int = 1
 

@@ -20,7 +20,9 @@ RUNNERS = {
 }
 SOURCE = """
 import asyncio
+import functools
 import dynakv
+import hypothesis
 import pytest
 {mark}
 
@@ -44,6 +46,26 @@ class TestMethods:
 async def test_too_long(dynakv_async_sim):
     await asyncio.sleep(7)
 
+def passing_seven(test):
+    @functools.wraps(test)
+    def call(*arguments, **fixtures):
+        return test(*arguments, **fixtures, number=7)
+
+    return call
+
+@pytest.mark.filterwarnings("ignore:The test .* is not an async function")
+class TestDecorated:
+    @passing_seven
+    async def test_decorated(self, dynakv_async_sim, number=0):
+        await asyncio.sleep(number)
+        assert dynakv_async_sim.now > 7
+
+@hypothesis.settings(max_examples=2, suppress_health_check=list(hypothesis.HealthCheck))
+@hypothesis.given(seconds=hypothesis.strategies.integers(1, 3))
+async def test_hypothesis(dynakv_async_sim, seconds):
+    await asyncio.sleep(seconds)
+    assert asyncio.get_running_loop().time() == dynakv_async_sim.now
+
 async def test_real(dynakv_async_client, dynakv_client):
     await dynakv_async_client.put("k", b"v")
     assert dynakv_client["k"] == b"v"
@@ -63,7 +85,7 @@ def test_async_tests_run_with_any_plugin(pytester, runner):
     result = pytester.runpytest_inprocess(
         "-W", "error", "-W", "ignore::pytest.PytestConfigWarning", *arguments
     )
-    result.assert_outcomes(passed=3, failed=2)
+    result.assert_outcomes(passed=5, failed=2)
     result.stdout.fnmatch_lines(["FAILED*test_failing*", "FAILED*test_too_long*"])
     assert "within 5 virtual seconds" in result.stdout.str()
 
@@ -75,6 +97,27 @@ def test_an_async_test_of_dynakv_sim_keeps_its_real_loop(pytester):
         "async def test_it(dynakv_sim): await asyncio.to_thread(dynakv_sim.run_for, 1)"
     )
     pytester.runpytest_inprocess("--asyncio-mode=auto").assert_outcomes(passed=1)
+
+
+def test_what_would_not_be_simulated_is_refused(pytester):
+    pytester.makepyfile(
+        """
+        import unittest
+        import pytest
+
+        @pytest.mark.dynakv(faults=True)
+        def test_real(dynakv_client): ...
+
+        @pytest.mark.usefixtures("dynakv_async_sim")
+        class TestCase(unittest.IsolatedAsyncioTestCase):
+            async def test_unittest(self): ...
+        """
+    )
+    result = pytester.runpytest_inprocess()
+    result.assert_outcomes(errors=2)
+    result.stdout.fnmatch_lines(
+        ["*faults in the dynakv marker needs*", "*unittest runs its tests*"]
+    )
 
 
 @pytest.mark.parametrize(

@@ -241,6 +241,8 @@ def test_code_that_never_ends_meets_the_timeout(sim):
                 await asyncio.sleep(10)
 
     with pytest.raises(SimulationError, match="within 20 virtual seconds"):
+        sim.run(asyncio.sleep(30), timeout=20)
+    with pytest.raises(SimulationError, match="after their cancellation"):
         sim.run(stubborn(), timeout=20)
 
 
@@ -350,3 +352,116 @@ def test_random_faults_take_one_node_at_a_time_and_end(sim):
     assert len(sim.trace) == events
     with pytest.raises(dynakv.ConfigError, match="'power loss'"):
         sim.start_faults(["flood"])
+
+
+async def cancelled_by_anyio(order):
+    anyio = pytest.importorskip("anyio")
+
+    async def worker(number):
+        try:
+            with anyio.fail_after(200):
+                await anyio.sleep_forever()
+        finally:
+            order.append(number)
+
+    async with anyio.create_task_group() as group:
+        for number in range(20):
+            group.start_soon(worker, number)
+        await asyncio.sleep(1)
+        group.cancel_scope.cancel()
+
+
+async def left_open(order):
+    async def generator(number):
+        try:
+            yield
+        finally:
+            order.append(number)
+
+    generators = [generator(number) for number in range(20)]
+    for each in generators:
+        await anext(each)
+    return generators
+
+
+async def cancelled_by_a_group(order):
+    async def worker(number):
+        try:
+            await asyncio.sleep(100)
+        finally:
+            order.append(number)
+
+    asyncio.get_running_loop().set_task_factory(getattr(asyncio, "eager_task_factory", None))
+    with suppress(TimeoutError):
+        async with asyncio.timeout(1), asyncio.TaskGroup() as group:
+            for number in range(20):
+                group.create_task(worker(number))
+
+
+@pytest.mark.parametrize("main", [cancelled_by_anyio, left_open, cancelled_by_a_group])
+def test_cleanups_do_not_run_in_the_order_of_addresses(sim, main):
+    order = []
+    sim.run(main(order))
+    assert order == list(range(20))
+
+
+def test_a_blocking_wait_meets_the_timeout(sim):
+    async def main():
+        for _ in dynakv.connect().watch("k"):
+            pass
+
+    with pytest.raises(SimulationError, match="within 10 virtual seconds"):
+        sim.run(main(), timeout=10)
+
+
+def test_a_refusal_fails_the_run_although_it_is_caught(sim):
+    async def main():
+        with suppress(Exception):
+            await asyncio.to_thread(int)
+
+    with pytest.raises(SimulationError, match="real thread"):
+        sim.run(main())
+
+
+def test_a_fork_inside_a_deadline_has_its_time(sim):
+    sim.run_for(100)
+    with dynakv.deadline(30):
+        fork = sim.fork()
+        fork.client().get("k")
+        fork.run_for(30)
+        with dynakv.deadline(5), pytest.raises(dynakv.RequestTimeout):
+            fork.client().get("k")
+
+
+def test_a_watch_progresses_although_each_timeout_is_shorter_than_a_read():
+    sim = dynakv.Simulation(3, seed=1, delay=0.05)
+
+    async def main():
+        kv = await dynakv.connect_async()
+        changes = kv.watch("k")
+        await anext(changes)
+        await kv.put("k", b"v")
+        while True:
+            with suppress(TimeoutError):
+                return (await asyncio.wait_for(anext(changes), 0.01)).value
+
+    assert sim.run(main(), timeout=30) == b"v"
+
+
+@pytest.mark.parametrize("one_way", [False, True])
+def test_random_faults_leave_those_of_the_test(sim, one_way):
+    client = sim.client()
+    sim.start_faults("crash", longest=1)
+    sim.run_until(lambda: sim.nodes[2].state == "down")
+    fork = sim.fork()
+    sim.crash(2)
+    sim.partition([0, client], [1], one_way=one_way)
+    sim.start_faults(longest=1)
+    sim.run_for(30)
+    for each in (sim, fork):
+        each.stop_faults()
+        each.run_for(20)
+    assert [each.nodes[2].state for each in (sim, fork)] == ["down", "running"]
+    assert client.put("k", b"v", w=1).acked == ("n0",)
+    with pytest.raises(dynakv.QuorumError):
+        client.put("k", b"v", w=2)
