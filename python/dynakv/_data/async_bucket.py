@@ -14,7 +14,6 @@ from collections.abc import (
 )
 from contextlib import closing
 from datetime import datetime
-from functools import partial
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from dynakv import _core
@@ -209,8 +208,8 @@ class AsyncKeyOperations(BucketBase[V]):
         The watch continues after a timeout or cancellation of ``anext``.
         """
         watch = Watch(self, key, as_seconds("every", every))
-        steps = partial(self._in_current_flow()._changes, watch, encode_key(key), options)
-        return AsyncResults(self._wakeup, steps(), restart=steps)
+        steps = self._in_current_flow()._changes(watch, encode_key(key), options)
+        return AsyncResults(self._wakeup, steps, on_cancel=watch.unregister)
 
     def _changes(self, watch: Watch, key: bytes, options: OptionArguments) -> Steps[GetResult[V]]:
         with watch:

@@ -7,7 +7,6 @@ results would then seem to be complete.
 from __future__ import annotations
 
 import asyncio
-import math
 from collections.abc import AsyncGenerator, Callable, Iterator
 from typing import Any, TypeVar
 
@@ -21,14 +20,14 @@ Steps = Iterator[_core.Batch | R]
 class AsyncResults(AsyncGenerator[R, None]):
     """Waits for each batch among `steps`, and yields the other items.
 
-    After a cancellation, it waits for the same batch again, so the steps must only read. If that
-    batch has no deadline, it drops the steps instead, which ends the wait, and calls `restart`.
+    After a cancellation, it waits for the same batch again, so the steps must only read.
+    `on_cancel` frees what must not outlast a cancelled task.
     """
 
     def __init__(
-        self, wakeup: Wakeup, steps: Steps[R], restart: Callable[[], Steps[R]] | None = None
+        self, wakeup: Wakeup, steps: Steps[R], on_cancel: Callable[[], None] = lambda: None
     ) -> None:
-        self._wakeup, self._steps, self._restart = wakeup, steps, restart
+        self._wakeup, self._steps, self._on_cancel = wakeup, steps, on_cancel
         self._batch: _core.Batch | None = None
         self._is_running = False
 
@@ -47,8 +46,7 @@ class AsyncResults(AsyncGenerator[R, None]):
         except StopIteration:
             raise StopAsyncIteration from None
         except asyncio.CancelledError:
-            if self._restart and self._batch and self._batch.timeout == math.inf:
-                self._steps, self._batch = self._restart(), None
+            self._on_cancel()
             raise
         except BaseException:
             self._end()

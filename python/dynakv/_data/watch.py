@@ -55,6 +55,10 @@ class Watch:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self.unregister()
+
+    def unregister(self) -> None:
+        """Remove the registrations, and end the present wait. The next one registers again."""
         if self._id:
             _core.end_watch(self._connection.native, self._id)
         self._id = 0
