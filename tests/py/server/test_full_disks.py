@@ -9,7 +9,7 @@ import shlex
 import shutil
 import subprocess
 import threading
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import dynakv
@@ -41,6 +41,14 @@ def occupy(path, leaving):
                 filler.write(bytes(size))
             except OSError:
                 return
+
+
+def bytes_of(disk, pattern):
+    total = 0
+    for file in disk.glob(pattern):
+        with suppress(FileNotFoundError):
+            total += file.stat().st_size
+    return total
 
 
 def full_nodes(kv):
@@ -195,7 +203,8 @@ def test_a_node_runs_and_starts_on_a_disk_that_another_program_has_filled(machin
     with machines.connect("n1") as kv:
         kv.put_many({key: value_of(key) for key in keys})
         has_ballast = lambda: (disk / "db/DYNAKV-BALLAST").exists()  # noqa: E731
-        machines.wait(has_ballast)
+        # The ballast follows a burst of writes within 250 ms.
+        machines.wait(lambda: bytes_of(disk, "db/DYNAKV-BALLAST") > bytes_of(disk, "db/*.log"))
         machines.kill("n1")
     occupy(disk, leaving=0)
     machines.start("n1")
