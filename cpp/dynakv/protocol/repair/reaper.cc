@@ -37,6 +37,8 @@ constexpr std::int64_t kWorthIt = 16;
 constexpr int kWaitsMax = 10;
 /// A reap request may be large, so retries at a fixed interval could saturate a slow link.
 constexpr int kResendDoublingsMax = 4;
+/// For this many of the longest pauses, an expired value is left to a round, which saves a write.
+constexpr std::int64_t kPausesForRound = 4;
 /// Members beyond these share their turns.
 constexpr std::ptrdiff_t kPlacesInTurn = 16;
 
@@ -234,12 +236,15 @@ bool Reaper::drop_expired(Now now, const KeyRef& key, const Object& object) {
   const bool can_be_reaped = traits.is_reaped &&
                              std::ranges::all_of(object.siblings(), has_expired) && can_lead() &&
                              !view_.has_full() && !is_full(store_);
-  const auto wall = clocks_.earliest(now, view_.layout().members.size());
-  if (can_be_reaped || !wall) return false;
+  auto wall = clocks_.earliest(now, view_.layout().members.size());
+  if (!wall) return false;
+  // No round succeeds if another owner has already dropped the value.
+  if (can_be_reaped) wall->milliseconds -= (options_.pause_max * kPausesForRound).milliseconds();
   Object rest = object;
   const std::size_t count = rest.expire(*wall);
+  if (count == 0) return false;
   const Bytes encoded = encode_object(rest);
-  if (count == 0 || !check_space(store_, false, encoded.size())) return false;
+  if (!check_space(store_, false, encoded.size())) return false;
   sometimes(Sometimes::expired_value_dropped);
   objects_.save(key, rest, encoded);
   expired_count_ += count;

@@ -15,7 +15,8 @@
 // A value whose lifetime has ended goes the same way, once it has ended by the clock of every owner
 // (B20): no tombstone is written for it. Where no round can take it, each owner drops the value and
 // keeps its dot, once it has expired by the clocks of all connected members: in a register, beside
-// a live sibling, and while a member is away or full. The result wins every join with the value.
+// a live sibling, while a member is away or full, and when rounds have left it for minutes. The
+// result wins every join with the value.
 //
 // A context that has grown long goes the same way: restarts leave actors in it that are gone, and
 // sessions events. When every member has exactly that object or nothing, what the context covers

@@ -1,5 +1,6 @@
 #include "dynakv/sim/oracle/cluster_probe.h"
 #include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/domain/object/object_kinds.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -163,7 +164,7 @@ std::optional<Object> ClusterProbe::common_copy(const SimKey& key) const {
   return common;
 }
 
-bool ClusterProbe::do_owners_agree(const SimKey& key) const {
+bool ClusterProbe::do_owners_agree(const SimKey& key, std::optional<WallTime> wall) const {
   std::optional<Object> first;
   for (const NodeId& owner : owners_of(key)) {
     const int node = simulation_.host_of(owner);
@@ -176,6 +177,7 @@ bool ClusterProbe::do_owners_agree(const SimKey& key) const {
     if (simulation_.node(node).core().is_recovering()) continue;
     auto copy = copy_of(node, key);
     if (!copy) continue;  // undetected corruption
+    if (wall && !traits_of(copy->kind()).has_entries) copy->expire(*wall);
     if (!first) {
       first = std::move(copy);
     } else if (*copy != *first) {

@@ -89,7 +89,14 @@ class ConvergenceChecker final : public Checker {
   }
 
   void check_owners_agree(const SimKey& key, const std::string& when) {
-    if (!cluster().do_owners_agree(key)) {
+    // Older releases report no clock, so some owners may never drop an expired value. A client that
+    // compares the replicas itself does not see that value, and only anti-entropy removes it.
+    const SimulationOptions& options = plan().simulation;
+    std::optional<WallTime> wall;
+    if (!options.wire_versions.empty() && !options.protocol.anti_entropy.is_on) {
+      wall = cluster().walls_at(simulation().now()).latest;
+    }
+    if (!cluster().do_owners_agree(key, wall)) {
       report("I7", "the owners of " + key.text() + " differ " + when);
     }
   }

@@ -29,6 +29,7 @@ constexpr Duration kHealTime = seconds(40);
 /// HandoverOptions::retry_pause_max.
 constexpr Duration kMovePauseMax = seconds(40);
 constexpr Duration kMovesMax = seconds(1800);
+constexpr Duration kRoundTime = seconds(10);
 /// From here on, every deadline is long enough for a healthy cluster.
 constexpr Duration kFinalReadTimeoutMin = seconds(2);
 /// Of the many keys of some plans, every few are read at the end.
@@ -115,7 +116,8 @@ class Run {
   void read_all_keys(QuorumSize quorum = QuorumSize::bucket_default());
   /// No node has a request in flight, or waits for a late owner of one.
   bool is_idle() const;
-  std::uint64_t repairs_and_hints() const;
+  /// The sum over the running nodes.
+  std::uint64_t total_of(const std::string& counter) const;
   LayoutVersion newest_layout() const;
   void check_membership();
   std::vector<std::string> membership_problems() const;
@@ -337,12 +339,10 @@ bool Run::is_idle() const {
   return true;
 }
 
-std::uint64_t Run::repairs_and_hints() const {
+std::uint64_t Run::total_of(const std::string& counter) const {
   std::uint64_t sum = 0;
   for (int i = 0; i < simulation_.node_count(); ++i) {
-    if (!simulation_.node(i).is_running()) continue;
-    const auto counters = simulation_.node(i).core().counters();
-    sum += counters.at("read_repairs") + counters.at("hints_made");
+    if (simulation_.node(i).is_running()) sum += simulation_.node(i).core().counters().at(counter);
   }
   return sum;
 }
@@ -377,8 +377,16 @@ void Run::let_moves_end() {
 }
 
 // Where owners are about to forget something together, some do it a moment earlier than others.
+// Each drops an expired value on its own, at most five of the reaper's longest pauses apart.
 void Run::let_rounds_end() {
-  for (int i = 0; i < 10 && !oracle_.do_all_owners_agree(); ++i) simulation_.run_for(seconds(1));
+  const Duration spread = plan_.simulation.protocol.reaping.pause_max * 5 + kRoundTime;
+  std::uint64_t dropped = 0;
+  Instant end = simulation_.now() + kRoundTime;
+  while (simulation_.now() < end && !oracle_.do_all_owners_agree()) {
+    const std::uint64_t dropped_now = total_of("expired_values_dropped");
+    if (std::exchange(dropped, dropped_now) != dropped_now) end = simulation_.now() + spread;
+    simulation_.run_for(seconds(1));
+  }
 }
 
 // A link may carry a layout for longer than a read waits.
@@ -403,6 +411,7 @@ void Run::final_reads() {
   std::int64_t& link_rate = simulation_.network().options().bytes_per_second;
   if (link_rate != 0) link_rate = kFinalLinkRate;
   let_clients_learn();
+  std::uint64_t dropped_before_repair = total_of("expired_values_dropped");
   read_all_keys();
   // An impatient client does not compare the late answer of an owner with a slow disk.
   const bool is_impatient = plan_.simulation.client.silent_after < ClientOptions().silent_after;
@@ -412,12 +421,17 @@ void Run::final_reads() {
   oracle_.check_convergence();
   scans_.check_end();
   ranges_.check_end();
+  const auto repairs_and_hints = [&] { return total_of("read_repairs") + total_of("hints_made"); };
   std::uint64_t before = 0;
-  // A layout that was agreed to may be chosen minutes later, and the cluster is not at rest then.
-  for (LayoutVersion known{}; known != newest_layout();) {
-    known = newest_layout();
+  // The cluster is not at rest if a layout that was agreed to is chosen minutes later, or if an
+  // owner has dropped an expired value since the reading before.
+  for (bool is_at_rest = false; !is_at_rest;) {
+    const LayoutVersion known = newest_layout();
+    const std::uint64_t dropped =
+        std::exchange(dropped_before_repair, total_of("expired_values_dropped"));
     before = repairs_and_hints();
     read_all_keys();
+    is_at_rest = known == newest_layout() && dropped == total_of("expired_values_dropped");
     if (known != newest_layout()) let_moves_end();
   }
   if (!oracle_.has_lasting_damage() && repairs_and_hints() != before) {

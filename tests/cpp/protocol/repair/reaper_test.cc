@@ -305,6 +305,25 @@ TEST_F(ReaperTest, AValueWhoseLifetimeHasEndedLeavesNothingBehind) {
   EXPECT_TRUE(testing::is_reaped(cluster_, "k"));
 }
 
+TEST_F(ReaperTest, I7AnExpiredValueGoesThoughOnlyOneOwnerHasDroppedIt) {
+  cluster_.protocol.anti_entropy.is_on = false;
+  restart_all();
+  const std::vector<int> nodes = nodes_of("k");
+  WriteOperation put = CoreCluster::put_of("k", "v");
+  put.ttl = seconds(5);
+  cluster_.write(0, put);
+  for (int second = 0; second < 4; ++second) cluster_.advance(seconds(1));
+  // No round is possible meanwhile, and two owners miss their chance to drop the value.
+  cluster_.crash(nodes[1]);
+  cluster_.crash(nodes[2]);
+  for (int second = 0; second < 40; ++second) cluster_.advance(seconds(1));
+  ASSERT_EQ(cluster_.counter(nodes[0], "expired_values_dropped"), 1u);
+  for (const int owner : {nodes[1], nodes[2]}) cluster_.start(owner);
+  for (const int owner : {nodes[1], nodes[2]}) cluster_.connect(owner);
+  for (int second = 0; second < 120; ++second) cluster_.advance(seconds(1));
+  EXPECT_TRUE(testing::is_reaped(cluster_, "k"));
+}
+
 /// An object that many writers have written before, who are gone.
 Object with_long_context(const Object& old) {
   Object object;
