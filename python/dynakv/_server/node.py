@@ -185,12 +185,17 @@ class Node:
             If N exceeds the number of members, R or W exceeds N, a bucket property is unknown, or
             the node already has a different layout.
         """
-        native = self._running()
-        native.bootstrap(
-            [native.member] if members is None else list(members),
-            self.config.default_properties(),
-            self.config.bucket_properties(),
-        )
+        try:
+            native = self._running()
+            native.bootstrap(
+                [native.member] if members is None else list(members),
+                self.config.default_properties(),
+                self.config.bucket_properties(),
+            )
+        except DynakvError:
+            # A former cluster can stop the node before its layout is synced; see wait_ready.
+            if not self._former_cluster:
+                raise
 
     def wait_ready(self, timeout: Seconds = 10.0, peers: int = 0) -> None:
         """Wait until the node can coordinate writes and is connected to at least `peers` nodes.
