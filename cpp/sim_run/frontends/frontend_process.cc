@@ -98,8 +98,10 @@ NodeFrontends::NodeFrontends(Simulation& simulation, Oracle& oracle, int node,
       service_(options_, random.stream("data service"),
                [&simulation](const Layout& layout) { return simulation.ring_of(layout); }) {
   service_.set_slice([this] { return --slice_left_ < 0; });
-  service_.peers().connect({[this] { return simulation_.callable_peers(node_); },
-                            [this](const Send& call) { simulation_.send_call(node_, call); }});
+  service_.peers().connect(
+      {[this] { return simulation_.callable_peers(node_); },
+       [this](const NodeId& id) { return simulation_.node(node_).core().is_suspect(id); },
+       [this](const Send& call) { simulation_.send_call(node_, call); }});
   const FrontendPlatform platform{
       [this](const TransportOptions& options, TransportHandler& handler) {
         return make_transport(options, handler);

@@ -85,3 +85,20 @@ def test_members_that_are_down_or_have_no_redis_port_do_not_stop_a_message():
         ):
             one.value("SUBSCRIBE", "c")
             assert two.value("PUBLISH", "c", "m") == 1
+
+
+def test_a_message_reaches_a_node_that_is_suspect_but_still_connected(wait_until):
+    with (
+        dynakv.LocalCluster(2, n=2, storage="memory", resp=True) as cluster,
+        RespClient(cluster.resp_addresses[0]) as publisher,
+        RespClient(cluster.resp_addresses[1]) as subscriber,
+    ):
+        subscriber.value("SUBSCRIBE", "c")
+        cluster.pause(1)
+        wait_until(
+            lambda: "suspect" in [peer.state for peer in cluster.nodes[0].status().peers],
+            timeout_s=60,
+        )
+        assert publisher.value("PUBLISH", "c", "while suspect") == 0
+        cluster.resume(1)
+        assert subscriber.read()[1][2] == ("$", b"while suspect")

@@ -8,12 +8,16 @@
 namespace dynakv {
 
 bool PeerCalls::Call::await_suspend(std::coroutine_handle<> caller) {
-  awaited_ = calls_.network_.peers();
+  ShortList<NodeId> peers = calls_.network_.peers();
+  if (peers.empty()) return false;
+  for (const NodeId& peer : peers) {
+    if (!calls_.network_.is_suspect(peer)) awaited_.push_back(peer);
+  }
+  const RequestId id{++calls_.call_count_};
+  calls_.network_.send(Send(std::move(peers), id, PeerCall{Bytes(payload_)}));
   if (awaited_.empty()) return false;
   caller_ = caller;
   deadline_ = calls_.now_.steady + kPeerCallTimeout;
-  const RequestId id{++calls_.call_count_};
-  calls_.network_.send(Send(ShortList<NodeId>(awaited_), id, PeerCall{Bytes(payload_)}));
   calls_.open_.emplace(id, this);
   return true;
 }

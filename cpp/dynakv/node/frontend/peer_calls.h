@@ -1,7 +1,8 @@
-// Lets a front end ask the front ends of all other reachable members, and answer their calls.
+// Lets a front end ask the front ends of all other connected members, and answer their calls.
 //
 // A call is sent at once, so calls reach each member in the order in which they were made, and at
-// most once. It ends when all have answered or were disconnected, or after kPeerCallTimeout.
+// most once. It ends when all have answered or were disconnected, or after kPeerCallTimeout. A
+// suspect is called but not waited for: it may only be busy, for example with a script.
 //
 // Threads: the node's.
 #pragma once
@@ -24,6 +25,7 @@ class PeerCalls {
  public:
   struct Network {
     std::function<ShortList<NodeId>()> peers;
+    std::function<bool(const NodeId&)> is_suspect;
     std::function<void(Send)> send;
   };
 

@@ -62,8 +62,9 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
   if (serves_data_ || !options_.http.empty()) {
     service_ = std::make_unique<DataService>(options_, random.stream("data service"));
     service_->set_slice([this] { return is_slice_over(); });
-    service_->peers().connect(
-        {[this] { return callable_peers(); }, [this](Send call) { sender_.send(call); }});
+    service_->peers().connect({[this] { return callable_peers(); },
+                               [this](const NodeId& id) { return core().is_suspect(id); },
+                               [this](Send call) { sender_.send(call); }});
   }
 }
 
@@ -410,9 +411,7 @@ ShortList<NodeId> NodeLoop::callable_peers() const {
   if (core().layout() == nullptr) return peers;
   // Also those that have not joined yet, because they have clients too.
   for (const auto& [id, state] : core().membership().states()) {
-    if (links_.is_up(id) && !core().is_suspect(id) && links_.version_with(id) >= kPeerCallsSince) {
-      peers.push_back(id);
-    }
+    if (links_.is_up(id) && links_.version_with(id) >= kPeerCallsSince) peers.push_back(id);
   }
   return peers;
 }

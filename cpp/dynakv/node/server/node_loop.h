@@ -132,7 +132,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   void send(Send& effect);
   void note_reply(const Send& effect, const ExplainRecord& record);
   void follow_peers();
-  /// The other nodes that would answer a PeerCall now.
+  /// The other nodes that can be sent a PeerCall now.
   ShortList<NodeId> callable_peers() const;
   void arm_alarm();
   /// Takes no new requests, and waits for those under way.

@@ -294,8 +294,7 @@ ShortList<NodeId> Simulation::callable_peers(int i) const {
   for (const auto& [id, state] : node(i).core().membership().states()) {
     const int host = host_of(id);
     const bool is_up = host >= 0 && connections_.is_up(i, host) && node(host).id() == id;
-    if (is_up && !node(i).core().is_suspect(id) &&
-        std::min(wire_version_of(i), wire_version_of(host)) >= kPeerCallsSince) {
+    if (is_up && std::min(wire_version_of(i), wire_version_of(host)) >= kPeerCallsSince) {
       peers.push_back(id);
     }
   }

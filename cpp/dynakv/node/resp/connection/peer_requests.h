@@ -1,6 +1,6 @@
 // What the Redis front ends of different nodes ask each other (node/frontend/peer_calls.h).
 //
-// Every message goes to every reachable member, as in Redis Cluster. So no node keeps another's
+// Every message goes to every connected member, as in Redis Cluster. So no node keeps another's
 // subscriptions, and a subscription holds everywhere as soon as it is acknowledged.
 #pragma once
 
