@@ -17,7 +17,7 @@ WatchTable::Owner* WatchTable::Watch::find(const NodeId& node) {
 void WatchTable::wait(Now now, WatchWait wait, Outbox& out) {
   Watch& watch = watches_[wait.watch];
   watch.terms = std::move(wait);
-  if (watch.owners.empty()) locate(watch, out);
+  if (watch.owners.empty()) locate(watch);
   for (Owner& owner : watch.owners) {
     if (owner.state == State::refused) owner.state = State::unregistered;
   }
@@ -32,28 +32,27 @@ void WatchTable::end(WatchId id, Outbox& out) {
   const auto found = watches_.find(id);
   if (found == watches_.end()) return;
   Watch& watch = found->second;
-  for (const Owner& owner : watch.owners) cancel_at(watch, owner, out);
+  for (const Owner& owner : watch.owners) {
+    if (!owner.may_be_registered()) continue;
+    out.send(owner.node, watch.request(), WatchRequest{.bucket = watch.keyspace, .cancels = true});
+  }
   if (watch.is_waiting) wake(watch, out);
   watches_.erase(found);
 }
 
-void WatchTable::locate(Watch& watch, Outbox& out) {
+void WatchTable::locate(Watch& watch) {
   const ClusterView& view = layouts_.view();
   const WatchWait& terms = watch.terms;
   const BucketProperties& bucket = view.layout().properties_of(terms.bucket);
   const strong::Location location = strong::locate(bucket, terms.bucket, terms.key, false);
   const KeyHashes hashes =
       hashes_of(location.partition.keyspace, location.partition.key + location.name);
-  const std::vector<Owner> before = std::exchange(watch.owners, {});
+  // Each node ends its registrations when it gets the new layout. Cancelling one here would let a
+  // confirmation that is still in flight pass for a registration.
+  watch.owners.clear();
   for (const NodeId& node : view.owners(hashes.slot(), bucket.n)) watch.owners.push_back({node});
-  for (const Owner& owner : before) cancel_at(watch, owner, out);
   watch.keyspace = location.partition.keyspace;
   watch.key_hash = hashes.key_hash;
-}
-
-void WatchTable::cancel_at(const Watch& watch, const Owner& owner, Outbox& out) {
-  if (!owner.may_be_registered()) return;
-  out.send(owner.node, watch.request(), WatchRequest{.bucket = watch.keyspace, .cancels = true});
 }
 
 void WatchTable::advance(Now now, Watch& watch, Outbox& out) {
@@ -92,7 +91,7 @@ void WatchTable::follow_layout(Now now, Outbox& out) {
   const LayoutVersion version = layouts_.view().version();
   if (std::exchange(followed_, version) == version) return;
   for (auto& [id, watch] : watches_) {
-    locate(watch, out);
+    locate(watch);
     advance(now, watch, out);
   }
 }

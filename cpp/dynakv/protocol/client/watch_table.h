@@ -89,8 +89,7 @@ class WatchTable {
   };
 
   /// Finds the record and its owners under the current layout.
-  void locate(Watch& watch, Outbox& out);
-  static void cancel_at(const Watch& watch, const Owner& owner, Outbox& out);
+  void locate(Watch& watch);
   /// If the watcher waits: sends the missing requests, and wakes it or sets its timer.
   void advance(Now now, Watch& watch, Outbox& out);
   void wake(Watch& watch, Outbox& out);
