@@ -59,12 +59,13 @@ def test_a_founder_rejoins(machines, founder):
     assert_back(machines, "a", "b", cluster)
 
 
-def test_a_founder_that_is_found_during_its_bootstrap_rejoins(machines):
+def test_a_founder_that_is_found_during_its_bootstrap_rejoins(machines, monkeypatch):
     machines.configure("a", n=1, r=1, w=1)
     machines.start("a")
     cluster = grow(machines, ["a"], ["b", "c"])
     machines.lose_disk("a")
-    with dynakv.Node(dynakv.NodeConfig.from_toml(machines.directory / "a.toml")) as node:
+    monkeypatch.chdir(machines.directory)
+    with dynakv.Node(dynakv.NodeConfig.from_toml("a.toml")) as node:
         node.bootstrap()
         machines.wait(lambda: not node.running)
         node.bootstrap()  # as if the first call had been slower than the former cluster
