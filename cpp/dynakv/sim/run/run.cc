@@ -423,8 +423,8 @@ void Run::final_reads() {
   ranges_.check_end();
   const auto repairs_and_hints = [&] { return total_of("read_repairs") + total_of("hints_made"); };
   std::uint64_t before = 0;
-  // The cluster is not at rest if a layout that was agreed to is chosen minutes later, or if an
-  // owner has dropped an expired value since the reading before.
+  // The cluster is not quiescent if an accepted layout is chosen minutes later, or if an
+  // owner has dropped an expired value since the previous reads.
   for (bool is_at_rest = false; !is_at_rest;) {
     const LayoutVersion known = newest_layout();
     const std::uint64_t dropped =
