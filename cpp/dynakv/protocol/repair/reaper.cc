@@ -240,6 +240,8 @@ bool Reaper::drop_expired(Now now, const KeyRef& key, const Object& object) {
   if (!wall) return false;
   // No round succeeds if another owner has already dropped the value.
   if (can_be_reaped) wall->milliseconds -= (options_.pause_max * kPausesForRound).milliseconds();
+  const auto is_due = [&](const Sibling& each) { return each.payload.is_expired(*wall); };
+  if (std::ranges::none_of(object.siblings(), is_due)) return false;
   Object rest = object;
   const std::size_t count = rest.expire(*wall);
   if (count == 0) return false;
