@@ -19,6 +19,7 @@ from typing import Any
 
 from dynakv._common.exceptions import ClosedError, ConfigError, DynakvError
 from dynakv._core import Member
+from dynakv._server.allocator import release_large_blocks
 from dynakv._server.config import NodeConfig
 from dynakv._server.formation import rejoin_former_cluster
 from dynakv._server.node import Node
@@ -77,6 +78,7 @@ def main(answers: int) -> int:
     """Serve until standard input ends; 1 when the node could not start."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent decides
     os.umask(os.umask(0o077) & 0o077)  # the node can always use the files that it makes
+    release_large_blocks()
     lines = _lines()
     first = next(filter(None, lines), None)
     if first is None:

@@ -12,6 +12,7 @@ from typing import Annotated, Literal
 import typer
 
 import dynakv
+from dynakv._server.allocator import release_large_blocks
 from dynakv._server.formation import form_cluster, join_other_shards, rejoin_former_cluster
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._node_settings import (
@@ -257,6 +258,7 @@ def serve(
     settings = node_config(config, given)
     explicit = explicit_settings(config, given)
     configs = [settings] if settings.shards is None else settings.for_shards()
+    release_large_blocks()
     with told_to_stop() as stop, ExitStack() as running:
         nodes = [running.enter_context(dynakv.Node(configs[0]))]
         for each in configs[1:]:

@@ -173,6 +173,20 @@ def test_a_replica_that_missed_large_values_gets_them(loss):
         assert len(kv.get("k", r=1).values) == 4
 
 
+def test_a_node_returns_the_memory_of_large_values_that_were_deleted():
+    def resident():
+        status = Path(f"/proc/{cluster.nodes[0].pid}/status").read_text()
+        return int(status.partition("VmRSS:")[2].split()[0]) << 10
+
+    with new_cluster(1, mode="process") as cluster, cluster.client(options=PATIENT) as kv:
+        before = resident()
+        for number in range(24):
+            kv.put(f"k{number}", VALUE)
+        for number in range(23):
+            kv.delete(f"k{number}")
+        assert resident() < before + 8 * LIMIT
+
+
 @pytest.mark.extended
 def test_the_join_of_three_full_objects_is_backed_up_and_restored(tmp_path):
     with new_cluster(3, storage="rocksdb", mode="process") as cluster:
