@@ -171,7 +171,7 @@ void Replicas::write(int node, std::uint64_t count, std::uint64_t events, What w
     Object object;
     object.put({}, event, {.value = value_of(i, kObjectBytes)});
     if (what == What::tombstones) object.remove(object.context());
-    tombstones.note(key.slot(), object);
+    tombstones.note(key.slot(), object_key(key), object);
     store->put(Space::objects, object_key(key), encode_object(object));
     if (i % kObjectsPerStep == 0 || i + 1 == count) {
       require(store->write_step().has_value(), "a step was not written");

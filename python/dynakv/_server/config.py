@@ -141,8 +141,9 @@ class NodeConfig:
         `r` and `w`, or a majority of the replicas in the node's datacenter. Commands that need a
         majority of all replicas, and strong databases, are not affected.
     script_timeout : float, seconds
-        The CPU time that a Lua script may take, during which its node does nothing else. At most
-        2; 0 disables scripts. Give all nodes the same value.
+        The CPU time that a Lua script may take, during which its database does nothing else. At
+        most 5; 0 disables scripts. In an eventual database a script blocks its whole node, so a
+        value above 2 gives it only 0.5 there. Give all nodes the same value.
     tls : str or path
         The directory with the node's TLS files, ca.crt, tls.crt and tls.key, as created by
         `dynakv certs node`. If set, all connections are encrypted. Peers need a certificate from
@@ -291,7 +292,7 @@ class NodeConfig:
     development: bool = False
     custom_memtable: bool = True
     resp_consistency: Literal["eventual", "strong"] = "eventual"
-    script_timeout: float = 0.5
+    script_timeout: float = 5.0
     resp_quorum: Literal["bucket", "local_quorum"] = "bucket"
 
     def __post_init__(self) -> None:
@@ -347,7 +348,7 @@ class NodeConfig:
         check_sloppy(self.sloppy)
         check_read_repair(self.read_repair)
         check_real("capacity", self.capacity, 0.01, 16)
-        check_real("script_timeout", self.script_timeout, 0, 2)
+        check_real("script_timeout", self.script_timeout, 0, 5)
         check_real("slow_request", self.slow_request, 0, 3600)
         defaults, buckets = self.default_properties(), self.bucket_properties()
         _core.check_properties(defaults, buckets, _core.replicas_max)

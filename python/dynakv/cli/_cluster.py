@@ -42,6 +42,8 @@ def _health(node: dynakv.NodeStatus, nodes: Sequence[dynakv.NodeStatus] = ()) ->
         return "disk full"
     if node.recovering:
         return "recovering"
+    if node.counters.get("strong_partitions_behind"):
+        return "up, catching up"
     return "ready" if node.ready else "up, not ready"
 
 

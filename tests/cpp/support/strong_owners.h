@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/strong/transaction.h"
 #include "dynakv/protocol/messages/reap_messages.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
@@ -27,11 +28,12 @@ class StrongOwners {
  public:
   using Rule = std::function<bool(int from, int to, const Body& body)>;
 
-  explicit StrongOwners(bool is_collection, int n = 3, int spare_count = 0)
+  explicit StrongOwners(bool is_collection, int n = 3, int spare_count = 0,
+                        const StrongOptions& strong = {})
       : is_collection_(is_collection),
-        cluster_(n + spare_count, {}, {{"s", properties(n)}}, options()) {
+        cluster_(n + spare_count, {}, {{"s", properties(n)}}, options(strong)) {
     const Ring ring = Ring::build(cluster_.layout);
-    for (const std::uint16_t owner : ring.owners(slot_of(token_of_key("p")), n)) {
+    for (const std::uint16_t owner : ring.owners(slot_of(token_of_key("p")), n + spare_count)) {
       ids_.push_back(ring.node(owner));
       nodes_.push_back(cluster_.index_of(ids_.back()));
     }
@@ -54,11 +56,17 @@ class StrongOwners {
   }
   /// The head that the first held message proposes arrives as a repair instead.
   void deliver_first_held_as_repair() {
-    Body& body = held_.at(0).message.body;
-    const StrongRequest request = get_as<StrongRequest>(body);
-    const StrongAsk& ask = request.asks.at(0);
-    body = ReplicaPut{{ask.keyspace, ask.key, request.layout}, ask.record, {}, request.progress};
+    turn_into_repair(held_.at(0).message.body);
     deliver_first_held();
+  }
+  /// The held messages that match arrive together, and heads among them as repairs.
+  void deliver_held(const Rule& rule) {
+    for (CoreCluster::Envelope& each : std::exchange(held_, {})) {
+      if (!rule(owner_of(each.from), owner_of(each.to), each.message.body)) continue;
+      turn_into_repair(each.message.body);
+      cluster_.queue.push_back(std::move(each));
+    }
+    cluster_.run();
   }
   /// The owner finds the item corrupt while another one repairs it, and forgets its applied stamp.
   void corrupt(int owner, BytesView item) {
@@ -79,6 +87,12 @@ class StrongOwners {
   }
   void shift_wall(Duration span) { cluster_.now.wall.milliseconds += span.milliseconds(); }
   void crash(int owner) { cluster_.crash(node(owner)); }
+  void start(int owner) {
+    cluster_.start(node(owner), ++request_count_);
+    cluster_.connect(node(owner));
+    cluster_.run();
+  }
+  const NodeCore& core(int owner) { return cluster_.core(node(owner)); }
   void wipe(int owner) {
     testing::wipe(cluster_, node(owner), {node(0)});
     wait(seconds(10));
@@ -105,6 +119,15 @@ class StrongOwners {
                       .ticket = keeps_receipts ? strong::Ticket{1, request_count_, 0, 600'000}
                                                : strong::Ticket{}});
   }
+  /// One transaction gives all items the value.
+  void write_all(int proposer, const std::vector<Bytes>& items, const Bytes& value) {
+    strong::Transaction transaction;
+    for (const Bytes& item : items) transaction.writes.push_back({.key = item, .value = value});
+    send(proposer, WriteRequest{.head = head(proposer, {}),
+                                .kind = WriteKind::transact,
+                                .value = strong::encode_transaction(transaction).value(),
+                                .is_strong = true});
+  }
   bool is_write_acknowledged() const { return holds_alternative<WriteReply>(reply_); }
   /// The value, "absent" or "unavailable".
   Bytes read(int proposer, BytesView item) {
@@ -120,6 +143,13 @@ class StrongOwners {
  private:
   static constexpr NodeId kCaller{7, 7};
 
+  static void turn_into_repair(Body& body) {
+    const auto* request = get_if<StrongRequest>(&body);
+    if (request == nullptr || request->asks.at(0).kind != AskKind::accept) return;
+    const StrongAsk& ask = request->asks.at(0);
+    ReplicaPut put{{ask.keyspace, ask.key, request->layout}, ask.record, {}, request->progress};
+    body = std::move(put);
+  }
   static BucketProperties properties(int n) {
     return {.n = n,
             .r = QuorumSize::majority(),
@@ -127,8 +157,8 @@ class StrongOwners {
             .kind = ObjectKind::strong,
             .mode = QuorumMode::strict};
   }
-  static ProtocolOptions options() {
-    ProtocolOptions options;
+  static ProtocolOptions options(const StrongOptions& strong) {
+    ProtocolOptions options{.strong = strong};
     options.anti_entropy.is_on = false;
     options.objects.cache_bytes = 0;
     options.strong.page_record_count = 2;

@@ -245,6 +245,108 @@ inline Bytes a_power_loss_with_os_durability() {
   return "1";
 }
 
+/// These owners neither vote, nor propose, nor catch up.
+inline StrongOwners::Rule isolating(int one, int other = -1) {
+  return [one, other](int from, int to, const Body& body) {
+    return (from == one || to == one || from == other || to == other) &&
+           (holds_alternative<StrongRequest>(body) ||
+            holds_alternative<PartitionPageRequest>(body));
+  };
+}
+
+inline Bytes a_source_that_has_restarted() {
+  StrongOwners owners(kCollection, 3, 0, {.large_item_count = 0});
+  owners.write(0, "a", "old");
+  owners.holds = isolating(2);
+  owners.write(0, "a", "1");
+  owners.crash(0);
+  owners.start(0);
+  owners.write(0, "b", "1");
+  owners.holds = nullptr;
+  owners.write(0, "c", "1");
+  return owners.read(2, "a");
+}
+
+// Owners 0 and 4 miss a write. Owner 0 copies it, and is then the source of owner 4.
+inline Bytes read_from_a_source_that_has_copied(bool has_later_effects) {
+  StrongOwners owners(kCollection, 5, 0, {.large_item_count = 0});
+  owners.write(0, "a", "old");
+  owners.holds = isolating(0, 4);
+  owners.write(1, "a", "1");
+  owners.wait(seconds(10));
+  owners.holds = isolating(4);
+  EXPECT_EQ(owners.read(0, "a"), "1");
+  if (has_later_effects) owners.write(0, "b", "1");
+  owners.holds = nullptr;
+  return owners.read(4, "a");
+}
+inline Bytes a_source_that_has_just_copied() { return read_from_a_source_that_has_copied(false); }
+inline Bytes a_source_that_has_filled_a_gap() { return read_from_a_source_that_has_copied(true); }
+
+inline Bytes effects_in_slices() {
+  StrongOwners owners(kCollection, 3, 0, {.applied_work = 1});
+  owners.write_all(0, {"a", "b", "c"}, "1");
+  return owners.read(0, "c");
+}
+
+// Owner 1 has applied one slice when repair brings it the next head.
+inline Bytes a_head_between_slices() {
+  StrongOwners owners(kCollection, 3, 0, {.applied_work = 1});
+  owners.holds = [](int from, int to, const Body& body) {
+    return isolating(2)(from, to, body) || asks(body, AskKind::decided);
+  };
+  owners.write_all(0, {"a", "b", "c"}, "1");
+  owners.holds = isolating(1, 2);
+  owners.write(0, "d", "1");
+  owners.holds = [](int, int, const Body& body) { return holds_alternative<StrongPage>(body); };
+  owners.deliver_held([](int, int to, const Body&) { return to == 1; });
+  owners.crash(0);
+  owners.holds = nullptr;
+  return owners.read(1, "c");
+}
+
+// N grows from 1 to 3, and the new owners vote in turn while `delayed` holds up the move.
+inline Bytes read_after_votes_of_new_owners(const StrongOwners::Rule& delayed) {
+  const auto is_catching_up = [](int, int, const Body& body) {
+    return holds_alternative<PartitionPageRequest>(body);
+  };
+  StrongOwners owners(kCollection, 1, 2);
+  owners.write(0, "a", "1");
+  owners.begin_to_set_n(3);
+  owners.wait(milliseconds(50));
+  int absent = -1;
+  owners.holds = [&](int from, int to, const Body& body) {
+    return delayed(from, to, body) || without(absent)(from, to, body) ||
+           is_catching_up(from, to, body);
+  };
+  owners.wait(seconds(10));
+  for (const char* item : {"b", "c", "d", "e", "f", "g"}) {
+    absent = absent == 1 ? 2 : 1;
+    owners.write(0, item, "1");
+  }
+  owners.holds = is_catching_up;
+  owners.deliver_held(delayed);
+  owners.wait(seconds(20));
+  owners.holds = nullptr;
+  if (owners.core(0).layout()->move.stage == MoveStage::moving) owners.wait(seconds(30));
+  owners.crash(0);
+  // The requests that were held back must time out.
+  owners.wait(seconds(20));
+  return owners.read(1, "a");
+}
+
+inline bool is_page_with_marks(int, int, const Body& body) {
+  const auto* page = get_if<StrongPage>(&body);
+  return page != nullptr && !page->marks.empty();
+}
+inline Bytes votes_during_the_copy_of_a_slot() {
+  return read_after_votes_of_new_owners(is_page_with_marks);
+}
+inline Bytes votes_after_the_copy_of_a_slot() {
+  return read_after_votes_of_new_owners(
+      [](int, int, const Body& body) { return holds_alternative<LayoutProposal>(body); });
+}
+
 struct StrongScenario {
   const char* name;
   Bytes (*run)();
@@ -270,6 +372,18 @@ inline constexpr auto kStrongScenarios = std::to_array<StrongScenario>({
     {"a_clock_that_is_set_back", a_clock_that_is_set_back, "absent", "expiry_is_not_decided"},
     {"effects_that_outlive_the_tombstone", effects_that_outlive_the_tombstone, "absent",
      "reaped_effects_not_fenced"},
+    {"a_source_that_has_restarted", a_source_that_has_restarted, "1",
+     "recent_changes_have_no_floor"},
+    {"a_source_that_has_just_copied", a_source_that_has_just_copied, "1",
+     "recent_changes_have_no_end"},
+    {"a_source_that_has_filled_a_gap", a_source_that_has_filled_a_gap, "1",
+     "recent_changes_hide_gap"},
+    {"effects_in_slices", effects_in_slices, "1", "first_slice_counts_as_all"},
+    {"a_head_between_slices", a_head_between_slices, "1", "next_head_drops_slices"},
+    {"votes_during_the_copy_of_a_slot", votes_during_the_copy_of_a_slot, "1",
+     "joining_owner_owes_nothing"},
+    {"votes_after_the_copy_of_a_slot", votes_after_the_copy_of_a_slot, "1",
+     "complete_owner_votes_early"},
 });
 
 inline std::string name_of_scenario(const ::testing::TestParamInfo<StrongScenario>& each) {

@@ -6,9 +6,11 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <utility>
 
+#include "dynakv/adapters/system/system_fiber.h"
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/domain/strong/transaction.h"
 #include "dynakv/protocol/containers/key_table.h"
@@ -28,9 +30,11 @@ class StrongTable final : private Interpreter {
 
   /// Returns the error with which the command was undone, if any.
   std::optional<ErrorCode> try_run(Command command) {
+    return CoreCluster::error_of(cluster.finish(begin(std::move(command))));
+  }
+  OperationId begin(Command command) {
     command_ = std::move(command);
-    return CoreCluster::error_of(
-        cluster.write(0, {.bucket = "db", .kind = WriteKind::program, .value = "test"}));
+    return cluster.begin_write(0, {.bucket = "db", .kind = WriteKind::program, .value = "test"});
   }
   void run(Command command) { EXPECT_EQ(try_run(std::move(command)), std::nullopt); }
   Reply transact(const strong::Transaction& transaction) {
@@ -71,6 +75,7 @@ class StrongTable final : private Interpreter {
     if (const Status done = keys.commit(); !done) return fail(done.error());
     return OperationResult{"done"};
   }
+  std::unique_ptr<Fiber> make_fiber() const override { return make_system_fiber(); }
 
   Command command_;
 
@@ -86,11 +91,13 @@ inline StrongOptions drawn_strong_options(Random& random) {
   for (std::size_t* count :
        {&records.packed_record_count, &records.erased_margin, &records.erased_per_element,
         &records.skipped_record_count, &records.scan_record_count, &records.page_record_count,
-        &records.collected_record_count}) {
+        &records.collected_record_count, &records.block_record_count, &records.tombstone_run_count,
+        &records.slice_work}) {
     if (random.chance(2, 3)) *count = 1 + random.below(8);
   }
-  for (std::size_t* bytes : {&records.packed_bytes, &records.stride_bytes, &records.page_bytes,
-                             &records.collected_bytes, &records.obsolete_bytes}) {
+  for (std::size_t* bytes :
+       {&records.packed_bytes, &records.stride_bytes, &records.page_bytes, &records.collected_bytes,
+        &records.obsolete_bytes, &records.range_cache_bytes}) {
     if (random.chance(2, 3)) *bytes = 1 + random.below(3000);
   }
   return options;

@@ -19,6 +19,7 @@ from tests.releases import FOLDER, INTERFACE_FILE, interface, python_interface, 
 COMPATIBLE = {
     "dynakv.PeerStatus: lost connected@6",
     "dynakv.NodeConfig: lost value_bytes_max=1048576",
+    "dynakv.NodeConfig: lost script_timeout=0.5",
 }
 
 
@@ -88,3 +89,7 @@ def test_a_decorator_recognises_and_awaits_the_async_operations(cluster):
             return (await kv.get("decorated")).value
 
     assert asyncio.run(main()) == b"value"
+
+
+def test_the_default_time_of_a_script_was_only_raised():
+    assert dynakv.NodeConfig.script_timeout > 0.5

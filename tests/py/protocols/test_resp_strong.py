@@ -203,9 +203,9 @@ def test_a_set_with_many_removals_is_compacted_without_loss(strong):
 def test_an_operation_beyond_the_limits_fails_whole(strong):
     element = b"x" * 1_000_000
     strong.value("RPUSH", "l", *[element] * 9)
-    for command in ("MULTI", "INCR n", "COPY l a", "COPY l b"):
+    for command in ("MULTI", "INCR n", "COPY l a", "COPY l b", "COPY l c", "COPY l d"):
         strong.value(*command.split())
-    assert b"can change 65536 records or 16 MiB" in strong("EXEC")[1]
+    assert b"can change 131072 records or 32 MiB" in strong("EXEC")[1]
     assert b"can have 16 MiB" in strong("RPUSH", "l", *[element] * 17)[1]
     assert (
         b"exceeds 16,777,216"
@@ -221,10 +221,10 @@ def test_an_operation_beyond_the_limits_fails_whole(strong):
 
 @pytest.mark.extended
 def test_an_operation_stays_beyond_the_limits_when_its_last_write_shrinks(strong):
-    # 60,002 tombstones of about 340 bytes pass the limit of bytes, but not that of records.
-    for start in range(0, 40_000, 5000):
+    # 60,002 tombstones of about 640 bytes pass the limit of bytes, but not that of records.
+    for start in range(0, 70_000, 5000):
         strong.value(
-            "ZADD", "z", *(w for i in range(start, start + 5000) for w in (i, f"{i:0300}"))
+            "ZADD", "z", *(w for i in range(start, start + 5000) for w in (i, f"{i:0600}"))
         )
     for command in (
         ["MULTI"],
@@ -232,8 +232,8 @@ def test_an_operation_stays_beyond_the_limits_when_its_last_write_shrinks(strong
         ["ZREMRANGEBYSCORE", "z", "-inf", 29_999],
     ):
         strong.value(*command)
-    assert b"can change 65536 records or 16 MiB" in strong("EXEC")[1]
-    assert strong.value("ZCOUNT", "z", 0, "inf") == 40_000
+    assert b"can change 131072 records or 32 MiB" in strong("EXEC")[1]
+    assert strong.value("ZCOUNT", "z", 0, "inf") == 70_000
 
 
 @pytest.mark.slow

@@ -154,12 +154,12 @@ def test_settings_that_differ_between_nodes_are_reported(machines, run_cli):
     machines.configure("b", ["a", "b"], n=2, value_bytes_max=9000, durability="os")
     machines.start("a", "b")
     machines.wait_for_log("a", "value_bytes_max is 5000 on this node, but 9000 on b")
-    machines.wait_for_log("b", "script_timeout is 0.5 on this node, but 0.25 on a")
+    machines.wait_for_log("b", "script_timeout is 5 on this node, but 0.25 on a")
     at = machines.address("a")
     status = run_cli("status", "--at", at, "--timeout", 30, "--json").stdout
     assert [warning.partition(";")[0] for warning in json.loads(status)["warnings"]] == [
         "the setting value_bytes_max is 5000 on a, but 9000 on b",
-        "the setting script_timeout is 0.25 on a, but 0.5 on b",
+        "the setting script_timeout is 0.25 on a, but 5 on b",
         "the setting durability is group on a, but os on b",
     ]
     doctor = run_cli("doctor", "--at", at, "--listen", "127.0.0.1:0").stdout

@@ -14,6 +14,7 @@ constexpr std::size_t kBytesBetweenHooks = std::size_t{16} << 20;
 constexpr std::size_t kHookIntervalMax = 200;
 // Library functions that build long strings allocate blocks of this size as they go.
 constexpr std::size_t kTimedBlockBytes = 4096;
+constexpr Duration kTimeBetweenPauses = milliseconds(10);
 
 Duration read_posix_clock(clockid_t clock) {
   timespec time{};
@@ -47,7 +48,7 @@ Budget& Budget::of(lua_State* state) {
   return *static_cast<Budget*>(budget);
 }
 
-void Budget::start(lua_State* state, const ScriptLimits& limits) {
+void Budget::start(lua_State* state, const ScriptLimits& limits, ScriptHost* host) {
   // A sample from the same tick is reused, which overstates the script's time by less than a tick.
   const std::int64_t tick = current_tick();
   if (tick != sampled_tick_ || sampled_thread_ != std::this_thread::get_id()) {
@@ -56,6 +57,8 @@ void Budget::start(lua_State* state, const ScriptLimits& limits) {
   }
   cpu_time_at_start_ = cpu_time_;
   time_limit_ = limits.time;
+  host_ = host;
+  offer_pause_at_ = cpu_time_ + kTimeBetweenPauses;
   used_at_start_ = used_;
   used_max_ = used_ + std::min(limits.memory_bytes, kUnlimited / 2);
   plan_collection();
@@ -64,6 +67,7 @@ void Budget::start(lua_State* state, const ScriptLimits& limits) {
 
 void Budget::stop() {
   running_ = nullptr;
+  host_ = nullptr;
   used_max_ = rearm_above_ = collect_above_ = kUnlimited;
 }
 
@@ -90,6 +94,24 @@ bool Budget::is_exhausted() {
   if (cpu_time_ - cpu_time_at_start_ <= time_limit_) return false;
   reason_ = AbortReason::time;
   return true;
+}
+
+void Budget::offer_pause() {
+  offer_pause_at_ = cpu_time_ + kTimeBetweenPauses;
+  try {
+    host_->offer_pause();
+  } catch (...) {
+    abort_with_exception();
+  }
+}
+
+void Budget::pause() { sample_cpu_time(current_tick()); }
+
+void Budget::resume() {
+  const Duration used = cpu_time_ - cpu_time_at_start_;
+  sample_cpu_time(current_tick());
+  cpu_time_at_start_ = cpu_time_ - used;
+  offer_pause_at_ = cpu_time_ + kTimeBetweenPauses;
 }
 
 void Budget::sample_cpu_time(std::int64_t tick) {

@@ -22,14 +22,14 @@ enum class AbortReason : std::uint8_t { none, time, memory, reply_size, reply_de
 /// Thrown to end a script. The budget has the reason.
 struct Abort {};
 
-class Budget {
+class Budget : public ScriptClock {
  public:
   /// A Lua state that allocates from this budget, without a limit until start().
   lua_State* new_state();
   static Budget& of(lua_State* state);
 
   /// The memory that is already in use does not count against the limit.
-  void start(lua_State* state, const ScriptLimits& limits);
+  void start(lua_State* state, const ScriptLimits& limits, ScriptHost* host = nullptr);
   /// Lifts the limits.
   void stop();
   /// Names the Lua thread that runs next.
@@ -38,7 +38,11 @@ class Budget {
   /// Throws Abort if a limit is exceeded. Makes at most one system call per tick of the kernel.
   void check() {
     if (is_exhausted()) throw Abort{};
+    if (host_ != nullptr && cpu_time_ >= offer_pause_at_) offer_pause();
   }
+  bool is_exhausted() final;
+  void pause() final;
+  void resume() final;
   [[noreturn]] void abort(AbortReason reason);
   /// Aborts, and keeps the exception that is being handled.
   [[noreturn]] void abort_with_exception();
@@ -62,13 +66,14 @@ class Budget {
   static void hook(lua_State* state, lua_Debug* event);
 
   bool fits(std::size_t bytes) const { return used_ <= used_max_ && bytes <= used_max_ - used_; }
-  bool is_exhausted();
+  void offer_pause();
   void sample_cpu_time(std::int64_t tick);
   void arm_hook();
   void plan_collection();
 
   /// Null outside a script.
   lua_State* running_ = nullptr;
+  ScriptHost* host_ = nullptr;
   AbortReason reason_ = AbortReason::none;
   std::exception_ptr exception_;
 
@@ -83,6 +88,7 @@ class Budget {
   Duration cpu_time_;
   Duration cpu_time_at_start_;
   Duration time_limit_;
+  Duration offer_pause_at_;
 };
 
 }  // namespace dynakv::lua

@@ -13,6 +13,7 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/time.h"
+#include "dynakv/protocol/operations/fiber.h"
 
 namespace dynakv {
 
@@ -26,6 +27,10 @@ class ScriptHost {
   virtual Bytes call(std::span<const BytesView> arguments, bool is_resp3) = 0;
   /// In lower-case hexadecimal.
   virtual Bytes sha1(BytesView text) const = 0;
+  /// Precedes the other calls. The clock is valid while the script runs.
+  virtual void begin(ScriptClock& /*clock*/) {}
+  /// The script has run for some milliseconds without a pause. Exceptions are as for call().
+  virtual void offer_pause() {}
 };
 
 struct ScriptLimits {
@@ -65,7 +70,8 @@ class LuaEngine {
 
   /// The text of the error, beginning with its code, if the script does not compile.
   std::optional<Bytes> check(BytesView source, const ScriptLimits& limits);
-  /// Compiled scripts are cached by their source, within a bound. REQUIRES: no run is in progress.
+  /// Compiled scripts are cached by their source, within a bound. While another run is
+  /// suspended, it takes a new Lua state.
   ScriptResult run(const ScriptCall& call, ScriptHost& host, const ScriptLimits& limits);
 
  private:

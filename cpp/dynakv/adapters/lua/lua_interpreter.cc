@@ -83,7 +83,8 @@ ScriptResult Interpreter::run(const ScriptCall& call, ScriptHost& host, const Sc
   lua_State* state = state_.get();
   context_.session = {
       .host = &host, .argument_bytes_max = limits.memory_bytes, .random_state = random_seed};
-  context_.start(state, limits);
+  context_.start(state, limits, &host);
+  host.begin(context_);
   ScriptResult result;
   if (const std::optional<Bytes> error = push_script(call.source)) {
     result.reply = encode_error(*error);

@@ -231,7 +231,7 @@ void ObjectOutline::add_entry(BytesView encoded) {
     return;
   }
   has_data = has_data || entry->type != DataType::none;
-  has_lifetime = has_lifetime || entry->deadline_ms != 0;
+  add_expiry(entry->deadline_ms);
   // A deadline applies to all entries.
   has_lasting = has_data && !has_lifetime;
   if (entry->kind == EntryKind::mark) ++spare_marks;

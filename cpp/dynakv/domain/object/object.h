@@ -144,12 +144,19 @@ struct ObjectOutline {
   bool has_data = false;
   bool has_malformed_entry = false;
   std::int32_t spare_marks = 0;
+  /// If has_lifetime: no value expires earlier.
+  std::int64_t first_expiry_ms = 0;
 
   void add(const Dot& dot, bool deleted, std::int64_t expires_at_ms) {
     dots.push_back(dot);
     has_deletion = has_deletion || deleted;
-    has_lifetime = has_lifetime || expires_at_ms != 0;
+    add_expiry(expires_at_ms);
     has_lasting = has_lasting || (!deleted && expires_at_ms == 0);
+  }
+  void add_expiry(std::int64_t expires_at_ms) {
+    if (expires_at_ms == 0) return;
+    if (!has_lifetime || expires_at_ms < first_expiry_ms) first_expiry_ms = expires_at_ms;
+    has_lifetime = true;
   }
   /// Follows add() for each sibling of a `crdt` object.
   void add_entry(BytesView encoded);

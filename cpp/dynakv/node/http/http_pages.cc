@@ -93,6 +93,9 @@ HttpAnswer readiness(const NodeStatus& status) {
   if (is_disk_full(status)) {
     return {503, "not ready: the disk is full; puts are refused until space is freed\n"};
   }
+  if (status.ready && status.catching_up) {
+    return {503, "not ready: the node is copying the strong writes that it has missed\n"};
+  }
   if (status.ready && status.recovering) return {200, "ready; some replicas are being recovered\n"};
   if (status.ready) return {200, "ready\n"};
   const bool has_layout = to_number(status.layout) != 0;

@@ -38,6 +38,8 @@ constexpr MetricRow kRows[] = {
      "Rounds that this node gave up, mostly to another proposer."},
     {"strong_catch_ups", "dynakv_strong_catch_ups_total",
      "Strong partitions that this node copied because it had missed effects."},
+    {"strong_partitions_behind", "dynakv_strong_partitions_behind",
+     "Strong partitions in which this node has missed effects and is catching up."},
     {"strong_slots_to_copy", "dynakv_strong_slots_to_copy",
      "Slots of strong buckets that this node has yet to copy from their other owners."},
     // What brings copies together.

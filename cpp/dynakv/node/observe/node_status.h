@@ -29,6 +29,8 @@ struct NodeStatus {
   bool ready = false;
   /// Its copies do not count in R until it has recovered what it lost.
   bool recovering = false;
+  /// The opposite of NodeCore::has_caught_up().
+  bool catching_up = false;
   /// False once the node was stopped or has failed.
   bool running = false;
   /// The other members, and other nodes that were heard of, in the order of their ids.

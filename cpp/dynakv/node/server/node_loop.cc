@@ -282,6 +282,7 @@ void NodeLoop::finish_step() {
   access_.follow_users(core().layout());
   if (logins_.follow(core().layout())) links_.close_revoked(logins_);
   disk_watch_.follow(link_now().steady, *runner_);
+  monitor_.follow_lag(link_now().steady, core().partitions_behind());
   monitor_.follow_placement(core());
 }
 
@@ -471,6 +472,7 @@ NodeStatus NodeLoop::status() const {
                     .incarnation = core().incarnation(),
                     .ready = core().is_ready(),
                     .recovering = core().lacks_what_is_read(),
+                    .catching_up = !core().has_caught_up(),
                     .running = true,
                     .slots = core().slots_owned(),
                     .counters = core().counters(),

@@ -74,6 +74,21 @@ void NodeMonitor::follow_placement(const NodeCore& core) {
   }
 }
 
+void NodeMonitor::follow_lag(Instant now, std::size_t partition_count) {
+  if (partition_count == 0) {
+    behind_since_ = Instant::far_future();
+    if (std::exchange(has_logged_lag_, false)) {
+      log_.write(LogLevel::info, "catching up in strong partitions has ended");
+    }
+    return;
+  }
+  if (now < behind_since_) behind_since_ = now;
+  if (now - behind_since_ < seconds(1) || std::exchange(has_logged_lag_, true)) return;
+  log_.write(LogLevel::warning,
+             "catching up, so keep the other owners running; strong partitions behind: " +
+                 std::to_string(partition_count));
+}
+
 std::string NodeMonitor::describe(const HandshakeFailure& failure) {
   return std::string(failure.dialled ? "handshake with " : "handshake from ") +
          printable(failure.address, kAddressBytesMax) + " failed: " + failure.reason;

@@ -79,8 +79,8 @@ struct NodeOptions {
   bool creates_strong_databases = false;
   /// R and W of the Redis port's commands in `crdt` databases are a majority in one datacenter.
   bool resp_uses_local_quorum = false;
-  /// The CPU time of one Lua script, during which the node does nothing else. Zero: no scripts.
-  Duration script_timeout = milliseconds(500);
+  /// The CPU time of one Lua script; see also Runtime::blocking_script_timeout(). Zero: no scripts.
+  Duration script_timeout = seconds(5);
   /// Allows other addresses than loopback without `tls`.
   bool insecure = false;
   Durability durability = Durability::group;

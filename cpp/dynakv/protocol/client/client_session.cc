@@ -556,6 +556,7 @@ void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorRepl
                                    Outbox& out) {
   // One of the two is behind: the answer shows which, also to operations that come later.
   if (error.error.code == ErrorCode::stale_layout) layouts_.request_from(now, pending.target, out);
+  selector_.note_refusal(now.steady, pending, error.error.code);
   follow(now, pending, retry_policy_.after_error(pending, std::move(error)), out);
 }
 

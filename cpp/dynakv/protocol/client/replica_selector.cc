@@ -38,7 +38,8 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
   if (pending.is_strong) {
     // Any other node would forward the request to the first owner that it can reach.
     for (const std::uint16_t member : view_.ring().walk(pending.slot)) {
-      if (is_good(view_.ring().node(member))) return view_.ring().node(member);
+      const NodeId& node = view_.ring().node(member);
+      if (is_good(node) && !avoided_.contains(now.steady, node)) return node;
     }
   } else if (!std::holds_alternative<ScanOperation>(pending.what)) {
     const ShortList<NodeId> near = view_.near_owners(pending.key());

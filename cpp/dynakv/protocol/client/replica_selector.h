@@ -12,6 +12,7 @@
 #include "dynakv/protocol/client/layout_tracker.h"
 #include "dynakv/protocol/client/node_silence.h"
 #include "dynakv/protocol/client/pending_operation.h"
+#include "dynakv/protocol/routing/avoided_owners.h"
 
 namespace dynakv {
 
@@ -28,6 +29,10 @@ class ReplicaSelector {
     return view_.is_up(node) && !silence_.is_silent(now, node) && !layouts_.is_behind(now, node);
   }
 
+  /// The node has refused the operation's attempt.
+  void note_refusal(Instant now, const PendingOperation& pending, ErrorCode code) {
+    if (pending.is_strong && AvoidedOwners::is_reason(code)) avoided_.add(now, pending.target);
+  }
   /// An operation has started, and `in_flight` operations are pending now.
   void note_started(std::size_t in_flight) {
     scaled_peak_ = std::max(in_flight * kDecay, scaled_peak_ - scaled_peak_ / kDecay);
@@ -44,6 +49,7 @@ class ReplicaSelector {
   const ClusterView& view_;
   const NodeSilence& silence_;
   const ClientPacer& pacer_;
+  AvoidedOwners avoided_;
   std::size_t scaled_peak_ = 0;
 };
 

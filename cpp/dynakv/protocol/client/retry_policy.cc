@@ -7,6 +7,7 @@
 
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/routing/avoided_owners.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
@@ -48,7 +49,10 @@ RetryPolicy::Verdict RetryPolicy::after_error(PendingOperation& pending, ErrorRe
                             (code == ErrorCode::version_mismatch && !pending.is_interpreted());
   const bool may_repeat =
       !error.in_doubt && !error.is_decided && is_temporary && code != ErrorCode::timeout;
-  if (may_repeat && (pending.waits_for_layout || may_try_again(pending))) {
+  // The budget is against overload, and this refusal has cost the node nothing.
+  const bool seeks_proposer = pending.is_strong && AvoidedOwners::is_reason(code) &&
+                              pending.attempts < options_.attempts_max;
+  if (may_repeat && (pending.waits_for_layout || seeks_proposer || may_try_again(pending))) {
     sometimes(Sometimes::client_retried_refusal);
     pending.node_errors.push_back({target, code});
     pending.last_error = std::make_unique<ErrorReply>(std::move(error));

@@ -211,6 +211,11 @@ struct ReapOptions {
   /// Objects that are looked at in one step, and the pause between such steps.
   std::size_t scan_count = 1024;
   Duration scan_pause = milliseconds(2);
+  /// A slot with this many objects gets a list of candidates, which replaces its scans until the
+  /// next sweep. All lists together have at most `candidate_bytes`.
+  std::size_t listed_object_count = 8;
+  std::size_t candidate_bytes = 32u << 20;
+  Duration sweep_interval = seconds(600);
   /// Members that wished to reap at the same time try again after one, two, three... of these;
   /// twice as many when they meet again.
   Duration turn = milliseconds(50);
@@ -322,6 +327,14 @@ struct RecordOptions {
   std::size_t collected_bytes = 4u << 20;
   /// Each round decodes the head, so a read replaces one that has this much that is obsolete.
   std::size_t obsolete_bytes = 16u << 10;
+  /// Records of a block whose number of live records is cached.
+  std::size_t block_record_count = 128;
+  /// This many consecutive tombstones are remembered, so that later scans skip them.
+  std::size_t tombstone_run_count = 8;
+  /// Of each of those two caches.
+  std::size_t range_cache_bytes = 32u << 20;
+  /// A program is suspended after this many units of work, and continues in a later step.
+  std::size_t slice_work = 2048;
 };
 
 struct StrongOptions {
@@ -343,6 +356,12 @@ struct StrongOptions {
   std::size_t page_bytes = 256u << 10;
   /// Scans of the store for one such page; many may be empty.
   std::size_t page_scan_count = 256;
+  /// Effects of more units than this are applied in slices.
+  std::size_t applied_work = 8192;
+  /// Owners remember the names of recent changes in partitions with this many items, in this much
+  /// memory for all of them.
+  std::size_t large_item_count = 1024;
+  std::size_t recent_name_bytes = 32u << 20;
   /// Partitions that catch up at a time.
   std::size_t copy_count = 32;
   /// A proposer that has been catching up for this long delegates its requests.

@@ -17,6 +17,10 @@ namespace dynakv {
   X(retry_found_receipt,      "a retried write was answered from its receipt")                    \
   X(partition_copy_had_pages, "a replica caught up in several pages")                             \
   X(proposal_was_full,        "a proposal left queued operations to the next one")                \
+  X(page_was_made_by_name,    "a replica caught up from the names of recent changes")             \
+  X(effects_had_slices,       "an owner applied effects in several steps")                        \
+  X(program_was_suspended,    "a program ran in several steps")                                   \
+  X(joining_owner_voted,      "a new owner voted before it had the partition")                    \
   /* records */                                                                                   \
   X(partition_scan_went_on,   "a scan of a partition needed a further read of the store")         \
   X(strong_value_expired,     "an operation deleted a value that had expired")                    \

@@ -123,6 +123,31 @@ void Container::scan(const NameRange& range, const Visitor& visit) {
   range.is_reversed ? walk(within | std::views::reverse) : walk(within);
 }
 
+std::size_t Container::skip(NameRange& range, std::size_t count) {
+  if (count == 0 || range.first >= range.last) return 0;
+  std::size_t skipped = 0;
+  if (is_packed() || count <= records_->options().block_record_count) {
+    Bytes next = range.end();
+    scan(range, [&](BytesView name, BytesView) {
+      if (++skipped == count) next = range.after(name);
+      return skipped < count;
+    });
+    range.start() = std::move(next);
+    return skipped;
+  }
+  NameRange names = record_names(range);
+  skipped = records_->skip(names, count);
+  range.start() = names.start().substr(1 + header_.id.size());
+  return skipped;
+}
+
+bool Container::may_change(std::size_t record_count) {
+  if (!is_packed() && record_count > kOperationChangesMax) {
+    records_->note_work(kOperationWorkBytesMax);
+  }
+  return !records_->is_exhausted();
+}
+
 Bytes Container::skip_tombstones(const NameRange& range) {
   Bytes bound;
   if (!is_packed()) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
@@ -55,6 +56,11 @@ class Container {
   /// Returns whether the record existed.
   bool erase(BytesView name);
   void scan(const NameRange& range, const Visitor& visit);
+  /// See Records::skip(). REQUIRES: the range has both bounds.
+  std::size_t skip(NameRange& range, std::size_t count);
+  std::size_t count(NameRange range) { return skip(range, SIZE_MAX); }
+  /// False, and the operation fails, if it may not change this many stored records.
+  bool may_change(std::size_t record_count);
   /// The bound of the range, in its direction, moved past some of the tombstones there.
   Bytes skip_tombstones(const NameRange& range);
   /// Removes all records at once.

@@ -69,6 +69,7 @@ std::vector<Bytes> List::copy(std::size_t first, std::size_t end) const {
 void List::replace(std::size_t first, std::size_t end, std::span<const Bytes> elements) const {
   DYNAKV_CHECK(first <= end && end <= size());
   const bool moves_head = first < size() - end;
+  if (!container_.may_change(moves_head ? end : size() - first)) return;
   const std::vector<Bytes> moved = moves_head ? copy(0, first) : copy(end, size());
   const ListEnd side = moves_head ? ListEnd::head : ListEnd::tail;
   const std::size_t removed = end - first;
@@ -83,6 +84,7 @@ void List::replace(std::size_t first, std::size_t end, std::span<const Bytes> el
 
 void List::trim(std::size_t first, std::size_t end) const {
   DYNAKV_CHECK(first <= end && end <= size());
+  if (!container_.may_change(std::min(end - first, size() - (end - first)))) return;
   if (end - first < size() - (end - first)) {
     const std::vector<Bytes> kept = copy(first, end);
     container_.clear();

@@ -13,7 +13,7 @@ void scan_all(Records& records, NameRange range, const Records::Visitor& visit) 
   while (goes_on && !records.is_exhausted()) {
     Bytes next = records.scan(range, records.options().scan_record_count, until_exhausted);
     if (next.empty()) return;
-    (range.is_reversed ? range.last : range.first) = std::move(next);
+    range.start() = std::move(next);
   }
 }
 

@@ -9,6 +9,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/protocol/containers/trim.h"
 
 namespace dynakv::strong {
 namespace {
@@ -30,6 +31,15 @@ Bytes place_of_order(std::uint64_t order) { return kScoreTag + sortable(order); 
 
 Bytes index_record(BytesView member, double score) {
   return place_of_order(score_order(score)) + short_name(member);
+}
+
+BytesView member_in(BytesView record, BytesView long_member) {
+  return long_member.empty() ? record.substr(kScorePrefixBytes) : long_member;
+}
+
+NameRange index_records(const ScoreRange& range, bool is_reversed) {
+  return {place_of_order(score_order(range.min) + (range.excludes_min ? 1 : 0)),
+          place_of_order(score_order(range.max) + (range.excludes_max ? 0 : 1)), is_reversed};
 }
 
 }  // namespace
@@ -83,6 +93,48 @@ bool SortedSet::erase(BytesView member) const {
   return true;
 }
 
+std::size_t SortedSet::erase_records(NameRange range) const {
+  const Trim plan = plan_trim(container_, whole_index(), within_index(std::move(range)));
+  if (plan.copies) container_.clear();
+  for (const auto& [record, long_member] : plan.records) {
+    const BytesView member = member_in(record, long_member);
+    if (!plan.copies) {
+      erase(member);
+    } else if (!set(member, score_in(BytesView(record).substr(1)))) {
+      container_.note_gap();
+    }
+  }
+  return plan.removed_count;
+}
+
+std::size_t SortedSet::erase(const ScoreRange& range) const {
+  return erase_records(index_records(range, false));
+}
+
+std::size_t SortedSet::erase(const MemberRange& range) const {
+  const std::optional<double> lowest = score_at_end(false);
+  const std::size_t bound_bytes = std::max(range.first.size(), range.end.value_or("").size());
+  // Only then are the members consecutive in the index.
+  if (lowest && lowest == score_at_end(true) && bound_bytes <= kElementNameBytesMax) {
+    const Bytes place = place_of_order(score_order(*lowest));
+    return erase_records({place + range.first, range.end ? place + *range.end : Bytes(kScoresEnd)});
+  }
+  std::vector<Bytes> members;
+  walk(range, false, [&members](BytesView member, double) {
+    members.emplace_back(member);
+    return true;
+  });
+  if (members.size() == size()) return erase_ranks(0, size());
+  for (const Bytes& member : members) erase(BytesView(member));
+  return members.size();
+}
+
+std::size_t SortedSet::erase_ranks(std::size_t first, std::size_t end) const {
+  if (first >= end) return 0;
+  return erase_records(
+      {bound_at(container_, whole_index(), first), bound_at(container_, whole_index(), end)});
+}
+
 void SortedSet::unindex(BytesView member, double score) const {
   container_.erase(index_record(member, score));
   ContainerHeader& header = container_.change_header();
@@ -92,14 +144,16 @@ void SortedSet::unindex(BytesView member, double score) const {
   header.high = container_.skip_tombstones({header.low, header.high, true});
 }
 
+NameRange SortedSet::within_index(NameRange range) const {
+  range.first = std::max(range.first, container_.header().low);
+  range.last = std::min(range.last, container_.header().high);
+  return range;
+}
+
 void SortedSet::scan(NameRange range, const Visitor& visit) const {
-  const ContainerHeader& header = container_.header();
   if (size() == 0) return;
-  range.first = std::max(range.first, header.low);
-  range.last = std::min(range.last, header.high);
-  container_.scan(range, [&visit](BytesView record, BytesView long_member) {
-    return visit(long_member.empty() ? record.substr(kScorePrefixBytes) : long_member,
-                 score_in(record.substr(1)));
+  container_.scan(within_index(std::move(range)), [&visit](BytesView record, BytesView value) {
+    return visit(member_in(record, value), score_in(record.substr(1)));
   });
 }
 
@@ -107,10 +161,22 @@ void SortedSet::walk(bool is_reversed, const Visitor& visit) const {
   scan({Bytes(1, kScoreTag), Bytes(kScoresEnd), is_reversed}, visit);
 }
 
-void SortedSet::walk(const ScoreRange& range, bool is_reversed, const Visitor& visit) const {
-  scan({place_of_order(score_order(range.min) + (range.excludes_min ? 1 : 0)),
-        place_of_order(score_order(range.max) + (range.excludes_max ? 0 : 1)), is_reversed},
-       visit);
+void SortedSet::walk_from(std::size_t rank, bool is_reversed, const Visitor& visit) const {
+  NameRange rest = whole_index();
+  rest.is_reversed = is_reversed;
+  rest.start() = bound_at(container_, whole_index(), is_reversed ? size() - rank : rank);
+  scan(std::move(rest), visit);
+}
+
+void SortedSet::walk(const ScoreRange& range, bool is_reversed, const Visitor& visit,
+                     std::size_t offset) const {
+  NameRange records = within_index(index_records(range, is_reversed));
+  container_.skip(records, offset);
+  scan(std::move(records), visit);
+}
+
+std::size_t SortedSet::count(const ScoreRange& range) const {
+  return container_.count(within_index(index_records(range, false)));
 }
 
 std::optional<double> SortedSet::score_at_end(bool is_reversed) const {
@@ -149,10 +215,8 @@ std::optional<std::size_t> SortedSet::rank(BytesView member, bool is_reversed) c
   const std::optional<double> own = score(member);
   if (!own) return std::nullopt;
   const Bytes record = index_record(member, *own);
-  std::size_t count = 0;
-  scan(is_reversed ? NameRange{record + '\0', Bytes(kScoresEnd)} : NameRange{{}, record},
-       [&count](BytesView, double) { return ++count != 0; });
-  return count;
+  return container_.count(within_index(is_reversed ? NameRange{record + '\0', Bytes(kScoresEnd)}
+                                                   : NameRange{{}, record}));
 }
 
 }  // namespace dynakv::strong

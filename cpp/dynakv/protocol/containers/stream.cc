@@ -1,9 +1,9 @@
 #include "dynakv/protocol/containers/stream.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "dynakv/base/check.h"
+#include "dynakv/protocol/containers/trim.h"
 
 namespace dynakv::strong {
 namespace {
@@ -60,23 +60,27 @@ void Stream::walk(StreamId first, StreamId last, bool is_reversed, const Visitor
 }
 
 std::size_t Stream::trim(std::optional<StreamId> end, std::size_t count_max) const {
-  std::vector<StreamId> oldest;
-  if (count_max == 0) return 0;
-  walk({}, kStreamIdMax, false, [&](StreamId id, BytesView) {
-    if (end && id >= *end) return false;
-    oldest.push_back(id);
-    return oldest.size() < count_max;
-  });
-  if (oldest.empty()) return 0;
+  if (count_max == 0 || size() == 0) return 0;
   const StreamId last = last_id();
-  if (oldest.size() == size()) {
-    container_.clear();
-    set_last_id(last);
-  } else {
-    for (const StreamId id : oldest) erase(id);
-    container_.change_header().low = entry_record(oldest.back()) + '\0';
+  const NameRange all{container_.header().low, entry_record(last) + '\0'};
+  NameRange oldest{all.first, end ? std::min(entry_record(*end), all.last) : all.last};
+  if (!end) {
+    oldest.last = bound_at(container_, all, count_max);
+  } else if (count_max < size()) {
+    NameRange rest = oldest;
+    container_.skip(rest, count_max);
+    oldest.last = rest.first;
   }
-  return oldest.size();
+  const Trim plan = plan_trim(container_, all, oldest);
+  if (plan.copies) {
+    container_.clear();
+    for (const auto& [name, words] : plan.records) add(id_of_record(name), words);
+    set_last_id(last);
+  } else if (!plan.records.empty()) {
+    for (const auto& [name, words] : plan.records) erase(id_of_record(name));
+    container_.change_header().low = plan.records.back().first + '\0';
+  }
+  return plan.removed_count;
 }
 
 }  // namespace dynakv::strong

@@ -383,12 +383,11 @@ void NodeCore::end_input(Now now, Outbox& out) {
 void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
   proposer.flush(now, out);
   for (auto& [origin, request, to] : proposer.take_delegated()) {
-    Route route{.bucket = view.layout().properties_of(data_head_of(request)->bucket),
-                .forward_to = to};
-    Message message{origin.request, std::move(request)};
-    forwarder.handle_request(now, {origin.node, message, route}, out);
+    forwarder.forward(now, origin, std::move(request), to, true, out);
   }
+  acceptor.flush(now, out);
   partition_copier.flush(now, out);
+  lag_check.flush();
   slot_copier.flush(now, out);
   follow_request(now, out);
 }
@@ -477,6 +476,12 @@ bool NodeCore::is_ready() const {
   return parts_->view.has_layout() && parts_->identity.may_make_events();
 }
 
+std::optional<TimerId> NodeCore::early_timer() const { return parts_->proposer.slice_timer(); }
+
+bool NodeCore::has_caught_up() const { return parts_->lag_check.has_caught_up(); }
+
+std::size_t NodeCore::partitions_behind() const { return parts_->partition_copier.behind_count(); }
+
 bool NodeCore::is_recovering() const { return parts_->identity.is_recovering(); }
 
 bool NodeCore::is_busy(Now now) const { return parts_->foreground.is_busy(now.steady); }
@@ -534,7 +539,7 @@ StatusReply NodeCore::Parts::status(Now now) const {
   reply.name = options.name;
   reply.layout = view.version();
   reply.incarnation = identity.incarnation();
-  reply.ready = view.has_layout() && identity.may_make_events();
+  reply.ready = view.has_layout() && identity.may_make_events() && lag_check.has_caught_up();
   reply.peers = peer_statuses(now);
   reply.incomplete_slots = bits_of(recovery.unreadable_slots());
   for (const auto& [name, value] : counters()) reply.counters.emplace_back(name, value);

@@ -132,6 +132,12 @@ class NodeCore {
   const Layout* layout() const;
   /// Has a layout and may coordinate writes.
   bool is_ready() const;
+  /// Since its start, it has copied what it had missed of large strong partitions.
+  bool has_caught_up() const;
+  /// A timer that is due at once, and need not wait until the step is durable.
+  std::optional<TimerId> early_timer() const;
+  /// Strong partitions in which it has missed effects, as far as it knows.
+  std::size_t partitions_behind() const;
   /// How many slots each member owns, in buckets without properties of their own.
   std::map<NodeId, std::uint32_t> slots_owned() const;
   /// The nodes that hold a key, in the order of preference; nobody before the first layout.

@@ -50,6 +50,7 @@
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/storage/summary_keeper.h"
 #include "dynakv/protocol/storage/tombstone_slots.h"
+#include "dynakv/protocol/strong/lag_check.h"
 #include "dynakv/protocol/strong/page_source.h"
 #include "dynakv/protocol/strong/proposer.h"
 #include "dynakv/protocol/strong/slot_copier.h"
@@ -149,6 +150,7 @@ struct NodeCore::Parts {
   strong::Promises promises{store};
   strong::AppliedTable applied{store};
   strong::Chores chores;
+  AvoidedOwners avoided;
 
   // Every machine, one line each, in the order in which they hear what concerns all: first what
   // this node is, then who is there, then what is done with that.
@@ -164,9 +166,10 @@ struct NodeCore::Parts {
   });
   strong::VoterState& voter = add<strong::VoterState>(
       strong::VoterState::Dependencies{identity, view, store, promises, applied});
-  strong::PartitionStore partitions{{store, objects, applied, voter}};
-  const strong::Shared consensus{
-      identity, view, fence, promises, voter, partitions, options.protocol.strong};
+  strong::PartitionStore partitions{{store, objects, applied, voter, options.protocol.strong}};
+  strong::EarlyVotes early_votes{{identity, view, voter, partitions}};
+  const strong::Shared consensus{identity, view,       fence,       promises,
+                                 voter,    partitions, early_votes, options.protocol.strong};
   LayoutElection& election = add<LayoutElection>(LayoutElection::Needs{
       .identity = identity,
       .view = view,
@@ -187,7 +190,7 @@ struct NodeCore::Parts {
   PastCheck& past =
       add<PastCheck>(identity, EventSources{actors, hints}, view, options.protocol.past_check);
   Rejoin& rejoin = add<Rejoin>(options, identity, view, formation);
-  Admission& admission = add<Admission>(identity, view, store, options.protocol.admission);
+  Admission& admission = add<Admission>(identity, view, store, avoided, options.protocol.admission);
   GetCoordinator& gets = add<GetCoordinator>(GetCoordinator::Needs{
       .identity = identity,
       .peers = view,
@@ -215,7 +218,7 @@ struct NodeCore::Parts {
       .options = options.protocol.coordinators,
       .operations = operations,
   });
-  Forwarder& forwarder = add<Forwarder>(identity, view);
+  Forwarder& forwarder = add<Forwarder>(identity, view, avoided);
   MemberRelay& relay = add<MemberRelay>(identity, view, membership);
   ScanCoordinator& scans = add<ScanCoordinator>(ScanCoordinator::Needs{
       .identity = identity,
@@ -239,13 +242,14 @@ struct NodeCore::Parts {
       .hints = hints,
       .fence = fence,
   });
-  strong::Acceptor& acceptor = add<strong::Acceptor>(consensus);
+  strong::Acceptor& acceptor = add<strong::Acceptor>(consensus, chores);
   strong::PageSource& page_source = add<strong::PageSource>(
       strong::PageSource::Dependencies{consensus, store, objects, trees, applied});
   strong::PartitionCopier& partition_copier = add<strong::PartitionCopier>(consensus);
+  strong::LagCheck& lag_check = add<strong::LagCheck>(consensus, partition_copier);
   strong::SlotCopier& slot_copier = add<strong::SlotCopier>(consensus, trees);
   strong::Proposer& proposer = add<strong::Proposer>(
-      strong::Proposer::Dependencies{consensus, partition_copier, chores, operations},
+      strong::Proposer::Dependencies{consensus, partition_copier, chores, operations, avoided},
       random.stream("proposer"));
   HintedHandoff& handoff = add<HintedHandoff>(HintedHandoff::Needs{
       .identity = identity,

@@ -90,6 +90,16 @@ Status StepRunner::end_step(Now now) {
   const std::size_t bytes = out_.bytes();
   std::vector<Effect> effects = out_.take();
   if (may_send_early()) release_early(effects);
+  if (const auto timer = core_.early_timer()) {
+    const auto sets_it = [&timer](const Effect& effect) {
+      const auto* set = std::get_if<SetTimer>(&effect);
+      return set != nullptr && set->timer == *timer;
+    };
+    if (std::erase_if(effects, sets_it) != 0) {
+      timers_.set(*timer, now.steady);
+      early_.emplace_back(SetTimer{*timer, now.steady});
+    }
+  }
   queue_.push({.effects = std::move(effects),
                .waiters = std::exchange(waiters_, {}),
                .batch = written_ + (waits_for_room ? 1 : 0),

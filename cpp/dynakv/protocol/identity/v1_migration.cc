@@ -112,7 +112,7 @@ class V1Migration {
       if (space == Space::objects) {
         const auto parts = parse_object_key(key);
         if (!parts) return fail(ErrorCode::corruption, "the key of a stored object is malformed");
-        tombstones_.note(parts->slot, *decode_outline(*record));
+        tombstones_.note(parts->slot, key, *decode_outline(*record));
       }
     }
     if (Status written = store_.write_step(); !written) return written;

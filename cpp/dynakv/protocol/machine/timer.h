@@ -54,6 +54,12 @@ enum class TimerKind : std::uint8_t {
   slot_copier = 23,
   /// The earliest deadline of the requests that a non-member has relayed.
   relay_deadline = 24,
+  /// When the next slice of large effects is applied.
+  acceptor = 25,
+  /// When peers are asked again for the stamps of their large partitions.
+  lag_check = 26,
+  /// When the owners at which strong requests wait are probed.
+  owner_probe = 27,
   /// When a client's watcher reads its key again without a notice.
   watch = 30,
 };

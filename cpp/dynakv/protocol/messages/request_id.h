@@ -38,6 +38,7 @@ enum class Waiter : std::uint8_t {
   partition_copier = 22,
   slot_copier = 23,
   member_relay = 24,
+  lag_check = 26,
 };
 
 class RequestIds {

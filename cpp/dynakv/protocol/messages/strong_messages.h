@@ -80,7 +80,8 @@ struct StrongReply {
 
 /// Asks for the records of one partition that changed after `since`, beginning with the head.
 struct PartitionPageRequest {
-  /// Its key is the head's.
+  /// Its key is the head's. Without a bucket, it asks only for the marks of all large partitions,
+  /// which release 0.2.0 refuses.
   Envelope envelope;
   strong::Stamp since = 0;
   /// StrongPage::next of the previous page.

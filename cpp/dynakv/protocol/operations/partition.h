@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/protocol/operations/fiber.h"
 
 namespace dynakv {
 
@@ -99,6 +101,8 @@ class Interpreter {
                                               const OperationTerms&) const {
     return fail(ErrorCode::version_mismatch, "this node runs no programs");
   }
+  /// Null if its programs cannot be suspended.
+  virtual std::unique_ptr<Fiber> make_fiber() const { return nullptr; }
 };
 
 }  // namespace dynakv

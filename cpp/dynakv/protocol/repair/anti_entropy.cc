@@ -22,6 +22,9 @@ constexpr TokenRange kWholeRing{};
 constexpr int kGroupBits = kSlotBits / 2;
 /// A leaf that never stands still is repaired after so many times the usual wait.
 constexpr int kPatienceWithChange = 8;
+/// Writes in flight make a busy leaf differ at all times. Its next walk waits this long for each
+/// object of the last one.
+constexpr Duration kWalkDelayPerObject = milliseconds(1);
 
 /// The size and digest of a part of a large leaf.
 struct PartSize {
@@ -279,6 +282,8 @@ std::vector<TokenRange> AntiEntropy::confirmed(Now now, const std::vector<RangeD
   const SharedObjects shared = shared_with(visit_->to);
   auto& known = neighbours_[visit_->to].differences;
   const auto before = std::exchange(known, {});
+  auto& next_walks = neighbours_[visit_->to].next_walks;
+  std::erase_if(next_walks, [now](const auto& each) { return each.second <= now.steady; });
   std::vector<TokenRange> standing;
   for (const auto& [range, theirs] : differing) {
     if (range.depth() < kSlotBits || known.size() + standing.size() >= options_.leaf_count_max) {
@@ -295,7 +300,8 @@ std::vector<TokenRange> AntiEntropy::confirmed(Now now, const std::vector<RangeD
         now.steady - now_found.since >= options_.confirm_after ||
         now.steady - now_found.first_seen >= options_.confirm_after * kPatienceWithChange;
     if (stands) {
-      standing.push_back(leaf);
+      // Either way it leaves the known differences, so that the other leaves get their turn.
+      if (now_found.since < now.steady || !next_walks.contains(leaf)) standing.push_back(leaf);
     } else {
       known[leaf] = now_found;
     }
@@ -394,6 +400,10 @@ void AntiEntropy::compare_part(Now now, Bytes first, bool is_summary, Outbox& ou
     visit.large.erase(leaf);
     return walk_large_leaves(now, out);
   }
+  Instant& next_walk = neighbours_[visit.to].next_walks[leaf];
+  const bool is_first_part = rest.first == begin_of_slot(to_number(slot_of(leaf.first())));
+  if (is_first_part || next_walk < now.steady) next_walk = now.steady;
+  next_walk = next_walk + kWalkDelayPerObject * static_cast<std::int64_t>(size.count);
   request.part.digest = size.digest;
   visit.part = request.part;
   ask(now, std::move(request), out);

@@ -103,6 +103,8 @@ class AntiEntropy final : public Machine {
     std::map<TokenRange, Difference> differences;
     /// Where interrupted walks over large leaves resume, so that their ends are reached too.
     std::map<TokenRange, Bytes> walked;
+    /// Until then, a large leaf that keeps changing is not walked again.
+    std::map<TokenRange, Instant> next_walks;
   };
   enum class Stage : std::uint8_t { groups, slots, leaves, objects };
   using ObjectName = std::pair<Bytes, Bytes>;

@@ -19,18 +19,11 @@ namespace {
 
 constexpr TimerId kReapTimer{TimerKind::reaping, 0};
 constexpr TimerId kOwnAnswerTimer{TimerKind::reaping, 1};
-/// Records that one scan of the store returns.
-constexpr ScanLimit kReapScan{128, 1u << 20};
-/// A large object counts as one more for each of these bytes.
-constexpr std::size_t kBytesPerObject = 4096;
 constexpr std::size_t kReapAheadBytes = 1u << 20;
 /// By how far a new directory goes beyond the epochs that it hears of: its former life may have
 /// taken part in later rounds. More are never under way.
 constexpr std::uint64_t kNewLifeLeap = 1u << 20;
-/// The rest after a look at everything, for each object that was looked at. It follows the work and
-/// not its duration: rounds may wait for slow disks, or for a process that hung.
-constexpr Duration kRestPerObject = microseconds(40);
-/// There is no such rest when one of so many objects went.
+/// A pass is not delayed by kReapDelayPerObject if it has removed one in this many objects.
 constexpr std::int64_t kWorthIt = 16;
 /// How often it waits for others' rounds before it begins one all the same: some lead one after the
 /// other, in vain.
@@ -120,7 +113,7 @@ void Reaper::handle_timer(Now now, TimerId timer, Outbox& out) {
   if (is_polite) return arm_in(now, options_.retry_pause, out);
   look(now);
   if (found_.size() < options_.key_count && !pass_is_over_) {
-    look_ahead();
+    look_ahead(now);
     return arm_in(now, options_.scan_pause, out);
   }
   auto found = std::exchange(found_, {});
@@ -141,90 +134,76 @@ void Reaper::go_on(Now now, Outbox& out) {
   // Where much went, as after a mass delete, the next look is worth its work at once.
   const std::int64_t gone = gone_count() - gone_before_;
   const bool is_worth_it = gone * kWorthIt >= pass_work_;
-  const Duration rest = is_worth_it ? Duration{} : kRestPerObject * pass_work_;
+  const Duration rest = is_worth_it ? Duration{} : kReapDelayPerObject * pass_work_;
   arm_in(now, std::max(pause_, rest), out);
 }
 
 void Reaper::look(Now now) {
   if (pass_is_over_) return;
-  if (cursor_.empty()) {
+  if (next_slot_ == 0 && !walk_) {
     pass_work_ = 0;
+    pass_tombstones_ = 0;
     gone_before_ = gone_count();
   }
   std::size_t looked_at = 0;
   while (looked_at < options_.scan_count && may_find_more()) {
-    const auto slot = slots_.next(cursor_.empty() ? 0 : slot_of_place(cursor_));
+    const auto slot = slots_.next(next_slot_);
     if (!slot) {
-      cursor_.clear();
-      const std::uint64_t tombstones = std::exchange(pass_tombstones_, 0);
-      if (!looks_at_its_own_ || slots_.is_empty()) tombstone_count_ = tombstones;
+      next_slot_ = 0;
+      if (!looks_at_its_own_ || slots_.is_empty()) tombstone_count_ = pass_tombstones_;
       pass_is_over_ = true;
       break;
     }
-    if (looks_at_its_own_ && !leads(*slot)) {
-      cursor_ = begin_of_slot(to_number(*slot) + 1u);
+    next_slot_ = to_number(*slot);
+    if (!walk_ && !is_in_pass(*slot)) {
+      ++next_slot_;
       ++looked_at;
       continue;
     }
-    if (cursor_ < begin_of_slot(to_number(*slot))) {
-      cursor_ = begin_of_slot(to_number(*slot));
-      slot_tombstones_ = 0;
-      slot_is_needed_ = false;
-    }
-    if (!look_at(now, *slot, looked_at)) break;
-    cursor_ = begin_of_slot(to_number(*slot) + 1u);
-    pass_tombstones_ += slot_tombstones_;
-    if (!std::exchange(slot_is_needed_, false)) slots_.forget(*slot);
-    slot_tombstones_ = 0;
+    if (!walk_)
+      walk_.emplace(ReapWalk::Dependencies{store_, objects_, slots_, options_}, *slot, now.wall);
+    looked_at += walk_->advance(now.wall, [&](const auto&... found) { examine(now, found...); });
+    if (!walk_->is_over()) continue;
+    pass_work_ += walk_->recurring_count();
+    walk_.reset();
+    ++next_slot_;
   }
 }
 
-void Reaper::look_ahead() const {
+void Reaper::look_ahead(Now now) const {
   std::vector<std::uint32_t> next;
-  auto slot = slots_.next(cursor_.empty() ? 0 : slot_of_place(cursor_));
-  while (slot && next.size() < kSlotsAheadMax) {
-    if (!looks_at_its_own_ || leads(*slot)) next.push_back(to_number(*slot));
+  auto slot = slots_.next(next_slot_);
+  for (std::size_t i = 0; slot && next.size() < kSlotsAheadMax && i < options_.scan_count; ++i) {
+    if (is_in_pass(*slot) && !slots_.candidates().covers(*slot, now.wall.milliseconds)) {
+      next.push_back(to_number(*slot));
+    }
     slot = slots_.next(to_number(*slot) + 1u);
   }
-  read_ahead(store_, next, cursor_, {options_.scan_count, kReapAheadBytes});
+  if (next.empty()) return;
+  read_ahead(store_, next, walk_ ? walk_->cursor() : Bytes(),
+             {options_.scan_count, kReapAheadBytes});
 }
 
-bool Reaper::look_at(Now now, Slot slot, std::size_t& looked_at) {
-  const Bytes end = begin_of_slot(to_number(slot) + 1u);
-  const bool is_led = leads(slot);
-  while (looked_at < options_.scan_count && may_find_more()) {
-    const auto records = store_.scan(Space::objects, cursor_, end, kReapScan);
-    // What cannot be read may be a tombstone too.
-    if (!records) {
-      if (records.error().code == ErrorCode::corruption) objects_.note_damage(slot);
-      slot_is_needed_ = true;
-      return true;
+bool Reaper::has_chores_of(Now now, const KeyRef& key) const {
+  const Slot slot = key.slot();
+  if (!chores_.is_last_proposer(slot)) return leads(slot) && chores_.is_idle(slot, now.steady);
+  return std::ranges::count(owners_of(key), identity_.id()) != 0;
+}
+
+void Reaper::examine(Now now, const KeyRef& key, const Object& object, BytesView encoded) {
+  if (object.kind() == ObjectKind::strong && !object.siblings().empty()) {
+    if (has_chores_of(now, key) && shows_nothing(as_kind(ObjectKind::crdt, object), now)) {
+      chores_.found.push_back(strong::locate_record(key.bucket, key.key));
     }
-    for (const auto& [store_key, encoded] : *records) {
-      cursor_ = store_key + '\0';
-      looked_at += 1 + encoded.size() / kBytesPerObject;
-      ++pass_work_;
-      const auto parts = parse_object_key(store_key);
-      const auto object = decode_object(encoded);
-      if (!parts || !object || !slots_.needs_reaping(*object)) continue;
-      slot_is_needed_ = true;
-      if (object->kind() == ObjectKind::strong && !object->siblings().empty()) {
-        if (is_led && shows_nothing(as_kind(ObjectKind::crdt, *object), now)) {
-          chores_.found.push_back(strong::locate_record(parts->bucket, parts->key));
-        }
-        continue;
-      }
-      if (drop_expired(now, {parts->bucket, parts->key}, *object)) continue;
-      const bool is_gone = shows_nothing(*object, now);
-      slot_tombstones_ += is_gone ? 1 : 0;
-      const bool is_wanted = is_gone || slots_.has_long_context(*object);
-      if (!is_led || !is_wanted || !traits_of(object->kind()).is_reaped) continue;
-      found_.push_back({Bytes(parts->bucket), Bytes(parts->key), digest_of_object(encoded),
-                        object->context(), !is_gone});
-    }
-    if (!records->has_more()) return true;
+    return;
   }
-  return false;
+  if (drop_expired(now, key, object)) return;
+  const bool is_gone = shows_nothing(object, now);
+  pass_tombstones_ += is_gone ? 1 : 0;
+  const bool is_wanted = is_gone || slots_.has_long_context(object);
+  if (!is_wanted || !leads(key.slot()) || !traits_of(object.kind()).is_reaped) return;
+  found_.push_back(
+      {Bytes(key.bucket), Bytes(key.key), digest_of_object(encoded), object.context(), !is_gone});
 }
 
 bool Reaper::drop_expired(Now now, const KeyRef& key, const Object& object) {
@@ -423,7 +402,8 @@ void Reaper::give_way(Now now, Outbox& out) {
   sometimes(Sometimes::reap_rounds_collided);
   round_.reset();
   found_.clear();
-  cursor_.clear();
+  // A walk that has begun goes on, or the scan of a large slot might never end.
+  if (!walk_) next_slot_ = 0;
   pass_is_over_ = false;
   // Each member waits for another time, so that they do not meet again.
   const auto& members = view_.layout().members;

@@ -49,6 +49,7 @@
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/reap_messages.h"
 #include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/repair/reap_walk.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/member_clocks.h"
 #include "dynakv/protocol/storage/hint_table.h"
@@ -145,9 +146,12 @@ class Reaper final : public Machine {
   /// Does nothing when the pass is over.
   void look(Now now);
   /// Lets the store read what is looked at next.
-  void look_ahead() const;
-  /// Looks at some objects of the slot, from the cursor on. False when the rest must wait.
-  bool look_at(Now now, Slot slot, std::size_t& looked_at);
+  void look_ahead(Now now) const;
+  bool is_in_pass(Slot slot) const {
+    return !looks_at_its_own_ || leads(slot) || chores_.is_last_proposer(slot);
+  }
+  void examine(Now now, const KeyRef& key, const Object& object, BytesView encoded);
+  bool has_chores_of(Now now, const KeyRef& key) const;
   /// Stores the object without its expired values, unless a round will reap it. True if it has.
   bool drop_expired(Now now, const KeyRef& key, const Object& object);
   bool may_find_more() const { return found_.size() < options_.key_count && !chores_.is_full(); }
@@ -197,11 +201,10 @@ class Reaper final : public Machine {
   Instant busy_until_;
   int waits_in_a_row_ = 0;
   bool is_armed_ = false;
-  /// Where the look at the slots goes on: a store key, and what was found in its slot so far.
-  Bytes cursor_;
+  /// The slot at which the pass goes on, and its walk if that has begun.
+  std::uint32_t next_slot_ = 0;
+  std::optional<ReapWalk> walk_;
   std::vector<ReapItem> found_;
-  std::uint64_t slot_tombstones_ = 0;
-  bool slot_is_needed_ = false;
   std::uint64_t pass_tombstones_ = 0;
   bool pass_is_over_ = false;
   /// The pass leaves out slots that others lead. After one that found nothing, the next one looks

@@ -99,7 +99,7 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
     if (write != nullptr) {
       if (Status fits = check_strong_value(*write, *bucket); !fits) return fits;
     }
-    return route_strong(head, write, *bucket, admitted);
+    return route_strong(in_flight.at, head, write, *bucket, admitted);
   }
   if (write != nullptr && (needs_strong_bucket(kind) || write->is_read_only)) {
     return fail(ErrorCode::invalid_argument,
@@ -140,7 +140,7 @@ void Admission::avoid_full_coordinator(Route& route) const {
   }
 }
 
-Status Admission::route_strong(const RequestHead& head, const WriteRequest* write,
+Status Admission::route_strong(Instant now, const RequestHead& head, const WriteRequest* write,
                                const BucketProperties& bucket, std::optional<Admitted>& admitted) {
   if (head.key.empty() && !bucket.is_single_partition) {
     return fail(ErrorCode::invalid_argument,
@@ -156,8 +156,9 @@ Status Admission::route_strong(const RequestHead& head, const WriteRequest* writ
   for (const std::uint16_t member : view_.ring().owners(route.slot(), bucket.n)) {
     const NodeId& owner = view_.ring().node(member);
     if (owner != self && !view_.is_usable(owner)) continue;
-    route.forward_to = owner;
-    break;
+    const bool is_avoided = avoided_.contains(now, owner, route.slot());
+    if (!is_avoided || route.forward_to.is_nil()) route.forward_to = owner;
+    if (!is_avoided) break;
   }
   if (head.forwarded && !route.is_holder(self)) {
     return fail(ErrorCode::stale_layout, "forwarded to a node that does not own the key");

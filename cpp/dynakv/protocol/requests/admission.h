@@ -19,6 +19,7 @@
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/requests/load_limit.h"
 #include "dynakv/protocol/requests/repeat_filter.h"
+#include "dynakv/protocol/routing/avoided_owners.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/store.h"
 
@@ -57,8 +58,13 @@ struct InFlight {
 class Admission final : public Machine {
  public:
   Admission(const Identity& identity, const ClusterView& view, const Store& store,
-            const AdmissionOptions& options)
-      : identity_(identity), view_(view), store_(store), options_(options), load_(options) {}
+            const AvoidedOwners& avoided, const AdmissionOptions& options)
+      : identity_(identity),
+        view_(view),
+        store_(store),
+        avoided_(avoided),
+        options_(options),
+        load_(options) {}
 
   /// The request came before. Then there is nothing to be done, and nothing to be said.
   bool is_repeated(const NodeId& from, RequestId id);
@@ -93,7 +99,7 @@ class Admission final : public Machine {
   /// Passes a write to an owner that has disk space, if its usual coordinator has none.
   void avoid_full_coordinator(Route& route) const;
   /// Routes a request to the proposer of its partition. `write` is null for a get.
-  Status route_strong(const RequestHead& head, const WriteRequest* write,
+  Status route_strong(Instant now, const RequestHead& head, const WriteRequest* write,
                       const BucketProperties& bucket, std::optional<Admitted>& admitted);
   Status check_head(RequestHead& head, const InFlight& in_flight);
   /// Whether every member could propose for the key afterwards.
@@ -104,6 +110,7 @@ class Admission final : public Machine {
   const Identity& identity_;
   const ClusterView& view_;
   const Store& store_;
+  const AvoidedOwners& avoided_;
   const AdmissionOptions& options_;
   RepeatFilter repeats_;
   LoadLimit load_;

@@ -12,11 +12,15 @@
 namespace dynakv {
 
 MachineInputs Forwarder::inputs() const {
-  return {
-      .timers = {TimerKind::forward_deadline}, .waiter = Waiter::forwarder, .keeps_requests = true};
+  return {.timers = {TimerKind::forward_deadline, TimerKind::owner_probe},
+          .waiter = Waiter::forwarder,
+          .keeps_requests = true};
 }
 
 void Forwarder::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  if (holds_alternative<StatusReply>(message.body)) {
+    return probes_.note_answer(now.steady, {from, message.id});
+  }
   dispatch(*this, now, {from, message}, out);
 }
 
@@ -29,7 +33,6 @@ NodeId Forwarder::choose_owner(const Route& route) const {
 }
 
 void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
-  Message& message = request.message;
   const NodeId owner = choose_owner(request.route);
   sometimes(Sometimes::request_forwarded);
   sometimes(Sometimes::forward_found_no_owner, owner.is_nil());
@@ -39,19 +42,28 @@ void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
                               "this node is not an owner of the key and cannot reach one; nothing "
                               "was applied; try another node"));
   }
-  RequestHead& head = *data_head_of(message.body);
-  head.forwarded = true;
-  auto* write = get_if<WriteRequest>(&message.body);
+  forward(now, request.origin(), std::move(request.message.body), {owner, request.route.slot()},
+          request.route.bucket.is_strong(), out);
+}
+
+void Forwarder::forward(Now now, const Origin& client, Body&& request, const ForwardTarget& to,
+                        bool is_strong, Outbox& out) {
+  const NodeId& owner = to.node;
+  RequestHead& head = *data_head_of(request);
+  head.forwarded = !to.is_relay;
+  auto* write = get_if<WriteRequest>(&request);
   if (write != nullptr && write->has_deadline) {
     write->deadline = clocks_.deadline_at(owner, local_deadline(write->deadline, now));
   }
-  const Flight flight{request.origin(),
+  const Flight flight{client,
                       owner,
                       now.steady + head.time_left,
                       write != nullptr && !write->is_read_only,
-                      request.route.bucket.is_strong(),
+                      is_strong,
                       write != nullptr && wait_time_of(*write) > Duration{} &&
-                          waiter_count_ < strong::kWaiterCountMax};
+                          waiter_count_ < strong::kWaiterCountMax,
+                      to.slot,
+                      now.steady};
   waiter_count_ += flight.is_waiter ? 1 : 0;
   const RequestId flight_id = ids_.next(identity_.progress());
   in_flight_.emplace(flight_id, flight);
@@ -61,8 +73,33 @@ void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
     withdrawal.ticket.is_retry = true;
   }
   deadlines_.add(flight.deadline, flight_id, out);
-  out.send(owner, flight_id, std::move(message.body));
+  out.send(owner, flight_id, std::move(request));
   out.allow_early();
+  if (is_strong) arm_probe_timer(now, out);
+}
+
+void Forwarder::arm_probe_timer(Now now, Outbox& out) {
+  if (std::exchange(is_probe_timer_armed_, true)) return;
+  out.set_timer({TimerKind::owner_probe, 0}, now.steady + OwnerProbes::kInterval);
+}
+
+void Forwarder::probe_owners(Now now, Outbox& out) {
+  is_probe_timer_armed_ = false;
+  for (const auto& [id, flight] : in_flight_) {
+    if (!flight.is_strong) continue;
+    arm_probe_timer(now, out);
+    const Duration wait = flight.is_waiter ? strong::kWaitSlice : Duration{};
+    if (now.steady - flight.sent_at >= wait + OwnerProbes::kInterval) probes_.add(flight.owner);
+  }
+  if (probes_.empty()) return;
+  arm_probe_timer(now, out);
+  for (const NodeId& slow : probes_.advance(now.steady, ids_.next(identity_.progress()), out)) {
+    for (auto at = in_flight_.begin(); at != in_flight_.end();) {
+      const auto current = at++;
+      if (!current->second.is_strong || current->second.owner != slow) continue;
+      fail_flight(current, ErrorCode::quorum_timeout, "the owner is too slow", out);
+    }
+  }
 }
 
 void Forwarder::withdraw_waits_of(const NodeId& client, Outbox& out) {
@@ -99,7 +136,12 @@ void Forwarder::handle_message(Now, const Origin& from, WriteReply reply, Outbox
   pass_back(from, std::move(reply), out);
 }
 
-void Forwarder::handle_message(Now, const Origin& from, ErrorReply reply, Outbox& out) {
+void Forwarder::handle_message(Now now, const Origin& from, ErrorReply reply, Outbox& out) {
+  const auto at = in_flight_.find(from.request);
+  if (at != in_flight_.end() && at->second.is_strong &&
+      AvoidedOwners::is_reason(reply.error.code)) {
+    avoided_.add(now.steady, from.node, at->second.slot);
+  }
   pass_back(from, std::move(reply), out);
 }
 
@@ -114,6 +156,7 @@ void Forwarder::handle_message(Now now, const Origin& from, const ClockReading& 
 
 void Forwarder::handle_peer_down(Now, const NodeId& peer, Outbox& out) {
   clocks_.forget(peer);
+  avoided_.forget(peer);
   for (auto at = in_flight_.begin(); at != in_flight_.end();) {
     const auto current = at++;
     if (current->second.owner != peer) continue;
@@ -131,7 +174,8 @@ void Forwarder::fail_strong_at_suspects(Outbox& out) {
   }
 }
 
-void Forwarder::handle_timer(Now now, TimerId, Outbox& out) {
+void Forwarder::handle_timer(Now now, TimerId timer, Outbox& out) {
+  if (timer.kind == TimerKind::owner_probe) return probe_owners(now, out);
   for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
     const auto at = in_flight_.find(id);
     if (at != in_flight_.end()) {

@@ -16,6 +16,8 @@
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/requests/owner_probes.h"
+#include "dynakv/protocol/routing/forward_target.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/reachability.h"
 
@@ -23,8 +25,8 @@ namespace dynakv {
 
 class Forwarder final : public Machine {
  public:
-  Forwarder(const Identity& identity, const Reachability& peers)
-      : identity_(identity), peers_(peers) {}
+  Forwarder(const Identity& identity, const Reachability& peers, AvoidedOwners& avoided)
+      : identity_(identity), peers_(peers), avoided_(avoided) {}
 
   MachineInputs inputs() const override;
   void handle_request(Now now, RoutedRequest&& request, Outbox& out) override;
@@ -33,6 +35,8 @@ class Forwarder final : public Machine {
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   MachineLoad in_flight() const override { return {in_flight_.size() - waiter_count_}; }
 
+  void forward(Now now, const Origin& client, Body&& request, const ForwardTarget& to,
+               bool is_strong, Outbox& out);
   /// Fails the requests for strong buckets that wait for a suspect, so that their clients retry.
   void fail_strong_at_suspects(Outbox& out);
   /// The client is gone, so its requests that wait for locks must not get them.
@@ -53,10 +57,15 @@ class Forwarder final : public Machine {
     bool is_strong = false;
     /// It may wait at the proposer, so it says nothing about the load.
     bool is_waiter = false;
+    Slot slot{};
+    Instant sent_at;
   };
 
   /// The owner, or in a sloppy quorum the fallback, to send to; nil when none can be reached.
   NodeId choose_owner(const Route& route) const;
+  void arm_probe_timer(Now now, Outbox& out);
+  /// Probes the owners of overdue strong requests, and fails the requests at those that are slow.
+  void probe_owners(Now now, Outbox& out);
   void pass_back(const Origin& from, Body reply, Outbox& out);
   void fail_flight(std::map<RequestId, Flight>::iterator flight, ErrorCode code, const char* reason,
                    Outbox& out);
@@ -64,6 +73,9 @@ class Forwarder final : public Machine {
 
   const Identity& identity_;
   const Reachability& peers_;
+  AvoidedOwners& avoided_;
+  OwnerProbes probes_{peers_, avoided_};
+  bool is_probe_timer_armed_ = false;
   RequestIds ids_{Waiter::forwarder};
   std::map<RequestId, Flight> in_flight_;
   std::size_t waiter_count_ = 0;

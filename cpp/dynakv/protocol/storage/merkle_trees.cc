@@ -38,6 +38,36 @@ Hash128 entry_of(std::uint64_t name, const Hash128& object) {
   return {high, object.low + high};
 }
 
+/// A tree is made for at most this many entries, or sixteen times what its predecessor was made
+/// for.
+constexpr std::size_t kFirstTreeEntriesMax = 16'384;
+constexpr int kTreeGrowthBits = 4;
+
+/// All items of a collection have one token, so more leaves would not divide them. A crowded tree
+/// with an empty leaf has few tokens.
+bool needs_more_leaves(const SlotTree& tree, Slot slot) {
+  if (!tree.is_crowded()) return false;
+  const int bits = tree.leaf_bits();
+  for (std::uint32_t i = 0; i < std::uint32_t{1} << bits; ++i) {
+    if (tree.digest_of(range_of(slot).part(bits, i)) == Hash128{}) return false;
+  }
+  return true;
+}
+
+void note_crowded(const ClusterView& view, const KeyRef& key, const SlotTree& tree,
+                  SlotSet& crowded) {
+  const std::size_t slot = to_number(key.slot());
+  if (crowded[slot] || view.layout().properties_of(key.bucket).is_single_partition) return;
+  crowded[slot] = needs_more_leaves(tree, key.slot());
+}
+
+SlotTree successor_of(const SlotTree& tree, Slot slot) {
+  const std::size_t made_for = SlotTree::kEntriesPerLeaf << tree.leaf_bits();
+  if (tree.is_crowded() && !needs_more_leaves(tree, slot)) return SlotTree::for_entries(made_for);
+  return SlotTree::for_entries(
+      std::min(tree.count(), std::max(kFirstTreeEntriesMax, made_for << kTreeGrowthBits)));
+}
+
 void apply_change(SlotTree& tree, Token token, const Hash128& before, const Hash128& after) {
   if (before == Hash128{}) return tree.add(token, after);
   if (after == Hash128{}) return tree.remove(token, before);
@@ -86,7 +116,7 @@ Status MerkleTrees::load(std::uint64_t previous_run, std::uint64_t run) {
     for (const auto& [n, pages] : pages_) {
       const SlotTree* tree = find(pages, slot);
       if (tree != nullptr && tree->count() > 0) unverified_.set(number);
-      if (tree != nullptr && tree->is_crowded()) crowded_.set(number);
+      if (tree != nullptr && needs_more_leaves(*tree, slot)) crowded_.set(number);
     }
   }
   // A node that restarts often would otherwise always verify the same slots.
@@ -152,14 +182,15 @@ const SlotTree* MerkleTrees::find(const Pages& pages, Slot slot) const {
 std::map<int, SlotTree> MerkleTrees::new_trees_for(Slot slot) const {
   std::map<int, SlotTree> trees;
   for (const auto& [n, pages] : pages_) {
-    if (const SlotTree* tree = find(pages, slot)) trees[n] = SlotTree::for_entries(tree->count());
+    if (const SlotTree* tree = find(pages, slot)) trees[n] = successor_of(*tree, slot);
   }
   return trees;
 }
 
 void MerkleTrees::replace_trees(Slot slot, std::map<int, SlotTree> trees) {
-  crowded_[to_number(slot)] = std::any_of(
-      trees.begin(), trees.end(), [](const auto& each) { return each.second.is_crowded(); });
+  crowded_[to_number(slot)] = std::any_of(trees.begin(), trees.end(), [slot](const auto& each) {
+    return needs_more_leaves(each.second, slot);
+  });
   for (auto& [n, tree] : trees) tree_of(n, slot) = std::move(tree);
   unverified_.reset(to_number(slot));
 }
@@ -245,10 +276,10 @@ void MerkleTrees::add(const ObjectKeyParts& parts, BytesView object) {
   // Slots are about equally full. Without this guess, a start would read a large store twice.
   const SlotTree* last = std::exchange(reading_->last[n], &tree);
   if (tree.count() == 0 && last != nullptr && last->count() > SlotTree::kEntriesPerLeafMax) {
-    tree = SlotTree::for_entries(last->count());
+    tree = successor_of(*last, parts.slot);
   }
   tree.add(key.token, entry_of(tree_name_of(key), digest_of_object(object)));
-  if (tree.is_crowded()) crowded_.set(to_number(parts.slot));
+  if (tree.is_crowded()) note_crowded(view_, key, tree, crowded_);
 }
 
 bool MerkleTrees::follows(Slot slot, BytesView store_key) const {
@@ -272,7 +303,7 @@ void MerkleTrees::note_change(const KeyRef& key, const Hash128& before, const Ha
   const Hash128 old_entry = entry_of(name, before);
   const Hash128 new_entry = entry_of(name, after);
   apply_change(tree, key.token, old_entry, new_entry);
-  if (tree.is_crowded()) crowded_.set(to_number(key.slot()));
+  if (tree.is_crowded()) note_crowded(view_, key, tree, crowded_);
   if (journal_.saved()[to_number(key.slot())]) append_change(n, key.token, old_entry, new_entry);
   if (growth_ && growth_->slot == key.slot() && object_key(key) < growth_->next) {
     apply_change(growth_->trees[n], key.token, old_entry, new_entry);

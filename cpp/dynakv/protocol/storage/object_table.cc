@@ -285,6 +285,7 @@ void ObjectTable::erase(const KeyRef& key) {
   count_change(place, {});
   note_change(place, {});
   store_.erase(Space::objects, place.store_key);
+  tombstones_.candidates().erase(key.slot(), place.store_key);
   if (is_collection_head(key.bucket, key.key)) {
     store_.erase(Space::node_state, Bytes(kAppliedPrefix).append(place.store_key));
   }
@@ -310,7 +311,7 @@ void ObjectTable::save(Place& place, const NewObject& object) {
   const KeyRef& key = place.key;
   const BytesView encoded = object.encoded;
   const bool is_reported = save_observer_ && !is_mere_barrier(place, object.outline);
-  tombstones_.note(key.slot(), object.outline);
+  tombstones_.note(key.slot(), place.store_key, object.outline);
   count_change(place, encoded);
   const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);

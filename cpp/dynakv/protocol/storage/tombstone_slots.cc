@@ -36,11 +36,15 @@ Status TombstoneSlots::load() {
   return {};
 }
 
-void TombstoneSlots::note(Slot slot, const ObjectOutline& object) {
-  if (needs_reaping(object)) add(slot);
+void TombstoneSlots::note(Slot slot, BytesView store_key, const ObjectOutline& object) {
+  if (needs_reaping(object)) add(slot, store_key, object);
 }
 
-[[gnu::noinline]] void TombstoneSlots::add(Slot slot) {
+[[gnu::noinline]] void TombstoneSlots::add(Slot slot, BytesView store_key,
+                                           const ObjectOutline& object) {
+  const bool has_only_deadline = traits_of(object.kind).has_entries && !object.has_data;
+  const bool waits = object.has_lifetime && !has_only_deadline && !has_long_context(object);
+  candidates_.note(slot, store_key, waits ? object.first_expiry_ms : 0);
   if (!slots_.insert(to_number(slot)).second) return;
   store_.put(Space::node_state, numbered_key(kTombstonePrefix, to_number(slot)), {});
 }

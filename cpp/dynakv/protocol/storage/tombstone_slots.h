@@ -15,6 +15,7 @@
 #include "dynakv/base/types.h"
 #include "dynakv/domain/object/object.h"
 #include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/storage/reap_candidates.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
@@ -32,19 +33,21 @@ class TombstoneSlots {
   bool needs_reaping(const ObjectOutline& object) const;
 
   /// An object of the slot was stored.
-  void note(Slot slot, const ObjectOutline& object);
+  void note(Slot slot, BytesView store_key, const ObjectOutline& object);
   void forget(Slot slot);
 
+  ReapCandidates& candidates() { return candidates_; }
   bool is_empty() const { return slots_.empty(); }
   /// The first noted slot from this number on.
   std::optional<Slot> next(std::uint32_t from) const;
 
  private:
-  void add(Slot slot);
+  void add(Slot slot, BytesView store_key, const ObjectOutline& object);
 
   Store& store_;
   const ReapOptions& options_;
   std::set<std::uint16_t> slots_;
+  ReapCandidates candidates_{options_.candidate_bytes};
 };
 
 }  // namespace dynakv

@@ -60,20 +60,31 @@ StrongAnswer Voting::accept(const StrongAsk& ask, const KeyRef& head) {
     return {ask.id, AskVerdict::deferred};
   }
   needs_sync_ = true;
-  if (!partitions.merge(head, ask.record)) return {ask.id, AskVerdict::deferred};
+  if (!partitions.merge_vote(head, ask.record)) return {ask.id, AskVerdict::deferred};
   const auto stored = partitions.load_head(head);
   if (!stored) return {ask.id, AskVerdict::deferred};
   if (ballot_of(stored->stamp) > ask.stamp && !canary(StrongCanary::lower_ballot_is_granted)) {
     return {.id = ask.id, .verdict = AskVerdict::refused, .stamp = ballot_of(stored->stamp)};
   }
   if (partitions.is_whole(head, stored->head.base)) return {ask.id};
+  if (shared_.early_votes.grant(head, stored->head.base)) return {ask.id};
   sometimes(StrongSometimes::vote_was_deferred);
   partitions.note_lagging(head);
   return {ask.id, canary(StrongCanary::lagging_acceptor_votes) ? AskVerdict::granted
                                                                : AskVerdict::deferred};
 }
 
-void Acceptor::handle_message(Now, const NodeId& from, Message&& message, Outbox& out) {
+void Acceptor::flush(Now now, Outbox& out) {
+  if (!shared_.partitions.has_slices() || std::exchange(is_armed_, true)) return;
+  out.set_timer({TimerKind::acceptor, 0}, now.steady);
+}
+
+void Acceptor::handle_timer(Now, TimerId, Outbox&) {
+  is_armed_ = false;
+  shared_.partitions.apply_slice();
+}
+
+void Acceptor::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
   const auto& request = get_as<StrongRequest>(message.body);
   Identity& identity = shared_.identity;
   Voting voting(shared_, request.progress.run, request.layout.reap_epoch);
@@ -100,6 +111,9 @@ void Acceptor::handle_message(Now, const NodeId& from, Message&& message, Outbox
     }
     only_confirms = only_confirms && ask.kind == AskKind::confirm;
     bytes += answers.emplace_back(voting.answer(ask)).record.size();
+    if (answers.back().verdict == AskVerdict::granted) {
+      chores_.note_other_proposer(static_cast<Slot>(ask.slot), now.steady);
+    }
     if (bytes >= shared_.options.message_bytes) send();
   }
   send();

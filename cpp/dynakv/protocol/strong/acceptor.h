@@ -1,7 +1,8 @@
 // Answers the proposers of strong partitions, this node's own included.
 //
 // Invariant 1: a promise or vote is synced before its answer leaves, under any durability setting.
-// Invariant 2: a vote for a head is granted only if the replica has all effects up to its base.
+// Invariant 2: a vote for a head is granted only if the replica has all effects up to its base,
+// or as one of the EarlyVotes.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,8 @@
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/strong_messages.h"
 #include "dynakv/protocol/storage/reap_fence.h"
+#include "dynakv/protocol/strong/chores.h"
+#include "dynakv/protocol/strong/early_votes.h"
 #include "dynakv/protocol/strong/partition_store.h"
 #include "dynakv/protocol/strong/promises.h"
 
@@ -24,6 +27,7 @@ struct Shared {
   Promises& promises;
   VoterState& voter;
   PartitionStore& partitions;
+  EarlyVotes& early_votes;
   const StrongOptions& options;
 };
 
@@ -50,13 +54,21 @@ class Voting {
 
 class Acceptor final : public Machine {
  public:
-  explicit Acceptor(const Shared& shared) : shared_(shared) {}
+  Acceptor(const Shared& shared, Chores& chores) : shared_(shared), chores_(chores) {}
 
-  MachineInputs inputs() const override { return {.requests = {kKindOf<StrongRequest>}}; }
+  /// Arms the timer while large effects are being applied. Ends each step.
+  void flush(Now now, Outbox& out);
+
+  MachineInputs inputs() const override {
+    return {.timers = {TimerKind::acceptor}, .requests = {kKindOf<StrongRequest>}};
+  }
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
+  void handle_timer(Now now, TimerId timer, Outbox& out) override;
 
  private:
   const Shared& shared_;
+  Chores& chores_;
+  bool is_armed_ = false;
 };
 
 /// Has the step synced before its effects are released.

@@ -36,6 +36,13 @@ namespace dynakv::strong {
   X(reaping_ignores_lag,        "I2: an item's tombstone is reaped while an owner lags")          \
   X(old_accepts_are_not_fenced, "I2: a proposal from before a reap round is accepted")            \
   X(votes_are_not_synced,       "I36: with `os` durability, a vote leaves before its sync")       \
+  X(recent_changes_hide_gap,    "I36: recent changes go on after effects that were missed")       \
+  X(recent_changes_have_no_floor, "I36: a copy uses recent changes that begin too late")          \
+  X(recent_changes_have_no_end, "I36: a copy uses recent changes that end too early")             \
+  X(first_slice_counts_as_all,  "I36: the applied stamp moves with the first slice")              \
+  X(next_head_drops_slices,     "I36: a head replaces effects that are applied in part")          \
+  X(joining_owner_owes_nothing, "I36: a slot is complete without the bases of its votes")         \
+  X(complete_owner_votes_early, "I36: a new owner with a complete slot votes despite a gap")      \
   X(expiry_is_not_decided,      "I37: a lock or key expires without a proposal")
 // clang-format on
 

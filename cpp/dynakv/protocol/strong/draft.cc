@@ -20,14 +20,9 @@ constexpr std::size_t kStrideMax = 512;
 /// A scan ends when it has read this much, which may all have expired or been flushed.
 constexpr std::size_t kScanBytes = std::size_t{128} << 20;
 
-/// Ends the range after this name, in its direction.
-void end_after(BytesView name, NameRange& range) {
-  if (range.is_reversed) {
-    range.first = name;
-  } else {
-    range.last = Bytes(name) + '\0';
-  }
-}
+/// Records that are only counted cost less than those that are decoded.
+constexpr std::size_t kCountedPerRecord = 16;
+constexpr std::size_t kCountedPerUnit = 4;
 
 bool contains(const NameRange& range, BytesView name) {
   return name >= range.first && (range.last.empty() || name < range.last);
@@ -81,6 +76,18 @@ void Draft::begin_operation() {
   stamp_ = 0;
   is_exhausted_ = has_woken_waiter_ = false;
   start_ = {record_count_++, read_bytes_ + written_bytes_, effect_bytes_, changed_.size()};
+  may_suspend_ = was_suspended_;
+  slice_end_ = work() + uncounted_work_ + options().slice_work;
+}
+
+void Draft::suspend() {
+  if (!may_suspend_) return;
+  sometimes(StrongSometimes::program_was_suspended);
+  was_suspended_ = true;
+  slice_end_ = work() + uncounted_work_ + options().slice_work;
+  if (clock_ != nullptr) clock_->pause();
+  source_.fiber->suspend();
+  if (clock_ != nullptr) clock_->resume();
 }
 
 Stamp Draft::open_snapshot() {
@@ -89,28 +96,28 @@ Stamp Draft::open_snapshot() {
 }
 
 Status Draft::read_as_of(Stamp snapshot) {
-  // Under another ballot, other proposers may have changed the partition.
-  if (ballot_of(snapshot) == ballot())
-    earlier_ = snapshots().use(partition(), snapshot, now_.steady);
+  earlier_ = snapshots().use(partition(), snapshot, now_.steady);
   if (earlier_ != nullptr) return {};
   return fail(ErrorCode::stale,
               "the snapshot of the partition has ended, after a failover or too many writes; "
               "read it again");
 }
 
-bool Draft::is_exhausted() const {
+bool Draft::is_exhausted() {
+  pace();
   // It stays so, although later writes may shrink the effects: those before them were cut short.
   is_exhausted_ = is_exhausted_ || failure_ ||
                   record_count_ > start_.record_count + kOperationRecordsMax ||
                   read_bytes_ + written_bytes_ > start_.work_bytes + kOperationWorkBytesMax ||
                   effect_bytes_ > start_.effect_bytes + kOperationEffectBytesMax ||
                   changed_.size() > start_.change_count + kOperationChangesMax;
-  return is_exhausted_;
+  return is_exhausted_ || (clock_ != nullptr && clock_->is_exhausted());
 }
 
 void Draft::roll_back(std::size_t savepoint) {
   DYNAKV_CHECK(savepoint <= undo_.size());
   for (; undo_.size() > savepoint; undo_.pop_back()) {
+    pace(1);
     auto& [name, before, keys_before] = undo_.back();
     if (keys_before) {
       head_.keys.count = keys_before->count;
@@ -165,6 +172,7 @@ const Value& Draft::get(BytesView name) {
 }
 
 void Draft::put(BytesView name, Object entries) {
+  pace();
   Value value{0, std::move(entries)};
   if (!get(name).exists() && !value.exists()) return;
   if (value.exists()) value.version = stamp();
@@ -266,7 +274,10 @@ void Draft::overlay(const ValueMap& values, std::size_t count_max, NameRange& co
     for (const auto& [name, value] : ordered) {
       read_bytes_ += value.bytes();
       page.insert_or_assign(name, value);
-      if (--count_max == 0) return end_after(name, covered);
+      if (--count_max == 0) {
+        covered.end() = covered.after(name);
+        return;
+      }
     }
   };
   if (covered.is_reversed) {
@@ -280,19 +291,25 @@ Bytes Draft::scan(NameRange range, std::size_t record_count, const Visitor& visi
   DYNAKV_CHECK(record_count > 0);
   const std::size_t written_max = written_bytes_ + options().expired_bytes;
   const std::size_t read_max = read_bytes_ + kScanBytes;
+  bool is_at_tombstone = false;
   for (std::size_t stride = kFirstStride;; stride = std::min(stride * 4, kStrideMax)) {
-    auto records = source_.store.scan(partition().head(), range, {stride, options().stride_bytes});
+    pace();
+    ItemScanner& items = source_.store.items();
+    NameRange stored = range;
+    if (items.skip_tombstones(partition().head(), stored) && is_at_tombstone) stride = kFirstStride;
+    auto records = items.scan(partition().head(), stored, {stride, options().stride_bytes});
     if (!records) failure_ = records.error();
     if (failure_) return {};
     NameRange covered = range;
     const bool ends_early = records->size() < stride && canary(StrongCanary::short_page_ends_scan);
-    if (records->has_more() && !ends_early) end_after(records->back().first, covered);
+    if (records->has_more() && !ends_early) covered.end() = covered.after(records->back().first);
     ValueMap page;
     for (auto& [name, encoded] : *records) {
       read_bytes_ += encoded.size();
       auto record = decode_record(encoded);
       if (!record) failure_ = record.error();
       if (failure_) return {};
+      is_at_tombstone = !record->value.exists();
       page.emplace(std::move(name), std::move(record->value));
     }
     overlay(changed_, stride, covered, page);
@@ -310,17 +327,53 @@ Bytes Draft::scan(NameRange range, std::size_t record_count, const Visitor& visi
       const bool goes_on = is_due || was_flushed || !value.exists() || visit(name, value);
       if (!goes_on || record_count-- <= 1 || written_bytes_ >= written_max ||
           read_bytes_ >= read_max) {
-        return range.is_reversed ? name : name + '\0';
+        return range.after(name);
       }
     }
     if (covered.first == range.first && covered.last == range.last) return {};
     sometimes(StrongSometimes::partition_scan_went_on);
-    if (range.is_reversed) {
-      range.last = std::move(covered.first);
+    range.start() = std::move(covered.end());
+  }
+}
+
+std::ptrdiff_t Draft::growth_in(const NameRange& range) {
+  std::ptrdiff_t growth = 0;
+  for (auto at = changed_.lower_bound(range.first); at != changed_.end() && at->first < range.last;
+       ++at, ++record_count_) {
+    growth += (at->second.exists() ? 1 : 0) - (read_.at(at->first).exists() ? 1 : 0);
+  }
+  return growth;
+}
+
+std::size_t Draft::skip(NameRange& range, std::size_t count) {
+  DYNAKV_CHECK(earlier_ == nullptr && range.first.starts_with(kElementTag) && !range.last.empty());
+  std::size_t left = count;
+  std::size_t stretch_max = count;
+  while (left > 0 && !range.empty() && !is_exhausted()) {
+    const std::size_t asked = std::min(left, stretch_max);
+    auto stretch = source_.store.items().count(partition().head(), range, asked);
+    if (!stretch) failure_ = stretch.error();
+    if (failure_) break;
+    record_count_ += 1 + stretch->examined_count / kCountedPerRecord;
+    uncounted_work_ += stretch->examined_count / kCountedPerUnit;
+    NameRange part = range;
+    part.end() = std::move(stretch->end);
+    const std::size_t live_count = stretch->live_count + static_cast<std::size_t>(growth_in(part));
+    if (live_count <= left) {
+      left -= live_count;
+      range.start() = std::move(part.end());
+    } else if (std::min(asked, stretch->live_count) > options().block_record_count) {
+      // The draft's own records have made it too long.
+      stretch_max = std::min(asked, stretch->live_count) / 2;
     } else {
-      range.first = std::move(covered.last);
+      range.start() = part.end();
+      scan_all(*this, part, [&](BytesView name, const Value&) {
+        if (--left == 0) range.start() = range.after(name);
+        return left > 0;
+      });
     }
   }
+  return count - left;
 }
 
 void Draft::tidy() {
@@ -330,16 +383,19 @@ void Draft::tidy() {
     return;
   }
   // Tombstones are reaped only when no owner has anything older, so every replica is whole now.
-  const auto records = source_.store.scan(partition().head(), {}, 1);
+  const auto records = source_.store.items().scan(partition().head(), {}, 1);
   if (records && records->empty()) change_head().base = 0;
 }
 
-Bytes Draft::finish() {
+std::pair<Stamp, Bytes> Draft::finish() {
   DYNAKV_CHECK(!failure_ && earlier_ == nullptr);
   const Stamp proposal = take_stamp();
-  if (!partition().has_items()) return encode_record(proposal, load({}), encode_head(head_));
+  if (!partition().has_items()) {
+    return {proposal, encode_record(proposal, load({}), encode_head(head_))};
+  }
   ByteWriter effects(head_.effects);
   for (const auto& [name, value] : changed_) {
+    pace(1);
     const Value& stored = read_.at(name);
     if (!stored.exists() && !value.exists() && stored.last_version == value.last_version) continue;
     if (value.exists()) ++head_.item_count;
@@ -348,7 +404,15 @@ Bytes Draft::finish() {
     effects.string(encode_record(proposal, value, {}));
     head_.effects_id = proposal;
   }
-  return encode_record(proposal, {}, encode_head(head_));
+  return {proposal, encode_record(proposal, {}, encode_head(head_))};
+}
+
+void Draft::release() {
+  for (ValueMap* values : {&read_, &changed_}) {
+    for (; !values->empty(); values->erase(values->begin())) {
+      if (values->size() % kCountedPerUnit == 0) pace(1);
+    }
+  }
 }
 
 }  // namespace dynakv::strong

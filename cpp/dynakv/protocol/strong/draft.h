@@ -32,6 +32,8 @@ class Draft final : public Records {
     Stamp& last_stamp;
     /// The partition is a whole bucket, so its head has a KeyState.
     bool has_keys = false;
+    /// On which the draft is used, if on any.
+    Fiber* fiber = nullptr;
   };
 
   /// REQUIRES: the replica has all effects up to those of `current`.
@@ -52,6 +54,10 @@ class Draft final : public Records {
   Stamp stamp();
 
   void begin_operation();
+  /// Lets the present operation be suspended. After that has happened, now() is out of date, so no
+  /// further request may begin.
+  void allow_suspension() { may_suspend_ = source_.fiber != nullptr; }
+  bool was_suspended() const { return was_suspended_; }
   bool has_operation_written() const { return !undo_.empty(); }
   /// It is told each key that is written, and returns whether an operation waits for that key.
   void observe_keys(std::function<bool(BytesView key)> observer) {
@@ -69,6 +75,7 @@ class Draft final : public Records {
   void put(BytesView name, Object entries) override;
   void disown(BytesView name) override;
   Bytes scan(NameRange range, std::size_t record_count, const Visitor& visit) override;
+  std::size_t skip(NameRange& range, std::size_t count) override;
   const RecordOptions& options() const override { return source_.options; }
   WallTime wall() const override { return now_.wall; }
   std::uint64_t key_count() const override { return head_.keys.count; }
@@ -77,7 +84,10 @@ class Draft final : public Records {
   std::size_t savepoint() const override { return undo_.size(); }
   void roll_back(std::size_t savepoint) override;
   void note_work(std::size_t bytes) override { read_bytes_ += bytes; }
-  bool is_exhausted() const override;
+  bool is_exhausted() override;
+  bool can_suspend() const override { return may_suspend_; }
+  void suspend() override;
+  void set_clock(ScriptClock* clock) override { clock_ = clock; }
   bool has_woken_waiter() const override { return has_woken_waiter_; }
 
   /// For a count that disagrees with the records.
@@ -96,8 +106,10 @@ class Draft final : public Records {
   std::size_t work() const { return record_count_ + (read_bytes_ + written_bytes_) / kUnitBytes; }
   std::size_t change_count() const { return changed_.size(); }
   std::size_t written_bytes() const { return written_bytes_; }
-  /// The head's record for the proposal. Ends the draft.
-  Bytes finish();
+  /// The stamp and the record of the head to propose. Ends the draft.
+  std::pair<Stamp, Bytes> finish();
+  /// Frees the records of a draft that has ended, in slices.
+  void release();
 
  private:
   static constexpr std::size_t kUnitBytes = 1024;
@@ -122,6 +134,13 @@ class Draft final : public Records {
     return value.exists() && value.version < head_.keys.flushed_at && is_key(name);
   }
   Stamp take_stamp();
+  /// Suspends the operation after a slice. `work` is what it has done without counting it.
+  void pace(std::size_t work = 0) {
+    uncounted_work_ += work;
+    if (may_suspend_ && this->work() + uncounted_work_ >= slice_end_) suspend();
+  }
+  /// The number of live records that the draft has added to the range, less those removed.
+  std::ptrdiff_t growth_in(const NameRange& range);
   /// Without a check of its expiry.
   Value& load(BytesView name);
   /// Stores the value, and a garbage marker if it replaces a container.
@@ -148,7 +167,12 @@ class Draft final : public Records {
   std::function<bool(BytesView key)> key_observer_;
   bool has_woken_waiter_ = false;
   bool is_sweeping_ = false;
-  mutable bool is_exhausted_ = false;
+  bool is_exhausted_ = false;
+  bool may_suspend_ = false;
+  bool was_suspended_ = false;
+  std::size_t slice_end_ = 0;
+  std::size_t uncounted_work_ = 0;
+  ScriptClock* clock_ = nullptr;
   const ValueMap* earlier_ = nullptr;
   Stamp stamp_ = 0;
   std::optional<Error> failure_;

@@ -220,6 +220,7 @@ WriteOutcome Executor::run_program(const WriteRequest& request, const Turn& turn
   if (runner_.interpreter() == nullptr) {
     return fail(ErrorCode::version_mismatch, "this node has no interpreter for programs");
   }
+  draft_.allow_suspension();
   KeyTable keys(draft_, runner_.value_bytes_max());
   auto result = runner_.interpreter()->run_program(
       request.value, keys,

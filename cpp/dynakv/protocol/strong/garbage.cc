@@ -45,7 +45,8 @@ void collect_garbage(Draft& draft) {
   const KeyState& keys = draft.head().keys;
   if (!keys.has_garbage()) return;
   const std::size_t written = std::min(draft.written_bytes(), kOperationEffectBytesMax);
-  const std::size_t share = draft.options().collected_record_count + draft.change_count();
+  const std::size_t share = draft.options().collected_record_count +
+                            std::min(draft.change_count(), kOperationChangesMax / 2);
   draft.begin_operation();
   draft.sweep(share);
   const std::size_t count_max = draft.record_count() + share;

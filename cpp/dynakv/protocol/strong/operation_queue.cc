@@ -68,7 +68,7 @@ void OperationQueue::execute(Executor& executor, Draft& draft, const StrongOptio
   std::size_t read_bytes = 0;
   // The first one runs however much work the head alone was.
   for (std::size_t count = 0; count < options.batch_size_max; ++count) {
-    if (count > 0 && (draft.work() >= options.batch_work ||
+    if (count > 0 && (draft.was_suspended() || draft.work() >= options.batch_work ||
                       draft.written_bytes() + read_bytes >= options.batch_bytes)) {
       sometimes(StrongSometimes::proposal_was_full, !queued_.empty());
       break;
@@ -78,6 +78,7 @@ void OperationQueue::execute(Executor& executor, Draft& draft, const StrongOptio
     List& source = wakes ? waiting_ : queued_;
     if (source.empty()) break;
     const auto operation = source.begin();
+    running_until_ = operation->deadline;
     List& target = run(*operation, executor, draft);
     read_bytes += operation->reply_bytes;
     target.splice(target.end(), source, operation);
@@ -245,13 +246,14 @@ void OperationQueue::follow_time(Now now, Outbox& out) {
   }
 }
 
-void OperationQueue::delegate(Now now, const NodeId& to, Outbox& out) {
+void OperationQueue::delegate(Now now, const ForwardTarget& to, Outbox& out) {
   for (auto at = queued_.begin(); at != queued_.end();) {
     // Its client must know that the next attempt is a retry.
     if (at->is_chore() || at->may_be_applied) {
       at = refuse(queued_, at, refused(ErrorCode::not_ready, "the partition's proposer changed"),
                   out);
-    } else if (RequestHead& head = *data_head_of(at->request); head.is_delegated) {
+    } else if (RequestHead& head = *data_head_of(at->request);
+               head.is_delegated || (to.is_relay && head.forwarded)) {
       ++at;
     } else {
       sometimes(StrongSometimes::request_was_delegated);

@@ -10,6 +10,7 @@
 
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/routing/forward_target.h"
 #include "dynakv/protocol/strong/chores.h"
 #include "dynakv/protocol/strong/executor.h"
 #include "dynakv/protocol/strong/key_waiters.h"
@@ -52,7 +53,7 @@ Duration wait_time_of(const Body& request);
 struct Delegated {
   Origin origin;
   Body request;
-  NodeId to;
+  ForwardTarget to;
 };
 
 /// What the queues of all partitions share.
@@ -71,7 +72,9 @@ class OperationQueue {
  public:
   explicit OperationQueue(Replies& replies) : replies_(replies) {}
 
-  bool has_queued() const { return !queued_.empty() || key_waiters_.has_written_keys(); }
+  bool has_queued() const {
+    return !queued_.empty() || (!blocked_.empty() && key_waiters_.has_written_keys());
+  }
   bool empty() const {
     return queued_.empty() && executed_.empty() && waiting_.empty() && blocked_.empty();
   }
@@ -81,8 +84,11 @@ class OperationQueue {
   /// The caller fills in the rest of the operation.
   Operation& add(const Origin& origin, Body&& request, Bytes name);
 
-  /// Executes queued operations, until the draft is large enough for one proposal.
+  /// Executes queued operations, until the draft is large enough for one proposal. While it is
+  /// suspended, only add() and cancel_waits() may change the queue.
   void execute(Executor& executor, Draft& draft, const StrongOptions& options);
+  /// The deadline of the operation that execute() has begun last.
+  Instant running_until() const { return running_until_; }
   /// The executed operations are being proposed.
   void note_proposed();
   /// Sends their replies. `voters` has granted the round, which `self` led.
@@ -96,8 +102,9 @@ class OperationQueue {
   void follow_time(Now now, Outbox& out);
   /// Ends the waits of the chosen operations, which then run no more.
   void cancel_waits(const std::function<bool(const Operation&)>& is_chosen);
-  /// Passes the queued requests on, except those that were delegated to this node.
-  void delegate(Now now, const NodeId& to, Outbox& out);
+  /// Passes the queued requests on, except those that were delegated to this node. A relayed one
+  /// can come back as forwarded, so those are not relayed.
+  void delegate(Now now, const ForwardTarget& to, Outbox& out);
 
  private:
   using List = std::list<Operation>;
@@ -122,6 +129,7 @@ class OperationQueue {
   KeyWaiters key_waiters_;
   /// When the lock expires, as of the last execution.
   Instant lock_free_at_;
+  Instant running_until_;
 };
 
 }  // namespace dynakv::strong

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
@@ -12,6 +13,8 @@
 
 namespace dynakv::strong {
 namespace {
+
+constexpr std::size_t kListedPartitionCountMax = 1024;
 
 KeyRange remaining_range(const PartitionPageRequest& request) {
   const Bytes prefix = object_key({request.envelope.bucket, request.envelope.key});
@@ -48,11 +51,76 @@ ScanLimit PageSource::page_limit() const {
   return {uses_.shared.options.page_record_count, uses_.shared.options.page_bytes};
 }
 
-ReadAhead PageSource::reads_of(const PartitionPageRequest& request) const {
+bool PageSource::has_recent_changes_for(const PartitionPageRequest& request) const {
+  const PartitionName partition{Bytes(request.envelope.bucket), Bytes(request.envelope.key)};
+  const Stamp applied = uses_.applied.of(partition.head());
+  return applied > request.since &&
+         uses_.shared.partitions.recent_changes().covers(partition, request.since, applied);
+}
+
+std::optional<ReadAhead> PageSource::reads_of(const PartitionPageRequest& request) const {
+  if (request.envelope.bucket.empty() || has_recent_changes_for(request)) return std::nullopt;
   return reads_of_ranges({remaining_range(request)}, page_limit());
 }
 
+StrongPage PageSource::list_large_partitions() {
+  const Shared& shared = uses_.shared;
+  std::vector<PartitionName> large =
+      shared.partitions.recent_changes().partitions(kListedPartitionCountMax);
+  // This node may have started after their last change.
+  for (const auto& [name, bucket] : shared.view.layout().buckets) {
+    if (!bucket.is_single_partition) continue;
+    PartitionName partition = locate(bucket, name, {}, false).partition;
+    if (std::ranges::count(large, partition) == 0) large.push_back(std::move(partition));
+  }
+  StrongPage page;
+  for (const PartitionName& partition : large) {
+    const Stamp applied = uses_.applied.of(partition.head());
+    if (applied == 0) continue;
+    // A mark outlives the head of a cleared bucket for a while.
+    Bytes head = object_key(partition.head());
+    if (uses_.store.get(Space::objects, head).value_or(std::nullopt)) {
+      page.marks.push_back({std::move(head), applied});
+    }
+  }
+  return page;
+}
+
+Result<ScanResult> PageSource::scan_changes(const PartitionPageRequest& request, StrongPage& page) {
+  const bool has_news = page.marks.front().applied > request.since;
+  const auto [first, last] = remaining_range(request);
+  auto records =
+      uses_.store.scan(Space::objects, first, last, has_news ? page_limit() : ScanLimit(1));
+  if (records && has_news && records->has_more()) page.next = records->next();
+  return records;
+}
+
+Result<ScanResult> PageSource::look_up_changes(const PartitionPageRequest& request,
+                                               StrongPage& page) {
+  sometimes(StrongSometimes::page_was_made_by_name);
+  const PartitionName partition{Bytes(request.envelope.bucket), Bytes(request.envelope.key)};
+  const Bytes prefix = object_key(partition.head());
+  const Bytes first = remaining_range(request).first.substr(prefix.size());
+  std::vector<BytesView> names = uses_.shared.partitions.recent_changes().names(
+      partition, request.since, first, uses_.shared.options.page_record_count + 1);
+  if (first.empty()) names.insert(names.begin(), BytesView());
+  ScanResult records(page_limit());
+  for (const BytesView name : names) {
+    Bytes key = prefix + Bytes(name);
+    if (records.has_more()) {
+      page.next = records.next();
+      break;
+    }
+    auto record = uses_.store.get(Space::objects, key);
+    if (!record) return fail(record.error());
+    // One that was reaped counts towards the limit, and has the stamp zero.
+    records.add(std::move(key), std::move(*record).value_or(Bytes()));
+  }
+  return records;
+}
+
 Result<StrongPage> PageSource::make_page(const PartitionPageRequest& request) {
+  if (request.envelope.bucket.empty()) return list_large_partitions();
   const Shared& shared = uses_.shared;
   const KeyRef head(request.envelope.bucket, request.envelope.key);
   if (shared.view.strong_properties_of(head.bucket) == nullptr ||
@@ -61,16 +129,13 @@ Result<StrongPage> PageSource::make_page(const PartitionPageRequest& request) {
   }
   if (request.follows_epoch) shared.fence.follow(request.envelope.layout.reap_epoch);
   StrongPage page{.marks = {{{}, uses_.applied.of(head)}}};
-  const bool has_news = page.marks.front().applied > request.since;
-  const auto [first, last] = remaining_range(request);
-  if (first >= last) return page;
-  const ScanLimit limit = has_news ? page_limit() : ScanLimit(1);
-  auto records = uses_.store.scan(Space::objects, first, last, limit);
+  if (const auto [first, last] = remaining_range(request); first >= last) return page;
+  auto records = has_recent_changes_for(request) ? look_up_changes(request, page)
+                                                 : scan_changes(request, page);
   if (!records) {
     if (records.error().code == ErrorCode::corruption) uses_.objects.note_damage(head.slot());
     return fail(records.error());
   }
-  if (has_news && records->has_more()) page.next = records->next();
   for (auto& [store_key, object] : *records) {
     const auto parts = parse_object_key(store_key);
     const auto stamp = decode_stamp(object);

@@ -27,7 +27,7 @@ class PageSource final : public Machine {
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
 
   /// What the store should read ahead of this request.
-  ReadAhead reads_of(const PartitionPageRequest& request) const;
+  std::optional<ReadAhead> reads_of(const PartitionPageRequest& request) const;
 
  private:
   /// A page, and what is left of its limits.
@@ -40,7 +40,12 @@ class PageSource final : public Machine {
   };
 
   ScanLimit page_limit() const;
+  StrongPage list_large_partitions();
   Result<StrongPage> make_page(const PartitionPageRequest& request);
+  bool has_recent_changes_for(const PartitionPageRequest& request) const;
+  /// Each sets the page's `next`, and returns the records that may belong into it.
+  Result<ScanResult> scan_changes(const PartitionPageRequest& request, StrongPage& page);
+  Result<ScanResult> look_up_changes(const PartitionPageRequest& request, StrongPage& page);
   Result<StrongPage> make_page(const NodeId& requester, const SlotPageRequest& request);
   /// Adds the bucket's records in [first, last). Sets the page's `next` if they do not all fit.
   Status add_records(BytesView bucket, Bytes first, const Bytes& last, Building& building);

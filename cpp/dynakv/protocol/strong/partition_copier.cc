@@ -33,19 +33,23 @@ PageMerge merge_page(const Shared& shared, const StrongPage& page) {
 
 void PartitionCopier::follow_losses() {
   if (std::exchange(revision_, shared_.voter.revision()) == shared_.voter.revision()) return;
-  for (const auto& [partition, copy] : copies_) shared_.partitions.note_lagging(partition.head());
+  for (const auto& [partition, copy] : copies_) {
+    shared_.partitions.note_lagging(partition.head(), copy.wanted);
+  }
   copies_.clear();
 }
 
 void PartitionCopier::flush(Now now, Outbox& out) {
   follow_losses();
-  while (copies_.size() < shared_.options.copy_count && shared_.partitions.has_lagging() &&
+  while (copies_.size() < shared_.options.copy_count && !shared_.partitions.lagging().empty() &&
          now.steady >= not_before_) {
-    const PartitionName partition = shared_.partitions.take_lagging().value_or(PartitionName{});
-    if (copies_.contains(partition) || !shared_.view.strong_properties_of(partition.keyspace)) {
+    const auto [partition, wanted] = shared_.partitions.take_lagging();
+    if (const auto begun = copies_.find(partition); begun != copies_.end()) {
+      begun->second.wanted = std::max(begun->second.wanted, wanted);
       continue;
     }
-    Copy copy{.begun_at = now.steady};
+    if (!shared_.view.strong_properties_of(partition.keyspace)) continue;
+    Copy copy{.begun_at = now.steady, .wanted = wanted};
     const Voters voters(shared_.view, partition.keyspace, partition.head().slot());
     for (const Voters::Voter& voter : voters.all()) copy.sources.push_back(voter.node);
     if (std::erase(copy.sources, shared_.identity.id()) == 0) continue;
@@ -101,7 +105,8 @@ void PartitionCopier::ask(Now now, Copies::iterator at, bool follows_epoch, Outb
 void PartitionCopier::end_source(Now now, Copies::iterator at, bool has_answered, Outbox& out) {
   const KeyRef head = at->first.head();
   const auto stored = shared_.partitions.load_head(head);
-  if (has_answered && stored && shared_.partitions.is_whole(head, stored->head.base)) {
+  if (has_answered && stored &&
+      shared_.partitions.is_whole(head, std::max(stored->head.base, at->second.wanted))) {
     copies_.erase(at);
     return;
   }
@@ -129,7 +134,7 @@ void PartitionCopier::handle_page(Now now, Copies::iterator at, const StrongPage
   if (merged == PageMerge::failed) return end_source(now, at, false, out);
   if (merged == PageMerge::no_space) {
     not_before_ = now.steady + kFullDiskCopyInterval;
-    shared_.partitions.note_lagging(at->first.head());
+    shared_.partitions.note_lagging(at->first.head(), at->second.wanted);
     copies_.erase(at);
     return;
   }

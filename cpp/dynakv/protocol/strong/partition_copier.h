@@ -27,12 +27,21 @@ class PartitionCopier final : public Machine {
   /// otherwise nil.
   NodeId source_since(const PartitionName& partition, Instant time) const;
 
+  /// A copy of it is in progress, or waits for its turn.
+  bool is_behind(const PartitionName& partition) const {
+    return copies_.contains(partition) || shared_.partitions.lagging().contains(partition);
+  }
+  std::size_t behind_count() const { return copies_.size() + shared_.partitions.lagging().size(); }
+
   MachineInputs inputs() const override {
     return {.timers = {TimerKind::partition_copier}, .waiter = Waiter::partition_copier};
   }
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
-  void add_to(Counters& counters) const override { counters["strong_catch_ups"] += copy_count_; }
+  void add_to(Counters& counters) const override {
+    counters["strong_catch_ups"] += copy_count_;
+    counters["strong_partitions_behind"] += behind_count();
+  }
 
  private:
   struct Copy {
@@ -41,6 +50,8 @@ class PartitionCopier final : public Machine {
     /// Every earlier source has answered, and had nothing more.
     bool has_heard_all = true;
     Instant begun_at;
+    /// See PartitionStore::note_lagging().
+    Stamp wanted = 0;
     Stamp since = 0;
     Stamp lowest = 0;
     Bytes from;

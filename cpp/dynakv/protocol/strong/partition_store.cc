@@ -1,14 +1,22 @@
 #include "dynakv/protocol/strong/partition_store.h"
 
+#include <algorithm>
+#include <cstdint>
+
 #include "dynakv/base/byte_io.h"
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/strong/canary.h"
 
 namespace dynakv::strong {
 namespace {
 
 constexpr std::size_t kLaggingCountMax = 4096;
+/// Partitions whose effects are held in memory between slices. Others are applied at once.
+constexpr std::size_t kUnappliedCountMax = 8;
+constexpr std::size_t kAppliedUnitBytes = 1024;
+/// Later slices are smaller than the first, which ordinary proposals must fit.
+constexpr std::size_t kSlicesPerFirst = 4;
 
 Result<HeadRecord> decode_head_record(BytesView encoded) {
   auto record = decode_record(encoded);
@@ -17,6 +25,8 @@ Result<HeadRecord> decode_head_record(BytesView encoded) {
   if (!head) return fail(head.error());
   return HeadRecord{record->stamp, std::move(*head), std::move(record->value)};
 }
+
+Status still_applying() { return fail(ErrorCode::not_ready, "earlier effects are being applied"); }
 
 }  // namespace
 
@@ -49,24 +59,25 @@ Result<HeadRecord> PartitionStore::load_head(const KeyRef& head) {
   return record;
 }
 
-Result<ScanResult> PartitionStore::scan(const KeyRef& head, const NameRange& range,
-                                        ScanLimit limit) {
-  const Bytes prefix = object_key(head);
-  const Bytes first = prefix + (range.first.empty() ? Bytes(1, '\0') : range.first);
-  const Bytes last = range.last.empty() ? end_of_prefix(prefix) : prefix + range.last;
-  if (first >= last) return ScanResult(limit);
-  auto records = range.is_reversed ? uses_.store.scan_backward(first, last, limit)
-                                   : uses_.store.scan(Space::objects, first, last, limit);
-  if (!records) {
-    if (records.error().code == ErrorCode::corruption) uses_.objects.note_damage(head.slot());
-    return records;
-  }
-  for (auto& [key, record] : *records) key.erase(0, prefix.size());
-  return records;
+void PartitionStore::follow_losses() {
+  if (std::exchange(revision_, uses_.voter.revision()) == uses_.voter.revision()) return;
+  items_.forget();
+  unapplied_.clear();
+}
+
+PartitionStore::UnappliedMap::iterator PartitionStore::find_unapplied(const KeyRef& head) {
+  follow_losses();
+  if (unapplied_.empty()) return unapplied_.end();
+  return unapplied_.find({Bytes(head.bucket), Bytes(head.key)});
+}
+
+Status PartitionStore::merge_vote(const KeyRef& head, BytesView encoded) {
+  if (!is_collection_head(head.bucket, head.key)) return store_if_newer(head, encoded);
+  return is_applying(head) ? still_applying() : merge_head(head, encoded, true);
 }
 
 Status PartitionStore::merge(const KeyRef& key, BytesView encoded) {
-  return is_collection_head(key.bucket, key.key) ? merge_head(key, encoded)
+  return is_collection_head(key.bucket, key.key) ? merge_head(key, encoded, false)
                                                  : store_if_newer(key, encoded);
 }
 
@@ -83,23 +94,35 @@ Status PartitionStore::store_if_newer(const KeyRef& key, BytesView encoded) {
     if (lose(key, stored.error()).code != ErrorCode::corruption) return fail(stored.error());
     uses_.objects.save(key, *outline, encoded);
   } else if (stamp_in(outline->context) > *stored) {
+    items().note_change(place.store_key, *own, encoded);
     uses_.objects.save(place, *outline, encoded);
   }
   return {};
 }
 
-Status PartitionStore::merge_head(const KeyRef& key, BytesView encoded) {
+Status PartitionStore::merge_head(const KeyRef& key, BytesView encoded, bool may_wait) {
   reaped_head_.reset();
-  const auto incoming = decode_head_record(encoded);
+  auto incoming = decode_head_record(encoded);
   if (!incoming) return fail(incoming.error());
   auto stored = load_head(key);
   if (!stored && stored.error().code == ErrorCode::corruption) stored = HeadRecord{};
   if (!stored) return fail(stored.error());
   const bool is_newer = incoming->stamp > stored->stamp;
   const Head& newer = is_newer ? incoming->head : stored->head;
-  const Head& older = is_newer ? stored->head : incoming->head;
-  if (newer.base == older.effects_id && !canary(StrongCanary::replaced_head_is_dropped)) {
-    if (Status applied = apply(key, older); !applied) return applied;
+  Head& older = is_newer ? stored->head : incoming->head;
+  bool is_decided =
+      newer.base == older.effects_id && !canary(StrongCanary::replaced_head_is_dropped);
+  std::size_t offset = 0;
+  if (const auto begun = find_unapplied(key);
+      begun != unapplied_.end() && is_newer && newer.effects_id != older.effects_id) {
+    if (begun->second.head.effects_id == older.effects_id) offset = begun->second.offset;
+    unapplied_.erase(begun);
+    is_decided = is_decided && !canary(StrongCanary::next_head_drops_slices);
+  }
+  if (is_decided) {
+    const std::size_t work = may_wait && is_newer ? uses_.options.applied_work : SIZE_MAX;
+    if (Status applied = apply(key, {std::move(older), offset}, work); !applied) return applied;
+    if (may_wait && is_applying(key)) return still_applying();
   }
   if (!is_newer) return {};
   // An incomplete slot is being copied anyway.
@@ -110,15 +133,38 @@ Status PartitionStore::merge_head(const KeyRef& key, BytesView encoded) {
 }
 
 Status PartitionStore::learn(const KeyRef& head, Stamp decided) {
-  const auto stored = load_head(head);
+  if (is_applying(head)) return {};
+  auto stored = load_head(head);
   if (!stored) return fail(stored.error());
-  return stored->head.effects_id == decided ? apply(head, stored->head) : Status();
+  if (stored->head.effects_id != decided) return {};
+  return apply(head, {std::move(stored->head)}, uses_.options.applied_work);
 }
 
-Status PartitionStore::apply(const KeyRef& key, const Head& head) {
+void PartitionStore::apply_slice() {
+  follow_losses();
+  if (unapplied_.empty()) return;
+  const auto next = unapplied_.upper_bound(last_sliced_);
+  auto node = unapplied_.extract(next != unapplied_.end() ? next : unapplied_.begin());
+  last_sliced_ = std::move(node.key());
+  // After an error the replica is not whole, which the next round notices.
+  (void)apply(last_sliced_.head(), std::move(node.mapped()),
+              1 + uses_.options.applied_work / kSlicesPerFirst);
+}
+
+Status PartitionStore::apply(const KeyRef& key, Unapplied effects, std::size_t work) {
+  const Head& head = effects.head;
   if (is_whole(key, head.effects_id)) return {};
   Bytes item(key.key);
-  for (ByteReader in(head.effects); !in.at_end();) {
+  for (ByteReader in(BytesView(head.effects).substr(effects.offset)); !in.at_end();) {
+    if (work == 0 && unapplied_.size() < kUnappliedCountMax) {
+      sometimes(StrongSometimes::effects_had_slices);
+      if (canary(StrongCanary::first_slice_counts_as_all)) break;
+      effects.offset = head.effects.size() - in.left();
+      // A record that this slice has found corrupt is one that it has replaced.
+      follow_losses();
+      unapplied_.emplace(PartitionName{Bytes(key.bucket), Bytes(key.key)}, std::move(effects));
+      return {};
+    }
     item.resize(key.key.size());
     item.append(in.string());
     const BytesView record = in.string();
@@ -127,8 +173,10 @@ Status PartitionStore::apply(const KeyRef& key, const Head& head) {
     }
     const KeyRef name(key.bucket, item, {key.token, hash64(item), key.bucket_hash});
     if (Status stored = store_if_newer(name, record); !stored) return stored;
+    work -= std::min(work, 1 + record.size() / kAppliedUnitBytes);
   }
   uses_.applied.note_effects(key, head.base, head.effects_id);
+  recent_.add(key, head);
   return {};
 }
 
@@ -146,13 +194,15 @@ bool PartitionStore::may_reap(const KeyRef& item, Stamp tombstone) {
   return false;
 }
 
-void PartitionStore::note_lagging(const KeyRef& head) {
-  if (lagging_.size() < kLaggingCountMax) lagging_.insert({Bytes(head.bucket), Bytes(head.key)});
+void PartitionStore::note_lagging(const KeyRef& head, Stamp wanted) {
+  if (lagging_.size() >= kLaggingCountMax) return;
+  Stamp& noted = lagging_[{Bytes(head.bucket), Bytes(head.key)}];
+  noted = std::max(noted, wanted);
 }
 
-std::optional<PartitionName> PartitionStore::take_lagging() {
-  if (lagging_.empty()) return std::nullopt;
-  return std::move(lagging_.extract(lagging_.begin()).value());
+std::pair<PartitionName, Stamp> PartitionStore::take_lagging() {
+  auto node = lagging_.extract(lagging_.begin());
+  return {std::move(node.key()), node.mapped()};
 }
 
 }  // namespace dynakv::strong

@@ -8,8 +8,8 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -19,6 +19,8 @@
 #include "dynakv/protocol/containers/records.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/strong/applied_table.h"
+#include "dynakv/protocol/strong/item_scanner.h"
+#include "dynakv/protocol/strong/recent_changes.h"
 #include "dynakv/protocol/strong/voter_state.h"
 
 namespace dynakv::strong {
@@ -38,6 +40,7 @@ class PartitionStore {
     ObjectTable& objects;
     AppliedTable& applied;
     VoterState& voter;
+    const StrongOptions& options;
   };
   /// Registers itself for the table's merges.
   explicit PartitionStore(const Dependencies& dependencies);
@@ -47,8 +50,11 @@ class PartitionStore {
   /// Empty for an absent record. Errors: corruption, after which the record is absent; storage.
   Result<Bytes> load(const KeyRef& key);
   Result<HeadRecord> load_head(const KeyRef& head);
-  /// The records of items, tombstones included, by name. Errors: corruption, storage.
-  Result<ScanResult> scan(const KeyRef& head, const NameRange& range, ScanLimit limit);
+  ItemScanner& items() {
+    follow_losses();
+    return items_;
+  }
+  RecentChanges& recent_changes() { return recent_; }
   const Store& store() const { return uses_.store; }
   /// Whether a copy of this record fits on the disk. merge() itself does not check that.
   bool has_space_for(const KeyRef& key, BytesView encoded) const {
@@ -57,8 +63,16 @@ class PartitionStore {
 
   /// Errors: corruption, if `encoded` is malformed; storage.
   Status merge(const KeyRef& key, BytesView encoded);
-  /// Applies the effects of the stored head if they have this ID. Errors: corruption, storage.
+  /// The same for a proposed head, which waits until the effects before it are applied. Further
+  /// errors: not_ready, if it must be proposed again for that reason.
+  Status merge_vote(const KeyRef& head, BytesView encoded);
+  /// Applies the effects of the stored head if they have this ID, or begins to if they are large.
+  /// Errors: corruption, storage.
   Status learn(const KeyRef& head, Stamp decided);
+  bool is_applying(const KeyRef& head) { return find_unapplied(head) != unapplied_.end(); }
+  bool has_slices() const { return !unapplied_.empty(); }
+  /// Goes on with large effects, those of each partition in turn.
+  void apply_slice();
 
   Stamp applied(const KeyRef& head) { return uses_.applied.of(head); }
   void prove(const KeyRef& head, Stamp applied) { uses_.applied.prove(head, applied); }
@@ -69,17 +83,30 @@ class PartitionStore {
   bool may_reap(const KeyRef& item, Stamp tombstone);
   void end_step() { reaped_head_.reset(); }
 
-  /// The replica should be compared with another one (PartitionCopier). Dropped if too many wait.
-  void note_lagging(const KeyRef& head);
-  std::optional<PartitionName> take_lagging();
-  bool has_lagging() const { return !lagging_.empty(); }
+  /// The replica should be compared with others (PartitionCopier), until it has the base of its
+  /// head and the effects `wanted`. Dropped if too many wait.
+  void note_lagging(const KeyRef& head, Stamp wanted = 0);
+  const std::map<PartitionName, Stamp>& lagging() const { return lagging_; }
+  /// REQUIRES: there is one.
+  std::pair<PartitionName, Stamp> take_lagging();
 
  private:
+  /// The decided effects of a stored head, which are stored up to the offset.
+  struct Unapplied {
+    Head head;
+    std::size_t offset = 0;
+  };
+  using UnappliedMap = std::map<PartitionName, Unapplied>;
+
+  /// Drops what a lost record or a new layout has made void.
+  void follow_losses();
+  UnappliedMap::iterator find_unapplied(const KeyRef& head);
   /// Handles a record that cannot be read.
   Error lose(const KeyRef& key, Error error);
   Status store_if_newer(const KeyRef& key, BytesView encoded);
-  Status merge_head(const KeyRef& key, BytesView encoded);
-  Status apply(const KeyRef& key, const Head& head);
+  Status merge_head(const KeyRef& key, BytesView encoded, bool may_wait);
+  /// Stores about this much of the effects, and leaves the rest to apply_slice().
+  Status apply(const KeyRef& key, Unapplied effects, std::size_t work);
 
   struct HeadStamps {
     PartitionName name;
@@ -91,7 +118,12 @@ class PartitionStore {
   /// What may_reap() has last read in this step. A head can be large, and so can its tombstones'
   /// number.
   std::optional<HeadStamps> reaped_head_;
-  std::set<PartitionName> lagging_;
+  std::map<PartitionName, Stamp> lagging_;
+  ItemScanner items_{uses_.store, uses_.objects, uses_.options.records};
+  RecentChanges recent_{uses_.options};
+  UnappliedMap unapplied_;
+  PartitionName last_sliced_;
+  std::uint64_t revision_ = 0;
 };
 
 }  // namespace dynakv::strong

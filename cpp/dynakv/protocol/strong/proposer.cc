@@ -13,12 +13,12 @@
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/strong/canary.h"
-#include "dynakv/protocol/strong/garbage.h"
 
 namespace dynakv::strong {
 namespace {
 
 constexpr TimerId kTickTimer{TimerKind::proposer, 0};
+constexpr TimerId kSliceTimer{TimerKind::proposer, 1};
 constexpr Duration kTickInterval = milliseconds(20);
 /// Asks are repeated after this, doubled each time, and sooner if an owner has deferred its answer.
 constexpr Duration kFirstResendAfter = milliseconds(200);
@@ -30,6 +30,7 @@ constexpr int kBackoffDoublingsMax = 6;
 /// Of one proposal, beside those of its operations: for garbage, and for the head.
 constexpr std::uint64_t kOwnStampCount = 2;
 constexpr Duration kChoreTimeout = seconds(5);
+constexpr std::ptrdiff_t kConcurrentExecutionCount = 4;
 
 ErrorReply data_loss_error(BytesView keyspace) {
   const std::string bucket = printable(bucket_of_keyspace(keyspace), kBucketNameBytesMax);
@@ -44,7 +45,7 @@ ErrorReply data_loss_error(BytesView keyspace) {
 
 Proposer::Proposer(const Dependencies& dependencies, Random random)
     : shared_(dependencies.shared),
-      copier_(dependencies.copier),
+      delegation_(dependencies.shared, dependencies.copier, dependencies.avoided),
       chores_(dependencies.chores),
       runner_(dependencies.runner),
       random_(random) {}
@@ -107,13 +108,14 @@ void Proposer::flush(Now now, Outbox& out) {
     Active& partition = activate(std::move(chore.partition));
     partition.operations.add({}, {}, std::move(chore.name)).deadline = now.steady + kChoreTimeout;
   }
+  if (std::exchange(is_slice_due_, false) && !suspended_.empty()) resume(now, out);
   for (std::size_t work = 0; !ready_.empty() && work < shared_.options.step_work;) {
     follow_losses();
     Active& partition = *ready_.front();
     ready_.pop_front();
     partition.is_ready = false;
     work += 1 + advance(now, partition, out);
-    if (partition.round || partition.is_ready) continue;
+    if (partition.round || partition.execution || partition.is_ready) continue;
     if (!partition.operations.has_queued() && std::exchange(partition.has_garbage, false)) {
       partition.operations.add({}, {}, {}).deadline = now.steady + kChoreTimeout;
       mark_ready(partition);
@@ -123,6 +125,9 @@ void Proposer::flush(Now now, Outbox& out) {
     if (partition.operations.empty()) active_.erase(active_.find(partition.name));
   }
   asks_.send(now, out);
+  if (!suspended_.empty() && !std::exchange(is_slice_timer_armed_, true)) {
+    out.set_timer(kSliceTimer, now.steady);
+  }
   if (active_.empty() && snapshots_.empty()) return;
   const Instant due = now.steady + (!ready_.empty()   ? Duration{}
                                     : active_.empty() ? seconds(1)
@@ -138,11 +143,13 @@ void Proposer::follow_losses() {
 }
 
 std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
-  if (partition.round || !partition.operations.has_queued() || !may_propose(now, partition, out)) {
+  if (partition.round || partition.execution || !partition.operations.has_queued() ||
+      !may_propose(now, partition, out)) {
     return 0;
   }
   if (replies_.held_bytes >= shared_.options.held_reply_bytes) return 0;
-  const Slot slot = partition.head.slot();
+  // Its own vote must not be deferred: the others could decide a head that it has not stored.
+  if (shared_.partitions.is_applying(partition.head)) return 0;
   auto current = shared_.partitions.load_head(partition.head);
   if (!current) {
     // A corrupt head has been erased, and the other owners have it.
@@ -150,11 +157,10 @@ std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
     partition.operations.refuse_all(refused(current.error()), out);
     return 0;
   }
-  const std::uint64_t stamp_count = shared_.options.batch_size_max + kOwnStampCount;
-  Ballots::Held* held = ballots_.take(slot, shared_.view.version(), stamp_count);
+  Ballots::Held* held = take_ballot(partition);
   if (held != nullptr && ballot_of(current->stamp) > held->ballot()) {
-    ballots_.lose(slot, held->ballot(), current->stamp);
-    held = ballots_.take(slot, shared_.view.version(), stamp_count);
+    ballots_.lose(partition.head.slot(), held->ballot(), current->stamp);
+    held = take_ballot(partition);
   }
   if (held == nullptr) {
     partition.operations.refuse_all(
@@ -189,40 +195,21 @@ std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
   return execute(now, partition, std::move(*current), *held, out);
 }
 
+Ballots::Held* Proposer::take_ballot(const Active& partition) {
+  return ballots_.take(partition.head.slot(), shared_.view.version(),
+                       shared_.options.batch_size_max + kOwnStampCount);
+}
+
 bool Proposer::may_propose(Now now, Active& partition, Outbox& out) {
   if (!partition.voters.can_reach_quorum(shared_.view, self())) {
     refuse_unavailable(partition, out);
     return false;
   }
-  const bool may_vote = shared_.voter.may_vote();
-  NodeId delegate =
-      copier_.source_since(partition.name, now.steady - shared_.options.delegate_after);
-  if (!may_vote || partition.lost_count > 0) {
-    if (const NodeId other = other_proposer(partition, may_vote); !other.is_nil()) delegate = other;
-  }
-  if (is_full(shared_.partitions.store())) {
-    const NodeId other = other_proposer(partition, false);
-    if (!other.is_nil() && (!shared_.view.is_full(other) || lags(partition))) delegate = other;
-  }
-  if (!delegate.is_nil()) partition.operations.delegate(now, delegate, out);
-  return may_vote && partition.operations.has_queued() && now.steady >= partition.not_before;
-}
-
-NodeId Proposer::other_proposer(const Active& partition, bool is_fit) const {
-  NodeId full;
-  for (const Voters::Voter& voter : partition.voters.all()) {
-    const bool is_self = voter.node == self();
-    if (is_self && is_fit) return {};
-    if (is_self || !voter.is_owner || !shared_.view.is_usable(voter.node)) continue;
-    if (!shared_.view.is_full(voter.node)) return voter.node;
-    if (full.is_nil()) full = voter.node;
-  }
-  return full;
-}
-
-bool Proposer::lags(const Active& partition) const {
-  const auto own = shared_.partitions.load_head(partition.head);
-  return own && !shared_.partitions.is_whole(partition.head, own->head.base);
+  const ForwardTarget delegate =
+      delegation_.choose(now.steady, partition.described(), partition.lost_count > 0);
+  if (!delegate.node.is_nil()) partition.operations.delegate(now, delegate, out);
+  return shared_.voter.may_vote() && partition.operations.has_queued() &&
+         now.steady >= partition.not_before;
 }
 
 bool Proposer::has_space_for_quorum(const Active& partition) const {
@@ -248,37 +235,80 @@ void Proposer::refuse_unavailable(Active& partition, Outbox& out) {
 
 std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ballots::Held& held,
                               Outbox& out) {
-  const Stamp ballot = held.ballot();
-  // A proposal of an earlier ballot could still be adopted after a read, unless a head displaces
-  // it.
-  const bool needs_barrier =
-      ballot_of(current.stamp) != ballot && !canary(StrongCanary::first_read_is_no_barrier);
   const BucketProperties* bucket = shared_.view.strong_properties_of(partition.name.keyspace);
-  Draft draft({shared_.partitions, snapshots_, shared_.options.records, partition.name,
-               held.last_stamp, bucket != nullptr && bucket->is_single_partition},
-              std::move(current), now);
-  Executor executor(draft, runner_, !has_space_for_quorum(partition));
+  const bool has_keys = bucket != nullptr && bucket->is_single_partition;
+  std::unique_ptr<Fiber> fiber;
+  if (has_keys && runner_.interpreter() != nullptr) {
+    fiber = spare_fiber_ ? std::move(spare_fiber_) : runner_.interpreter()->make_fiber();
+  }
+  const Draft::Source source{shared_.partitions, snapshots_,      shared_.options.records,
+                             partition.name,     held.last_stamp, has_keys,
+                             fiber.get()};
+  const Execution::Dependencies uses{partition.operations, runner_, shared_.options,
+                                     !has_space_for_quorum(partition)};
+  partition.execution =
+      std::make_unique<Execution>(uses, source, std::move(current), now, std::move(fiber));
+  const std::size_t work = run_slice(now, partition, out);
+  if (partition.execution) suspended_.push_back(&partition);
+  return work;
+}
+
+void Proposer::resume(Now now, Outbox& out) {
+  follow_losses();
+  Active& partition = *suspended_.front();
+  suspended_.pop_front();
+  // The draft takes its stamps from the slot's ballot, and the partition is open only under its
+  // own.
+  const Ballots::Held* held = take_ballot(partition);
+  if (held != nullptr && held->ballot() == partition.execution->ballot() &&
+      !shared_.partitions.is_applying(partition.head)) {
+    run_slice(now, partition, out);
+  } else {
+    discard_execution(partition);
+    back_off(now, partition);
+  }
+  if (!partition.execution) return mark_ready(partition);
+  const auto place = std::min(std::ssize(suspended_), kConcurrentExecutionCount - 1);
+  suspended_.insert(suspended_.begin() + place, &partition);
+}
+
+std::optional<TimerId> Proposer::slice_timer() const {
+  return suspended_.empty() ? std::nullopt : std::optional(kSliceTimer);
+}
+
+void Proposer::discard_execution(Active& partition) {
+  partition.execution.reset();
+  partition.operations.requeue();
+  std::erase(suspended_, &partition);
+}
+
+std::size_t Proposer::run_slice(Now now, Active& partition, Outbox& out) {
+  if (!partition.execution->advance()) return partition.execution->draft().work();
+  const std::unique_ptr<Execution> execution = std::move(partition.execution);
+  if (!spare_fiber_) spare_fiber_ = execution->take_fiber();
+  const Draft& draft = execution->draft();
+  const Stamp ballot = execution->ballot();
   OperationQueue& operations = partition.operations;
-  operations.execute(executor, draft, shared_.options);
-  collect_garbage(draft);
   partition.has_garbage = draft.head().keys.has_garbage() && !draft.failure();
   if (draft.failure()) {
-    const NodeId other = other_proposer(partition, false);
+    const NodeId other = delegation_.other_proposer(now.steady, partition.described(), false);
     if (draft.failure()->code == ErrorCode::corruption && !other.is_nil()) {
       operations.requeue();
-      operations.delegate(now, other, out);
+      operations.delegate(now, {other, partition.head.slot()}, out);
     }
     operations.refuse_all(refused(*draft.failure()), out);
-  } else if (draft.has_changes() || needs_barrier) {
+  } else if (auto& proposal = execution->proposal()) {
     ++proposal_count_;
     if (!operations.awaits_reply()) ++chores_.proposal_count;
-    const bool only_removes = draft.has_changes() && !executor.has_added_data();
-    Bytes record = draft.finish();
     operations.note_proposed();
-    begin_round(
-        now, partition,
-        {{}, AskKind::accept, ballot, held.last_stamp, draft.head().effects_id, only_removes},
-        std::move(record), out);
+    begin_round(now, partition,
+                {{},
+                 AskKind::accept,
+                 ballot,
+                 proposal->stamp,
+                 draft.head().effects_id,
+                 proposal->only_removes},
+                std::move(proposal->record), out);
   } else if (operations.awaits_reply() && !canary(StrongCanary::read_is_not_confirmed)) {
     begin_round(now, partition, {.kind = AskKind::confirm, .ballot = ballot}, {}, out);
   } else {
@@ -366,6 +396,9 @@ void Proposer::handle_answer(Now now, const NodeId& from, const StrongAnswer& an
   Round& round = *partition.round;
   if (answer.verdict == AskVerdict::refused) {
     sometimes(StrongSometimes::ballot_was_refused);
+    if (from != self()) {
+      delegation_.note_refusal(now.steady, partition.head.slot(), round.ballot, from);
+    }
     abandon_round(partition, answer.stamp);
     return back_off(now, partition);
   }
@@ -396,6 +429,7 @@ void Proposer::finish_round(Now now, Active& partition, Outbox& out) {
     partition.opened = round.ballot;
     return ballots_.establish(partition.head.slot(), round.ballot, partition.voters.owner_count());
   }
+  chores_.note_own_round(partition.head.slot());
   partition.lost_count = 0;
   partition.opened = 0;
   if (round.effects_id != 0) {
@@ -450,6 +484,11 @@ void Proposer::cancel_waits_of(const NodeId& origin) {
 
 void Proposer::handle_timer(Now now, TimerId timer, Outbox& out) {
   if (timer == kTickTimer) return tick(now, out);
+  if (timer == kSliceTimer) {
+    is_slice_timer_armed_ = false;
+    is_slice_due_ = true;
+    return;
+  }
   for (const StrongAnswer& answer : asks_.take_durable(timer))
     handle_answer(now, self(), answer, out);
 }
@@ -462,6 +501,10 @@ void Proposer::tick(Now now, Outbox& out) {
   ticked_at_ = now.steady;
   snapshots_.close_idle(now.steady);
   for (auto& [name, partition] : active_) {
+    if (partition.execution) {
+      if (now.steady < partition.operations.running_until()) continue;
+      discard_execution(partition);
+    }
     partition.operations.follow_time(now, out);
     if (!partition.round) {
       mark_ready(partition);
@@ -482,11 +525,16 @@ void Proposer::stop(Now, Outbox& out) {
 }
 
 void Proposer::refuse_everything(const Error& error, Outbox& out) {
-  for (auto& [name, partition] : active_) partition.operations.refuse_all(refused(error), out);
+  for (auto& [name, partition] : active_) {
+    partition.execution.reset();
+    partition.operations.refuse_all(refused(error), out);
+  }
+  suspended_.clear();
   ready_.clear();
   rounds_.clear();
   active_.clear();
   chores_.found.clear();
+  chores_.forget_proposers();
   asks_.discard();
   ballots_.lose_all();
 }

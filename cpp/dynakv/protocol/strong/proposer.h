@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -23,6 +24,8 @@
 #include "dynakv/protocol/strong/ask_queue.h"
 #include "dynakv/protocol/strong/ballots.h"
 #include "dynakv/protocol/strong/chores.h"
+#include "dynakv/protocol/strong/delegation.h"
+#include "dynakv/protocol/strong/execution.h"
 #include "dynakv/protocol/strong/operation_queue.h"
 #include "dynakv/protocol/strong/partition_copier.h"
 #include "dynakv/protocol/strong/snapshots.h"
@@ -37,11 +40,14 @@ class Proposer final : public Machine {
     const PartitionCopier& copier;
     Chores& chores;
     OperationRunner& runner;
+    const AvoidedOwners& avoided;
   };
   Proposer(const Dependencies& dependencies, Random random);
 
   /// Begins the rounds that the step's input allows, and sends their asks. Ends each step.
   void flush(Now now, Outbox& out);
+  /// The timer that runs the next slice of a long program, if there is one.
+  std::optional<TimerId> slice_timer() const;
   /// Requests that another owner should propose.
   std::vector<Delegated> take_delegated() { return std::exchange(replies_.delegated, {}); }
   /// The requests of this client or node that wait for a lock or for keys take nothing any more.
@@ -75,10 +81,14 @@ class Proposer final : public Machine {
     Active(PartitionName partition, Replies& replies)
         : name(std::move(partition)), operations(replies) {}
 
+    Delegation::Partition described() const { return {name, head, voters}; }
+
     PartitionName name;
     KeyRef head = name.head();
     Voters voters;
     OperationQueue operations;
+    /// Between the slices of a long program.
+    std::unique_ptr<Execution> execution;
     std::optional<Round> round;
     /// The ballot under which an open has ended.
     Stamp opened = 0;
@@ -100,6 +110,13 @@ class Proposer final : public Machine {
   bool may_propose(Now now, Active& partition, Outbox& out);
   std::size_t execute(Now now, Active& partition, HeadRecord current, Ballots::Held& held,
                       Outbox& out);
+  /// Runs a slice of the next suspended execution.
+  void resume(Now now, Outbox& out);
+  /// Runs a slice of the partition's execution, and after the last one begins its round.
+  std::size_t run_slice(Now now, Active& partition, Outbox& out);
+  /// Its operations return to the queue.
+  void discard_execution(Active& partition);
+  Ballots::Held* take_ballot(const Active& partition);
   void begin_round(Now now, Active& partition, Round round, Bytes record, Outbox& out);
   /// Asks the owners that have not granted the round.
   void ask(Now now, Active& partition, Bytes record, Outbox& out);
@@ -112,11 +129,6 @@ class Proposer final : public Machine {
   void abandon_round(Active& partition, Stamp rival);
   void back_off(Now now, Active& partition);
   void announce(Active& partition);
-  /// The first usable owner but this node, if possible one with disk space. Nil if there is none,
-  /// or this one is fit and precedes it.
-  NodeId other_proposer(const Active& partition, bool is_fit) const;
-  /// This node's replica lacks effects, which it must copy before it can propose.
-  bool lags(const Active& partition) const;
   /// This node has disk space, and so have enough reachable owners.
   bool has_space_for_quorum(const Active& partition) const;
   void refuse_unavailable(Active& partition, Outbox& out);
@@ -126,7 +138,7 @@ class Proposer final : public Machine {
   const NodeId& self() const { return shared_.identity.id(); }
 
   const Shared& shared_;
-  const PartitionCopier& copier_;
+  Delegation delegation_;
   Chores& chores_;
   OperationRunner& runner_;
   Random random_;
@@ -138,6 +150,11 @@ class Proposer final : public Machine {
   std::map<PartitionName, Active> active_;
   std::map<RequestId, Active*> rounds_;
   std::deque<Active*> ready_;
+  /// Those with an execution. The first few take turns, which bounds their memory.
+  std::deque<Active*> suspended_;
+  std::unique_ptr<Fiber> spare_fiber_;
+  bool is_slice_timer_armed_ = false;
+  bool is_slice_due_ = false;
   /// VoterState::revision() under which the ballots were taken.
   std::uint64_t revision_ = 0;
   Instant tick_at_ = Instant::far_future();

@@ -56,13 +56,18 @@ void SlotCopier::begin_cycle(Now now, Outbox& out) {
   const auto& [bucket, backlog] = *next;
   const ClusterView& view = shared_.view;
   const BucketProperties& properties = view.layout().properties_of(bucket);
-  if (cycle_.revision != shared_.voter.revision()) fences_.clear();
+  if (cycle_.revision != shared_.voter.revision()) {
+    fences_.clear();
+    copied_.clear();
+  }
   cycle_ = {bucket, shared_.voter.revision(),
             shared_.voter.loss_accepted_at(bucket) > to_number(backlog.since)};
   const SlotSet slots = backlog.to_copy & ~shared_.identity.incomplete().slots();
+  const SlotSet& copied = copied_[bucket];
   for (std::uint32_t number = next_slot(slots, 0); number < kSlotCount;
        number = next_slot(slots, number + 1)) {
     const auto slot = static_cast<Slot>(number);
+    if (copied[number]) continue;
     for (const std::uint16_t owner : view.ring().owners(slot, properties.n)) {
       const NodeId& node = view.ring().node(owner);
       if (node != shared_.identity.id() && view.is_usable(node))
@@ -82,7 +87,7 @@ void SlotCopier::fill(Now now, Outbox& out) {
   std::size_t count = 0;
   for (const auto& [node, source] : cycle_.sources) count += source.asked.any() ? 1 : 0;
   for (auto& [node, source] : cycle_.sources) {
-    source.left &= backlog->second.to_copy;
+    source.left &= backlog->second.to_copy & ~copied_[cycle_.bucket];
     if (count == kRequestCountMax || source.asked.any() || source.left.none()) continue;
     source.asked = first_slots(source.left, 0, kSlotsPerRequest);
     source.left &= ~source.asked;
@@ -166,10 +171,14 @@ void SlotCopier::take_marks(const StrongPage& page, Source& source) {
 }
 
 void SlotCopier::finish(const SlotSet& slots, Outbox& out) {
+  SlotSet& copied = copied_[cycle_.bucket];
   for (std::uint32_t number = next_slot(slots, 0); number < kSlotCount;
        number = next_slot(slots, number + 1)) {
-    if (!is_copied(static_cast<Slot>(number))) continue;
-    shared_.voter.note_copied(cycle_.bucket, static_cast<Slot>(number));
+    const auto slot = static_cast<Slot>(number);
+    if (!copied[number] && !is_copied(slot)) continue;
+    copied.set(number);
+    if (!shared_.early_votes.are_backed(cycle_.bucket, slot)) continue;
+    shared_.voter.note_copied(cycle_.bucket, slot);
     sync_votes(out);
   }
 }

@@ -70,6 +70,8 @@ class SlotCopier final : public Machine {
   /// each revision of the voter's state, since a higher one in each cycle would depose every
   /// proposer.
   std::map<Slot, Stamp> fences_;
+  /// By bucket, the slots that were copied under this revision, and wait only for EarlyVotes.
+  std::map<Bytes, SlotSet> copied_;
   Instant next_cycle_at_;
   bool is_armed_ = false;
 };

@@ -58,6 +58,18 @@ void Snapshots::close_all() {
   close_if([](const Snapshot&) { return true; });
 }
 
+void Snapshots::note_draft(const PartitionName& partition, Stamp ballot, Stamp found) {
+  close_if([&](const Snapshot& each) {
+    return ballot_of(each.head) != ballot && each.head != found && each.partition == partition;
+  });
+}
+
+void Snapshots::note_head(const PartitionName& partition, Stamp head) {
+  for (Snapshot& snapshot : open_) {
+    if (snapshot.partition == partition) snapshot.head = head;
+  }
+}
+
 void Snapshots::note_change(const PartitionName& partition, BytesView name, const Value& before) {
   for (Snapshot& snapshot : open_) {
     if (snapshot.partition != partition || snapshot.earlier.contains(name)) continue;

@@ -1,7 +1,7 @@
 // Lets a client read a partition page by page as it was at one moment, for backups and exports.
 //
 // While a snapshot is open, the proposer keeps in memory the earlier value of each record that it
-// changes. A snapshot ends with its proposer's ballot or a flush, after a minute without use, or
+// changes. A snapshot ends with another node's proposal or a flush, after a minute without use, or
 // when all snapshots together exceed their memory; its reader then starts again.
 #pragma once
 
@@ -36,6 +36,10 @@ class Snapshots {
   void close_all();
   bool empty() const { return open_.empty(); }
 
+  /// A draft begins with the head `found`. Under a new ballot, others may have proposed it.
+  void note_draft(const PartitionName& partition, Stamp ballot, Stamp found);
+  /// After this node's draft, the partition has this head.
+  void note_head(const PartitionName& partition, Stamp head);
   /// A record is about to change.
   void note_change(const PartitionName& partition, BytesView name, const Value& before);
 
@@ -44,6 +48,7 @@ class Snapshots {
     PartitionName partition;
     Stamp id = 0;
     Instant used_at;
+    Stamp head = 0;
     ValueMap earlier;
     std::size_t bytes = 0;
   };

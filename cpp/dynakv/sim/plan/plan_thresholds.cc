@@ -48,6 +48,13 @@ void lower_strong_thresholds(StrongOptions& options, ThresholdDraw lower) {
   // Each page of a copy lists thousands of slots, so smaller ones would only cost time.
   lower(options.page_scan_count, 64, 32);
   lower(options.copy_count, 2);
+  lower(records.block_record_count, 2);
+  lower(records.tombstone_run_count, 2);
+  lower(records.range_cache_bytes, kFewBytes * 4);
+  lower(records.slice_work, kFewRecords * 2);
+  lower(options.applied_work, 3);
+  lower(options.large_item_count, 2, 0);
+  lower(options.recent_name_bytes, kFewBytes * 10);
 }
 
 void lower_other_thresholds(ProtocolOptions& options, ThresholdDraw lower) {
@@ -64,6 +71,8 @@ void lower_other_thresholds(ProtocolOptions& options, ThresholdDraw lower) {
   lower(options.handover.window, kFewRecords);
   lower(options.handover.erase_count, kFewRecords);
   lower(options.handover.idle_erase_count, kFewRecords);
+  lower(options.reaping.listed_object_count, 1);
+  lower(options.reaping.candidate_bytes, kFewBytes * 10);
 }
 
 }  // namespace

@@ -114,7 +114,28 @@ struct FieldsModel {
 struct SortedSetModel {
   static constexpr DataType kType = DataType::sorted_set;
 
+  std::vector<std::pair<double, Bytes>> in_order() const {
+    std::set<std::pair<double, Bytes>> ordered;
+    for (const auto& [member, score] : model) ordered.emplace(score, member);
+    return {ordered.begin(), ordered.end()};
+  }
+  void trim(const SortedSet& set, Random& random) {
+    if (random.chance(1, 2)) {
+      const auto [first, end] = drawn_span(random, model.size());
+      const auto ordered = in_order();
+      for (std::size_t rank = first; rank < end; ++rank) model.erase(ordered[rank].second);
+      EXPECT_EQ(set.erase_ranks(first, end), end - first);
+      return;
+    }
+    const auto min = static_cast<double>(random.between(-5, 4));
+    const auto max = static_cast<double>(random.between(-4, 5));
+    const auto is_removed = [&](const auto& each) {
+      return each.second >= min && each.second <= max;
+    };
+    EXPECT_EQ(set.erase(ScoreRange{min, max}), std::erase_if(model, is_removed));
+  }
   void change(Container& container, Random& random) {
+    if (random.chance(1, 50)) return trim(SortedSet(container), random);
     const Bytes member = drawn_element(random);
     if (random.chance(1, 2)) {
       EXPECT_EQ(SortedSet(container).erase(member), model.erase(member) == 1);
@@ -126,8 +147,7 @@ struct SortedSetModel {
   void compare(Container& container, Random& random) const {
     const ScoreRange range{static_cast<double>(random.between(-9, 0)),
                            static_cast<double>(random.between(0, 9)), random.chance(1, 2)};
-    std::set<std::pair<double, Bytes>> ordered;
-    for (const auto& [member, score] : model) ordered.emplace(score, member);
+    const auto ordered = in_order();
     std::vector<std::pair<double, Bytes>> expected;
     std::ranges::copy_if(ordered, std::back_inserter(expected), [&](const auto& each) {
       return (range.excludes_min ? each.first > range.min : each.first >= range.min) &&
@@ -141,11 +161,17 @@ struct SortedSetModel {
       return true;
     });
     EXPECT_TRUE(found == expected);
+    EXPECT_EQ(SortedSet(container).count(range), expected.size());
     if (ordered.empty()) return;
     const std::size_t rank = random.below(ordered.size());
-    const Bytes& member = std::next(ordered.begin(), static_cast<std::ptrdiff_t>(rank))->second;
-    EXPECT_EQ(SortedSet(container).rank(member, is_reversed),
-              is_reversed ? ordered.size() - 1 - rank : rank);
+    const Bytes& member = ordered[is_reversed ? ordered.size() - 1 - rank : rank].second;
+    EXPECT_EQ(SortedSet(container).rank(member, is_reversed), rank);
+    Bytes at_rank;
+    SortedSet(container).walk_from(rank, is_reversed, [&at_rank](BytesView first, double) {
+      at_rank = first;
+      return false;
+    });
+    EXPECT_EQ(at_rank, member);
   }
 
   std::map<Bytes, double> model;
@@ -160,10 +186,13 @@ struct StreamModel {
     const std::uint64_t choice = random.below(20);
     if (choice == 0) {
       const std::size_t count_max = random.below(30);
+      const auto end = random.chance(1, 2) ? std::optional(some) : std::nullopt;
       std::size_t count = 0;
-      for (; count < count_max && !model.empty() && model.begin()->first < some; ++count)
+      for (;
+           count < count_max && !model.empty() && model.begin()->first < end.value_or(kStreamIdMax);
+           ++count)
         model.erase(model.begin());
-      EXPECT_EQ(stream.trim(some, count_max), count);
+      EXPECT_EQ(stream.trim(end, count_max), count);
     } else if (choice < 6) {
       EXPECT_EQ(stream.erase(some), model.erase(some) == 1);
     } else {

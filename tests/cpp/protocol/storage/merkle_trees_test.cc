@@ -118,6 +118,18 @@ TEST_F(Trees, I18SayWhatAScanSaysWhateverIsWrittenWhileTheyAreRead) {
   }
 }
 
+TEST_F(Trees, StopGrowingWithACollection) {
+  trees_.begin_reading();
+  while (!trees_.is_complete()) trees_.read_some(100);
+  int growth_count = 0;
+  for (int i = 0; i < 5000; ++i) {
+    save({item_keyspace_of("default"), item_key("p", std::to_string(i))});
+    growth_count += trees_.can_grow() ? 1 : 0;
+    while (trees_.can_grow()) trees_.grow_some(100);
+  }
+  EXPECT_EQ(growth_count, 1);
+}
+
 TEST_F(Trees, I18FollowAnObjectThatLeavesTheMemoryBetweenTwoChanges) {
   trees_.begin_reading();
   while (!trees_.is_complete()) trees_.read_some(100);

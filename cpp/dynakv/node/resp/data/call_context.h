@@ -19,6 +19,11 @@ inline constexpr std::size_t kScriptBytesMax = std::size_t{64} << 20;
 struct Runtime {
   explicit Runtime(Duration timeout) : script_timeout(timeout) {}
 
+  /// For a script that cannot be suspended. More than two seconds would make its node suspect.
+  Duration blocking_script_timeout() const {
+    return script_timeout <= seconds(2) ? script_timeout : milliseconds(500);
+  }
+
   /// See NodeOptions::script_timeout.
   Duration script_timeout;
   /// Measures scripts, so that slow ones end a batch. Null in the simulator.

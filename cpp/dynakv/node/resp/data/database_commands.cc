@@ -137,7 +137,7 @@ void scan_keys(DataCall& call) {
   KeyFilter filter(call.table(), filter_argument(call.from(2), true));
   ScanCursors& cursors = call.context->runtime.cursors;
   RespWriter keys;
-  const std::uint64_t next = cursors.add(filter.read_page(cursors.find(cursor), keys));
+  const std::uint64_t next = cursors.add(filter.read_page(Bytes(cursors.find(cursor)), keys));
   call.reply.array(2);
   call.reply.bulk(std::to_string(next));
   call.reply.array(filter.found_count);

@@ -1,20 +1,15 @@
 #include "dynakv/node/resp/data/scored.h"
 
-#include <algorithm>
-
 namespace dynakv::resp {
 
 std::vector<Scored> members_by_rank(const strong::SortedSet& set, IndexRange ranks,
                                     bool is_reversed) {
   std::vector<Scored> members;
   if (ranks.size() == 0) return members;
-  const bool is_far = ranks.first > set.size() - ranks.end;
-  std::size_t skipped = is_far ? set.size() - ranks.end : ranks.first;
-  set.walk(is_reversed != is_far, [&](BytesView member, double score) {
-    skipped > 0 ? void(--skipped) : members.push_back({Bytes(member), score});
+  set.walk_from(ranks.first, is_reversed, [&](BytesView member, double score) {
+    members.push_back({Bytes(member), score});
     return members.size() < ranks.size();
   });
-  if (is_far) std::ranges::reverse(members);
   return members;
 }
 

@@ -18,7 +18,7 @@ inline strong::SortedSet sorted_set_at(const DataCall& call, BytesView key) {
   return strong::SortedSet(call.container(key, DataType::sorted_set));
 }
 
-/// The members with these ranks in that direction. It walks from the nearer end.
+/// The members with these ranks in that direction.
 std::vector<Scored> members_by_rank(const strong::SortedSet& set, IndexRange ranks,
                                     bool is_reversed);
 /// In RESP3, each member and its score are an array of their own.

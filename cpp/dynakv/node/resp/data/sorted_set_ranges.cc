@@ -60,10 +60,15 @@ class MemberSelection {
     }
     std::vector<Scored> found;
     if (offset < 0 || count == 0) return found;
-    walk(set, is_reversed, [&](BytesView member, double score) {
+    const auto add = [&](BytesView member, double score) {
       offset > 0 ? void(--offset) : found.push_back({Bytes(member), score});
       return std::cmp_not_equal(found.size(), count);
-    });
+    };
+    if (kind_ == RangeKind::score) {
+      set.walk(scores_, is_reversed, add, static_cast<std::size_t>(std::exchange(offset, 0)));
+    } else {
+      set.walk(members_, is_reversed, add);
+    }
     return found;
   }
 
@@ -76,10 +81,18 @@ class MemberSelection {
   }
 
   /// REQUIRES: it is not by rank.
-  void walk(const strong::SortedSet& set, bool is_reversed,
-            const strong::SortedSet::Visitor& visit) const {
-    kind_ == RangeKind::score ? set.walk(scores_, is_reversed, visit)
-                              : set.walk(members_, is_reversed, visit);
+  std::size_t count_in(const strong::SortedSet& set) const {
+    if (kind_ == RangeKind::score) return set.count(scores_);
+    std::size_t count = 0;
+    set.walk(members_, false, [&count](BytesView, double) { return ++count != 0; });
+    return count;
+  }
+
+  std::size_t erase_from(const strong::SortedSet& set) const {
+    if (kind_ == RangeKind::score) return set.erase(scores_);
+    if (kind_ == RangeKind::member) return set.erase(members_);
+    const IndexRange ranks = index_range(first_rank_, last_rank_, set.size());
+    return set.erase_ranks(ranks.first, ranks.end);
   }
 
  private:
@@ -148,10 +161,7 @@ void zcount(DataCall& call) {
   const MemberSelection selection(range_kind_of(call.command), call.arguments[2],
                                   call.arguments[3]);
   const strong::SortedSet set = sorted_set_at(call, call.arguments[1]);
-  if (selection.is_everything()) return call.reply.count(set.size());
-  std::size_t count = 0;
-  selection.walk(set, false, [&count](BytesView, double) { return ++count != 0; });
-  call.reply.count(count);
+  call.reply.count(selection.is_everything() ? set.size() : selection.count_in(set));
 }
 
 void zremrange(DataCall& call) {
@@ -163,9 +173,7 @@ void zremrange(DataCall& call) {
     call.key().apply({StepKind::clear});
     return;
   }
-  const std::vector<Scored> members = selection.members(set, false);
-  remove_members(call, call.arguments[1], members);
-  call.reply.count(members.size());
+  call.reply.count(selection.erase_from(set));
 }
 
 }  // namespace dynakv::resp

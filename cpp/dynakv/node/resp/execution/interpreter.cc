@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "dynakv/adapters/system/system_clock.h"
+#include "dynakv/adapters/system/system_fiber.h"
 #include "dynakv/base/byte_io.h"
 #include "dynakv/node/frontend/request_failed.h"
 #include "dynakv/node/resp/connection/resp_parser.h"
@@ -42,6 +43,8 @@ class CommandInterpreter final : public Interpreter {
       return {encode_program_result(result), false, std::move(context.awaited_keys)};
     });
   }
+
+  std::unique_ptr<Fiber> make_fiber() const override { return make_system_fiber(); }
 
  private:
   template <typename Run>
@@ -92,7 +95,7 @@ class CommandInterpreter final : public Interpreter {
 
   Runtime& runtime() const {
     if (runtime_) return *runtime_;
-    thread_local Runtime of_thread(seconds(10));
+    thread_local Runtime of_thread(seconds(2));
     return of_thread;
   }
 

@@ -29,13 +29,14 @@ class NoRecords final : public strong::Records {
   void put(BytesView, Object) override {}
   void disown(BytesView) override {}
   Bytes scan(strong::NameRange, std::size_t, const Visitor&) override { return {}; }
+  std::size_t skip(strong::NameRange&, std::size_t) override { return 0; }
   std::uint64_t key_count() const override { return 0; }
   void flush_keys() override {}
   Bytes new_container_id() override { return {}; }
   std::size_t savepoint() const override { return 0; }
   void roll_back(std::size_t) override {}
   void note_work(std::size_t) override {}
-  bool is_exhausted() const override { return false; }
+  bool is_exhausted() override { return false; }
   bool has_woken_waiter() const override { return false; }
 
  private:

@@ -25,7 +25,8 @@ void require_scripts(const Session& session) {
 Bytes load_script(Server& server, BytesView source) {
   Bytes digest = sha1_hex(source);
   if (server.scripts.find(digest) != nullptr) return digest;
-  const ScriptLimits limits{server.runtime.script_timeout, kScriptBytesMax, kScriptBytesMax};
+  const ScriptLimits limits{server.runtime.blocking_script_timeout(), kScriptBytesMax,
+                            kScriptBytesMax};
   if (const auto error = server.runtime.lua.check(ScriptHeader(source).body, limits)) {
     throw CommandError(*error);
   }

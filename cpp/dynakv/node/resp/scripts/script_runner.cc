@@ -16,6 +16,43 @@ namespace {
 /// value of the default limit.
 constexpr std::size_t kPublicationBytesMax = std::size_t{12} << 20;
 
+/// Adds the time for which a script runs to the context's script time, and makes the script's
+/// commands obey its limit.
+class ScriptTimer final : public ScriptClock {
+ public:
+  explicit ScriptTimer(CallContext& context) : context_(context), start_(now()) {}
+  ~ScriptTimer() override {
+    add_time();
+    if (context_.table != nullptr) context_.table->records().set_clock(nullptr);
+  }
+  ScriptTimer(const ScriptTimer&) = delete;
+  ScriptTimer& operator=(const ScriptTimer&) = delete;
+
+  void follow(ScriptClock& limit) {
+    limit_ = &limit;
+    if (context_.table != nullptr) context_.table->records().set_clock(this);
+  }
+  bool is_exhausted() override { return limit_->is_exhausted(); }
+  void pause() override {
+    add_time();
+    limit_->pause();
+  }
+  void resume() override {
+    start_ = now();
+    limit_->resume();
+  }
+
+ private:
+  Instant now() const {
+    return context_.runtime.clock != nullptr ? context_.runtime.clock().steady : Instant{};
+  }
+  void add_time() { context_.script_time = context_.script_time + (now() - start_); }
+
+  CallContext& context_;
+  Instant start_;
+  ScriptClock* limit_ = nullptr;
+};
+
 class CommandHost final : public ScriptHost {
  public:
   CommandHost(DataCall& script, std::span<const BytesView> keys, bool is_read_only)
@@ -38,11 +75,25 @@ class CommandHost final : public ScriptHost {
     }
     if (script_.table_if_any() == nullptr) require_one_key(*command, arguments);
     DataCall inner{*command, arguments, script_.partition, reply, random_.next(), script_.context};
-    run_or_undo(inner);
+    try {
+      run_or_undo(inner);
+    } catch (const RequestFailed&) {
+      if (!timer_.is_exhausted()) throw;
+      // The engine ends the script, and reports its limit.
+      return "-ERR the script has exceeded a limit\r\n";
+    }
     return std::move(reply.bytes);
   }
 
   Bytes sha1(BytesView text) const override { return sha1_hex(text); }
+  void begin(ScriptClock& clock) override { timer_.follow(clock); }
+  void offer_pause() override {
+    const CallContext& context = *script_.context;
+    // A simulation must not depend on real time.
+    if (context.table != nullptr && context.runtime.clock != nullptr) {
+      context.table->records().suspend();
+    }
+  }
 
  private:
   const char* refusal_of(const Command* command, std::span<const BytesView> arguments) const {
@@ -79,23 +130,7 @@ class CommandHost final : public ScriptHost {
   const std::span<const BytesView> keys_;
   const bool is_read_only_;
   Random random_;
-};
-
-/// Adds its own lifetime to the context's script time.
-class ScriptTimer {
- public:
-  explicit ScriptTimer(CallContext& context) : context_(context), start_(now()) {}
-  ~ScriptTimer() { context_.script_time = context_.script_time + (now() - start_); }
-  ScriptTimer(const ScriptTimer&) = delete;
-  ScriptTimer& operator=(const ScriptTimer&) = delete;
-
- private:
-  Instant now() const {
-    return context_.runtime.clock != nullptr ? context_.runtime.clock().steady : Instant{};
-  }
-
-  CallContext& context_;
-  Instant start_;
+  ScriptTimer timer_{*script_.context};
 };
 
 }  // namespace
@@ -108,8 +143,11 @@ void eval(DataCall& call) {
   CallContext& context = *call.context;
   Runtime& runtime = context.runtime;
   if (runtime.script_timeout == Duration{}) throw CommandError(kScriptsAreOff);
+  const Duration timeout = context.table != nullptr && context.table->records().can_suspend()
+                               ? runtime.script_timeout
+                               : runtime.blocking_script_timeout();
   // The scripts of a transaction share the limit.
-  if (context.script_time >= runtime.script_timeout) {
+  if (context.script_time >= timeout) {
     throw RequestFailed(
         ErrorCode::value_too_large,
         "the scripts of the transaction together exceed script_timeout; nothing was changed");
@@ -123,10 +161,9 @@ void eval(DataCall& call) {
   const ScriptCall script{header.body, call.arguments[1].substr(0, kScriptDigestBytes),
                           call.from(3).first(key_count), call.from(3 + key_count),
                           call.reply.is_resp3};
-  const ScriptTimer timer(context);
   CommandHost host(call, script.keys, is_read_only || header.forbids_writes);
   const ScriptResult result =
-      runtime.lua.run(script, host, {runtime.script_timeout, kScriptBytesMax, kScriptBytesMax});
+      runtime.lua.run(script, host, {timeout, kScriptBytesMax, kScriptBytesMax});
   if (result.is_aborted) throw CommandError(result.reply.substr(1, result.reply.size() - 3));
   call.reply.append(result.reply);
 }

@@ -1,0 +1,13 @@
+// Fibers on the C library's user contexts.
+#pragma once
+
+#include <memory>
+
+#include "dynakv/protocol/operations/fiber.h"
+
+namespace dynakv {
+
+/// Null if the system refuses the stack.
+std::unique_ptr<Fiber> make_system_fiber();
+
+}  // namespace dynakv

@@ -1,0 +1,53 @@
+// Turns the queued operations of a partition into one proposal. With a fiber, a long program takes
+// several steps; destroying the execution in between discards all that it has done.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "dynakv/protocol/strong/operation_queue.h"
+
+namespace dynakv::strong {
+
+class Execution {
+ public:
+  struct Dependencies {
+    OperationQueue& operations;
+    OperationRunner& runner;
+    const StrongOptions& options;
+    bool is_disk_full = false;
+  };
+  struct Proposal {
+    Stamp stamp = 0;
+    Bytes record;
+    /// See StrongAsk.
+    bool only_removes = false;
+  };
+
+  /// `fiber` is that of the source.
+  Execution(const Dependencies& dependencies, const Draft::Source& source, HeadRecord current,
+            Now now, std::unique_ptr<Fiber> fiber);
+
+  /// Runs one slice, and returns whether it was the last.
+  bool advance();
+
+  Stamp ballot() const { return ballot_; }
+  const Draft& draft() const { return draft_; }
+  /// At the end. Nothing if the draft has failed or needs no proposal.
+  std::optional<Proposal>& proposal() { return proposal_; }
+  std::unique_ptr<Fiber> take_fiber() { return std::move(fiber_); }
+
+ private:
+  void run();
+
+  Dependencies uses_;
+  Draft draft_;
+  Stamp ballot_ = draft_.ballot();
+  std::optional<Proposal> proposal_;
+  bool has_begun_ = false;
+  /// The last member, since its stack refers to the others.
+  std::unique_ptr<Fiber> fiber_;
+};
+
+}  // namespace dynakv::strong

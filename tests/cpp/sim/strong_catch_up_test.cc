@@ -1,0 +1,82 @@
+// An owner that lacks effects of a large partition: what it costs, and what goes on meanwhile.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "tests/cpp/support/strong_scenarios.h"
+
+namespace dynakv::testing {
+namespace {
+
+/// Owner 2 is down, and has missed three writes to a hundred items.
+void miss_three_writes(StrongOwners& owners) {
+  for (int i = 0; i < 100; ++i) owners.write(0, std::to_string(i), "old");
+  owners.crash(2);
+  owners.write(0, "10", "new");
+  owners.write(0, "50", {});
+  owners.write(0, "99", "new");
+}
+
+int pages_to_catch_up(const StrongOptions& options) {
+  StrongOwners owners(kCollection, 3, 0, options);
+  miss_three_writes(owners);
+  int count = 0;
+  owners.holds = [&count](int, int, const Body& body) {
+    const auto* request = get_if<PartitionPageRequest>(&body);
+    count += request != nullptr && !request->envelope.bucket.empty() ? 1 : 0;
+    return false;
+  };
+  owners.start(2);
+  EXPECT_EQ(owners.read(2, "10") + owners.read(2, "50") + owners.read(2, "99"), "newabsentnew");
+  return count;
+}
+
+TEST(StrongCatchUp, CostsWhatWasMissed) {
+  EXPECT_LE(pages_to_catch_up({.large_item_count = 10}), 4);
+}
+
+TEST(StrongCatchUp, ScansIfTheNamesWereEvicted) {
+  EXPECT_GE(pages_to_catch_up({.large_item_count = 10, .recent_name_bytes = 500}), 50);
+}
+
+TEST(StrongCatchUp, PrecedesReadinessWithoutAnyRequest) {
+  StrongOwners owners(kCollection, 3, 0, {.large_item_count = 10});
+  miss_three_writes(owners);
+  owners.holds = [](int, int, const Body& body) {
+    const auto* page = get_if<StrongPage>(&body);
+    return page != nullptr && !page->records.empty();
+  };
+  owners.start(2);
+  EXPECT_FALSE(owners.core(2).has_caught_up());
+  EXPECT_EQ(owners.core(2).counters().at("strong_partitions_behind"), 1U);
+  owners.deliver_first_held();
+  EXPECT_TRUE(owners.core(2).has_caught_up());
+  EXPECT_EQ(owners.core(2).partitions_behind(), 0U);
+}
+
+TEST(StrongCatchUp, DoesNotHoldUpTheStartOfAWholeCluster) {
+  StrongOwners owners(kCollection, 3, 0, {.large_item_count = 10});
+  miss_three_writes(owners);
+  owners.crash(0);
+  owners.crash(1);
+  for (const int owner : {2, 1, 0}) {
+    owners.start(owner);
+    owners.wait(seconds(3));
+    EXPECT_TRUE(owners.core(owner).has_caught_up()) << owner;
+  }
+}
+
+TEST(StrongCatchUp, OfNewOwnersDoesNotStopWrites) {
+  StrongOwners owners(kCollection, 1, 2);
+  owners.write(0, "a", "1");
+  owners.write(0, "b", "1");
+  owners.holds = is_page_with_marks;
+  owners.begin_to_set_n(3);
+  owners.wait(seconds(5));
+  ASSERT_EQ(owners.core(0).layout()->move.stage, MoveStage::moving);
+  owners.write(0, "c", "1");
+  EXPECT_TRUE(owners.is_write_acknowledged());
+}
+
+}  // namespace
+}  // namespace dynakv::testing
