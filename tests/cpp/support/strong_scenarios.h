@@ -270,7 +270,7 @@ inline Bytes a_source_that_has_restarted() {
 // Owners 0 and 4 miss a write. Owner 0 copies it, and is then the source of owner 4.
 inline Bytes read_from_a_source_that_has_copied(bool has_later_effects) {
   StrongOwners owners(kCollection, 5, 0, {.large_item_count = 0});
-  owners.write(0, "a", "old");
+  owners.write(0, "kept", "1");
   owners.holds = isolating(0, 4);
   owners.write(1, "a", "1");
   owners.wait(seconds(10));
