@@ -49,11 +49,12 @@ asan-seeds-short | all batch | asan-build | a few simulated clusters under ASan 
 strong-seeds-short | all batch | build | $STRONG_SEEDS_SHORT clusters that use strong buckets |
 seeds | all batch | build | $SEEDS simulated clusters |
 
-python-extended | nightly timed | package | Python tests marked extended, except the next four | .
+python-extended | nightly timed | package | Python tests marked extended, except the next five | .
 install | nightly timed | package | pip install of the wheel, the sdist and a git URL | .
 full-disks | nightly timed | package | servers on disks that fill up, and the runbook for it | .
 power-loss | nightly timed | package | servers on ext4 images that lose power | .
 lab | nightly timed | package | the playground in JupyterLab, in a browser | .
+soak | nightly timed | package | a gigabyte under load, through restarts, moves and a restore | .
 cpp-extended | nightly batch | build | C++ suites named *Extended |
 clang | nightly batch | build | Clang compiles each file alone, and simulates as GCC does |
 small-ring-build | nightly batch | setup | build the simulator with 256 slots | $CPP
@@ -159,6 +160,7 @@ INSTALL_TESTS=tests/py/project/test_install.py
 FULL_DISK_TESTS=tests/py/server/test_full_disks.py
 LAB_TESTS=tests/py/viz/test_lab.py
 POWER_LOSS_TESTS=tests/py/server/test_power_loss.py
+SOAK_TESTS=tests/py/server/test_soak.py
 stage_python() {
   python_tests "${PYTEST_WORKERS[@]}" -m "not extended" "${SERVER_TESTS[@]/#/--ignore=}"
 }
@@ -167,9 +169,11 @@ stage_python_servers() {
 }
 stage_python_extended() {
   python_tests "${PYTEST_WORKERS[@]}" -m extended --ignore="$INSTALL_TESTS" \
-    --ignore="$FULL_DISK_TESTS" --ignore="$POWER_LOSS_TESTS" --ignore="$LAB_TESTS"
+    --ignore="$FULL_DISK_TESTS" --ignore="$POWER_LOSS_TESTS" --ignore="$LAB_TESTS" \
+    --ignore="$SOAK_TESTS"
 }
 stage_install() { python_tests -m extended "$INSTALL_TESTS"; }
+stage_soak() { python_tests -m extended --capture=no -o faulthandler_timeout=0 "$SOAK_TESTS"; }
 stage_lab() {
   (EXTRAS=(lab browser) SETUP_STAMP=$VENV/.setup-browser && cmd_setup)
   DYNAKV_SCREENSHOTS=$RESULTS python_tests -m extended --capture=no "$LAB_TESTS"

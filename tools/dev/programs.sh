@@ -39,6 +39,11 @@ cmd_chaos() {
   exec "$PYTHON" -m tests.chaos "$@"
 }
 
+cmd_soak() {
+  ## a gigabyte under load, through restarts, an outage, a wipe, moves and a restore
+  run_stages soak --again
+}
+
 cmd_platforms() {
   ## [debian-13] [conda-forge]  build and run the storage and node tests on other platforms
   exec tests/platforms.sh "$@"

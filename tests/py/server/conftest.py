@@ -36,9 +36,9 @@ class Machines:
         self._wait_until = wait_until
         self._ports = {}
 
-    def wait(self, condition, what=""):
+    def wait(self, condition, what="", timeout_s=PATIENCE_S):
         try:
-            self._wait_until(condition, timeout_s=PATIENCE_S, what=what)
+            self._wait_until(condition, timeout_s=timeout_s, what=what)
         except BaseException:
             for name in self.processes:
                 print(f"--- {name}\n{self.log(name)[-3000:]}")
@@ -122,7 +122,7 @@ class Machines:
         options = dynakv.RequestOptions(timeout=30)
         return dynakv.connect(self.address(name), connect_timeout=30, options=options, **arguments)
 
-    def run(self, name, *words, exit_code=0):
+    def run(self, name, *words, exit_code=0, timeout_s=PATIENCE_S * 2):
         """Run a command against a machine; return its output, and its errors if it must fail."""
         done = subprocess.run(
             [sys.executable, "-m", "dynakv", *words],
@@ -130,7 +130,7 @@ class Machines:
             env=os.environ | {"DYNAKV_AT": self.address(name)},
             capture_output=True,
             text=True,
-            timeout=PATIENCE_S * 2,
+            timeout=timeout_s,
             check=False,
         )
         assert done.returncode == exit_code, done.stdout + done.stderr
