@@ -42,6 +42,12 @@ cmd_bench() {
       PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
         "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
+    large_database)
+      PACKAGES+=(redis-server)
+      cmd_setup
+      install_release_package >&2
+      PYTHONPATH=$PWD/build/bench/site "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
+      ;;
     backup)
       cmd_setup
       install_s3_server >&2
