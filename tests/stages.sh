@@ -296,6 +296,8 @@ sanitized_protocol_tests() {
   local report
   for report in "$RESULTS"/sanitizer.*; do
     [[ -e $report ]] || continue
+    # ASan prints this notice in each process that has a fiber, although it is told of each switch.
+    grep -qv "fully support makecontext/swapcontext" "$report" || continue
     cat "$report"
     FAILED+=("sanitizer (${report#"$PWD/"})")
   done
