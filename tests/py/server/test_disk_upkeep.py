@@ -55,7 +55,7 @@ def test_reclaim_frees_less_garbage_than_nodes_do_by_themselves(machines):
             kv.delete(key)
         garbage = 50 * VALUE_BYTES
         counter = "node.store_reclaimable_bytes"
-        machines.wait(lambda: status_of(kv, "n1").counters[counter] > 0.9 * garbage)
+        machines.wait(lambda: status_of(kv, "n1").counters[counter] >= garbage)
         assert re.search(r"reclaimable.*\nn1 +19\.\d MB +1\.\d MB", machines.run("n1", "status"))
         before = machines.store_bytes("n1")
         result = json.loads(machines.run("n1", "reclaim", "n1", "--json"))
