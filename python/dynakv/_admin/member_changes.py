@@ -111,11 +111,15 @@ def unfinished_work(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]
                 missing.append(f"{status.name} is not responding")
         elif status.layout_version != layout.version:
             missing.append(f"{status.name} has a different layout version")
-        elif slots := status.counters["slots_to_copy"]:
+        elif slots := status.counters["slots_to_copy"] or _strong_slots(layout, status):
             missing.append(f"{status.name} has {slots:,} slots left to copy")
         elif status.counters["leftovers"]:
             missing.append(f"{status.name} is handing over data that it no longer owns")
     return missing if missing or layout.stage == "settled" else [f"the layout is {layout.stage}"]
+
+
+def _strong_slots(layout: Layout, status: NodeStatus) -> int:
+    return status.counters.get("strong_slots_to_copy", 0) if layout.stage == "moving" else 0
 
 
 def begin_change(latest: Callable[[], Layout], planned: Plan, *, force: bool) -> Steps[Layout]:

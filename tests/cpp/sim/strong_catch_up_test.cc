@@ -78,5 +78,48 @@ TEST(StrongCatchUp, OfNewOwnersDoesNotStopWrites) {
   EXPECT_TRUE(owners.is_write_acknowledged());
 }
 
+constexpr int kManyItems = 4000;
+
+void write_many(StrongOwners& owners) {
+  std::vector<Bytes> items;
+  for (int i = 0; i < kManyItems; ++i) {
+    items.push_back(std::to_string(i));
+    if (items.size() == 100) owners.write_all(0, std::exchange(items, {}), "1");
+  }
+}
+
+TEST(StrongCatchUp, AfterAWipeCopiesALargePartitionOnce) {
+  StrongOwners owners(kCollection);
+  write_many(owners);
+  // The sources differ, as they always do in a busy partition.
+  owners.holds = isolating(1);
+  owners.write(0, "0", "2");
+  std::ptrdiff_t count = 0;
+  owners.holds = [&count](int from, int to, const Body& body) {
+    if (const auto* page = get_if<StrongPage>(&body)) count += std::ssize(page->records);
+    if (const auto* page = get_if<RecoveryPage>(&body)) count += std::ssize(page->records);
+    return without(1)(from, to, body);
+  };
+  owners.wipe(2);
+  EXPECT_FALSE(owners.core(2).is_recovering());
+  EXPECT_EQ(owners.record_of(2, "999"), owners.record_of(0, "999"));
+  EXPECT_LT(count, kManyItems * 3 / 2);
+}
+
+TEST(StrongHandover, DoesNotAskForEachItemOfAPartitionThatHasChanged) {
+  StrongOwners owners(kCollection, 4);
+  write_many(owners);
+  int count = 0;
+  owners.holds = [&count](int from, int to, const Body& body) {
+    count += to == 0 && holds_alternative<ReplicaGet>(body) ? 1 : 0;
+    return without(3)(from, to, body) || holds_alternative<HandoverRequest>(body);
+  };
+  owners.write(0, "0", "2");
+  owners.set_n(3);
+  EXPECT_EQ(owners.core(3).counters().at("leftovers"), 0U);
+  EXPECT_EQ(owners.record_of(3, "999"), "");
+  EXPECT_LT(count, kManyItems / 10);
+}
+
 }  // namespace
 }  // namespace dynakv::testing

@@ -11,7 +11,6 @@
 
 #include "dynakv/domain/layout/bucket_copies.h"
 #include "dynakv/domain/strong/transaction.h"
-#include "dynakv/protocol/messages/reap_messages.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/strong_messages.h"
@@ -68,17 +67,34 @@ class StrongOwners {
     }
     cluster_.run();
   }
-  /// The owner finds the item corrupt while another one repairs it, and forgets its applied stamp.
+  Bytes record_of(int owner, BytesView item) {
+    return store_of(owner).get(Space::objects, key_of(item))->value_or("");
+  }
+  /// Another owner repairs the item, before any message that is on its way.
+  void begin_repair(int owner, BytesView item, const Bytes& record) {
+    const RequestHead name = head(owner, item);
+    cluster_.queue.push_front(
+        {ids_.at(owner == 0 ? 1 : 0),
+         ids_.at(static_cast<std::size_t>(owner)),
+         {RequestId{}, ReplicaPut{{name.bucket, name.key, core(owner).stamp()}, record}}});
+  }
+  /// The owner will find the item corrupt while it is repaired, and forget its applied stamp.
+  void begin_to_corrupt(int owner, BytesView item, const Bytes& repair) {
+    store_of(owner).put(Space::objects, key_of(item), "corrupt");
+    begin_repair(owner, item, repair);
+  }
   void corrupt(int owner, BytesView item) {
-    const Bytes keyspace = item_keyspace_of("s");
-    const Bytes name = item_key("p", item);
-    MemoryStore& store = *cluster_.node(node(owner)).store;
-    const Bytes record = store.get(Space::objects, object_key({keyspace, name}))->value_or("");
-    store.put(Space::objects, object_key({keyspace, name}), "corrupt");
-    cluster_.queue.push_back({ids_[0],
-                              ids_.at(static_cast<std::size_t>(owner)),
-                              {RequestId{}, ReplicaPut{{keyspace, name, last_stamp_}, record}}});
+    begin_to_corrupt(owner, item, record_of(owner, item));
     cluster_.run();
+  }
+  /// The held messages that match arrive as they are; the others stay.
+  void release(const Rule& rule) {
+    std::erase_if(held_, [&](const CoreCluster::Envelope& each) {
+      if (!rule(owner_of(each.from), owner_of(each.to), each.message.body)) return false;
+      cluster_.queue.push_back(each);
+      return true;
+    });
+    while (!cluster_.queue.empty()) cluster_.deliver_next();
   }
   void wait(Duration span) {
     for (const Instant end = cluster_.now.steady + span; cluster_.now.steady < end;) {
@@ -165,6 +181,11 @@ class StrongOwners {
     return options;
   }
   int node(int owner) const { return nodes_.at(static_cast<std::size_t>(owner)); }
+  MemoryStore& store_of(int owner) { return *cluster_.node(node(owner)).store; }
+  Bytes key_of(BytesView item) const {
+    return is_collection_ ? object_key({item_keyspace_of("s"), item_key("p", item)})
+                          : object_key({"s", "p"});
+  }
   int owner_of(const NodeId& id) const {
     return static_cast<int>(std::ranges::find(ids_, id) - ids_.begin());
   }
@@ -185,7 +206,6 @@ class StrongOwners {
   bool passes(CoreCluster::Envelope envelope) {
     Body& body = envelope.message.body;
     if (envelope.to == kCaller && to_number(envelope.message.id) == request_count_) reply_ = body;
-    if (const auto* reap = get_if<ReapRequest>(&body)) last_stamp_ = reap->layout;
     auto* page = get_if<RecoveryPage>(&body);
     if (empties_recovery && page != nullptr && !page->records.empty()) {
       page->records.clear();
@@ -204,7 +224,6 @@ class StrongOwners {
   std::vector<CoreCluster::Envelope> held_;
   std::uint64_t request_count_ = 0;
   Body reply_;
-  LayoutStamp last_stamp_;
 };
 
 }  // namespace dynakv::testing

@@ -347,6 +347,132 @@ inline Bytes votes_after_the_copy_of_a_slot() {
       [](int, int, const Body& body) { return holds_alternative<LayoutProposal>(body); });
 }
 
+inline bool is_any(int, int, const Body&) { return true; }
+inline bool is_decision(int, int, const Body& body) { return asks(body, AskKind::decided); }
+
+// Repair brings owner 0 an item before it applies the effects. It is then the source of owner 2.
+inline Bytes a_repair_before_the_effects() {
+  StrongOwners owners(kCollection, 3, 0, {.large_item_count = 0});
+  owners.write(1, "kept", "1");
+  owners.holds = [](int from, int to, const Body& body) {
+    return isolating(2)(from, to, body) || asks(body, AskKind::decided);
+  };
+  owners.write(1, "a", "1");
+  owners.begin_repair(0, "a", owners.record_of(1, "a"));
+  owners.holds = isolating(2);
+  owners.write(1, "b", "1");
+  owners.holds = nullptr;
+  return owners.read(2, "a");
+}
+
+// Owners 0 and 4 miss a write. Owner 0 applies the next one, and is the first source of owner 4.
+inline Bytes a_source_with_a_gap() {
+  StrongOwners owners(kCollection, 5, 0, {.large_item_count = 0});
+  owners.write(1, "a", "old");
+  owners.holds = isolating(0, 4);
+  owners.write(1, "a", "1");
+  owners.holds = [](int from, int to, const Body& body) {
+    return isolating(4)(from, to, body) || (to == 0 && holds_alternative<StrongPage>(body));
+  };
+  owners.write(1, "b", "1");
+  owners.holds = [](int, int to, const Body& body) {
+    return to == 0 && holds_alternative<StrongPage>(body);
+  };
+  return owners.read(4, "a");
+}
+
+// Owner 2 becomes whole by a late proposal, while a page with a put is on its way.
+inline Bytes a_page_that_outlives_the_tombstone() {
+  StrongOwners owners(kCollection);
+  owners.keeps_receipts = true;
+  owners.write(0, "kept", "1");
+  owners.holds = without(2);
+  owners.write(0, "a", "old");
+  owners.holds = is_page_with_marks;
+  owners.write(0, "b", "1");
+  // Until the copier waits longest.
+  owners.wait(seconds(8));
+  owners.release(without(2));
+  owners.write(0, "a", {});
+  // A connection ends the reaper's pause.
+  owners.crash(1);
+  owners.start(1);
+  owners.wait(seconds(5));
+  owners.holds = nullptr;
+  owners.release(is_any);
+  return owners.read(2, "a");
+}
+
+inline Bytes a_missed_last_delete() {
+  StrongOwners owners(kCollection);
+  owners.write(0, "a", "old");
+  owners.holds = [](int from, int to, const Body& body) {
+    return isolating(2)(from, to, body) || holds_alternative<ReplicaPut>(body);
+  };
+  owners.write(0, "a", {});
+  owners.wait(seconds(60));
+  owners.holds = nullptr;
+  return owners.read(2, "a");
+}
+
+// Owner 1 loses the record of its first slice, and copies from one that has not applied it.
+inline Bytes a_loss_between_slices() {
+  StrongOwners owners(kCollection, 3, 0, {.applied_work = 1});
+  owners.keeps_receipts = owners.empties_recovery = true;
+  owners.write(0, "a", "old");
+  owners.holds = is_decision;
+  owners.write_all(0, {"a", "b", "c"}, "1");
+  owners.holds = [](int from, int to, const Body& body) {
+    return without(2)(from, to, body) || (from == 0 && holds_alternative<StrongPage>(body));
+  };
+  owners.release(without(1));
+  owners.begin_to_corrupt(1, "a", owners.record_of(2, "a"));
+  owners.wait(seconds(1));
+  owners.holds = nullptr;
+  return owners.read(1, "a");
+}
+
+inline Bytes two_writes_under_one_ballot() {
+  StrongOwners owners(kCollection);
+  owners.write(0, "a", "old");
+  owners.write(0, "a", "1");
+  return owners.read(0, "a");
+}
+
+// Owner 4 votes, forgets that, and copies from three owners before one of them votes too.
+inline Bytes a_copy_between_votes() {
+  StrongOwners owners(kSingleKey, 5);
+  owners.empties_recovery = true;
+  owners.write(0, {}, "old");
+  int voter = 4;
+  owners.holds = [&](int from, int to, const Body& body) {
+    return (to != voter && to != 4 && holds_alternative<StrongRequest>(body)) ||
+           (from == 0 && holds_alternative<StrongPage>(body));
+  };
+  owners.write(0, {}, "1");
+  owners.begin_to_corrupt(4, {}, owners.record_of(1, {}));
+  owners.wait(seconds(1));
+  voter = 1;
+  owners.release(without(1));
+  owners.wait(milliseconds(500));
+  EXPECT_TRUE(owners.is_write_acknowledged());
+  owners.crash(0);
+  owners.crash(1);
+  owners.holds = nullptr;
+  return owners.read(2, {});
+}
+
+inline Bytes lost_disks_with_a_large_partition() {
+  StrongOwners owners(kCollection);
+  owners.empties_recovery = true;
+  owners.write_all(0, {"a", "b", "c", "d", "e", "f", "g"}, "1");
+  owners.wait(seconds(60));
+  owners.wipe(2);
+  owners.wipe(1);
+  owners.crash(0);
+  return owners.read(1, "g");
+}
+
 struct StrongScenario {
   const char* name;
   Bytes (*run)();
@@ -384,6 +510,17 @@ inline constexpr auto kStrongScenarios = std::to_array<StrongScenario>({
      "joining_owner_owes_nothing"},
     {"votes_after_the_copy_of_a_slot", votes_after_the_copy_of_a_slot, "1",
      "complete_owner_votes_early"},
+    {"a_repair_before_the_effects", a_repair_before_the_effects, "1",
+     "recent_changes_skip_repairs"},
+    {"a_source_with_a_gap", a_source_with_a_gap, "1", "mark_is_end_of_changes"},
+    {"a_page_that_outlives_the_tombstone", a_page_that_outlives_the_tombstone, "absent",
+     "old_pages_are_not_fenced"},
+    {"a_missed_last_delete", a_missed_last_delete, "absent", "tidying_skips_tombstones"},
+    {"a_loss_between_slices", a_loss_between_slices, "1", "slices_outlive_loss"},
+    {"two_writes_under_one_ballot", two_writes_under_one_ballot, "1", "own_vote_is_deferred"},
+    {"a_copy_between_votes", a_copy_between_votes, "1", "copy_ends_no_ballots"},
+    {"lost_disks_with_a_large_partition", lost_disks_with_a_large_partition, "1",
+     "skipped_items_are_not_owed"},
 });
 
 inline std::string name_of_scenario(const ::testing::TestParamInfo<StrongScenario>& each) {

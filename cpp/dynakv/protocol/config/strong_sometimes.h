@@ -21,6 +21,8 @@ namespace dynakv {
   X(effects_had_slices,       "an owner applied effects in several steps")                        \
   X(program_was_suspended,    "a program ran in several steps")                                   \
   X(joining_owner_voted,      "a new owner voted before it had the partition")                    \
+  X(slot_copy_skipped_items,  "the copy of a slot left a partition to catching up")               \
+  X(moved_items_were_held,    "a former owner erased items by the owners' applied stamps")        \
   /* records */                                                                                   \
   X(partition_scan_went_on,   "a scan of a partition needed a further read of the store")         \
   X(strong_value_expired,     "an operation deleted a value that had expired")                    \

@@ -167,9 +167,9 @@ struct NodeCore::Parts {
   strong::VoterState& voter = add<strong::VoterState>(
       strong::VoterState::Dependencies{identity, view, store, promises, applied});
   strong::PartitionStore partitions{{store, objects, applied, voter, options.protocol.strong}};
-  strong::EarlyVotes early_votes{{identity, view, voter, partitions}};
-  const strong::Shared consensus{identity, view,       fence,       promises,
-                                 voter,    partitions, early_votes, options.protocol.strong};
+  strong::OwedEffects owed_effects{{identity, view, voter, partitions}};
+  const strong::Shared consensus{identity, view,       fence,        promises,
+                                 voter,    partitions, owed_effects, options.protocol.strong};
   LayoutElection& election = add<LayoutElection>(LayoutElection::Needs{
       .identity = identity,
       .view = view,
@@ -245,7 +245,8 @@ struct NodeCore::Parts {
   strong::Acceptor& acceptor = add<strong::Acceptor>(consensus, chores);
   strong::PageSource& page_source = add<strong::PageSource>(
       strong::PageSource::Dependencies{consensus, store, objects, trees, applied});
-  strong::PartitionCopier& partition_copier = add<strong::PartitionCopier>(consensus);
+  strong::PartitionCopier& partition_copier = add<strong::PartitionCopier>(
+      consensus, CopyPacer(foreground, options.protocol.recovery.rate_max));
   strong::LagCheck& lag_check = add<strong::LagCheck>(consensus, partition_copier);
   strong::SlotCopier& slot_copier = add<strong::SlotCopier>(consensus, trees);
   strong::Proposer& proposer = add<strong::Proposer>(
@@ -277,6 +278,7 @@ struct NodeCore::Parts {
       .fence = fence,
       .foreground = foreground,
       .options = options.protocol.recovery,
+      .voter = voter,
   });
   AntiEntropy& anti_entropy = add<AntiEntropy>(AntiEntropy::Needs{
       .identity = identity,
@@ -301,6 +303,7 @@ struct NodeCore::Parts {
       .leftovers = leftovers,
       .foreground = foreground,
       .options = options.protocol.handover,
+      .voter = voter,
   });
   Reaper& reaper = add<Reaper>(Reaper::Needs{
       .identity = identity,

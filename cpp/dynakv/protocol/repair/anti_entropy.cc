@@ -108,7 +108,7 @@ std::optional<Duration> AntiEntropy::equal_ago(Now now, const NodeId& other) con
 bool AntiEntropy::may_take_part(Now now) const {
   const IncompleteSlots& incomplete = identity_.incomplete();
   const bool is_recovering =
-      !incomplete.is_empty() && now.steady - incomplete.progress_at() < options_.patience;
+      identity_.is_recovering() && now.steady - incomplete.progress_at() < options_.patience;
   return options_.is_on && trees_.is_complete() && !is_recovering;
 }
 

@@ -18,6 +18,8 @@ namespace {
 constexpr TimerId kHandoverTimer{TimerKind::handover, 0};
 /// Of one scan of hints or copies.
 constexpr std::size_t kHandoverScanBytes = 256u << 10;
+/// Items that the owners hold are erased in larger steps than copies, since they are adjacent.
+constexpr std::size_t kHeldItemsPerCopy = 8;
 
 }  // namespace
 
@@ -36,6 +38,7 @@ Status Handover::start(Now now, Outbox& out) {
 }
 
 void Handover::handle_new_layout(Now now, const LayoutNews& news, Outbox& out) {
+  items_.forget();
   if (news.has_new_places) begin(now, out);
 }
 
@@ -57,6 +60,7 @@ void Handover::begin_pass(Now now, Duration pause, Outbox& out) {
   next_.clear();
   owners_left_.clear();
   slots_.begin(n_min_);
+  items_.forget();
   for (const auto& [owner, totals] : hints_.totals()) owners_left_.push_back(owner);
   out.set_timer(kHandoverTimer, now.steady + pause);
 }
@@ -187,16 +191,31 @@ void Handover::look(Now now, Outbox& out) {
   for (std::size_t i = 0; i < options_.scan_count && has_room() && !is_at_end(); ++i) {
     if (!find_foreign()) continue;
     const std::uint32_t slot = slot_of_place(next_);
-    const ScanLimit limit{options_.window - transfers_.size(), kHandoverScanBytes};
+    const bool is_in_held_items = items_.is_within(next_);
+    const ScanLimit limit =
+        is_in_held_items ? ScanLimit{options_.erase_count * kHeldItemsPerCopy,
+                                     kHandoverScanBytes * kHeldItemsPerCopy}
+                         : ScanLimit{options_.window - transfers_.size(), kHandoverScanBytes};
     auto page = scan_round_damage(store_, {.first = next_, .slot_end = slot + 1}, limit);
     if (!page) return;
     note_damage(*page);
     for (const auto& [store_key, object] : page->records) {
       const auto parts = parse_object_key(store_key);
       if (!parts || owns(slot, view_.layout().copies_of(parts->bucket))) continue;
-      give(now, {parts->bucket, parts->key}, object, out);
+      const KeyRef key(parts->bucket, parts->key);
+      if (items_.contains(store_key, object)) {
+        objects_.erase(key, object);
+        ++given_count_;
+      } else if (has_room()) {
+        items_.note_single(key, object, ids_, out);
+        give(now, key, object, out);
+      } else {
+        next_ = store_key;
+        return;
+      }
     }
     next_ = std::move(page->next);
+    if (is_in_held_items) return read_ahead(store_, {slot}, next_, limit);
   }
 }
 

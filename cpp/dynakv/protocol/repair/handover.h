@@ -23,6 +23,7 @@
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/leftovers.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/repair/held_items.h"
 #include "dynakv/protocol/repair/held_slots.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/replication.h"
@@ -48,6 +49,7 @@ class Handover final : public Machine {
     Leftovers& leftovers;
     const Foreground& foreground;
     const HandoverOptions& options;
+    const strong::VoterState& voter;
   };
   explicit Handover(const Needs& needs)
       : identity_(needs.identity),
@@ -61,7 +63,8 @@ class Handover final : public Machine {
         leftovers_(needs.leftovers),
         foreground_(needs.foreground),
         options_(needs.options),
-        slots_(needs.identity, needs.view, needs.trees, needs.options) {}
+        slots_(needs.identity, needs.view, needs.trees, needs.options),
+        items_({needs.identity, needs.view, needs.voter, needs.options}) {}
 
   MachineInputs inputs() const override {
     return {.timers = {TimerKind::handover},
@@ -82,6 +85,9 @@ class Handover final : public Machine {
   void handle_message(Now now, const Origin& from, const ReplicaGetReply& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaPutReply& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
+  void handle_message(Now, const Origin& from, const StrongPage& page, Outbox&) {
+    items_.handle_reply(from, page);
+  }
 
  private:
   /// A copy on its way to the owners.
@@ -145,6 +151,7 @@ class Handover final : public Machine {
   std::vector<NodeId> owners_left_;
   /// Then come whole slots, and single copies in the end.
   HeldSlots slots_;
+  HeldItems items_;
   /// Where the pass goes on: among the hints of the last owner, or among the objects.
   Bytes next_;
   /// The smallest N of any bucket.

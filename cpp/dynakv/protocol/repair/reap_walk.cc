@@ -20,10 +20,11 @@ constexpr Duration kSweepDelayPerObject = milliseconds(1);
 
 }  // namespace
 
-ReapWalk::ReapWalk(const Dependencies& dependencies, Slot slot, WallTime wall)
+ReapWalk::ReapWalk(const Dependencies& dependencies, Slot slot, WallTime wall, bool can_reap)
     : uses_(dependencies),
       slot_(slot),
-      is_scan_(!candidates_.covers(slot, wall.milliseconds)),
+      can_reap_(can_reap),
+      is_scan_(needs_scan_at(wall.milliseconds)),
       cursor_(begin_of_slot(to_number(slot))) {
   if (is_scan_) {
     candidates_.begin(slot);
@@ -34,6 +35,10 @@ ReapWalk::ReapWalk(const Dependencies& dependencies, Slot slot, WallTime wall)
 
 ReapWalk::~ReapWalk() {
   if (is_scan_ && !is_over_) candidates_.discard(slot_);
+}
+
+bool ReapWalk::needs_scan_at(std::int64_t time) const {
+  return !candidates_.covers(slot_, time) || (can_reap_ && candidates_.lacks_tombstones(slot_));
 }
 
 Result<ScanResult> ReapWalk::read_page() {
@@ -94,7 +99,7 @@ void ReapWalk::finish(WallTime wall) {
       std::max(uses_.options.sweep_interval, kSweepDelayPerObject * examined_count_);
   candidates_.complete(slot_, wall.milliseconds + sweep.milliseconds());
   const Duration delay = kReapDelayPerObject * examined_count_;
-  if (candidates_.covers(slot_, wall.milliseconds + delay.milliseconds())) examined_count_ = 0;
+  if (!needs_scan_at(wall.milliseconds + delay.milliseconds())) examined_count_ = 0;
 }
 
 }  // namespace dynakv

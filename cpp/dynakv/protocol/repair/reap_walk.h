@@ -27,7 +27,8 @@ class ReapWalk {
   /// Receives objects that need reaping, now or later.
   using Visitor = std::function<void(const KeyRef& key, const Object& object, BytesView encoded)>;
 
-  ReapWalk(const Dependencies& dependencies, Slot slot, WallTime wall);
+  /// `can_reap`: otherwise no scan looks for tombstones.
+  ReapWalk(const Dependencies& dependencies, Slot slot, WallTime wall, bool can_reap);
   ReapWalk(const ReapWalk&) = delete;
   ReapWalk& operator=(const ReapWalk&) = delete;
   ~ReapWalk();
@@ -42,12 +43,14 @@ class ReapWalk {
   std::int64_t recurring_count() const { return examined_count_; }
 
  private:
+  bool needs_scan_at(std::int64_t time) const;
   Result<ScanResult> read_page();
   void finish(WallTime wall);
 
   Dependencies uses_;
   ReapCandidates& candidates_ = uses_.slots.candidates();
   Slot slot_;
+  bool can_reap_;
   bool is_scan_;
   Bytes cursor_;
   /// Read from the back, so that expiries come before tombstones.

@@ -145,6 +145,7 @@ void Reaper::look(Now now) {
     pass_tombstones_ = 0;
     gone_before_ = gone_count();
   }
+  const bool can_reap = can_lead();
   std::size_t looked_at = 0;
   while (looked_at < options_.scan_count && may_find_more()) {
     const auto slot = slots_.next(next_slot_);
@@ -160,8 +161,10 @@ void Reaper::look(Now now) {
       ++looked_at;
       continue;
     }
-    if (!walk_)
-      walk_.emplace(ReapWalk::Dependencies{store_, objects_, slots_, options_}, *slot, now.wall);
+    if (!walk_) {
+      walk_.emplace(ReapWalk::Dependencies{store_, objects_, slots_, options_}, *slot, now.wall,
+                    can_reap);
+    }
     looked_at += walk_->advance(now.wall, [&](const auto&... found) { examine(now, found...); });
     if (!walk_->is_over()) continue;
     pass_work_ += walk_->recurring_count();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/hello_messages.h"
@@ -126,18 +127,19 @@ std::vector<std::map<NodeId, Recovery::Source>::iterator> Recovery::waiting_sour
   return waiting;
 }
 
-void Recovery::note_bytes(Now now, const RecoveryPage& page) {
-  if (options_.rate_max == 0 || !foreground_.is_busy(now.steady)) return;
-  std::size_t bytes = 0;
-  for (const auto& [bucket, key, object] : page.records) bytes += key.size() + object.size();
-  next_page_at_ = std::max(next_page_at_, now.steady) +
-                  seconds(static_cast<std::int64_t>(bytes)) / options_.rate_max;
+void Recovery::skip_large_partition(const ObjectCursor& from, ObjectCursor& next) const {
+  if (next.slot >= kSlotCount || next.bucket != from.bucket || !is_item_keyspace(next.bucket) ||
+      voter_.is_complete(next.bucket, static_cast<Slot>(next.slot))) {
+    return;
+  }
+  const Bytes head = strong::locate_record(next.bucket, next.key).partition.key;
+  if (from.key.starts_with(head)) next.key = std::max(next.key, head + "\xff\xff");
 }
 
 void Recovery::fill(Now now, Outbox& out) {
-  if (now.steady < next_page_at_) {
+  if (now.steady < pacer_.next_page_at()) {
     return out.set_timer(kRecoveryTimer,
-                         std::min(next_page_at_, now.steady + options_.retry_pause));
+                         std::min(pacer_.next_page_at(), now.steady + options_.retry_pause));
   }
   // Owners that all make a page at the same time hold up every quorum.
   const std::size_t source_count = foreground_.is_busy(now.steady) ? 1 : options_.source_count;
@@ -227,8 +229,9 @@ void Recovery::handle_message(Now now, const Origin& from, RecoveryPage page, Ou
   }
   Source& source = at->second;
   source.patience = (now.steady - source.question.first_at) * 2;
+  skip_large_partition(source.question.from, page.next);
   source.note_end(page.next);
-  note_bytes(now, page);
+  pacer_.note_page(now.steady, page.records);
   for (const ForgottenCell& record : page.forgotten) fence_.note_forgotten(record);
   source.arrived.push_back({std::exchange(source.question, {}), std::move(page)});
   // The next page comes while this one is merged.
@@ -270,7 +273,7 @@ void Recovery::merge_some(Now now, Source& source, Outbox& out) {
     const Merged merged = merge(record);
     if (merged == Merged::no_space) {
       arrived.without_space.set(to_number(KeyRef(record.bucket, record.key).slot()));
-      next_page_at_ = std::max(next_page_at_, now.steady + options_.retry_pause);
+      pacer_.pause_until(now.steady + options_.retry_pause);
     }
     source.is_spoilt = source.is_spoilt || merged == Merged::never;
     arrived.is_merged = arrived.is_merged && merged != Merged::not_now;

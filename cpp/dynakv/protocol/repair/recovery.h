@@ -37,6 +37,7 @@
 
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/machine/copy_pacer.h"
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
@@ -46,6 +47,7 @@
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/storage/store_scan.h"
+#include "dynakv/protocol/strong/voter_state.h"
 
 namespace dynakv {
 
@@ -59,6 +61,7 @@ class Recovery final : public Machine {
     ReapFence& fence;
     const Foreground& foreground;
     const RecoveryOptions& options;
+    const strong::VoterState& voter;
   };
   explicit Recovery(const Needs& needs)
       : identity_(needs.identity),
@@ -67,7 +70,8 @@ class Recovery final : public Machine {
         trees_(needs.trees),
         fence_(needs.fence),
         foreground_(needs.foreground),
-        options_(needs.options) {}
+        options_(needs.options),
+        voter_(needs.voter) {}
 
   /// Finds the sources anew, and begins with the first incomplete slot. For a start, and a new
   /// layout. Does nothing when no slot is incomplete, or there is no layout.
@@ -156,8 +160,9 @@ class Recovery final : public Machine {
   /// What was merged in slots that lost something since must come again (invariant 1).
   void forget_lost();
   void arm(Now now, Outbox& out);
-  /// While clients use the node, the next page waits until its bytes fit RecoveryOptions::rate_max.
-  void note_bytes(Now now, const RecoveryPage& page);
+  /// Moves the end of a page that lies within one strong partition behind that partition, if
+  /// SlotCopier is going to copy it.
+  void skip_large_partition(const ObjectCursor& from, ObjectCursor& next) const;
   /// Asks for pages as far as the bounds allow.
   void fill(Now now, Outbox& out);
   /// Sources that could be asked now: who has waited longest is the first.
@@ -204,11 +209,12 @@ class Recovery final : public Machine {
   ReapFence& fence_;
   const Foreground& foreground_;
   const RecoveryOptions& options_;
+  const strong::VoterState& voter_;
   RequestIds ids_{Waiter::recovery};
   std::map<NodeId, Source> sources_;
   /// What was lost once more right after a recovery waits until then.
   Instant rest_until_;
-  Instant next_page_at_;
+  CopyPacer pacer_{foreground_, options_.rate_max};
   std::uint64_t recovered_count_ = 0;
   std::uint64_t completed_count_ = 0;
 };

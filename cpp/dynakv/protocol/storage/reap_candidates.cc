@@ -46,8 +46,15 @@ void ReapCandidates::note(Slot slot, BytesView store_key, std::int64_t due) {
   while (true) {
     if (longest_ == nullptr || list.by_key.size() > longest_->by_key.size()) longest_ = &list;
     if (bytes_ <= bytes_max_) return;
-    lower_horizon(*longest_, longest_->by_time.rbegin()->first);
+    evict(*longest_);
   }
+}
+
+void ReapCandidates::evict(List& list) {
+  const auto [due, key] = *list.by_time.begin();
+  if (due > 0) return lower_horizon(list, list.by_time.rbegin()->first);
+  list.lacks_tombstones = list.has_unlisted = true;
+  erase(list, key);
 }
 
 void ReapCandidates::erase(Slot slot, BytesView store_key) {

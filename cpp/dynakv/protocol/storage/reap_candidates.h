@@ -2,7 +2,8 @@
 // They are kept only in memory. Times are Unix milliseconds; a tombstone is due at zero.
 //
 // Invariant: a complete list has every object of its slot that is due before its *horizon*. An
-// eviction lowers the horizon, and once that has passed the slot is scanned again.
+// eviction lowers the horizon, and once that has passed the slot is scanned again. Tombstones are
+// evicted first and leave the horizon, because they accumulate while they cannot be reaped.
 #pragma once
 
 #include <cstddef>
@@ -31,10 +32,11 @@ class ReapCandidates {
   void note(Slot slot, BytesView store_key, std::int64_t due);
   void erase(Slot slot, BytesView store_key);
 
-  /// Whether the slot's list has all objects that are due at this time.
+  /// Whether the slot's list has all objects that are due at this time, except tombstones.
   bool covers(Slot slot, std::int64_t time) const;
   /// These REQUIRE a list.
   std::vector<Bytes> due_at(Slot slot, std::int64_t time) const;
+  bool lacks_tombstones(Slot slot) const { return lists_.at(slot).lacks_tombstones; }
   /// Some object is due at some time, whether it is listed or not.
   bool has_any(Slot slot) const;
 
@@ -45,9 +47,11 @@ class ReapCandidates {
     std::int64_t horizon = INT64_MAX;
     bool is_complete = false;
     bool has_unlisted = false;
+    bool lacks_tombstones = false;
   };
 
   void erase(List& list, BytesView store_key);
+  void evict(List& list);
   void lower_horizon(List& list, std::int64_t horizon);
 
   std::size_t bytes_max_;

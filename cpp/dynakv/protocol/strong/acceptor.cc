@@ -67,7 +67,7 @@ StrongAnswer Voting::accept(const StrongAsk& ask, const KeyRef& head) {
     return {.id = ask.id, .verdict = AskVerdict::refused, .stamp = ballot_of(stored->stamp)};
   }
   if (partitions.is_whole(head, stored->head.base)) return {ask.id};
-  if (shared_.early_votes.grant(head, stored->head.base)) return {ask.id};
+  if (shared_.owed_effects.grant_vote(head, stored->head.base)) return {ask.id};
   sometimes(StrongSometimes::vote_was_deferred);
   partitions.note_lagging(head);
   return {ask.id, canary(StrongCanary::lagging_acceptor_votes) ? AskVerdict::granted

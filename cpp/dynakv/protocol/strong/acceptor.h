@@ -2,7 +2,7 @@
 //
 // Invariant 1: a promise or vote is synced before its answer leaves, under any durability setting.
 // Invariant 2: a vote for a head is granted only if the replica has all effects up to its base,
-// or as one of the EarlyVotes.
+// or as one of the OwedEffects.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 #include "dynakv/protocol/messages/strong_messages.h"
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/strong/chores.h"
-#include "dynakv/protocol/strong/early_votes.h"
+#include "dynakv/protocol/strong/owed_effects.h"
 #include "dynakv/protocol/strong/partition_store.h"
 #include "dynakv/protocol/strong/promises.h"
 
@@ -27,7 +27,7 @@ struct Shared {
   Promises& promises;
   VoterState& voter;
   PartitionStore& partitions;
-  EarlyVotes& early_votes;
+  OwedEffects& owed_effects;
   const StrongOptions& options;
 };
 

@@ -43,6 +43,14 @@ namespace dynakv::strong {
   X(next_head_drops_slices,     "I36: a head replaces effects that are applied in part")          \
   X(joining_owner_owes_nothing, "I36: a slot is complete without the bases of its votes")         \
   X(complete_owner_votes_early, "I36: a new owner with a complete slot votes despite a gap")      \
+  X(recent_changes_skip_repairs, "I36: recent changes omit a record that repair stored first")    \
+  X(mark_is_end_of_changes,     "I36: a page proves the end of recent changes despite a gap")     \
+  X(old_pages_are_not_fenced,   "I2: a page from before a reap round is merged")                  \
+  X(tidying_skips_tombstones,   "I36: a partition with tombstones loses its base")                \
+  X(slices_outlive_loss,        "I36: slices go on after a record was lost")                      \
+  X(own_vote_is_deferred,       "I36: a whole proposer does not store its own head")              \
+  X(copy_ends_no_ballots,       "I36: a forgotten vote still counts after the copy of its slot")  \
+  X(skipped_items_are_not_owed, "I36: a slot is complete without its large partitions")           \
   X(expiry_is_not_decided,      "I37: a lock or key expires without a proposal")
 // clang-format on
 

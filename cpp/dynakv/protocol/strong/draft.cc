@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <ranges>
+#include <span>
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/check.h"
+#include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/strong/container_header.h"
 #include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -16,7 +18,7 @@ namespace {
 
 /// A scan reads few records first, because most callers want few.
 constexpr std::size_t kFirstStride = 16;
-constexpr std::size_t kStrideMax = 512;
+constexpr std::size_t kStrideMax = 128;
 /// A scan ends when it has read this much, which may all have expired or been flushed.
 constexpr std::size_t kScanBytes = std::size_t{128} << 20;
 
@@ -27,6 +29,32 @@ constexpr std::size_t kCountedPerUnit = 4;
 bool contains(const NameRange& range, BytesView name) {
   return name >= range.first && (range.last.empty() || name < range.last);
 }
+
+/// Merges stored records with the values that override them. Decoding one record at a time lets
+/// each reuse the memory of the last.
+struct PageReader {
+  std::span<ScanResult::Record> stored;
+  ValueMap& own;
+  bool is_reversed = false;
+
+  bool empty() const { return stored.empty() && own.empty(); }
+
+  Result<std::pair<Bytes, Value>> take() {
+    if (!own.empty()) {
+      const auto first = is_reversed ? std::prev(own.end()) : own.begin();
+      if (!stored.empty() && stored.front().first == first->first) stored = stored.subspan(1);
+      if (stored.empty() || (first->first < stored.front().first) != is_reversed) {
+        auto node = own.extract(first);
+        return std::pair(std::move(node.key()), std::move(node.mapped()));
+      }
+    }
+    auto& [name, encoded] = stored.front();
+    stored = stored.subspan(1);
+    auto record = decode_record(encoded);
+    if (!record) return fail(record.error());
+    return std::pair(std::move(name), std::move(record->value));
+  }
+};
 
 }  // namespace
 
@@ -303,23 +331,19 @@ Bytes Draft::scan(NameRange range, std::size_t record_count, const Visitor& visi
     NameRange covered = range;
     const bool ends_early = records->size() < stride && canary(StrongCanary::short_page_ends_scan);
     if (records->has_more() && !ends_early) covered.end() = covered.after(records->back().first);
-    ValueMap page;
-    for (auto& [name, encoded] : *records) {
-      read_bytes_ += encoded.size();
-      auto record = decode_record(encoded);
-      if (!record) failure_ = record.error();
+    for (const auto& [name, encoded] : *records) read_bytes_ += encoded.size();
+    if (!records->empty()) is_at_tombstone = !shape_of(records->back().second).has_value;
+    ValueMap own;
+    overlay(changed_, stride, covered, own);
+    if (earlier_ != nullptr) overlay(*earlier_, stride, covered, own);
+    for (PageReader page{{records->begin(), records->end()}, own, range.is_reversed};
+         !page.empty();) {
+      const auto next = page.take();
+      if (!next) failure_ = next.error();
       if (failure_) return {};
-      is_at_tombstone = !record->value.exists();
-      page.emplace(std::move(name), std::move(record->value));
-    }
-    overlay(changed_, stride, covered, page);
-    if (earlier_ != nullptr) overlay(*earlier_, stride, covered, page);
-    while (!page.empty()) {
-      const auto next = page.extract(range.is_reversed ? std::prev(page.end()) : page.begin());
-      const Bytes& name = next.key();
+      const auto& [name, value] = *next;
       if (!contains(covered, name)) continue;
       ++record_count_;
-      const Value& value = next.mapped();
       const bool was_flushed = is_flushed(name, value);
       const bool is_due =
           was_flushed ? is_sweeping_ : earlier_ == nullptr && value.is_expired(now_.wall);
@@ -384,7 +408,9 @@ void Draft::tidy() {
   }
   // Tombstones are reaped only when no owner has anything older, so every replica is whole now.
   const auto records = source_.store.items().scan(partition().head(), {}, 1);
-  if (records && records->empty()) change_head().base = 0;
+  if (records && (records->empty() || canary(StrongCanary::tidying_skips_tombstones))) {
+    change_head().base = 0;
+  }
 }
 
 std::pair<Stamp, Bytes> Draft::finish() {

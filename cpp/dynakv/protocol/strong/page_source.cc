@@ -129,6 +129,10 @@ Result<StrongPage> PageSource::make_page(const PartitionPageRequest& request) {
   }
   if (request.follows_epoch) shared.fence.follow(request.envelope.layout.reap_epoch);
   StrongPage page{.marks = {{{}, uses_.applied.of(head)}}};
+  if (canary(StrongCanary::mark_is_end_of_changes)) {
+    page.marks.front().applied =
+        shared.partitions.recent_changes().end_of({Bytes(head.bucket), Bytes(head.key)});
+  }
   if (const auto [first, last] = remaining_range(request); first >= last) return page;
   auto records = has_recent_changes_for(request) ? look_up_changes(request, page)
                                                  : scan_changes(request, page);

@@ -22,6 +22,7 @@ constexpr Duration kFullDiskCopyInterval = seconds(1);
 PageMerge merge_page(const Shared& shared, const StrongPage& page) {
   for (const auto& [keyspace, key, object] : page.records) {
     if (shared.view.strong_properties_of(keyspace) == nullptr) return PageMerge::failed;
+    if (canary(StrongCanary::old_pages_are_not_fenced)) continue;
     if (!shared.fence.admits({keyspace, key}, object, page.reap_epoch)) return PageMerge::fenced;
   }
   for (const auto& [keyspace, key, object] : page.records) {
@@ -150,6 +151,13 @@ void PartitionCopier::handle_page(Now now, Copies::iterator at, const StrongPage
   }
   sometimes(StrongSometimes::partition_copy_had_pages);
   copy.from = page.next;
+  copy.asked = {};
+  if (!shared_.voter.is_complete(head.bucket, head.slot())) {
+    shared_.identity.incomplete().note_progress(now.steady);
+    recovered_count_ += page.records.size();
+    pacer_.note_page(now.steady, page.records);
+    if (pacer_.next_page_at() > now.steady + kCopyTimerInterval) return;
+  }
   ask(now, at, false, out);
 }
 
@@ -159,6 +167,10 @@ void PartitionCopier::handle_timer(Now now, TimerId, Outbox& out) {
   for (auto next = copies_.begin(); next != copies_.end();) {
     const auto at = next++;
     Copy& copy = at->second;
+    if (copy.asked == RequestId{}) {
+      if (pacer_.next_page_at() <= now.steady + kCopyTimerInterval) ask(now, at, false, out);
+      continue;
+    }
     const bool is_overdue = now.steady - copy.asked_at >= copy.timeout;
     if (!shared_.view.is_usable(copy.sources.back()) ||
         (is_overdue && copy.timeout >= kPageTimeoutMax)) {

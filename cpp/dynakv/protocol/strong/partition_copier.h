@@ -9,6 +9,7 @@
 #include <map>
 #include <vector>
 
+#include "dynakv/protocol/machine/copy_pacer.h"
 #include "dynakv/protocol/strong/acceptor.h"
 
 namespace dynakv::strong {
@@ -19,7 +20,7 @@ PageMerge merge_page(const Shared& shared, const StrongPage& page);
 
 class PartitionCopier final : public Machine {
  public:
-  explicit PartitionCopier(const Shared& shared) : shared_(shared) {}
+  PartitionCopier(const Shared& shared, CopyPacer pacer) : shared_(shared), pacer_(pacer) {}
 
   /// Begins the copies that PartitionStore has asked for. Ends each step.
   void flush(Now now, Outbox& out);
@@ -39,6 +40,7 @@ class PartitionCopier final : public Machine {
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   void add_to(Counters& counters) const override {
+    counters["recovered_records"] += recovered_count_;
     counters["strong_catch_ups"] += copy_count_;
     counters["strong_partitions_behind"] += behind_count();
   }
@@ -55,6 +57,7 @@ class PartitionCopier final : public Machine {
     Stamp since = 0;
     Stamp lowest = 0;
     Bytes from;
+    /// Zero while it waits for the pacer.
     RequestId asked{};
     Instant asked_at;
     Duration timeout;
@@ -69,6 +72,7 @@ class PartitionCopier final : public Machine {
   void follow_losses();
 
   const Shared& shared_;
+  CopyPacer pacer_;
   RequestIds ids_{Waiter::partition_copier};
   Copies copies_;
   std::uint64_t revision_ = 0;
@@ -76,6 +80,7 @@ class PartitionCopier final : public Machine {
   /// After the disk has refused a page.
   Instant not_before_;
   std::uint64_t copy_count_ = 0;
+  std::uint64_t recovered_count_ = 0;
 };
 
 }  // namespace dynakv::strong

@@ -62,7 +62,7 @@ Result<HeadRecord> PartitionStore::load_head(const KeyRef& head) {
 void PartitionStore::follow_losses() {
   if (std::exchange(revision_, uses_.voter.revision()) == uses_.voter.revision()) return;
   items_.forget();
-  unapplied_.clear();
+  if (!canary(StrongCanary::slices_outlive_loss)) unapplied_.clear();
 }
 
 PartitionStore::UnappliedMap::iterator PartitionStore::find_unapplied(const KeyRef& head) {
@@ -155,6 +155,7 @@ Status PartitionStore::apply(const KeyRef& key, Unapplied effects, std::size_t w
   const Head& head = effects.head;
   if (is_whole(key, head.effects_id)) return {};
   Bytes item(key.key);
+  bool omits_names = false;
   for (ByteReader in(BytesView(head.effects).substr(effects.offset)); !in.at_end();) {
     if (work == 0 && unapplied_.size() < kUnappliedCountMax) {
       sometimes(StrongSometimes::effects_had_slices);
@@ -172,10 +173,12 @@ Status PartitionStore::apply(const KeyRef& key, Unapplied effects, std::size_t w
       return fail(ErrorCode::corruption, "the effects of a proposal are malformed");
     }
     const KeyRef name(key.bucket, item, {key.token, hash64(item), key.bucket_hash});
+    omits_names = canary(StrongCanary::recent_changes_skip_repairs) && load(name) == Bytes(record);
     if (Status stored = store_if_newer(name, record); !stored) return stored;
     work -= std::min(work, 1 + record.size() / kAppliedUnitBytes);
   }
   uses_.applied.note_effects(key, head.base, head.effects_id);
+  if (omits_names) effects.head.effects.clear();
   recent_.add(key, head);
   return {};
 }

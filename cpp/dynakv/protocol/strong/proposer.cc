@@ -353,7 +353,10 @@ void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
     asks_self = asks_self || voter.node == self();
     if (voter.node != self()) asks_.add(voter.node, ask);
   }
-  if (!asks_self) return;
+  if (!asks_self || (canary(StrongCanary::own_vote_is_deferred) && round.effects_id != 0 &&
+                     partition.opened == 0)) {
+    return;
+  }
   ask.is_optional = false;
   if (const auto answer = asks_.ask_self(ask)) handle_answer(now, self(), *answer, out);
 }

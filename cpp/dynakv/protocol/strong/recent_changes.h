@@ -28,6 +28,10 @@ class RecentChanges {
   /// next call. REQUIRES: covers().
   std::vector<BytesView> names(const PartitionName& partition, Stamp since, BytesView first,
                                std::size_t count_max);
+  Stamp end_of(const PartitionName& partition) const {
+    const auto at = chains_.find(partition);
+    return at != chains_.end() ? at->second.end() : 0;
+  }
   /// Some of those that it has names of.
   std::vector<PartitionName> partitions(std::size_t count_max) const;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/strong/canary.h"
 #include "dynakv/protocol/strong/partition_copier.h"
@@ -117,7 +118,9 @@ void SlotCopier::ask(Now now, const NodeId& node, Source& source, bool follows_e
       request.known.push_back({to_number(slot), *digest});
     }
     const Stamp fence = source.from.empty() ? fences_.at(slot) : 0;
-    if (fence != 0) request.fences.push_back({to_number(slot), fence});
+    if (fence != 0 && !canary(StrongCanary::copy_ends_no_ballots)) {
+      request.fences.push_back({to_number(slot), fence});
+    }
   }
   source.id = ids_.next(shared_.identity.progress());
   source.asked_at = now.steady;
@@ -138,7 +141,8 @@ void SlotCopier::handle_message(Now now, const NodeId& from, Message&& message, 
   if (merged == PageMerge::merged) {
     source.incomplete |= set_of(page->incomplete).value_or(source.asked);
     take_marks(*page, source);
-    source.from = page->next;
+    source.from = next_start(*page, source);
+    if (cycle_.revision != shared_.voter.revision()) return;
     if (!source.from.empty()) return ask(now, from, source, false, out);
     source.merged |= source.asked;
     source.complete |= source.asked & ~source.incomplete;
@@ -170,6 +174,23 @@ void SlotCopier::take_marks(const StrongPage& page, Source& source) {
   if (earlier) prove(*earlier);
 }
 
+Bytes SlotCopier::next_start(const StrongPage& page, Source& source) {
+  if (!source.open_mark || cycle_.accepts_loss) return page.next;
+  const auto [head_key, applied] = *source.open_mark;
+  const auto parts = parse_object_key(head_key);
+  if (!parts || applied == 0 || !source.from.starts_with(head_key)) return page.next;
+  const KeyRef head(parts->bucket, parts->key);
+  // No other source may know yet that these effects are decided.
+  if (!shared_.partitions.learn(head, applied)) return page.next;
+  if (!canary(StrongCanary::skipped_items_are_not_owed) &&
+      !shared_.owed_effects.add(head, applied)) {
+    return page.next;
+  }
+  sometimes(StrongSometimes::slot_copy_skipped_items);
+  source.open_mark.reset();
+  return end_of_prefix(head_key);
+}
+
 void SlotCopier::finish(const SlotSet& slots, Outbox& out) {
   SlotSet& copied = copied_[cycle_.bucket];
   for (std::uint32_t number = next_slot(slots, 0); number < kSlotCount;
@@ -177,7 +198,7 @@ void SlotCopier::finish(const SlotSet& slots, Outbox& out) {
     const auto slot = static_cast<Slot>(number);
     if (!copied[number] && !is_copied(slot)) continue;
     copied.set(number);
-    if (!shared_.early_votes.are_backed(cycle_.bucket, slot)) continue;
+    if (!shared_.owed_effects.are_held(cycle_.bucket, slot)) continue;
     shared_.voter.note_copied(cycle_.bucket, slot);
     sync_votes(out);
   }

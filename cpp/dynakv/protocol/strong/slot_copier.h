@@ -58,6 +58,9 @@ class SlotCopier final : public Machine {
   void fill(Now now, Outbox& out);
   void ask(Now now, const NodeId& node, Source& source, bool follows_epoch, Outbox& out);
   void take_marks(const StrongPage& page, Source& source);
+  /// Where the next page begins. The rest of a large partition is left to PartitionCopier, which
+  /// needs only one source however fast it changes.
+  Bytes next_start(const StrongPage& page, Source& source);
   /// Completes those of the slots that have been merged from enough sources.
   void finish(const SlotSet& slots, Outbox& out);
   bool is_copied(Slot slot) const;
@@ -70,7 +73,7 @@ class SlotCopier final : public Machine {
   /// each revision of the voter's state, since a higher one in each cycle would depose every
   /// proposer.
   std::map<Slot, Stamp> fences_;
-  /// By bucket, the slots that were copied under this revision, and wait only for EarlyVotes.
+  /// By bucket, the slots that were copied under this revision, and wait only for OwedEffects.
   std::map<Bytes, SlotSet> copied_;
   Instant next_cycle_at_;
   bool is_armed_ = false;

@@ -4,9 +4,11 @@
 #include <array>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
@@ -19,6 +21,10 @@ constexpr int kStrongCheckTries = 12;
 constexpr Duration kStrongReapTimeMax = seconds(600);
 /// A fresh key now and then keeps histories short, and preserves what an error did to the old one.
 constexpr int kOperationsPerKey = 25;
+/// In one run of this many, a connected majority must serve once a fault has lasted for this time.
+constexpr std::uint32_t kProgressCheckEvery = 3;
+constexpr Duration kFaultNoticedAfter = seconds(20);
+constexpr int kProgressWriteCount = 4;
 
 /// The reply to a change has the layout that was chosen, which may be another one.
 std::uint64_t loss_accepted_in(const Body& reply, BytesView bucket) {
@@ -102,6 +108,48 @@ std::string StrongWorkload::visit_all(KeyVisit of_key, BankVisit of_bank) {
   return problem;
 }
 
+void StrongWorkload::check_progress() {
+  Random random = Random(plan_.seed).stream("strong progress");
+  const ClientOptions& client = plan_.simulation.client;
+  // A client that may not try another node stays with the first owner.
+  if (!plan_.is_strong_only || client.attempts_max == 1 || !random.chance(1, kProgressCheckEvery) ||
+      simulation_.is_moving() || !are_all_members_running()) {
+    return;
+  }
+  const BucketProperties& bucket = cluster_.placed().properties_of(kSinglePartitionBucket);
+  const Slot slot =
+      strong::locate(bucket, kSinglePartitionBucket, {}, false).partition.head().slot();
+  std::vector<int> others;
+  for (const std::uint16_t owner : simulation_.ring().owners(slot, bucket.n)) {
+    others.push_back(simulation_.host_of(simulation_.ring().node(owner)));
+    if (simulation_.node(others.back()).core().is_recovering()) return;
+  }
+  if (others.size() < 3) return;
+  const int first = others.front();
+  others.erase(others.begin());
+  const std::array<std::pair<const char*, std::function<void()>>, 5> faults{{
+      {"is cut off from the other owners", [&] { simulation_.partition({first}, others); }},
+      {"cannot hear the other owners", [&] { simulation_.partition(others, {first}, true); }},
+      {"is cut off from the second", [&] { simulation_.partition({first}, {others.front()}); }},
+      {"is paused", [&] { simulation_.pause(first); }},
+      {"is slow", [&] { simulation_.set_slowness(first, random.between(100, 10'000)); }},
+  }};
+  const auto& [name, begin_fault] = faults.at(random.below(faults.size()));
+  begin_fault();
+  simulation_.run_for(kFaultNoticedAfter);
+  retries_left_ = 0;
+  caller_.set_timeout(kStrongCheckTime + (client.silent_after + client.retry_pause) * 4);
+  for (int i = 0; i < kProgressWriteCount; ++i) {
+    if (succeeds([this](const Ended& ended) { banks_.back().delete_all(ended); })) continue;
+    oracle_.report("liveness",
+                   "while the first owner " + std::string(name) + ": " + caller_.last_error());
+  }
+  caller_.set_timeout(kStrongCheckTime);
+  simulation_.heal();
+  simulation_.resume(first);
+  simulation_.set_slowness(first, 1);
+}
+
 void StrongWorkload::accept_losses() {
   retries_left_ = kStrongCheckTries;
   for (const BytesView bucket : {kStrongBucket, kSinglePartitionBucket, kStrongDatabase}) {
@@ -179,6 +227,8 @@ void StrongWorkload::check_end(const std::function<bool()>& delete_others) {
     accept_losses();
   } else if (!unreadable.empty()) {
     return oracle_.report("liveness", "cannot read " + unreadable);
+  } else {
+    check_progress();
   }
   std::string unwritable = visit_all(&StrongKeys::delete_key, &StrongBank::delete_all);
   if (delete_others && !delete_others()) unwritable = kStrongDatabase;

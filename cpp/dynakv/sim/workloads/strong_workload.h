@@ -2,7 +2,8 @@
 //
 // Their history must be linearizable whatever data the nodes lose (I36, I37). When all has healed,
 // each partition must be available, at the latest after an operator has accepted the loss of a
-// majority. When everything has then been deleted, no node may keep a record of it (I2).
+// majority, and also while only its first owner has a fault. When everything has then been deleted,
+// no node may keep a record of it (I2).
 #pragma once
 
 #include <deque>
@@ -39,6 +40,8 @@ class StrongWorkload {
   bool succeeds(const std::function<void(const Ended&)>& begin);
   /// One partition after the other. Returns an error, unless all have succeeded.
   std::string visit_all(KeyVisit of_key, BankVisit of_bank);
+  /// Writes to the single partition while its first owner has a fault that leaves a majority.
+  void check_progress();
   void accept_losses();
   bool may_have_lost_majority() const;
   bool are_all_members_running() const;

@@ -38,5 +38,16 @@ TEST(ReapCandidates, EvictTheLatestOfTheLongestList) {
   EXPECT_TRUE(time > 5 && time < 15) << time;
 }
 
+TEST(ReapCandidates, KeepExpiriesWhileTombstonesAccumulate) {
+  ReapCandidates candidates(2000);
+  candidates.begin(Slot{1});
+  candidates.complete(Slot{1}, 1000);
+  candidates.note(Slot{1}, "session", 500);
+  EXPECT_FALSE(candidates.lacks_tombstones(Slot{1}));
+  for (int i = 0; i < 100; ++i) candidates.note(Slot{1}, std::to_string(i), 0);
+  EXPECT_TRUE(candidates.covers(Slot{1}, 999) && candidates.lacks_tombstones(Slot{1}));
+  EXPECT_EQ(candidates.due_at(Slot{1}, 500).back(), "session");
+}
+
 }  // namespace
 }  // namespace dynakv

@@ -1,5 +1,6 @@
-// The votes that a new owner has granted during a move without having the head's base. They need to
-// be true only when reads switch to it, so the slot stays incomplete until it has those bases.
+// The effects that this node must have before an incomplete slot becomes complete: the bases of the
+// votes that it has granted as a new owner, and those of the large partitions that SlotCopier has
+// skipped. PartitionCopier fetches them.
 //
 // Memory suffices: after a restart, a loss or a new layout, SlotCopier ends the ballots of all
 // earlier votes before it copies.
@@ -14,7 +15,7 @@
 
 namespace dynakv::strong {
 
-class EarlyVotes {
+class OwedEffects {
  public:
   struct Dependencies {
     const Identity& identity;
@@ -22,13 +23,14 @@ class EarlyVotes {
     const VoterState& voter;
     PartitionStore& partitions;
   };
-  explicit EarlyVotes(const Dependencies& dependencies) : uses_(dependencies) {}
+  explicit OwedEffects(const Dependencies& dependencies) : uses_(dependencies) {}
 
   /// Whether this node may vote although it lacks the base. If so, it remembers that.
-  bool grant(const KeyRef& head, Stamp base);
-  /// Whether it has the bases of all such votes by now. If not, it catches up. `bucket` is a
-  /// listed name.
-  bool are_backed(BytesView bucket, Slot slot);
+  bool grant_vote(const KeyRef& head, Stamp base);
+  /// False if too many are owed.
+  bool add(const KeyRef& head, Stamp effects);
+  /// If not, the node catches up. `bucket` is a listed name.
+  bool are_held(BytesView bucket, Slot slot);
 
  private:
   void follow_losses();

@@ -1,4 +1,4 @@
-#include "dynakv/protocol/strong/early_votes.h"
+#include "dynakv/protocol/strong/owed_effects.h"
 
 #include <algorithm>
 
@@ -9,16 +9,15 @@
 namespace dynakv::strong {
 namespace {
 
-/// Further partitions are copied before their votes, which small ones hardly notice.
-constexpr std::size_t kEarlyVoteCountMax = 16'384;
+constexpr std::size_t kOwedPartitionCountMax = 16'384;
 
 }  // namespace
 
-void EarlyVotes::follow_losses() {
+void OwedEffects::follow_losses() {
   if (std::exchange(revision_, uses_.voter.revision()) != uses_.voter.revision()) bases_.clear();
 }
 
-bool EarlyVotes::grant(const KeyRef& head, Stamp base) {
+bool OwedEffects::grant_vote(const KeyRef& head, Stamp base) {
   if (uses_.view.layout().move.stage != MoveStage::moving) return false;
   if (uses_.voter.is_complete(head.bucket, head.slot()) &&
       !canary(StrongCanary::complete_owner_votes_early)) {
@@ -27,16 +26,20 @@ bool EarlyVotes::grant(const KeyRef& head, Stamp base) {
   const Voters voters(uses_.view, head.bucket, head.slot());
   const auto self = std::ranges::find(voters.all(), uses_.identity.id(), &Voters::Voter::node);
   if (self == voters.all().end() || self->is_owner) return false;
+  sometimes(StrongSometimes::joining_owner_voted);
+  return canary(StrongCanary::joining_owner_owes_nothing) || add(head, base);
+}
+
+bool OwedEffects::add(const KeyRef& head, Stamp effects) {
   follow_losses();
   const std::pair key(head.slot(), PartitionName{Bytes(head.bucket), Bytes(head.key)});
-  if (bases_.size() >= kEarlyVoteCountMax && !bases_.contains(key)) return false;
+  if (bases_.size() >= kOwedPartitionCountMax && !bases_.contains(key)) return false;
   Stamp& owed = bases_[key];
-  owed = std::max(owed, base);
-  sometimes(StrongSometimes::joining_owner_voted);
+  owed = std::max(owed, effects);
   return true;
 }
 
-bool EarlyVotes::are_backed(BytesView bucket, Slot slot) {
+bool OwedEffects::are_held(BytesView bucket, Slot slot) {
   follow_losses();
   bool has_all = true;
   for (auto at = bases_.lower_bound({slot, {}}); at != bases_.end() && at->first.first == slot;) {
@@ -50,7 +53,7 @@ bool EarlyVotes::are_backed(BytesView bucket, Slot slot) {
       has_all = false;
     }
   }
-  return has_all || canary(StrongCanary::joining_owner_owes_nothing);
+  return has_all;
 }
 
 }  // namespace dynakv::strong
