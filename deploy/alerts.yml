@@ -128,7 +128,9 @@ groups:
           description: "`dynakv scan --siblings --bucket NAME` lists them. Read before writing, and merge."
 
       - alert: DynakvStrongSlotsWait
-        expr: dynakv_strong_slots_to_copy > 0 and delta(dynakv_strong_slots_to_copy[15m]) >= 0
+        expr: |
+          dynakv_strong_slots_to_copy > 0 and delta(dynakv_strong_slots_to_copy[15m]) >= 0
+            unless increase(dynakv_recovered_records_total[15m]) > 0
         for: 15m
         annotations:
           summary: "{{ $labels.instance }} makes no progress in copying {{ $value }} slots of strong buckets"
@@ -140,3 +142,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps losing ballots of strong partitions"
           description: Nodes disagree about which owners are reachable. Check the network between them.
+
+      - alert: DynakvDatabaseWithoutQuorum
+        expr: dynakv_database_has_quorum == 0
+        for: 1m
+        annotations:
+          summary: "{{ $labels.instance }} reaches no majority of the owners of {{ $labels.bucket }}"
+          description: It closes the Redis connections of that database. `dynakv status` names the owners.
+
+      - alert: DynakvOwnerLags
+        expr: dynakv_database_lagging == 1 or dynakv_strong_partitions_behind > 0
+        for: 15m
+        annotations:
+          summary: "{{ $labels.instance }} has missed strong writes, and has not caught up"
+          description: Keep the other owners running. Check its disk and its network.
+
+      - alert: DynakvRedisCommandsFail
+        expr: rate(dynakv_resp_outage_errors_total[5m]) > 0.01 * rate(dynakv_resp_commands_total[5m])
+        for: 5m
+        annotations:
+          summary: "More than 1 % of the Redis commands at {{ $labels.instance }} get TRYAGAIN or INDOUBT"
+          description: A quorum is missing, a disk is full, or the node is overloaded. See `dynakv status`.
+
+      - alert: DynakvRedisClientsEvicted
+        expr: increase(dynakv_resp_connections_evicted_total[10m]) > 0
+        annotations:
+          summary: "{{ $labels.instance }} has closed Redis connections to free memory"
+          description: Clients do not read their replies or messages, or send too much at once.

@@ -316,3 +316,61 @@ tests:
         expr: count by (instance) (ALERTS{alertname="DynakvProposersCompete", alertstate="firing"})
         exp_samples:
           - {labels: '{instance="competing"}', value: 1}
+
+  - name: DynakvDatabaseWithoutQuorum
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_database_has_quorum{instance="bad"}', values: 0x30}
+      - {series: 'dynakv_database_has_quorum{instance="ok"}', values: 1 0 1x30}
+    promql_expr_test:
+      - eval_time: 0m
+        expr: count by (instance) (ALERTS{alertname="DynakvDatabaseWithoutQuorum", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 20m
+        expr: count by (instance) (ALERTS{alertname="DynakvDatabaseWithoutQuorum", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+
+  - name: DynakvOwnerLags
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_database_lagging{instance="bad"}', values: 1x30}
+      - {series: 'dynakv_database_lagging{instance="ok"}', values: 1x5 0x30}
+    promql_expr_test:
+      - eval_time: 0m
+        expr: count by (instance) (ALERTS{alertname="DynakvOwnerLags", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 20m
+        expr: count by (instance) (ALERTS{alertname="DynakvOwnerLags", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+
+  - name: DynakvRedisCommandsFail
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_resp_outage_errors_total{instance="bad"}', values: 0+100x30}
+      - {series: 'dynakv_resp_outage_errors_total{instance="ok"}', values: 0+1x30}
+      - {series: 'dynakv_resp_commands_total{instance="bad"}', values: 0+1000x30}
+      - {series: 'dynakv_resp_commands_total{instance="ok"}', values: 0+1000x30}
+    promql_expr_test:
+      - eval_time: 0m
+        expr: count by (instance) (ALERTS{alertname="DynakvRedisCommandsFail", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 20m
+        expr: count by (instance) (ALERTS{alertname="DynakvRedisCommandsFail", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}
+
+  - name: DynakvRedisClientsEvicted
+    interval: 1m
+    input_series:
+      - {series: 'dynakv_resp_connections_evicted_total{instance="bad"}', values: 0+1x30}
+      - {series: 'dynakv_resp_connections_evicted_total{instance="ok"}', values: 5x30}
+    promql_expr_test:
+      - eval_time: 0m
+        expr: count by (instance) (ALERTS{alertname="DynakvRedisClientsEvicted", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 20m
+        expr: count by (instance) (ALERTS{alertname="DynakvRedisClientsEvicted", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="bad"}', value: 1}

@@ -49,12 +49,13 @@ asan-seeds-short | all batch | asan-build | a few simulated clusters under ASan 
 strong-seeds-short | all batch | build | $STRONG_SEEDS_SHORT clusters that use strong buckets |
 seeds | all batch | build | $SEEDS simulated clusters |
 
-python-extended | nightly timed | package | Python tests marked extended, except the next five | .
+python-extended | nightly timed | package | Python tests marked extended, except the next six | .
 install | nightly timed | package | pip install of the wheel, the sdist and a git URL | .
 full-disks | nightly timed | package | servers on disks that fill up, and the runbook for it | .
 power-loss | nightly timed | package | servers on ext4 images that lose power | .
 lab | nightly timed | package | the playground in JupyterLab, in a browser | .
 soak | nightly timed | package | a gigabyte under load, through restarts, moves and a restore | .
+kubernetes | nightly timed | package | the scaling controller on a Kubernetes control plane | .
 cpp-extended | nightly batch | build | C++ suites named *Extended |
 clang | nightly batch | build | Clang compiles each file alone, and simulates as GCC does |
 small-ring-build | nightly batch | setup | build the simulator with 256 slots | $CPP
@@ -158,6 +159,7 @@ stage_strong_injected_bugs() { simulate_strong --inject all; }
 SERVER_TESTS=(tests/py/{admin,backup,protocols,server})
 INSTALL_TESTS=tests/py/project/test_install.py
 FULL_DISK_TESTS=tests/py/server/test_full_disks.py
+KUBERNETES_TESTS=tests/py/server/test_kubernetes.py
 LAB_TESTS=tests/py/viz/test_lab.py
 POWER_LOSS_TESTS=tests/py/server/test_power_loss.py
 SOAK_TESTS=tests/py/server/test_soak.py
@@ -170,10 +172,17 @@ stage_python_servers() {
 stage_python_extended() {
   python_tests "${PYTEST_WORKERS[@]}" -m extended --ignore="$INSTALL_TESTS" \
     --ignore="$FULL_DISK_TESTS" --ignore="$POWER_LOSS_TESTS" --ignore="$LAB_TESTS" \
-    --ignore="$SOAK_TESTS"
+    --ignore="$SOAK_TESTS" --ignore="$KUBERNETES_TESTS"
 }
 stage_install() { python_tests -m extended "$INSTALL_TESTS"; }
 stage_soak() { python_tests -m extended --capture=no -o faulthandler_timeout=0 "$SOAK_TESTS"; }
+stage_kubernetes() {
+  need_micromamba
+  local folder=$PWD/build/kubernetes
+  [[ -x $folder/bin/kube-apiserver ]] || micromamba create -q -y -p "$folder" --override-channels \
+    -c conda-forge kubernetes-server kubernetes-client etcd >/dev/null </dev/null
+  PATH=$folder/bin:$PATH python_tests -m extended "$KUBERNETES_TESTS"
+}
 stage_lab() {
   (EXTRAS=(lab browser) SETUP_STAMP=$VENV/.setup-browser && cmd_setup)
   DYNAKV_SCREENSHOTS=$RESULTS python_tests -m extended --capture=no "$LAB_TESTS"

@@ -84,7 +84,7 @@ def fail_peer(*, waits: bool) -> Outcome:
         def locate() -> str:
             with RespClient(sentinels.addresses[0]) as client:
                 return str(
-                    b":".join(client.value("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "primary")),
+                    b":".join(client.value("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")),
                     "ascii",
                 )
 

@@ -95,6 +95,7 @@ def valkey(directory: Path) -> Iterator[Servers]:
             "bind": "127.0.0.1",
             "port": str(port),
             "dir": str(home),
+            "protected-mode": "no",  # it would refuse other loopback addresses
             "save": "",
             "appendonly": "yes",
             "appendfsync": "always",
@@ -117,16 +118,19 @@ def valkey(directory: Path) -> Iterator[Servers]:
 
 
 @contextmanager
-def sentinels(directory: Path, primary: str, down_after_ms: int) -> Iterator[Servers]:
-    """Run three Sentinels that watch the primary under the name "primary"."""
+def sentinels(
+    directory: Path, primary: str, down_after_ms: int, source: str = "127.0.0.1"
+) -> Iterator[Servers]:
+    """Run three Sentinels that watch the primary under the name "mymaster"."""
     host, port = primary.split(":")
     ports = free_ports(NODES)
     commands = []
     for own in ports:
         path = directory / f"sentinel-{own}.conf"
         path.write_text(
-            f"bind 127.0.0.1\nport {own}\nsentinel monitor primary {host} {port} 2\n"
-            f"sentinel down-after-milliseconds primary {down_after_ms}\n"
+            f"bind 127.0.0.1\nport {own}\nsentinel monitor mymaster {host} {port} 2\n"
+            f"sentinel down-after-milliseconds mymaster {down_after_ms}\n"
+            f"bind-source-addr {source}\nsentinel announce-ip 127.0.0.1\nprotected-mode no\n"
         )
         commands.append(["valkey-server", str(path), "--sentinel"])
     addresses = [f"127.0.0.1:{own}" for own in ports]
@@ -134,7 +138,7 @@ def sentinels(directory: Path, primary: str, down_after_ms: int) -> Iterator[Ser
     def knows_all(address: str) -> bool:
         with RespClient(address) as client:
             known = (
-                client.value("SENTINEL", each, "primary") for each in ("REPLICAS", "SENTINELS")
+                client.value("SENTINEL", each, "mymaster") for each in ("REPLICAS", "SENTINELS")
             )
             return all(len(each) == NODES - 1 for each in known)
 

@@ -20,6 +20,7 @@ from importlib.metadata import version as _version
 
 # The first comes first: it refuses interpreters in which the native module would hang.
 from dynakv import _interpreter, _renamed, resolvers  # noqa: F401
+from dynakv._admin.activity import Activity, DatabaseStatus, HotKey
 from dynakv._admin.admin import Admin
 from dynakv._admin.bucket_clears import ClearResult
 from dynakv._admin.bucket_stats import BucketStats
@@ -99,6 +100,7 @@ except _PackageNotFoundError:  # run from a source tree
     __version__ = "0+unknown"
 
 __all__ = [
+    "Activity",
     "Admin",
     "ArgumentTypeError",
     "AsyncAdmin",
@@ -133,6 +135,7 @@ __all__ = [
     "CounterOverflow",
     "DataLoss",
     "DataLossWarning",
+    "DatabaseStatus",
     "DiskFull",
     "DiskSpaceWarning",
     "DiskUse",
@@ -142,6 +145,7 @@ __all__ = [
     "ExplainEvent",
     "ForkedError",
     "GetResult",
+    "HotKey",
     "InternalError",
     "KeyDict",
     "KeyTooLarge",

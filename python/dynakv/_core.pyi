@@ -53,6 +53,10 @@ class StatusFields(TypedDict):
     settings: NotRequired[dict[bytes, bytes]]
     holding: NotRequired[HoldingFields]
     report: NotRequired[ReportFields]
+    # Databases and hot keys, as in protocol/messages/node_activity.h.
+    activity: NotRequired[
+        tuple[list[tuple[bytes, int, int, bool, bool]], list[tuple[bytes, bytes, int]]]
+    ]
 
 class RangeFields(TypedDict):
     digests: list[int]
@@ -431,6 +435,7 @@ class Client:
         self, questions: list[tuple[str, str, int, int, bool, bytes]], timeout: float, tag: int
     ) -> Batch: ...
     def merge(self, objects: Sequence[tuple[bytes, bytes, bytes]], timeout: float) -> Batch: ...
+    def activity(self, nodes: list[str], timeout: float, tag: int) -> Batch: ...
     def reclaim_space(self, nodes: list[str], timeout: float) -> Batch: ...
     def backup(self, nodes: list[str], name: bytes, timeout: float) -> Batch: ...
     def scan(

@@ -22,6 +22,10 @@ install_peers() {
     micromamba create -q -y -p "$folder" --override-channels -c conda-forge valkey-server etcd \
       >/dev/null </dev/null
   fi
+  if [[ $1 == client_failover ]]; then
+    add_example_packages && cmd_setup
+    return
+  fi
   configure_and_build release dynakv_bench dynakv_socket_load
   [[ $1 == peers || $1 == strong ]] || return 0
   command -v go >/dev/null || die "the client of etcd needs Go: https://go.dev/dl"
@@ -34,7 +38,7 @@ cmd_bench() {
   kept=build/bench/$(date -u +%Y-%m-%dT%H%M)-$(git rev-parse --short HEAD 2>/dev/null || echo none)
   mkdir -p build/bench
   case ${1-} in
-    python | ranges | data_types | peers | protocols | databases | failover | strong)
+    python | ranges | data_types | peers | protocols | databases | failover | client_failover | strong)
       [[ $1 != python ]] || PACKAGES+=(redis-server)
       cmd_setup
       install_release_package >&2

@@ -6,7 +6,7 @@ DEMO_EXTRAS=(cli)
 DEMO_PACKAGES=(g++ cmake ninja-build ccache python3 python3-dev python3-venv
   librocksdb-dev libssl-dev libboost-dev libabsl-dev libasio-dev libcereal-dev libxxhash-dev
   libexpected-dev libspdlog-dev nlohmann-json3-dev liblua5.1-0-dev lua-bitop-dev)
-EXTRAS=("${DEMO_EXTRAS[@]}" s3 viz playground notebooks test examples docs dev) # of pyproject.toml
+EXTRAS=("${DEMO_EXTRAS[@]}" s3 kubernetes viz playground notebooks test examples docs dev)
 PACKAGES=("${DEMO_PACKAGES[@]}" clang-format libgtest-dev valgrind)
 CLANG_TIDY=clang-tidy-16 # version 14 cannot parse libstdc++'s ranges
 CLANG_PACKAGE=clang-16
@@ -84,7 +84,9 @@ install_s3_server() {
 
 # A node's page is looked at in a browser, its health with curl; openssl makes test certificates.
 # Redis is the reference for the replies of its protocol.
-add_test_packages() { PACKAGES+=(chromium curl openssl redis-server redis-tools "$CLANG_TIDY"); }
+add_test_packages() {
+  PACKAGES+=(chromium curl libfaketime openssl redis-server redis-tools "$CLANG_TIDY")
+}
 
 # For the examples of the guides to the protocols, and the job queues of other languages.
 add_example_packages() {

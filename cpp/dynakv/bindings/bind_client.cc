@@ -300,6 +300,17 @@ SharedBatch backup(const SharedClient& client, const std::vector<std::string>& n
   return client->submit(std::move(operations), {"backup", {}, timeout, 0});
 }
 
+SharedBatch activity(const SharedClient& client, const std::vector<std::string>& nodes,
+                     double timeout, std::uint64_t tag) {
+  std::vector<Operation> operations;
+  operations.reserve(nodes.size());
+  for (const std::string& id : nodes) {
+    operations.emplace_back(StatusOperation{
+        .node = node_from(id), .options = options_from(timeout), .wants_activity = true});
+  }
+  return client->submit(std::move(operations), {"status", {}, timeout, tag});
+}
+
 SharedBatch reclaim_space(const SharedClient& client, const std::vector<std::string>& nodes,
                           double timeout) {
   std::vector<Operation> operations;
@@ -419,6 +430,7 @@ void bind_client(py::module_& module) {
            py::arg("timeout"), py::arg("tag"))
       .def("bucket_reports", &bucket_reports, py::arg("question"), py::arg("timeout"),
            py::arg("tag"))
+      .def("activity", &activity, py::arg("nodes"), py::arg("timeout"), py::arg("tag"))
       .def("ranges", &ranges, py::arg("questions"), py::arg("timeout"), py::arg("tag"))
       .def("merge", &merge, py::arg("objects"), py::arg("timeout"))
       .def("reclaim_space", &reclaim_space, py::arg("nodes"), py::arg("timeout"))

@@ -94,6 +94,8 @@ SharedNode start(const Texts& texts, std::vector<std::string> contact_points,
   options.http = texts.at("http");
   options.http_api = switches.at("http_api");
   options.resp = texts.at("resp");
+  options.resp_advertise = texts.at("resp_advertise");
+  options.resp_service_name = texts.at("resp_service_name");
   options.creates_strong_databases = texts.at("resp_consistency") == "strong";
   options.resp_uses_local_quorum = texts.at("resp_quorum") == "local_quorum";
   options.script_timeout = milliseconds(static_cast<std::int64_t>(limits.at("script_timeout_ms")));

@@ -119,6 +119,19 @@ py::dict to_object(const BucketReport& report) {
   return fields;
 }
 
+py::tuple to_object(const NodeActivity& activity) {
+  py::list databases;
+  for (const DatabaseReplica& each : activity.databases) {
+    databases.append(py::make_tuple(py::bytes(each.bucket), each.stamp, each.key_count,
+                                    each.is_proposer, each.is_lagging));
+  }
+  py::list hot_keys;
+  for (const auto& [bucket, key, rate] : activity.hot_keys) {
+    hot_keys.append(py::make_tuple(py::bytes(bucket), py::bytes(key), rate));
+  }
+  return py::make_tuple(databases, hot_keys);
+}
+
 py::object to_object(StatusReply& reply, const Layout* layout) {
   py::dict fields =
       status_fields(reply.ready, reply.layout, reply.incarnation, reply.peers, layout);
@@ -139,6 +152,7 @@ py::object to_object(StatusReply& reply, const Layout* layout) {
   holding["in_flight"] = reply.holding.is_in_flight;
   fields["holding"] = holding;
   if (reply.has_report) fields["report"] = to_object(reply.report);
+  if (reply.has_activity) fields["activity"] = to_object(reply.activity);
   return fields;
 }
 

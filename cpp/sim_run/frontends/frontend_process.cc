@@ -81,6 +81,8 @@ class NodeFrontends final : public FrontendProcess,
   /// The front ends own them.
   std::vector<SimTransport*> transports_;
   Frontends frontends_;
+  /// Those that have seen no trouble yet.
+  std::vector<std::shared_ptr<SimSocket>> calm_sockets_;
   std::vector<Message> replies_;
   std::vector<std::pair<NodeId, std::optional<Message>>> heard_;
   /// How often the front ends may still ask before the time slice of this turn is over.
@@ -126,6 +128,7 @@ std::unique_ptr<Transport> NodeFrontends::make_transport(const TransportOptions&
 }
 
 void NodeFrontends::accept(Protocol protocol, std::shared_ptr<SimSocket> socket) {
+  calm_sockets_.push_back(socket);
   const std::string& address = protocol == Protocol::redis ? options_.resp : options_.http;
   socket->wake_server = [this] { wake_at(simulation_.now()); };
   (*std::ranges::find(transports_, address, &SimTransport::address))->accept(std::move(socket));
@@ -153,6 +156,11 @@ void NodeFrontends::take_turn() {
   frontends_.run_timers(now.steady);
   service_.begin_turn(now, core());
   for (Message& reply : std::exchange(replies_, {})) service_.receive(std::move(reply));
+  const Layout* layout = core().layout();
+  if (layout != nullptr &&
+      (!core().availability().reaches_all() || layout->move.stage != MoveStage::settled)) {
+    for (const auto& socket : std::exchange(calm_sockets_, {})) socket->has_seen_trouble = true;
+  }
   serve_peers();
   do {
     service_.advance();

@@ -138,8 +138,10 @@ void SimClient::check_finished() {
     read_bytes += script_.requests[i].bytes.size();
     if (i < answered_count_) continue;
     // An HTTP server may close an idle connection, and runs nothing after its last response.
-    const bool is_excused = script_.protocol == Protocol::http &&
-                            (has_last_reply_ || read_bytes > socket_->bytes_read_by_server);
+    // Nor does the Redis port after it has shed a connection.
+    const bool is_excused = script_.protocol == Protocol::http
+                                ? has_last_reply_ || read_bytes > socket_->bytes_read_by_server
+                                : socket_->has_seen_trouble;
     if (!is_excused) return report("I34", "was closed with a request unanswered");
     for (Access* access : script_.requests[i].accesses) access->outcome = AccessOutcome::failed;
   }

@@ -33,6 +33,8 @@ struct SimSocket {
   /// The client sends nothing more.
   bool has_ended_input = false;
   End end = End::none;
+  /// While it was open, its node has missed a member or seen a move, so it may be shed.
+  bool has_seen_trouble = false;
   std::size_t bytes_read_by_server = 0;
   /// The most output that has waited in the server.
   std::size_t peak_output_bytes = 0;

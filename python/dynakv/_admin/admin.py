@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from dynakv import _core
+from dynakv._admin.activity import Activity, cluster_activity
 from dynakv._admin.backup_admin import BackupAdmin
 from dynakv._admin.bucket_admin import BucketAdmin
 from dynakv._admin.bucket_changes import (
@@ -54,6 +55,16 @@ class Admin(BackupAdmin, BucketAdmin):
         """
         layout = self.layout()
         return self._ask(layout, layout.members, timeout)
+
+    def activity(self, *, timeout: Seconds = 1.0) -> Activity:
+        """Return the strong databases and the hot keys, of the buckets that this user may read.
+
+        Examples
+        --------
+        >>> kv.admin.activity().databases
+        ()
+        """
+        return self._run(cluster_activity(self.layout), timeout)
 
     def buckets(self, *, timeout: Seconds = 1.0) -> dict[str, BucketProperties]:
         """Return the buckets that have explicit properties, according to the latest layout.

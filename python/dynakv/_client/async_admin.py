@@ -8,6 +8,7 @@ from functools import partial as partial_call
 from typing import Protocol
 
 from dynakv import _core
+from dynakv._admin.activity import Activity, cluster_activity
 from dynakv._admin.admin import Admin
 from dynakv._admin.backup_admin import Backups, Location
 from dynakv._admin.bucket_changes import (
@@ -228,6 +229,10 @@ class AsyncAdmin:
     ) -> SlotComparison:
         """Compare the Merkle trees of a slot's owners; see `Admin.merkle`."""
         return await self._compare(compare_slot(self.layout(), slot, nodes, bucket, limit), timeout)
+
+    async def activity(self, *, timeout: Seconds = 1.0) -> Activity:
+        """Return the strong databases and the hot keys; see `Admin.activity`."""
+        return await self._run(cluster_activity(self.layout), timeout)
 
     async def uneven_slots(
         self, one: str, other: str, *, timeout: Seconds = 1.0

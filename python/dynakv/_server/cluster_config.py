@@ -98,7 +98,10 @@ def cluster_config(
 
 def front_end_addresses(template: NodeConfig, index: int) -> dict[str, Any]:
     """Return the `http` and `resp` settings of one node: a fixed port is that of the first."""
-    return {name: nth_address(getattr(template, name), index) for name in ("http", "resp")}
+    return {
+        name: nth_address(getattr(template, name), index)
+        for name in ("http", "resp", "resp_advertise")
+    }
 
 
 @contextmanager

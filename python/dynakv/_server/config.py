@@ -45,7 +45,16 @@ _LIMITS = {
     "compaction_rate_max": (0, _UNBOUNDED),
     "recovery_rate_max": (0, _UNBOUNDED),
 }
-_TEXTS = ("name", "listen", "advertise", "http", "resp", "zone")
+_TEXTS = (
+    "name",
+    "listen",
+    "advertise",
+    "http",
+    "resp",
+    "resp_advertise",
+    "resp_service_name",
+    "zone",
+)
 _SWITCHES = (
     "http_api",
     "insecure",
@@ -54,6 +63,7 @@ _SWITCHES = (
     "anti_entropy",
     "development",
     "custom_memtable",
+    "allow_spares",
 )
 _PATHS = ("data_dir", "backup_dir", "tls")
 
@@ -79,6 +89,13 @@ def _check_shards(count: object) -> None:
 def _check_mapping(name: str, value: object, example: str) -> None:
     if not isinstance(value, Mapping):
         raise ArgumentTypeError(f"{name} is {value!r}; use a dict such as {example}")
+
+
+def _is_wildcard(address: str) -> bool:
+    try:
+        return ip_address(address.rpartition(":")[0].strip("[]")).is_unspecified
+    except ValueError:  # a name
+        return False
 
 
 def nth_address(address: str, index: int) -> str:
@@ -131,6 +148,12 @@ class NodeConfig:
     resp : str
         The address at which the node serves the Redis protocol, as "host:port". Port 0 selects a
         free port. If empty, the protocol is disabled.
+    resp_advertise : str
+        The address of that port as Sentinel clients are told it, as "host:port". If empty, it is
+        `resp` or, if that is a wildcard, its port at the advertised host.
+    resp_service_name : str
+        The name of the master that Sentinel clients ask for, 1 to 255 bytes. Give all nodes the
+        same value.
     resp_consistency : "eventual" or "strong"
         The kind of a Redis database that is created by a write through this node. An eventual one
         is a ``crdt`` bucket, and needs any R or W nodes. A strong one needs a majority of its
@@ -171,6 +194,9 @@ class NodeConfig:
         "host:port". Start every initial member with the same mapping and bucket properties; the
         cluster forms once they are all connected to each other. A node that already has a layout
         with these members keeps it.
+    allow_spares : bool
+        Allow a node whose name is not in `members`, so that all nodes can share one configuration.
+        It uses the members as its `contact_points`, and owns no slots until it is joined.
     n : int
         The default replication factor: the number of replicas of each key, from 1 to 9. It cannot
         exceed the number of members.
@@ -294,6 +320,9 @@ class NodeConfig:
     resp_consistency: Literal["eventual", "strong"] = "eventual"
     script_timeout: float = 5.0
     resp_quorum: Literal["bucket", "local_quorum"] = "bucket"
+    resp_advertise: str = ""
+    resp_service_name: str = "mymaster"
+    allow_spares: bool = False
 
     def __post_init__(self) -> None:
         self.validate()
@@ -323,7 +352,7 @@ class NodeConfig:
                 raise ArgumentTypeError(f"{name} is {getattr(self, name)!r}; use a str or a path")
         if not self.name:
             raise ConfigError("name is empty; give each node a unique name")
-        for name in ("name", "zone"):
+        for name in ("name", "zone", "resp_service_name"):
             if not 0 < len(getattr(self, name).encode()) <= NAME_BYTES_MAX:
                 raise ConfigError(f"a node's {name} must be 1 to {NAME_BYTES_MAX} bytes long")
         self._validate_addresses()
@@ -361,6 +390,12 @@ class NodeConfig:
             raise ConfigError('http_api needs an HTTP port; set http, such as "127.0.0.1:7480"')
         if self.resp:
             check_address("resp", self.resp, may_be_free=True)
+        if self.resp_advertise:
+            check_address("resp_advertise", self.resp_advertise)
+            if len(self.resp_advertise.encode()) > NAME_BYTES_MAX:
+                raise ConfigError(f"resp_advertise is longer than {NAME_BYTES_MAX} bytes")
+            if _is_wildcard(self.resp_advertise):
+                raise ConfigError("resp_advertise is a wildcard; use a host that clients can reach")
         if self.advertise:
             check_address("advertise", self.advertise)
         points: object = self.contact_points
@@ -376,10 +411,10 @@ class NodeConfig:
                 "members and contact_points are mutually exclusive; use members to form a new "
                 "cluster, or contact_points to join a running one"
             )
-        if self.members and self.name not in self.members:
+        if self.members and self.name not in self.members and not self.allow_spares:
             raise ConfigError(
                 f"members does not include this node, {self.name!r}; list all initial members "
-                "with their addresses, including this one"
+                "with their addresses, including this one, or set allow_spares"
             )
         for member, address in self.members.items():
             if not 0 < len(utf8("a member's name", member)) <= NAME_BYTES_MAX:
@@ -389,12 +424,14 @@ class NodeConfig:
     @property
     def advertised(self) -> str:
         """The address advertised to peers and clients; empty if the listen address is used."""
-        host = self.listen.rpartition(":")[0].strip("[]")
-        try:
-            is_wildcard = ip_address(host).is_unspecified
-        except ValueError:  # a name
-            is_wildcard = False
-        return self.advertise or (self.members.get(self.name, "") if is_wildcard else "")
+        listed = self.members.get(self.name, "") if _is_wildcard(self.listen) else ""
+        return self.advertise or listed
+
+    @property
+    def _contacts(self) -> tuple[str, ...]:
+        """The contact points, which for a spare are the initial members."""
+        is_spare = bool(self.members) and self.name not in self.members
+        return tuple(self.members.values() if is_spare else self.contact_points)
 
     def default_properties(self) -> dict[str, str]:
         """Return the default bucket properties, with values as strings."""
@@ -506,7 +543,7 @@ class NodeConfig:
         count = (self.shards or 1) if count is None else count
         _check_shards(count)
         if self.storage != "memory":
-            is_joining = bool(self.contact_points)
+            is_joining = bool(self._contacts)
             check_shard_count(Path(self.data_dir), self.name, count, is_joining=is_joining)
         members = {
             f"{name}/{index}": nth_address(address, index)
@@ -523,6 +560,7 @@ class NodeConfig:
                 advertise=nth_address(self.advertise, index),
                 http=nth_address(self.http, index),
                 resp=nth_address(self.resp, index),
+                resp_advertise=nth_address(self.resp_advertise, index),
                 members=members,
                 zone=shard_zone(self.zone, self.name),
                 shards=None,

@@ -14,7 +14,7 @@ from dynakv._common.exceptions import ConfigError
 from dynakv._common.paths import absolute_path
 
 _FILE_BYTES_MAX = 16 << 20
-_ADDRESSES = ("listen", "advertise", "http", "resp")
+_ADDRESSES = ("listen", "advertise", "http", "resp", "resp_advertise")
 _BUCKET_PROPERTIES = ("n", "r", "w", "conflict", "sloppy", "read_repair")
 _TABLES = {
     "members": 'a table: [members], and below it a line NAME = "host:port" for each member',

@@ -83,8 +83,8 @@ class Node:
             If the storage cannot be opened.
         """
         config = self.config
-        members = {} if config.contact_points else config.members or self._initial_members
-        return self._start(members, config.contact_points)
+        members = {} if config._contacts else config.members or self._initial_members
+        return self._start(members, config._contacts)
 
     def _start_rejoining(self, contacts: Sequence[str]) -> None:
         self._start({}, contacts)
@@ -119,6 +119,8 @@ class Node:
                 "resp": self._bound.get(("resp", config.resp), config.resp),
                 "tls": os.fsencode(config.tls),
                 "resp_consistency": config.resp_consistency,
+                "resp_advertise": config.resp_advertise,
+                "resp_service_name": config.resp_service_name,
                 "resp_quorum": config.resp_quorum,
                 "zone": config.zone,
                 "durability": config.durability,

@@ -17,6 +17,7 @@ from dynakv.cli import (
     _cluster,
     _collections,
     _config,
+    _controller,
     _data,
     _explain,
     _export,
@@ -89,6 +90,7 @@ _RUN, _LOOK, _USE, _KEEP, _TEST = (
 )
 app.command(rich_help_panel=_RUN)(_serve.serve)
 app.command(rich_help_panel=_RUN)(_up.up)
+app.command(rich_help_panel=_RUN)(_controller.controller)
 app.add_typer(_certs.app, name="certs", rich_help_panel=_RUN)
 app.add_typer(_users.app, name="user", rich_help_panel=_RUN)
 app.add_typer(_config.app, name="config", rich_help_panel=_RUN)

@@ -104,6 +104,21 @@ def _print_disks(nodes: list[dynakv.NodeStatus]) -> None:
         print_table(["disk of", ">live", ">reclaimable", ">free", ">reserve"], rows)
 
 
+def _print_databases(databases: Sequence[dynakv.DatabaseStatus]) -> None:
+    rows = [
+        [
+            it.name,
+            it.proposer or "no majority",
+            f"{it.keys:,}",
+            ", ".join(it.owners),
+            ", ".join(it.lagging),
+        ]
+        for it in databases
+    ]
+    if rows:
+        print_table(["strong database", "proposer", ">keys", "owners", "lagging"], rows)
+
+
 def _print_summary(
     layout: dynakv.Layout, nodes: list[dynakv.NodeStatus], pending: Sequence[str]
 ) -> None:
@@ -134,12 +149,17 @@ def _copies_left(
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
     """Show the state of each node.
 
-    The output also reports pending hints, disk use, corrupt files, membership changes in progress,
-    under-replicated slots, and settings that differ between members or from the cluster's.
+    The output also reports strong databases, pending hints, disk use, corrupt files, membership
+    changes in progress, under-replicated slots, and settings that differ between members or from
+    the cluster's.
     """
     with connect(at, timeout) as client:
         nodes = sorted(client.admin.status(timeout=timeout), key=lambda node: by_name(node.name))
         layout = client.layout
+        has_databases = any(
+            layout.properties(name.encode()).get("single_partition") for name in layout.buckets
+        )
+        databases = client.admin.activity(timeout=timeout).databases if has_databases else ()
     version = layout.version
     copies = _copies_left(layout, nodes)
     up = sum(node.state == "up" for node in nodes)
@@ -156,6 +176,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         others = [asdict(peer) for peer in _others(nodes)]
         data = {"layout_version": version, "up": up, "members": members, "non_members": others}
         change = {"stage": layout.stage, "moves_left": pending}
+        data["databases"] = [asdict(database) for database in databases]
         warnings = [warning for warning in map(space_warning, nodes) if warning] + differing
         print_data(data | {"copies_left": copies, **change, "warnings": warnings})
         return
@@ -191,6 +212,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         ],
     )
     _print_disks(nodes)
+    _print_databases(databases)
     _print_summary(layout, nodes, pending)
     _print_front_ends(nodes)
     for warning in differing:

@@ -222,6 +222,25 @@ def serve(
             "majority in this node's datacenter. Default: bucket."
         ),
     ] = None,
+    resp_advertise: Annotated[
+        str | None,
+        typer.Option(
+            metavar="HOST:PORT",
+            help="Address that Sentinel clients are told, if it differs from the --resp address.",
+        ),
+    ] = None,
+    resp_service_name: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME", help="Master that Sentinel clients ask for. Default: mymaster."
+        ),
+    ] = None,
+    allow_spares: Annotated[
+        bool,
+        typer.Option(
+            "--allow-spares", help="If this node is not an initial member, wait as a spare."
+        ),
+    ] = False,
     as_json: Json = False,
 ) -> None:
     """Run a node until Ctrl-C or SIGTERM.
@@ -239,6 +258,9 @@ def serve(
         "resp": resp,
         "resp_consistency": resp_consistency,
         "resp_quorum": resp_quorum,
+        "resp_advertise": resp_advertise,
+        "resp_service_name": resp_service_name,
+        "allow_spares": allow_spares or None,
         "tls": tls,
         "members": parse_members(member or []),
         "contact_points": tuple(contact) if contact else None,

@@ -14,8 +14,9 @@ from rich.live import Live
 
 import dynakv
 from dynakv._common.clock import monotonic
-from dynakv._common.reading import by_name
+from dynakv._common.reading import by_name, readable
 from dynakv.cli._connecting import connect
+from dynakv.cli._encodings import bytes_as_data
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import console, make_table, say
@@ -112,9 +113,13 @@ def top(
     *,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 1.0,
+    keys: Annotated[int, typer.Option(metavar="N", min=0, help="Number of hot keys to show.")] = 10,
     as_json: Json = False,
 ) -> None:
     """Show live request rates, in-flight requests and pending hints for each node.
+
+    It also shows the keys with the most requests in the last ten seconds, of the buckets that the
+    user may read.
 
     With --json, each poll prints one JSON object on its own line.
     """
@@ -127,12 +132,26 @@ def top(
             after, now = client.admin.status(timeout=timeout), monotonic()
             rows = rates(before, after, now - looked_at)
             before, looked_at = after, now
+            hot = client.admin.activity(timeout=timeout).hot_keys[:keys] if keys else ()
             if as_json:
-                print(json.dumps({"nodes": rows}), flush=True)
-            elif live is not None:
-                live.update(make_table(columns, _rows_as_text(rows)), refresh=True)
+                listed = [
+                    {
+                        "bucket": it.bucket,
+                        **bytes_as_data("key", it.key),
+                        "requests/s": round(it.rate, 1),
+                    }
+                    for it in hot
+                ]
+                print(json.dumps({"nodes": rows, "hot_keys": listed}), flush=True)
+                continue
+            text = make_table(columns, _rows_as_text(rows))
+            if hot:
+                cells = [[f"{it.rate:,.1f}", it.bucket, readable(it.key)] for it in hot]
+                text.append("\n\n").append(make_table([">requests/s", "bucket", "hot key"], cells))
+            if live is not None:
+                live.update(text, refresh=True)
             else:
-                screen.print(make_table(columns, _rows_as_text(rows)))
+                screen.print(text)
 
 
 def _moved(before: dynakv.Layout, after: dynakv.Layout) -> list[tuple[str, str]]:

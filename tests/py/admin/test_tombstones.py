@@ -106,3 +106,15 @@ def test_registers_keep_theirs() -> None:
         bucket.delete("k")
         reasons = cluster.client().admin.explain_tombstone("k", bucket="r").reasons
         assert "tombstones in an lww bucket are never reaped" in {why for _, why in reasons}
+
+
+def test_tombstones_count_as_blocked_while_a_member_is_down():
+    sim = dynakv.Simulation(nodes=3, seed=1)
+    sim.crash(2)
+    sim.client().put("k", b"v")
+    sim.client().delete("k")
+    sim.run_for(60)
+    assert sim.metrics["n0"]["tombstones_blocked"] == 1
+    sim.restart(2)
+    sim.run_for(120)
+    assert {it["tombstones_blocked"] for it in sim.metrics.values()} == {0}

@@ -163,3 +163,11 @@ def test_a_restarted_worker_resumes_its_job_and_repeats_change_nothing() -> None
         queue.finish("ann", "a", "done again")
         assert (queue.take("ann"), queue.results()) == (("c", "third"), {"a": "done"})
         queue.close()
+
+
+@pytest.mark.slow
+@pytest.mark.extended
+def test_load_takes_real_processes_to_six_and_back(capsys) -> None:
+    load("autoscaling").main()
+    timeline = capsys.readouterr().out
+    assert timeline.index("6 members") < timeline.rindex("3 members") < timeline.index("verified")

@@ -83,7 +83,7 @@ def test_no_element_is_popped_for_a_client_that_left_while_the_proposer_hung(wai
                 for pop in POPS:
                     waiter = waiters.enter_context(RespClient(cluster.resp_addresses[node]))
                     waiter.send(*pop.format(node).split())
-            wait_until(lambda: blocked() == [len(POPS)] * 2)
+            wait_until(lambda: blocked() == [2 * len(POPS)] * 2)
             cluster.pause(proposer)
         # The node that first suspects the proposer pushes before the other one retries its waiters.
         for node, other in (healthy, reversed(healthy)):

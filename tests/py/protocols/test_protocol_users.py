@@ -51,6 +51,42 @@ def test_a_redis_user_has_only_its_rights(guarded, protocol):
             it.get("k")
 
 
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_a_sentinel_takes_the_same_tls_and_password(guarded, protocol):
+    cluster, _, password = guarded
+    options = {"ssl": True, "ssl_ca_certs": f"{cluster.tls}/ca.crt", "ssl_check_hostname": False}
+    options |= {"username": "shop", "password": password, "protocol": protocol}
+    sentinel = redis.Sentinel(
+        [host_and_port(cluster.resp_addresses[0])], sentinel_kwargs=options, **options
+    )
+    with sentinel.sentinels[0], sentinel.master_for("mymaster") as client:
+        assert client.set("k", "v")
+    with connect(cluster, protocol=2) as anonymous, pytest.raises(redis.AuthenticationError):
+        anonymous.sentinel_masters()
+
+
+def test_hot_and_slow_keys_are_shown_only_to_their_readers(guarded):
+    cluster, admin, password = guarded
+    admin.grant("payroll", "script", buckets="db7")
+    admin.create_bucket("db7", conflict="strong", single_partition=True)
+    logins = {"payroll": admin.new_password("payroll"), "shop": password}
+    with connect(cluster, username="payroll", password=logins["payroll"], db=7) as payroll:
+        for user, secret in logins.items():
+            payroll.eval("for i = 1, 2e7 do end", 1, "salary:ann")
+            with (
+                connect(cluster, username=user, password=secret) as client,
+                dynakv.connect(cluster.addresses, tls=cluster.tls, auth=(user, secret)) as kv,
+            ):
+                activity = kv.admin.activity(timeout=30)
+                shown = (
+                    "salary" in str(client.slowlog_get()),
+                    "salary" in str(activity),
+                    bool(activity.databases),
+                )
+            assert set(shown) == {user == "payroll"}
+    admin.drop_bucket("db7")
+
+
 def test_scripts_need_their_own_right(guarded):
     cluster, admin, password = guarded
     with connect(cluster, username="shop", password=password) as client:
@@ -70,7 +106,13 @@ def test_scripts_need_their_own_right(guarded):
     [
         (
             "write",
-            ["CLIENT UNBLOCK 1", "CONFIG RESETSTAT", "SLOWLOG RESET", "PUBSUB SHARDCHANNELS"],
+            [
+                "CLIENT UNBLOCK 1",
+                "CLIENT KILL ID 1",
+                "CONFIG RESETSTAT",
+                "SLOWLOG RESET",
+                "PUBSUB SHARDCHANNELS",
+            ],
         ),
         ("read", ["SPUBLISH news x", "SCRIPT KILL"]),
         (None, ["SUBSCRIBE news", "PSUBSCRIBE *", "SSUBSCRIBE news", "PUBSUB NUMPAT"]),

@@ -22,7 +22,17 @@ def test_no_two_replies_of_time_are_equal(request, kind):
     assert stamps[600:] == sorted(set(stamps[600:]))
 
 
-SUBCOMMANDS = {"client", "command", "config", "function", "latency", "pubsub", "script", "slowlog"}
+SUBCOMMANDS = {
+    "client",
+    "command",
+    "config",
+    "function",
+    "latency",
+    "pubsub",
+    "script",
+    "sentinel",
+    "slowlog",
+}
 OPTIONS = {
     "xread": ["STREAMS", "count", "1", "k"],
     "sort": ["STORE", "by", "GET", "limit", "k"],

@@ -128,6 +128,10 @@ struct WireBytesMin<HeldObject> : std::integral_constant<std::size_t, 10> {};
 template <>
 struct WireBytesMin<CountedBucket> : std::integral_constant<std::size_t, 33> {};
 template <>
+struct WireBytesMin<DatabaseReplica> : std::integral_constant<std::size_t, 19> {};
+template <>
+struct WireBytesMin<HotKey> : std::integral_constant<std::size_t, 10> {};
+template <>
 struct WireBytesMin<ListedName> : std::integral_constant<std::size_t, 1> {};
 template <>
 struct WireBytesMin<EncodedItem> : std::integral_constant<std::size_t, 2> {};

@@ -117,6 +117,8 @@ class DataService {
   }
   /// See ClientSession::withdraw(). Does nothing if no such write is in flight.
   void withdraw(std::uint64_t waiter);
+  /// See ClientSession::give_up().
+  void give_up(BytesView bucket) { session_.give_up(bucket, out_); }
   /// Starts an operation with the node's own authority, and ignores its outcome.
   void start_unawaited(AnyOperation operation);
   /// Withdraws the waiter's write at that time, unless it has ended by then.

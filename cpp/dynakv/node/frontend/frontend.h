@@ -14,10 +14,12 @@
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
 #include "dynakv/node/support/node_options.h"
+#include "dynakv/protocol/messages/node_settings.h"
 
 namespace dynakv {
 
 class DataService;
+class HotKeys;
 class NodeCore;
 
 /// What a node offers to its front ends. Available from the first turn of the reactor on.
@@ -42,6 +44,8 @@ struct FrontendContext {
   /// Null unless the node has an HTTP port or logs slow requests.
   const RequestMeter* meter = nullptr;
   DataService* service = nullptr;
+  /// May be null.
+  HotKeys* hot_keys = nullptr;
 };
 
 /// The memory that one front end may hold for its connections. Beyond it, the largest are closed.
@@ -73,6 +77,12 @@ class Frontend {
   virtual std::size_t held_bytes() const = 0;
   /// Adds its counters and gauges; their names begin with "node.".
   virtual void add_to(std::map<std::string, std::uint64_t>& counters) const = 0;
+  /// What it tells the front ends of other nodes in each Hello, and what one of them has told.
+  virtual void introduce(NodeSettings& /*settings*/) const {}
+  virtual void handle_peer_up(const NodeId& /*peer*/, const NodeSettings& /*settings*/) {}
+  /// The node is stopping, and goes on serving for a short time while is_draining().
+  virtual void begin_stop() {}
+  virtual bool is_draining() const { return false; }
   /// Closes the port and its connections.
   virtual void close() = 0;
 };

@@ -24,6 +24,7 @@ constexpr char kIndex[] =
     "/health/live    200 while the node runs\n"
     "/health/ready   200 when it accepts writes\n"
     "/status         JSON: node status, peers, buckets and counters\n"
+    "/databases      JSON: the proposer, size and lagging owners of each strong database\n"
     "/owners/BUCKET/KEY     JSON: the owners of a key\n"
     "/versions/BUCKET/KEY   JSON: a key's siblings and context, with a trace of the read\n";
 
@@ -93,6 +94,9 @@ HttpAnswer readiness(const NodeStatus& status) {
   if (is_disk_full(status)) {
     return {503, "not ready: the disk is full; puts are refused until space is freed\n"};
   }
+  if (status.ready && status.is_cut_off) {
+    return {503, "not ready: the node reaches too few members for the quorums of any bucket\n"};
+  }
   if (status.ready && status.catching_up) {
     return {503, "not ready: the node is copying the strong writes that it has missed\n"};
   }
@@ -152,7 +156,10 @@ HttpAnswer owners_page(const std::string& path, const NodeCore& core) {
   const auto place = place_in(path);
   if (!place) return {400, place.error().message + "\n"};
   const KeyRef wanted(place->bucket, place->key);
-  PageJson page{{"slot", to_number(wanted.slot())}, {"owners", PageJson::array()}};
+  const bool is_database =
+      core.layout() != nullptr && core.layout()->properties_of(wanted.bucket).is_single_partition;
+  const Slot slot = is_database ? slot_of_database(wanted.bucket) : wanted.slot();
+  PageJson page{{"slot", to_number(slot)}, {"owners", PageJson::array()}};
   for (const NodeId& owner : core.owners_of(wanted)) {
     page["owners"].push_back(as_ascii(name_in(core.layout(), owner)));
   }
@@ -160,13 +167,14 @@ HttpAnswer owners_page(const std::string& path, const NodeCore& core) {
 }
 
 HttpAnswer http_page(const std::string& path, const NodeStatus& status,
-                     const RequestMeter& requests, const Layout* layout) {
+                     const RequestMeter& requests, const NodeCore& core) {
   if (path == "/metrics") {
-    return {200, metrics_text(status, requests), "text/plain; version=0.0.4; charset=utf-8"};
+    return {200, metrics_text(status, requests) + database_metrics_text(core),
+            "text/plain; version=0.0.4; charset=utf-8"};
   }
   if (path == "/health/live") return {200, "alive\n"};
   if (path == "/health/ready") return readiness(status);
-  if (path == "/status") return json_page(status_json(status, layout));
+  if (path == "/status") return json_page(status_json(status, core.layout()));
   if (path == "/") return {200, live_page(), "text/html; charset=utf-8"};
   return {404, std::string("page not found; available pages:\n") + kIndex};
 }

@@ -5,6 +5,7 @@
 //   /health/live    200 while the node's loop runs
 //   /health/ready   200 when it accepts writes, else 503 and the reason
 //   /status         the same and more, as JSON
+//   /databases      the strong databases: node/http/databases_page.h
 //   /owners/B/K     the nodes that hold the key K of the bucket B, as JSON
 //   /versions/B/K   what a read of it finds, and how it went: node/http/versions_page.h
 //
@@ -45,8 +46,8 @@ std::optional<HttpAnswer> refuse_look(const HttpRequest& request,
 /// The page of a path that begins with kOwnersPath.
 HttpAnswer owners_page(const std::string& path, const NodeCore& core);
 
-/// Any other page. `layout` is null until the node has one.
+/// Any other page.
 HttpAnswer http_page(const std::string& path, const NodeStatus& status,
-                     const RequestMeter& requests, const Layout* layout);
+                     const RequestMeter& requests, const NodeCore& core);
 
 }  // namespace dynakv

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "dynakv/node/api/preconditions.h"
+#include "dynakv/node/http/databases_page.h"
 #include "dynakv/node/http/http_pages.h"
 #include "dynakv/node/http/versions_page.h"
 #include "dynakv/protocol/core/node_core.h"
@@ -120,16 +121,21 @@ std::optional<HttpAnswer> HttpRouter::page(const HttpCall& call) {
   if (path.starts_with(kOwnersPath)) {
     return conditional_page(request, owners_page(path, host.core()));
   }
-  if (!path.starts_with(kVersionsPath)) {
-    return conditional_page(request,
-                            http_page(path, host.status(), with_.meter, host.core().layout()));
+  if (!path.starts_with(kVersionsPath) && path != kDatabasesPath) {
+    return conditional_page(request, http_page(path, host.status(), with_.meter, host.core()));
   }
-  queued_reads_.push_back({call.request, {call.connection, {}}, {}});
+  queued_reads_.push_back({call.request,
+                           {call.connection, {}},
+                           {},
+                           call.peer ? proof_in(request, *call.peer) : ClientProof()});
   return std::nullopt;
 }
 
 Task<> HttpRouter::read_page(PageReads::iterator read) {
-  HttpAnswer answer = co_await versions_page(*with_.service, read->request.path);
+  Task<HttpAnswer> page = read->request.path == kDatabasesPath
+                              ? databases_page(*with_.service, with_.host.core(), read->proof)
+                              : versions_page(*with_.service, read->request.path);
+  HttpAnswer answer = co_await std::move(page);
   read->response.answer = conditional_page(read->request, std::move(answer));
   finished_reads_.splice(finished_reads_.end(), running_reads_, read);
 }

@@ -60,11 +60,12 @@ class HttpRouter {
   const HttpApi* api() const { return api_ ? &*api_ : nullptr; }
 
  private:
-  /// A page that needs a quorum read. A connection has at most one.
+  /// A page that needs other nodes. A connection has at most one.
   struct PageRead {
     HttpRequest request;
     HttpApi::Response response;
     Task<> task;
+    ClientProof proof;
   };
   using PageReads = std::list<PageRead>;
 

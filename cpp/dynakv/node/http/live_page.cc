@@ -104,6 +104,11 @@ p:empty, svg:empty:not([viewBox]) { display: none; }
 <th class="number">Size</thead><tbody id="buckets"></tbody></table>
 <p class="dim" id="stored"></p>
 </section>
+<section hidden>
+<h2>Strong databases</h2>
+<table><thead><tr><th>Name<th>Proposer<th class="extra">Owners<th>Lagging<th class="number">Keys
+</thead><tbody id="databases"></tbody></table>
+</section>
 <section>
 <h2>Key lookup</h2>
 <form id="lookup"><label>Bucket <input id="bucket" autocapitalize="none"></label>
@@ -162,6 +167,7 @@ async function refresh() {
     showBuckets(status);
     document.body.className = '';
     lookUp().catch(() => {});
+    load('databases').then((answer) => answer.json()).then(showDatabases).catch(() => {});
   } catch (error) {
     showVerdict('bad', 'This node is not responding', ['Open the page of another member.']);
     document.body.className = 'away';

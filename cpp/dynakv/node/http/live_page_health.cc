@@ -91,6 +91,17 @@ function size(bytes) {
   return `${number(bytes / 1024 ** power, power ? 1 : 0)} ${unit}`;
 }
 
+function showDatabases(databases) {
+  fill('databases', databases.map((each) => [
+    element('th', each.name),
+    element('td', each.proposer ?? 'no majority', each.proposer === null ? 'dead' : ''),
+    element('td', each.owners.join(', '), 'dim extra'),
+    element('td', each.lagging.join(', ') || 'none', each.lagging.length ? 'suspect' : 'dim'),
+    element('td', each.keys === null ? '–' : number(each.keys), 'number'),
+  ]));
+  $('databases').closest('section').hidden = !databases.length;
+}
+
 function showBuckets(status) {
   const known = (value, format) => element('td', value === null ? '–' : format(value), 'number');
   const buckets = status.buckets.slice().sort((a, b) => b.bytes - a.bytes);

@@ -449,6 +449,13 @@ std::uint8_t Links::version_with(const NodeId& peer) const {
                                : std::min(found->second.wire_version, wire_version_);
 }
 
+const ClientProof* Links::proof_of(const NodeId& client) const {
+  const auto found = peers_.find(client);
+  if (found == peers_.end()) return nullptr;
+  const auto link = links_.find(to_number(found->second.outgoing()));
+  return link != links_.end() && link->second->is_client ? &link->second->proof : nullptr;
+}
+
 bool Links::is_older_client(const NodeId& peer) const {
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return false;

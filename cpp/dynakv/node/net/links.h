@@ -148,6 +148,8 @@ class Links final : private TransportHandler {
     const std::uint8_t first = first_version_of(body);
     return first == kWireVersionOldest || first <= version_with(peer);
   }
+  /// Of the connection that carries messages to this client; null if there is none.
+  const ClientProof* proof_of(const NodeId& client) const;
   /// The version of the protocol that is spoken with the peer.
   std::uint8_t version_with(const NodeId& peer) const;
   /// Whether the peer is a client of a release that lacks some kind of bucket.

@@ -39,6 +39,7 @@ NodeSettings shared_settings(const NodeOptions& options) {
   if (!options.resp.empty()) {
     settings.emplace_back("resp_consistency",
                           options.creates_strong_databases ? "strong" : "eventual");
+    settings.emplace_back("resp_service_name", options.resp_service_name);
     settings.emplace_back("resp_quorum",
                           options.resp_uses_local_quorum ? "local_quorum" : "bucket");
   }

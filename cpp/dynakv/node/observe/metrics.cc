@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/strong/database_replicas.h"
 
 namespace dynakv {
 namespace {
@@ -194,6 +195,10 @@ constexpr MetricRow kRows[] = {
      "Connections of the Redis protocol that wait in a blocking command."},
     {"node.resp_commands", "dynakv_resp_commands_total", "Redis commands processed."},
     {"node.resp_errors", "dynakv_resp_errors_total", "Redis commands answered with an error."},
+    {"node.resp_outage_errors", "dynakv_resp_outage_errors_total",
+     "Redis commands that got TRYAGAIN or INDOUBT, or whose connection was closed instead."},
+    {"node.resp_connections_shed", "dynakv_resp_connections_shed_total",
+     "Connections of the Redis protocol closed so that their clients use another node."},
     {"node.resp_connections_refused", "dynakv_resp_connections_refused_total",
      "Connections of the Redis protocol refused at the connection limit."},
     {"node.resp_connections_evicted", "dynakv_resp_connections_evicted_total",
@@ -291,7 +296,35 @@ bool is_disk_full(const NodeStatus& status) {
   return found != status.counters.end() && found->second != 0;
 }
 
-bool accepts_writes(const NodeStatus& status) { return status.ready && !is_disk_full(status); }
+bool accepts_writes(const NodeStatus& status) {
+  return status.ready && !status.is_cut_off && !is_disk_full(status);
+}
+
+std::string database_metrics_text(const NodeCore& core) {
+  std::string text;
+  if (core.layout() == nullptr) return text;
+  std::string metric;
+  const auto begin = [&](const char* name, const char* help) {
+    describe(text, metric = name, "gauge", help);
+  };
+  const auto add = [&](BytesView bucket, std::uint64_t value) {
+    text += metric + "{bucket=\"" + label_value(bucket) + "\"} " + std::to_string(value) + "\n";
+  };
+  begin("dynakv_database_has_quorum",
+        "1 while this node reaches a majority of the strong database's owners.");
+  const Availability availability = core.availability();
+  for (const Bytes& name : strong::reported_databases(*core.layout()))
+    add(name, availability.serves(name, false));
+  const std::vector<DatabaseReplica> replicas = core.database_replicas();
+  begin("dynakv_database_keys", "Keys in this owner's replica of the strong database.");
+  for (const auto& each : replicas) add(each.bucket, each.key_count);
+  begin("dynakv_database_proposer", "1 while this owner is the strong database's proposer.");
+  for (const auto& each : replicas) add(each.bucket, each.is_proposer);
+  begin("dynakv_database_lagging",
+        "1 while this owner has missed writes of the strong database, or reaches no majority.");
+  for (const auto& each : replicas) add(each.bucket, each.is_lagging);
+  return text;
+}
 
 std::string metrics_text(const NodeStatus& status, const RequestMeter& requests) {
   std::string text;

@@ -9,6 +9,7 @@
 
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
+#include "dynakv/protocol/core/node_core.h"
 
 namespace dynakv {
 
@@ -27,9 +28,11 @@ struct MetricRow {
 std::span<const MetricRow> metric_rows();
 
 bool is_disk_full(const NodeStatus& status);
-/// Readiness as monitoring sees it: a node with a full disk is not ready.
+/// Readiness as monitoring sees it: a node that is cut off or has a full disk is not ready.
 bool accepts_writes(const NodeStatus& status);
 
 std::string metrics_text(const NodeStatus& status, const RequestMeter& requests);
+/// The further metrics of single-partition buckets.
+std::string database_metrics_text(const NodeCore& core);
 
 }  // namespace dynakv

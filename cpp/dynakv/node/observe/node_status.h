@@ -31,6 +31,8 @@ struct NodeStatus {
   bool recovering = false;
   /// The opposite of NodeCore::has_caught_up().
   bool catching_up = false;
+  /// It reaches too few members to serve any bucket.
+  bool is_cut_off = false;
   /// False once the node was stopped or has failed.
   bool running = false;
   /// The other members, and other nodes that were heard of, in the order of their ids.

@@ -25,6 +25,7 @@ constexpr Duration kForgetAfter = seconds(120);
 const char* verb_of(const Body& body) {
   const auto* write = get_if<WriteRequest>(&body);
   if (write == nullptr) return holds_alternative<ItemRangeRequest>(body) ? "range" : "get";
+  if (write->is_read_only) return "get";
   if (write->kind == WriteKind::merge) return "merge";
   if (is_operation(write->kind)) return "operate";
   return write->kind == WriteKind::remove ? "delete" : "put";

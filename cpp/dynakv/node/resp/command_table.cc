@@ -43,7 +43,7 @@ constexpr Command kCommands[] = {
     {"quit", "connection", -1, kNoKeys, kNoAuth | kSubscription | kNoQueue, quit},
     {"reset", "connection", 1, kNoKeys, kNoAuth | kSubscription | kNoQueue, reset},
     {"client", "connection", -2, kNoKeys, kNoScript, client,
-     "ID, GETNAME, SETNAME, INFO, LIST and UNBLOCK. SETINFO and the like do nothing."},
+     "ID, GETNAME, SETNAME, INFO; for all nodes, LIST, KILL and UNBLOCK. SETINFO does nothing."},
     {"readonly", "connection", 1, kNoKeys, kNone, acknowledge,
      "No effect: every node serves reads and writes."},
     {"readwrite", "connection", 1, kNoKeys, kNone, acknowledge,
@@ -61,13 +61,15 @@ constexpr Command kCommands[] = {
      "Describes this node. Key counts are estimates, and `expires` is always 0."},
     {"role", "server", 1, kNoKeys, kNoScript, role,
      "Always a master without replicas."},
+    {"sentinel", "server", -2, kNoKeys, kNoScript, sentinel,
+     "GET-MASTER-ADDR-BY-NAME, MASTER, MASTERS, SENTINELS, REPLICAS, CKQUORUM and MYID."},
     {"time", "server", 1, kNoKeys, kHandled, {time_in_script, server_time}},
     {"wait", "server", 3, kNoKeys, kNoScript | kBlocking, wait_for_replicas,
      "Returns at once how many other replicas every write has waited for."},
     {"config", "server", -2, kNoKeys, kNoScript, config,
      "GET, RESETSTAT, and SET of encoding thresholds or of present values, without effect."},
     {"slowlog", "server", -2, kNoKeys, kNone, slowlog,
-     "GET, LEN and RESET. Entries omit the arguments."},
+     "GET, LEN and RESET. Entries have the first key, but no other arguments."},
     {"latency", "server", -2, kNoKeys, kNoScript, latency,
      "Reports no events."},
     {"function", "server", -2, kNoKeys, kNoScript, function,
@@ -292,6 +294,7 @@ constexpr Command kInternalCommands[] = {
 };
 
 constexpr Subcommand kSubcommands[] = {
+    {"client", "kill", -3, kNoKeys, Right::admin},
     {"client", "list", -2, kNoKeys, Right::admin},
     {"client", "unblock", -3, kNoKeys, Right::admin},
     {"config", "resetstat", 2, kNoKeys, Right::admin},

@@ -74,6 +74,23 @@ void Frontends::add_to(std::map<std::string, std::uint64_t>& counters) const {
   for (const Entry& entry : entries_) entry.frontend->add_to(counters);
 }
 
+void Frontends::introduce(NodeSettings& settings) const {
+  for (const Entry& entry : entries_) entry.frontend->introduce(settings);
+}
+
+void Frontends::handle_peer_up(const NodeId& peer, const NodeSettings& settings) {
+  for (const Entry& entry : entries_) entry.frontend->handle_peer_up(peer, settings);
+}
+
+void Frontends::begin_stop() {
+  for (const Entry& entry : entries_) entry.frontend->begin_stop();
+}
+
+bool Frontends::is_draining() const {
+  return std::ranges::any_of(entries_,
+                             [](const Entry& entry) { return entry.frontend->is_draining(); });
+}
+
 void Frontends::close() {
   for (const Entry& entry : entries_) entry.frontend->close();
 }

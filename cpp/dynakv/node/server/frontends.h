@@ -29,6 +29,10 @@ class Frontends {
   Instant next_timer() const;
   std::size_t held_bytes() const;
   void add_to(std::map<std::string, std::uint64_t>& counters) const;
+  void introduce(NodeSettings& settings) const;
+  void handle_peer_up(const NodeId& peer, const NodeSettings& settings);
+  void begin_stop();
+  bool is_draining() const;
   void close();
 
  private:

@@ -11,6 +11,7 @@
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/net/reported_settings.h"
+#include "dynakv/node/observe/activity_report.h"
 #include "dynakv/node/observe/slow_requests.h"
 #include "dynakv/node/resp/execution/interpreter.h"
 #include "dynakv/protocol/messages/layout_messages.h"
@@ -58,6 +59,7 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
               .handshake_timeout = options.handshake_timeout,
               .wire_version = options.wire_version},
              *this, random.stream("links")),
+      hot_keys_(random.stream("hot keys")),
       backups_(*store_, options_, [this] { reactor_.wake(); }) {
   if (serves_data_ || !options_.http.empty()) {
     service_ = std::make_unique<DataService>(options_, random.stream("data service"));
@@ -148,7 +150,8 @@ Status NodeLoop::listen() {
                           .problems = monitor_,
                           .tls = access_.tls(),
                           .meter = meter_.get(),
-                          .service = service_.get()},
+                          .service = service_.get(),
+                          .hot_keys = &hot_keys_},
                          any_interface);
 }
 
@@ -173,6 +176,11 @@ void NodeLoop::run() {
 
 void NodeLoop::drain() {
   clock_.expire();
+  // Front ends come first, because withdrawing their clients' waits takes requests.
+  frontends_.begin_stop();
+  drained_by_ = system_now().steady + options_.drain_timeout;
+  if (!paused_) end_turn();
+  while (!paused_ && frontends_.is_draining() && system_now().steady < drained_by_) turn();
   runner_->begin_stop();
   drained_by_ = system_now().steady + options_.drain_timeout;
   end_turn();
@@ -366,11 +374,13 @@ void NodeLoop::handle_peer_up(const Hello& hello) {
   log_.write(LogLevel::info, "connected to " + printable(hello.name));
   finder_->note_peer_up(hello);
   monitor_.compare_settings(hello);
+  frontends_.handle_peer_up(hello.sender, decode_padding(hello.padding).settings);
 }
 
 void NodeLoop::complete_padding(HelloPadding& padding, bool is_for_client) const {
   padding.settings = shared_settings(options_);
   if (is_for_client) return;
+  frontends_.introduce(padding.settings);
   padding.first_cluster = core().formation_terms();
   const Layout* layout = core().layout();
   if (layout == nullptr || layout->find(core().id()) == nullptr) padding.disk = disk_watch_.size();
@@ -390,21 +400,34 @@ void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
   if (const auto* backup = get_if<BackupRequest>(&message.body)) {
     return backups_.begin({from, message.id}, *backup);
   }
-  if (const auto* asked = get_if<StatusRequest>(&message.body); asked && asked->reclaims_space) {
-    store_->reclaim_space();
+  if (const auto* asked = get_if<StatusRequest>(&message.body)) {
+    if (asked->reclaims_space) store_->reclaim_space();
+    if (asked->wants_activity) return report_activity({from, message.id});
   }
   if (const auto* call = get_if<PeerCall>(&message.body)) {
-    Send answer(
-        {from}, message.id,
-        PeerAnswer{service_ != nullptr ? service_->peers().answer(call->payload) : Bytes()});
+    Send answer({from}, message.id, PeerAnswer{answer_call(call->payload)});
     return static_cast<void>(sender_.send(answer));
   }
   if (auto* answer = get_if<PeerAnswer>(&message.body)) {
     if (service_ == nullptr) return;
     return service_->peers().handle_answer({from, message.id}, std::move(answer->payload));
   }
+  hot_keys_.note_message(link_now().steady, message.body);
   if (meter_ != nullptr) meter_->note_message(link_now().steady, from, message);
   enter_core([&] { runner_->handle_message(link_now(), from, std::move(message)); });
+}
+
+void NodeLoop::report_activity(const Origin& client) {
+  const ClientProof* proof = links_.proof_of(client.node);
+  if (proof == nullptr) return;
+  Send answer({client.node}, client.request,
+              activity_reply(core(), hot_keys_.report(link_now().steady), *proof));
+  (void)sender_.send(answer);
+}
+
+Bytes NodeLoop::answer_call(BytesView payload) const {
+  if (payload == kReplicasCall) return encode_replicas(core());
+  return service_ != nullptr ? service_->peers().answer(payload) : Bytes();
 }
 
 ShortList<NodeId> NodeLoop::callable_peers() const {
@@ -477,7 +500,10 @@ NodeStatus NodeLoop::status() const {
                     .slots = core().slots_owned(),
                     .counters = core().counters(),
                     .buckets = core().top_buckets(kTopBucketCount)};
-  if (const Layout* layout = core().layout()) status.layout = layout->version;
+  if (const Layout* layout = core().layout()) {
+    status.layout = layout->version;
+    status.is_cut_off = !core().availability().serves_any(options_.resp_uses_local_quorum);
+  }
   status.peers = core().peer_statuses(system_now());
   status.counters.merge(own_counters());
   return status;

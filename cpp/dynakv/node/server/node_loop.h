@@ -23,6 +23,7 @@
 #include "dynakv/node/net/links.h"
 #include "dynakv/node/net/message_sender.h"
 #include "dynakv/node/observe/disk_watch.h"
+#include "dynakv/node/observe/hot_keys.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
 #include "dynakv/node/server/cluster_finder.h"
@@ -131,6 +132,8 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   bool is_slice_over() const;
   void send(Send& effect);
   void note_reply(const Send& effect, const ExplainRecord& record);
+  void report_activity(const Origin& client);
+  Bytes answer_call(BytesView payload) const;
   void follow_peers();
   /// The other nodes that can be sent a PeerCall now.
   ShortList<NodeId> callable_peers() const;
@@ -177,6 +180,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   MessageSender sender_{links_, backpressure_, [this](Send& effect) { send(effect); }};
   /// Null unless the node has an HTTP port or logs slow requests.
   std::unique_ptr<RequestMeter> meter_;
+  HotKeys hot_keys_;
   /// Null without a front end.
   std::unique_ptr<DataService> service_;
   Frontends frontends_;

@@ -75,6 +75,10 @@ struct NodeOptions {
   bool http_api = false;
   /// "host:port" of a port for the Redis protocol, encrypted like the others. Empty: there is none.
   std::string resp;
+  /// What Sentinel clients are told of that port; empty: its address or, for a wildcard, the host
+  /// of `advertise`.
+  std::string resp_advertise;
+  std::string resp_service_name = "mymaster";
   /// The first write to a Redis database creates it as a strong bucket instead of a `crdt` one.
   bool creates_strong_databases = false;
   /// R and W of the Redis port's commands in `crdt` databases are a majority in one datacenter.

@@ -96,6 +96,7 @@ struct StatusOperation {
   std::optional<std::vector<NodeId>> report_without;
   /// See StatusRequest.
   bool reclaims_space = false;
+  bool wants_activity = false;
 };
 
 /// Asks for one page of keys or buckets.

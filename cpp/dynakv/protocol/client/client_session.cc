@@ -153,6 +153,15 @@ void ClientSession::close(Now, Outbox& out) {
   fail_all({ErrorCode::closed, "the client was closed"}, out);
 }
 
+void ClientSession::give_up(BytesView bucket, Outbox& out) {
+  for (auto at = operations_.begin(); at != operations_.end();) {
+    PendingOperation& pending = (at++)->second;
+    if (pending.is_strong && pending.has_key() && pending.key().bucket == bucket) {
+      finish_at_deadline(pending, out);
+    }
+  }
+}
+
 void ClientSession::fail_all(const Error& cause, Outbox& out) {
   while (!operations_.empty()) {
     PendingOperation& pending = operations_.begin()->second;

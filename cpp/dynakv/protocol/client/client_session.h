@@ -84,6 +84,8 @@ class ClientSession final : public Greeter {
   /// Ends the wait of an operation for a lock or for keys, at whichever proposer it is or will be.
   /// Its Reply says whether it has taken something before. Does nothing for other operations.
   void withdraw(Now now, OperationId id, Outbox& out);
+  /// Ends the operations on a strong bucket as their deadlines would, so that none is retried.
+  void give_up(BytesView bucket, Outbox& out);
   /// Forgets what a flow saw.
   void forget_flow(FlowId flow);
   /// Forgets what the flow of a finished get saw of its key, because the result is discarded.

@@ -116,8 +116,10 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
   if (status.backup) return *status.backup;
   if (status.next_layout) return LayoutChange{*status.next_layout, time_left};
   if (status.report_without) return StatusRequest{status.bucket, {}, true, *status.report_without};
-  return StatusRequest{
-      .bucket = status.bucket, .key = status.key, .reclaims_space = status.reclaims_space};
+  return StatusRequest{.bucket = status.bucket,
+                       .key = status.key,
+                       .reclaims_space = status.reclaims_space,
+                       .wants_activity = status.wants_activity};
 }
 
 // A request can end before its deadline: it is cancelled, or its connection breaks and a second

@@ -14,6 +14,7 @@
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/storage/store_scan.h"
 #include "dynakv/protocol/strong/canary.h"
+#include "dynakv/protocol/strong/database_replicas.h"
 
 namespace dynakv {
 namespace {
@@ -469,7 +470,9 @@ std::map<NodeId, std::uint32_t> NodeCore::slots_owned() const {
 std::vector<NodeId> NodeCore::owners_of(const KeyRef& key) const {
   const ClusterView& view = parts_->view;
   if (!view.has_layout()) return {};
-  return view.owners(key.slot(), view.layout().properties_of(key.bucket).n);
+  const BucketProperties& bucket = view.layout().properties_of(key.bucket);
+  return view.owners(bucket.is_single_partition ? slot_of_database(key.bucket) : key.slot(),
+                     bucket.n);
 }
 
 bool NodeCore::is_ready() const {
@@ -479,6 +482,13 @@ bool NodeCore::is_ready() const {
 std::optional<TimerId> NodeCore::early_timer() const { return parts_->proposer.slice_timer(); }
 
 bool NodeCore::has_caught_up() const { return parts_->lag_check.has_caught_up(); }
+
+Availability NodeCore::availability() const { return {parts_->view, id()}; }
+
+std::vector<DatabaseReplica> NodeCore::database_replicas() const {
+  return strong::database_replicas(parts_->consensus, parts_->store, parts_->partition_copier,
+                                   parts_->chores);
+}
 
 std::size_t NodeCore::partitions_behind() const { return parts_->partition_copier.behind_count(); }
 

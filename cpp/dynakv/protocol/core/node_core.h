@@ -23,11 +23,13 @@
 #include "dynakv/domain/membership/membership.h"
 #include "dynakv/domain/object/key_ref.h"
 #include "dynakv/protocol/config/node_core_options.h"
+#include "dynakv/protocol/core/availability.h"
 #include "dynakv/protocol/core/read_prefetcher.h"
 #include "dynakv/protocol/identity/start_evidence.h"
 #include "dynakv/protocol/machine/outbox.h"
 #include "dynakv/protocol/messages/envelope.h"
 #include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/node_activity.h"
 #include "dynakv/protocol/messages/peer_state.h"
 #include "dynakv/protocol/messages/peer_status.h"
 #include "dynakv/protocol/messages/progress.h"
@@ -134,6 +136,10 @@ class NodeCore {
   bool is_ready() const;
   /// Since its start, it has copied what it had missed of large strong partitions.
   bool has_caught_up() const;
+  /// Valid until the next input. REQUIRES: it has a layout.
+  Availability availability() const;
+  /// See strong/database_replicas.h.
+  std::vector<DatabaseReplica> database_replicas() const;
   /// A timer that is due at once, and need not wait until the step is durable.
   std::optional<TimerId> early_timer() const;
   /// Strong partitions in which it has missed effects, as far as it knows.

@@ -498,7 +498,7 @@ template <class Archive>
 void serialize(Archive& ar, StatusRequest& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax));
   if (has_version(ar, 6)) ar(v.wants_report, v.skipped);
-  if (has_version(ar, 11)) ar(v.reclaims_space);
+  if (has_version(ar, 11)) ar(v.reclaims_space, v.wants_activity);
 }
 template <class Archive>
 void serialize(Archive& ar, BackupRequest& v) {
@@ -522,11 +522,20 @@ void serialize(Archive& ar, BucketReport& v) {
   ar(v.buckets, v.slots_by_position, v.slots_missing, v.slots_to_erase, v.slots_unerasable);
 }
 template <class Archive>
+void serialize(Archive& ar, DatabaseReplica& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), v.stamp, v.key_count, v.is_proposer, v.is_lagging);
+}
+template <class Archive>
+void serialize(Archive& ar, HotKey& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.requests_per_minute);
+}
+template <class Archive>
 void serialize(Archive& ar, StatusReply& v) {
   ar(v.node, bounded(v.name, kNameBytesMax), v.layout, v.incarnation, v.ready, v.peers, v.counters,
      bounded(v.incomplete_slots, kSlotCount / 8), v.holding);
   if (has_version(ar, 6)) ar(v.has_report);
   if (has_version(ar, 6) && v.has_report) ar(v.report);
+  if (has_version(ar, 11)) ar(v.has_activity, v.activity.databases, v.activity.hot_keys);
 }
 template <class Archive>
 void serialize(Archive& ar, MemberState& v) {

@@ -7,6 +7,7 @@
 
 #include "dynakv/base/types.h"
 #include "dynakv/protocol/messages/bucket_report.h"
+#include "dynakv/protocol/messages/node_activity.h"
 #include "dynakv/protocol/messages/node_settings.h"
 #include "dynakv/protocol/messages/peer_status.h"
 
@@ -22,6 +23,8 @@ struct StatusRequest {
   std::vector<NodeId> skipped;
   /// First has the node's store free the space of its garbage; the counters show the progress.
   bool reclaims_space = false;
+  /// Asks for a NodeActivity instead, of the buckets that the client may read.
+  bool wants_activity = false;
 };
 
 enum class CopyState : std::uint8_t {
@@ -60,6 +63,8 @@ struct StatusReply {
   /// False if none was requested, and from older nodes.
   bool has_report = false;
   BucketReport report;
+  bool has_activity = false;
+  NodeActivity activity;
   /// Not on the wire: the client's driver adds them from the node's Hello.
   NodeSettings settings;
 };

@@ -57,7 +57,10 @@ void Reaper::add_to(Counters& counters) const {
   counters["expired_values_dropped"] += expired_count_;
   counters["tombstones"] += tombstone_count_;
   counters["tombstones_reaped"] += reaped_count_;
-  counters["tombstones_blocked"] += blocked_count_;
+  const bool waits_for_member = view_.has_layout() && !reaches_all_members();
+  counters["tombstones_blocked"] += slots_.is_empty()  ? 0
+                                    : waits_for_member ? tombstone_count_
+                                                       : blocked_count_;
 }
 
 void Reaper::arm(Now now, Outbox& out) {
@@ -92,11 +95,13 @@ void Reaper::handle_message(Now now, const NodeId& from, Message&& message, Outb
   dispatch(*this, now, {from, message}, out);
 }
 
-bool Reaper::can_lead() const {
+bool Reaper::can_lead() const { return is_in_order() && reaches_all_members(); }
+
+bool Reaper::reaches_all_members() const {
   const auto& members = view_.layout().members;
-  return is_in_order() && std::all_of(members.begin(), members.end(), [&](const Member& m) {
-           return m.id == identity_.id() || view_.is_usable(m.id);
-         });
+  return std::all_of(members.begin(), members.end(), [&](const Member& m) {
+    return m.id == identity_.id() || view_.is_usable(m.id);
+  });
 }
 
 void Reaper::handle_timer(Now now, TimerId timer, Outbox& out) {

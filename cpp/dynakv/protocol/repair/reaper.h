@@ -163,6 +163,7 @@ class Reaper final : public Machine {
   void go_on(Now now, Outbox& out);
   void begin(Now now, std::vector<ReapItem> items, Outbox& out);
   bool can_lead() const;
+  bool reaches_all_members() const;
   /// To the others whose answers are awaited.
   void send_stage(Outbox& out) const;
   void enter(Now now, ReapStage stage, Outbox& out);

@@ -24,6 +24,9 @@ constexpr int kOperationsPerKey = 25;
 /// In one run of this many, a connected majority must serve once a fault has lasted for this time.
 constexpr std::uint32_t kProgressCheckEvery = 3;
 constexpr Duration kFaultNoticedAfter = seconds(20);
+/// That of a Redis command. An owner that is not quite slow enough to be avoided takes almost a
+/// second for each round trip.
+constexpr Duration kProgressTimeout = seconds(10);
 constexpr int kProgressWriteCount = 4;
 
 /// The reply to a change has the layout that was chosen, which may be another one.
@@ -138,7 +141,7 @@ void StrongWorkload::check_progress() {
   begin_fault();
   simulation_.run_for(kFaultNoticedAfter);
   retries_left_ = 0;
-  caller_.set_timeout(kStrongCheckTime + (client.silent_after + client.retry_pause) * 4);
+  caller_.set_timeout(kProgressTimeout + (client.silent_after + client.retry_pause) * 4);
   for (int i = 0; i < kProgressWriteCount; ++i) {
     if (succeeds([this](const Ended& ended) { banks_.back().delete_all(ended); })) continue;
     oracle_.report("liveness",

@@ -46,6 +46,9 @@ Task<> pubsub(Call& call);
 // info_command.cc
 Task<> info(Call& call);
 
+// sentinel_command.cc
+Task<> sentinel(Call& call);
+
 // server_commands.cc
 Task<> command(Call& call);
 Task<> role(Call& call);

@@ -45,6 +45,29 @@ std::string memory_lines(const ProcessUsage& usage) {
          info_line("mem_fragmentation_ratio", with_decimals(ratio, 2));
 }
 
+std::string command_lines(const CommandStats& stats) {
+  std::string lines;
+  for (std::size_t row = 0; row < stats.by_command.size(); ++row) {
+    const auto& [calls, time, rejected, failed] = stats.by_command[row];
+    if (calls == 0 && rejected == 0) continue;
+    const std::int64_t usec = time.nanoseconds / 1000;
+    const double mean = calls == 0 ? 0 : static_cast<double>(usec) / static_cast<double>(calls);
+    lines += "cmdstat_" + std::string(commands()[row].name) + ":calls=" + std::to_string(calls) +
+             ",usec=" + std::to_string(usec) + ",usec_per_call=" + with_decimals(mean, 2) +
+             ",rejected_calls=" + std::to_string(rejected) +
+             ",failed_calls=" + std::to_string(failed) + "\r\n";
+  }
+  return lines;
+}
+
+std::string error_lines(const CommandStats& stats) {
+  std::string lines;
+  for (const auto& [code, count] : stats.by_error) {
+    lines += "errorstat_" + code + ":count=" + std::to_string(count) + "\r\n";
+  }
+  return lines;
+}
+
 std::string keyspace_line(const Bytes& bucket, std::uint64_t key_count) {
   return info_line(bucket.c_str(), "keys=" + std::to_string(key_count) + ",expires=0,avg_ttl=0");
 }
@@ -125,8 +148,8 @@ std::vector<std::pair<std::string, std::string>> info_sections(const Session& se
       {"Persistence", "loading:0\r\n"},
       {"Stats",
        info_line("total_connections_received", server.connections_accepted) +
-           info_line("total_commands_processed", server.commands) +
-           info_line("total_error_replies", server.errors) +
+           info_line("total_commands_processed", server.stats.call_count) +
+           info_line("total_error_replies", server.stats.error_count) +
            info_line("rejected_connections", status.counters["node.resp_connections_refused"]) +
            info_line("evicted_clients", server.connections_evicted) +
            info_line("keyspace_hits", server.lookups.hits) +
@@ -137,6 +160,8 @@ std::vector<std::pair<std::string, std::string>> info_sections(const Session& se
       {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
       {"CPU", info_line("used_cpu_sys", with_decimals(usage.system_seconds, 6)) +
                   info_line("used_cpu_user", with_decimals(usage.user_seconds, 6))},
+      {"Commandstats", command_lines(server.stats)},
+      {"Errorstats", error_lines(server.stats)},
       {"Cluster", "cluster_enabled:0\r\n"},
       {"Keyspace", keyspace_lines(session, status)},
   };
@@ -149,11 +174,13 @@ Task<> info(Call& call) {
   const auto sections = info_sections(call.session);
   for (const auto& section : sections) {
     const std::string name = lower_case(section.first);
-    const auto selects = [&name](const Bytes& word) {
-      return is_keyword(word, name) || is_keyword(word, "all") || is_keyword(word, "default") ||
-             is_keyword(word, "everything");
+    const bool is_default = name != "commandstats";
+    const auto selects = [&](const Bytes& word) {
+      return is_keyword(word, name) || is_keyword(word, "all") ||
+             (is_default && is_keyword(word, "default")) || is_keyword(word, "everything");
     };
-    if (call.arguments.size() > 1 && std::ranges::none_of(call.from(1), selects)) continue;
+    if (call.arguments.size() > 1 ? std::ranges::none_of(call.from(1), selects) : !is_default)
+      continue;
     text += (text.empty() ? "# " : "\r\n# ") + section.first + "\r\n" + section.second;
     if (name == "keyspace") text += co_await strong_keyspace_lines(call);
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/node/canary.h"
+#include "dynakv/node/resp/connection/client_filter.h"
 
 namespace dynakv::resp {
 namespace {
@@ -54,6 +55,13 @@ Bytes answer_peer(Server& server, BytesView request) {
       break;
     case PeerRequest::load_script:
       server.scripts.add(in.raw(in.left()));
+      break;
+    case PeerRequest::clients:
+      answer_client_request(server, in, out);
+      break;
+    case PeerRequest::count_served:
+      out.varint(server.failover.served(server.context.host.core()).count());
+      answer += server.address;
       break;
     case PeerRequest::flush_scripts:
       server.scripts.clear();

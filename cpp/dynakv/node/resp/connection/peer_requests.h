@@ -24,6 +24,10 @@ enum class PeerRequest : char {
   /// source
   load_script = 'l',
   flush_scripts = 'f',
+  /// See client_filter.h.
+  clients = 'k',
+  /// -> databases:varint address:byte*
+  count_served = 's',
 };
 
 inline Bytes peer_request(PeerRequest kind, BytesView content) {

@@ -224,6 +224,7 @@ void Pipeline::start_next() {
   Job& job = running_.back();
   running_key_count_ += job.keys.size();
   has_started_any_ = true;
+  if (job.command != nullptr && job.command->uses_data()) session_.has_used_data = true;
   if (job.request.kind == RespRequest::Kind::command) {
     if (job.keys.empty()) gather_sequence(job);
     job.task = run(job);
@@ -231,7 +232,7 @@ void Pipeline::start_next() {
   }
   job.reply.error(job.request.error);
   job.is_done = true;
-  ++session_.server.errors;
+  session_.server.stats.note_error(job.request.error);
   if (session_.batch) session_.batch->has_error = true;
   if (job.request.kind == RespRequest::Kind::malformed) discard_input();
 }
@@ -265,8 +266,9 @@ Task<> Pipeline::run(Job& job) {
     session_.is_closing = true;
   } catch (const std::exception& thrown) {
     release(job.reply.bytes);
-    job.reply.error("INDOUBT internal error; the connection is closed");
-    ++session_.server.errors;
+    constexpr BytesView kInternalError = "INDOUBT internal error; the connection is closed";
+    job.reply.error(kInternalError);
+    session_.server.stats.note_error(kInternalError);
     session_.is_closing = true;
     session_.server.context.problems.handle_connection_exception(session_.address, thrown.what());
   }

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "dynakv/base/hash.h"
 #include "dynakv/node/canary.h"
 #include "dynakv/node/resp/connection/peer_requests.h"
 
@@ -18,14 +19,29 @@ constexpr std::size_t kUnreadInputBytesMax = std::size_t{256} << 10;
 constexpr Duration kReplyStallTimeout = seconds(60);
 constexpr Duration kLoginTimeout = seconds(10);
 constexpr Duration kOutputCheckInterval = milliseconds(5);
+constexpr BytesView kRespAddressSetting = "resp_address";
+
+/// Each process counts from a point of its own, so IDs differ between nodes. They fit into a
+/// double.
+std::uint64_t first_client_id(const std::string& node, WallTime started_at) {
+  return hash64(node + " " + std::to_string(started_at.milliseconds)) >> 16;
+}
+
+std::string advertised_address(const std::string& bound, const std::string& node_address) {
+  if (!bound.starts_with("0.0.0.0:") && !bound.starts_with("[::]:")) return bound;
+  return node_address.substr(0, node_address.rfind(':')) + bound.substr(bound.rfind(':'));
+}
 
 }  // namespace
 
 RespFrontend::RespFrontend(const FrontendContext& context)
     : now_(context.platform.now),
-      server_{.context = {context.options, context.host, context.problems, *context.service},
+      server_{.context = {context.options, context.host, context.problems, *context.service,
+                          context.hot_keys},
               .started_at = now_().steady},
       is_encrypted_(context.tls != nullptr),
+      node_address_(context.node_address),
+      first_client_id_(first_client_id(context.options.name, now_().wall)),
       transport_(context.platform.make_transport(
           {.connection_count_max = resp::kConnectionCountMax + kRefusedConnectionCount,
            .unread_output_bytes_max = std::numeric_limits<std::size_t>::max(),
@@ -41,11 +57,31 @@ RespFrontend::RespFrontend(const FrontendContext& context)
 
 Result<std::string> RespFrontend::listen(const std::string& address, bool any_interface) {
   auto bound = transport_->listen(address, any_interface);
-  if (bound) server_.port = port_of(*bound);
+  if (!bound) return bound;
+  const std::string& configured = server_.context.options.resp_advertise;
+  server_.port = port_of(*bound);
+  server_.address = configured.empty() ? advertised_address(*bound, node_address_) : configured;
   return bound;
 }
 
+void RespFrontend::introduce(NodeSettings& settings) const {
+  settings.emplace_back(kRespAddressSetting, server_.address);
+}
+
+void RespFrontend::handle_peer_up(const NodeId& peer, const NodeSettings& settings) {
+  const auto at =
+      std::ranges::find(settings, kRespAddressSetting, &NodeSettings::value_type::first);
+  server_.failover.note_peer(server_.context.host.core(), peer,
+                             at != settings.end() ? at->second : "");
+}
+
+void RespFrontend::begin_stop() {
+  is_stopping_ = true;
+  for (const auto& [connection, client] : clients_) wake(connection);
+}
+
 void RespFrontend::handle_open(ConnectionId connection, bool) {
+  if (is_stopping_) return transport_->close(connection);
   if (transport_->connection_count() > resp::kConnectionCountMax &&
       !transport_->evict_unauthenticated()) {
     ++server_.connections_refused;
@@ -58,7 +94,7 @@ void RespFrontend::handle_open(ConnectionId connection, bool) {
   const Instant now = now_().steady;
   resp::Session session{.server = server_,
                         .caller = Caller(server_.context.service),
-                        .id = ++server_.connections_accepted,
+                        .id = first_client_id_ + ++server_.connections_accepted,
                         .address = transport_->remote_address(connection),
                         .connected_at = now,
                         .is_encrypted = is_encrypted_};
@@ -119,7 +155,37 @@ void RespFrontend::close_revoked_logins() {
   }
 }
 
+void RespFrontend::shed(const resp::Failover::Shedding& shedding) {
+  if (shedding.first.none() && shedding.again.none() && !shedding.is_leaving) return;
+  DataService& service = server_.context.service;
+  // In the order of their IDs, which the simulator relies on.
+  std::map<std::uint64_t, ConnectionId> chosen;
+  for (auto& [connection, client] : clients_) {
+    resp::Session& session = client.pipeline.session();
+    const auto database = static_cast<std::size_t>(session.database);
+    session.is_shed = session.is_shed || shedding.first[database];
+    const bool is_due = session.is_shed || shedding.is_leaving ||
+                        (shedding.again[database] && session.has_used_data);
+    if (is_due && !client.has_ended_input && !session.is_closing)
+      chosen.emplace(session.id, connection);
+  }
+  for (const auto& [id, connection] : chosen) {
+    resp::Pipeline& pipeline = clients_.at(connection).pipeline;
+    const resp::Session& session = pipeline.session();
+    if (session.is_worker) server_.worker_hosts.add(session.address, service.now().steady);
+    ++server_.connections_shed;
+    pipeline.close();
+    wake(connection);
+  }
+  // A retry after the outage could overwrite what the client has since written at another node.
+  for (int index = 0; index < resp::kDatabaseCount; ++index) {
+    if (shedding.first[static_cast<std::size_t>(index)])
+      service.give_up(resp::bucket_of_database(index));
+  }
+}
+
 void RespFrontend::serve() {
+  shed(server_.failover.follow(server_.context.service.now().steady, server_.context.host.core()));
   if (is_encrypted_ && logins_.follow(server_.context.service.layout())) close_revoked_logins();
   // A client that has more to do joins the end of the queue, so all take turns.
   for (std::size_t count = ready_.size(); count > 0; --count) {
@@ -156,6 +222,8 @@ void RespFrontend::advance(ConnectionId connection, Client& client) {
     ++server_.connections_evicted;
     disconnect(connection, client);
   }
+  if (pipeline.session().is_killed && !client.is_gone) disconnect(connection, client);
+  if (is_stopping_ && !client.has_ended_input) pipeline.close();
   client.is_ready = false;
   if (client.has_ended_input || client.is_gone) pipeline.end_input();
   const std::size_t room =
@@ -235,15 +303,17 @@ void RespFrontend::run_timers(Instant now) {
 
 Instant RespFrontend::next_timer() const {
   if (!ready_.empty()) return now_().steady;
-  return std::min(login_deadlines_.next(), wake_times_.next());
+  return std::min({login_deadlines_.next(), wake_times_.next(), server_.failover.next_timer()});
 }
 
 void RespFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const {
   counters["node.resp_port"] = server_.port;
   counters["node.resp_connections"] = clients_.size();
   counters["node.resp_blocked_clients"] = server_.blocked_count;
-  counters["node.resp_commands"] = server_.commands;
-  counters["node.resp_errors"] = server_.errors;
+  counters["node.resp_commands"] = server_.stats.call_count;
+  counters["node.resp_errors"] = server_.stats.error_count;
+  counters["node.resp_outage_errors"] = server_.stats.outage_count;
+  counters["node.resp_connections_shed"] = server_.connections_shed;
   counters["node.resp_connections_refused"] =
       server_.connections_refused + transport_->counters().refused_full;
   counters["node.resp_connections_evicted"] = server_.connections_evicted;

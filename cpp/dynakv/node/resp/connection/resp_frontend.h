@@ -34,6 +34,10 @@ class RespFrontend final : public Frontend, private TransportHandler {
   Instant next_timer() const override;
   std::size_t held_bytes() const override { return held_bytes_ + transport_->output_bytes(); }
   void add_to(std::map<std::string, std::uint64_t>& counters) const override;
+  void introduce(NodeSettings& settings) const override;
+  void handle_peer_up(const NodeId& peer, const NodeSettings& settings) override;
+  void begin_stop() override;
+  bool is_draining() const override { return !clients_.empty(); }
   void close() override { transport_->close_all(); }
 
  private:
@@ -68,11 +72,16 @@ class RespFrontend final : public Frontend, private TransportHandler {
   void follow_login(ConnectionId connection, Client& client);
   void disconnect(ConnectionId connection, Client& client);
   void close_revoked_logins();
+  void shed(const resp::Failover::Shedding& shedding);
   void evict_largest();
 
   const std::function<Now()> now_;
   resp::Server server_;
   const bool is_encrypted_;
+  const std::string node_address_;
+  /// The IDs of its clients begin after this.
+  const std::uint64_t first_client_id_;
+  bool is_stopping_ = false;
   LoginChanges logins_;
   std::unordered_map<ConnectionId, Client> clients_;
   std::deque<ConnectionId> ready_;

@@ -185,7 +185,7 @@ Task<> config(Call& call) {
   } else if (is_subcommand(call, "set", 4, kAnyCount)) {
     set_settings(call);
   } else if (is_subcommand(call, "resetstat", 2, 2)) {
-    server.commands = server.errors = 0;
+    server.stats = {};
     server.lookups = {};
     call.reply.ok();
   } else {
@@ -196,7 +196,7 @@ Task<> config(Call& call) {
 
 Task<> slowlog(Call& call) {
   constexpr std::int64_t kUsualCount = 10;
-  std::deque<SlowCommand>& slow = call.session.server.slow_commands;
+  std::deque<SlowCommand>& slow = call.session.server.slow_log.entries;
   RespWriter& reply = call.reply;
   if (is_subcommand(call, "len", 2, 2)) {
     reply.count(slow.size());
@@ -214,10 +214,14 @@ Task<> slowlog(Call& call) {
       reply.count(slow[i].id);
       reply.integer(slow[i].at.milliseconds / 1000);
       reply.integer(slow[i].took.nanoseconds / 1000);
-      reply.array(1);
-      reply.bulk(slow[i].name);
-      reply.bulk("");  // the client's address
-      reply.bulk("");  // and its name
+      const Caller& caller = call.session.caller;
+      const Bytes bucket = bucket_of_database(slow[i].database);
+      const bool is_shown =
+          check_right(caller.service().layout(), caller.proof, NeededRight{Right::read, bucket})
+              .has_value();
+      reply.bulks(std::span(slow[i].words).first(is_shown ? slow[i].words.size() : 1));
+      reply.bulk(is_shown ? slow[i].address : "");
+      reply.bulk(is_shown ? slow[i].client_name : "");
     }
   } else {
     throw unknown_subcommand(call);

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <exception>
 #include <functional>
 #include <map>
@@ -15,6 +14,8 @@
 #include "dynakv/node/frontend/caller.h"
 #include "dynakv/node/frontend/frontend.h"
 #include "dynakv/node/resp/command_table.h"
+#include "dynakv/node/resp/connection/command_stats.h"
+#include "dynakv/node/resp/connection/failover.h"
 #include "dynakv/node/resp/connection/resp_writer.h"
 #include "dynakv/node/resp/connection/worker_hosts.h"
 #include "dynakv/node/resp/execution/database.h"
@@ -32,25 +33,21 @@ using Arguments = std::vector<Bytes>;
 
 struct Session;
 
-/// Without its arguments, which every user could read otherwise.
-struct SlowCommand {
-  std::uint64_t id = 0;
-  WallTime at;
-  Duration took;
-  BytesView name;
-};
-
 /// What commands need of their node. It has no sockets, so a test can drive a connection.
 struct ServerContext {
   const NodeOptions& options;
   FrontendHost& host;
   ConnectionProblems& problems;
   DataService& service;
+  /// May be null.
+  HotKeys* hot_keys = nullptr;
 };
 
 struct Server {
   ServerContext context;
   std::uint64_t port = 0;
+  /// As clients are told it.
+  std::string address;
   Instant started_at;
   /// By ID.
   std::map<std::uint64_t, Session*> sessions;
@@ -59,6 +56,9 @@ struct Server {
   ScriptCache scripts;
   Broker broker;
   WorkerHosts worker_hosts;
+  Failover failover{context.options.resp_uses_local_quorum};
+  /// One CLIENT LIST at a time collects the clients of all nodes, which bounds its memory.
+  bool is_listing_clients = false;
   /// Connections whose command may be waiting for keys.
   std::uint64_t blocked_count = 0;
   /// See strong::KeyWait::rank.
@@ -66,12 +66,10 @@ struct Server {
   std::uint64_t connections_accepted = 0;
   std::uint64_t connections_refused = 0;
   std::uint64_t connections_evicted = 0;
-  std::uint64_t commands = 0;
-  std::uint64_t errors = 0;
+  std::uint64_t connections_shed = 0;
+  CommandStats stats;
   LookupCounts lookups;
-  /// The newest first.
-  std::deque<SlowCommand> slow_commands;
-  std::uint64_t slow_command_count = 0;
+  SlowLog slow_log;
   /// What CONFIG SET has stored; it has no effect.
   std::map<std::string, std::string> settings;
 };
@@ -118,6 +116,7 @@ struct Session {
 
   Server& server;
   Caller caller;
+  /// Unique in the cluster.
   std::uint64_t id = 0;
   std::string address;
   Instant connected_at;
@@ -125,6 +124,12 @@ struct Session {
   bool is_resp3 = false;
   /// It ends after the replies to the commands in flight.
   bool is_closing = false;
+  /// CLIENT KILL has named it.
+  bool is_killed = false;
+  /// Its database has lost its quorum here, so its commands are not retried.
+  bool is_shed = false;
+  /// It has sent a command on data.
+  bool has_used_data = false;
   /// It has run a blocking command; see worker_hosts.h.
   bool is_worker = false;
   int failed_login_count = 0;

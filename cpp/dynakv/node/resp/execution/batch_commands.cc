@@ -80,7 +80,9 @@ class BatchRunner {
     for (std::size_t i = 0; i < part.size(); ++i) {
       if (!errors[i].empty()) {
         execution_.reply.error(errors[i]);
+        session_.server.stats.note_rejected(part[i].command, errors[i]);
       } else if (replies && is_in_program(*part[i].command)) {
+        session_.server.stats.note_call(*part[i].command, {}, (*replies)[reply_count]);
         execution_.reply.bytes += (*replies)[reply_count++];
         has_written_ = has_written_ || part[i].command->has(kWrite);
         if (part[i].command->has(kAllDatabases)) co_await flush_others(database);
@@ -110,7 +112,6 @@ class BatchRunner {
       }
       co_await execution_.pacer.pace();
     }
-    session_.server.commands += sent.size();
     StrongExecutor executor(session_, database, session_.is_resp3);
     const Watches none;
     const Watches& checked = is_first_part_ ? watches_ : none;

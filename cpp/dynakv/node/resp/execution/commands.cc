@@ -15,11 +15,8 @@ namespace dynakv::resp {
 namespace {
 
 constexpr std::size_t kShownBytesMax = 128;
-constexpr std::size_t kSlowCommandCountMax = 128;
 /// Of the scripts in one program of a pipeline, about.
 constexpr std::size_t kSequenceScriptBytes = std::size_t{256} << 10;
-/// Redis's default, for a node without `slow_request`.
-constexpr Duration kSlowCommandTime = milliseconds(10);
 
 CommandError unknown_command(const Arguments& arguments) {
   const std::string name = printable(arguments.front(), kShownBytesMax);
@@ -65,7 +62,7 @@ void drop_worker_in_outage(Session& session, const RequestFailed& failed, bool i
   WorkerHosts& hosts = session.server.worker_hosts;
   if (!session.is_worker && !hosts.contains(session.address, now)) return;
   hosts.add(session.address, now);
-  ++session.server.errors;
+  session.server.stats.note_error(error_text(failed, {}));
   throw ConnectionDropped();
 }
 
@@ -103,14 +100,15 @@ void queue(Batch& batch, const Command* command, Arguments arguments) {
   batch.commands.push_back({command, std::move(arguments)});
 }
 
-void note_duration(Server& server, const Command& command, Instant begun) {
-  if (command.has(kBlocking)) return;
-  const Now now = server.context.service.now();
-  const Duration configured = server.context.options.slow_request;
-  if (now.steady - begun < (configured > Duration{} ? configured : kSlowCommandTime)) return;
-  server.slow_commands.push_front(
-      {server.slow_command_count++, now.wall, now.steady - begun, command.name});
-  if (server.slow_commands.size() > kSlowCommandCountMax) server.slow_commands.pop_back();
+/// Counts the commands of one program, which are as many as its replies.
+void note_program(Session& session, std::span<const QueuedCommand* const> commands,
+                  const ShortList<Bytes>& replies, Instant begun) {
+  const Duration took = session.caller.service().now().steady - begun;
+  for (std::size_t i = 0; i < replies.size(); ++i) {
+    session.server.stats.note_call(*commands[i]->command, took / std::ssize(replies), replies[i]);
+  }
+  const QueuedCommand& first = *commands.front();
+  session.server.slow_log.note(session, *first.command, first.arguments, took, replies.size() - 1);
 }
 
 void require_database(const Command& command, const Database& database) {
@@ -131,7 +129,6 @@ Task<> run_on_data(Session& session, const Database& database, const Command& co
   if (runs_as_program(command, database.kind())) {
     StrongExecutor executor(session, database, reply.is_resp3);
     const Bytes encoded = co_await executor.run(command, arguments);
-    session.server.errors += encoded.starts_with('-') ? 1 : 0;
     reply.bytes += encoded;
     co_return;
   }
@@ -171,6 +168,7 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
   const std::size_t reply_start = reply.bytes.size();
   const Instant begun = session.caller.service().now().steady;
   std::string error;
+  bool is_admitted = false;
   bool has_run = false;
   bool is_batch_repeatable = true;
   reply.is_resp3 = session.is_resp3;
@@ -182,17 +180,17 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
       reply.status("QUEUED");
       co_return;
     }
-    has_run = true;
+    is_admitted = true;
     if (session.batch) {
       is_batch_repeatable = std::ranges::all_of(session.batch->commands, is_queued_idempotent);
     }
-    ++session.server.commands;
     // The reply to a write must not fail once the write is applied.
     reply.bytes_max = command->has(kWrite) ? SIZE_MAX : kResponseBytesMax;
     const bool is_lookup = command->has(kRead) && command->has_keys();
     const Database database(session.caller, session.database, execution.pacer,
                             is_lookup ? &session.server.lookups : nullptr);
     require_rights(session.caller, database, *command, arguments);
+    has_run = true;
     if (command->has(kScript)) co_await attach_script(session, *command, arguments);
     const DatabaseKind kind = command->uses_data() ? database.kind() : DatabaseKind::eventual;
     if (kind != DatabaseKind::eventual && command->has(kBlocking)) {
@@ -218,13 +216,16 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
     drop_worker_in_outage(session, failed, is_repeatable && is_batch_repeatable);
     error = error_text(failed, command->group);
   }
-  if (has_run) note_duration(session.server, *command, begun);
-  if (error.empty()) co_return;
-  if (session.batch && !has_run) session.batch->has_error = true;
-  ++session.server.errors;
-  reply.bytes.resize(reply_start);
-  if (reply_start == 0) release(reply.bytes);
-  reply.error(error);
+  if (!error.empty()) {
+    if (session.batch && !is_admitted) session.batch->has_error = true;
+    reply.bytes.resize(reply_start);
+    if (reply_start == 0) release(reply.bytes);
+    reply.error(error);
+  }
+  if (!has_run) co_return session.server.stats.note_rejected(command, error);
+  const Duration took = session.caller.service().now().steady - begun;
+  session.server.stats.note_call(*command, took, BytesView(reply.bytes).substr(reply_start));
+  session.server.slow_log.note(session, *command, arguments, took);
 }
 
 bool joins_sequence(const Session& session, const Command* command, std::size_t argument_count) {
@@ -251,8 +252,6 @@ Task<std::string> prepare(Session& session, const Database& database, QueuedComm
 Task<> execute_sequence(Execution execution, std::vector<QueuedCommand> commands) {
   Session& session = execution.session;
   const Database database(session.caller, session.database, execution.pacer);
-  const Instant begun = session.caller.service().now().steady;
-  session.server.commands += commands.size();
   std::vector<const QueuedCommand*> prepared;
   Pacer::Charge charge(execution.pacer);
   for (std::size_t next = 0, bytes = 0; next < commands.size(); bytes = 0) {
@@ -264,11 +263,10 @@ Task<> execute_sequence(Execution execution, std::vector<QueuedCommand> commands
       if (queued.command->has(kScript)) charge.set(bytes += queued.arguments[1].size());
     }
     for (std::span rest(prepared); !rest.empty();) {
+      const Instant begun = session.caller.service().now().steady;
       const ShortList<Bytes> replies = co_await run_or_refuse(session, database, rest);
-      for (const Bytes& reply : replies) {
-        session.server.errors += reply.starts_with('-') ? 1 : 0;
-        execution.reply.bytes += reply;
-      }
+      note_program(session, rest, replies, begun);
+      for (const Bytes& reply : replies) execution.reply.bytes += reply;
       rest = rest.subspan(replies.size());
       if (!rest.empty() || next < commands.size()) co_await execution.pacer.pace();
     }
@@ -276,10 +274,9 @@ Task<> execute_sequence(Execution execution, std::vector<QueuedCommand> commands
       commands[static_cast<std::size_t>(done - commands.data())].arguments = {};
     }
     if (error.empty()) continue;
-    ++session.server.errors;
+    session.server.stats.note_rejected(commands[next - 1].command, error);
     execution.reply.error(error);
   }
-  note_duration(session.server, *commands.front().command, begun);
 }
 
 Task<Bytes> ask(Session& session, const Database& database, ArgumentViews arguments) {

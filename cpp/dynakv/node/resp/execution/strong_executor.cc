@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/domain/strong/receipts.h"
+#include "dynakv/node/observe/hot_keys.h"
 #include "dynakv/node/resp/connection/peer_requests.h"
 #include "dynakv/node/resp/data/stream_arguments.h"
 #include "dynakv/node/resp/execution/program_runner.h"
@@ -96,6 +97,11 @@ void StrongExecutor::add(const Command& command, std::span<const BytesView> argu
   program_.commands.emplace_back(arguments.begin(), arguments.end());
   writes_ = writes_ || command.has(kWrite);
   runs_scripts_ = runs_scripts_ || command.has(kScript);
+  HotKeys* hot_keys = session_.server.context.hot_keys;
+  if (hot_keys == nullptr || !command.has_keys() || !hot_keys->samples()) return;
+  if (const ArgumentViews keys = command.keys_in(arguments); !keys.empty()) {
+    hot_keys->add(session_.caller.service().now().steady, database_.bucket(), keys.front());
+  }
 }
 
 Task<Bytes> StrongExecutor::run(const Command& command, std::span<const BytesView> arguments) {
@@ -159,11 +165,11 @@ Task<ProgramResult> StrongExecutor::send(ProgramMode mode, strong::KeyWait wait)
     const auto* failed = get_if<ErrorReply>(&outcomes.front());
     const bool may_repeat = failed != nullptr && error_is_retryable(failed->error.code) &&
                             !failed->in_doubt && failed->error.code != ErrorCode::disk_full &&
-                            !is_last_attempt;
+                            !is_last_attempt && !session_.is_shed;
     if (may_repeat && service.now().steady + kRefusalBackoff * 2 < deadline) {
       co_await service.pause(kRefusalBackoff);
       co_await database_.pacer().pace();
-      if (!has_wait_ended(session_)) continue;
+      if (!has_wait_ended(session_) && !session_.is_shed) continue;
     }
     const Bytes& encoded = reply_or_throw<WriteReply>(outcomes.front()).result;
     // The wait was cancelled.
@@ -173,6 +179,7 @@ Task<ProgramResult> StrongExecutor::send(ProgramMode mode, strong::KeyWait wait)
           .bucket = database_.bucket(), .kind = WriteKind::program, .value = encode_program({})});
     }
     has_run_ = true;
+    session_.server.failover.note_served(database_.index());
     ProgramResult result = decode_program_result(encoded);
     const std::size_t count = program_.commands.size();
     if (result.status == ProgramStatus::done && result.replies.size() != count &&

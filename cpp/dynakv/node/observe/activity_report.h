@@ -1,0 +1,28 @@
+// Answers the questions of clients and other nodes about this node's databases and hot keys.
+#pragma once
+
+#include <vector>
+
+#include "dynakv/node/observe/hot_keys.h"
+#include "dynakv/protocol/core/node_core.h"
+#include "dynakv/protocol/messages/rights.h"
+#include "dynakv/protocol/messages/status_messages.h"
+
+namespace dynakv {
+
+/// It omits the buckets that the client may not read.
+StatusReply activity_reply(const NodeCore& core, std::vector<HotKey> hot_keys,
+                           const ClientProof& proof);
+
+/// The payload of a PeerCall that asks for encode_replicas().
+inline constexpr BytesView kReplicasCall = "D";
+
+struct NamedReplicas {
+  Bytes node;
+  std::vector<DatabaseReplica> replicas;
+};
+/// name:string (bucket:string stamp:varint key_count:varint is_proposer:varint is_lagging:varint)*
+Bytes encode_replicas(const NodeCore& core);
+NamedReplicas decode_replicas(BytesView encoded);
+
+}  // namespace dynakv

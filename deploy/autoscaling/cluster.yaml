@@ -1,0 +1,234 @@
+# A cluster of 3 to 12 nodes and its controller; see docs/operations/scaling.md.
+#
+# Neither the DynaKVCluster nor the StatefulSet states a count, so applying this again keeps it.
+apiVersion: scaling.dynakv.internal/v1
+kind: DynaKVCluster
+metadata:
+  name: dynakv
+  namespace: dynakv
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: dynakv
+  namespace: dynakv
+data:
+  node.toml: |
+    data_dir = "/var/lib/dynakv/data"
+    listen = "0.0.0.0:7400"
+    http = "0.0.0.0:7480"
+    http_api = true
+    resp = "0.0.0.0:6379"
+    resp_consistency = "strong"
+    log_format = "json"
+    allow_spares = true
+
+    [members]
+    dynakv-0 = "dynakv-0.dynakv.dynakv.svc:7400"
+    dynakv-1 = "dynakv-1.dynakv.dynakv.svc:7400"
+    dynakv-2 = "dynakv-2.dynakv.dynakv.svc:7400"
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: dynakv
+  namespace: dynakv
+spec:
+  clusterIP: None
+  # Nodes must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: {app: dynakv}
+  ports:
+    - {name: dynakv, port: 7400}
+    - {name: http, port: 7480}
+---
+# For clients of the Redis protocol and the HTTP API; it balances over the ready nodes.
+# These clients verify the Service's name, so each node's certificate must list it.
+apiVersion: v1
+kind: Service
+metadata:
+  name: dynakv-clients
+  namespace: dynakv
+spec:
+  selector: {app: dynakv}
+  ports:
+    - {name: resp, port: 6379}
+    - {name: http, port: 7480}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: dynakv
+  namespace: dynakv
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: dynakv}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: dynakv
+  namespace: dynakv
+spec:
+  serviceName: dynakv
+  # No pod of a new cluster is ready until all initial members have connected.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app: dynakv}
+  template:
+    metadata:
+      labels: {app: dynakv}
+    spec:
+      # On shutdown, a node first replicates the writes that only it holds.
+      terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      securityContext: {runAsNonRoot: true, runAsUser: 7400, runAsGroup: 7400, fsGroup: 7400}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: dynakv}
+      containers:
+        - name: dynakv
+          image: dynakv
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # Used by `serve` and by commands run with `kubectl exec`.
+            - {name: DYNAKV_TLS, value: /tls}
+          args:
+            - serve
+            - --name=$(POD_NAME)
+            - --config=/etc/dynakv/node.toml
+            - --advertise=$(POD_NAME).dynakv.dynakv.svc:7400
+          ports:
+            - {name: dynakv, containerPort: 7400}
+            - {name: http, containerPort: 7480}
+            - {name: resp, containerPort: 6379}
+          # The port requires a client certificate, which an httpGet probe cannot present.
+          readinessProbe:
+            periodSeconds: 5
+            timeoutSeconds: 3
+            exec:
+              command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
+                --key tls.key https://$POD_NAME:7480/health/ready']
+          livenessProbe:
+            initialDelaySeconds: 30
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+            exec:
+              command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
+                --key tls.key https://$POD_NAME:7480/health/live']
+          resources:
+            requests: {cpu: "1", memory: 1Gi}
+            limits: {memory: 2Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/dynakv}
+            - {name: config, readOnly: true, mountPath: /etc/dynakv}
+            # Only this pod's own files are mounted. They are mounted one by one: a mounted
+            # directory would become empty when a Secret changes. Renewal needs a rolling restart.
+            - {name: tls, readOnly: true, mountPath: /tls/ca.crt, subPath: ca.crt}
+            - {name: tls, readOnly: true, mountPath: /tls/tls.crt, subPathExpr: $(POD_NAME).crt}
+            - {name: tls, readOnly: true, mountPath: /tls/tls.key, subPathExpr: $(POD_NAME).key}
+      volumes:
+        - name: tls
+          secret: {secretName: dynakv-nodes, defaultMode: 0440}
+        - name: config
+          configMap: {name: dynakv}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: dynakv-controller
+  namespace: dynakv
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: dynakv-controller
+  namespace: dynakv
+rules:
+  - apiGroups: [scaling.dynakv.internal]
+    resources: [dynakvclusters]
+    resourceNames: [dynakv]
+    verbs: [get]
+  - apiGroups: [scaling.dynakv.internal]
+    resources: [dynakvclusters/status]
+    resourceNames: [dynakv]
+    verbs: [patch]
+  - apiGroups: [apps]
+    resources: [statefulsets/scale]
+    resourceNames: [dynakv]
+    verbs: [get, patch]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
+  # Not those of the initial members.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    resourceNames: [data-dynakv-3, data-dynakv-4, data-dynakv-5, data-dynakv-6, data-dynakv-7,
+      data-dynakv-8, data-dynakv-9, data-dynakv-10, data-dynakv-11]
+    verbs: [get, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: dynakv-controller
+  namespace: dynakv
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: dynakv-controller}
+subjects:
+  - {kind: ServiceAccount, name: dynakv-controller}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: dynakv-controller
+  namespace: dynakv
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector:
+    matchLabels: {app: dynakv-controller}
+  template:
+    metadata:
+      labels: {app: dynakv-controller}
+    spec:
+      serviceAccountName: dynakv-controller
+      securityContext: {runAsNonRoot: true, runAsUser: 7400, runAsGroup: 7400, fsGroup: 7400}
+      containers:
+        - name: controller
+          image: dynakv
+          env:
+            - {name: DYNAKV_TLS, value: /tls}
+          args:
+            - controller
+            - --at=dynakv-0.dynakv.dynakv.svc:7400
+            - --cooldown=120
+          resources:
+            requests: {cpu: 50m, memory: 256Mi}
+            limits: {memory: 512Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: tls, readOnly: true, mountPath: /tls}
+      volumes:
+        - name: tls
+          secret: {secretName: dynakv-controller, defaultMode: 0440}

@@ -1,0 +1,114 @@
+"""The cluster's strong databases and busiest keys, combined from the reports of its members."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from dynakv._admin.bucket_changes import Steps
+from dynakv._common.exceptions import DynakvError
+from dynakv._common.reading import by_name, readable
+from dynakv._core import Layout
+
+
+@dataclass(frozen=True, slots=True)
+class DatabaseStatus:
+    """The state of a single-partition bucket, such as a strong Redis database.
+
+    Attributes
+    ----------
+    name : str
+    proposer : str or None
+        The owner that orders its commands, or that would order the next. None without a majority.
+    keys : int
+        The number of its keys.
+    owners : tuple of str
+    lagging : tuple of str
+        The owners that have missed writes, reach no majority, or did not respond.
+    """
+
+    name: str
+    proposer: str | None
+    keys: int
+    owners: tuple[str, ...]
+    lagging: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class HotKey:
+    """A key that clients have used often in the last ten seconds.
+
+    Attributes
+    ----------
+    bucket : str
+    key : bytes
+        Its first 256 bytes. For the items of a collection, the partition key.
+    rate : float
+        The requests per second, estimated from samples. A client that reads from several owners
+        itself sends a request to each.
+    """
+
+    bucket: str
+    key: bytes
+    rate: float
+
+
+@dataclass(frozen=True, slots=True)
+class Activity:
+    """The result of `Admin.activity`.
+
+    Attributes
+    ----------
+    databases : tuple of DatabaseStatus
+        Those of which some owner has responded, at most 64.
+    hot_keys : tuple of HotKey
+        The busiest first.
+    """
+
+    databases: tuple[DatabaseStatus, ...]
+    hot_keys: tuple[HotKey, ...]
+
+
+class _Replica(NamedTuple):
+    """The greatest is the proposer's."""
+
+    is_current: bool
+    is_proposer: bool
+    stamp: int
+    keys: int
+
+
+def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
+    """Ask all members. Those of earlier releases report nothing, and do not count as lagging."""
+    layout = latest()
+    ids = [member.id for member in layout.members]
+    batch = yield lambda native, timeout, tag: native.activity(ids, timeout, tag)
+    replicas: defaultdict[bytes, dict[str, _Replica]] = defaultdict(dict)
+    per_minute: Counter[tuple[bytes, bytes]] = Counter()
+    down = set()
+    for member, answer in zip(layout.members, batch.take_statuses(), strict=True):
+        if isinstance(answer, DynakvError):
+            down.add(member.name)
+            continue
+        reported, sampled = answer.get("activity", ([], []))
+        for bucket, stamp, keys, is_proposer, is_lagging in reported:
+            replicas[bucket][member.name] = _Replica(not is_lagging, is_proposer, stamp, keys)
+        per_minute.update({(bucket, key): rate for bucket, key, rate in sampled})
+    databases = (_database(latest(), bucket, held, down) for bucket, held in replicas.items())
+    return Activity(
+        tuple(sorted(databases, key=lambda database: by_name(database.name))),
+        tuple(HotKey(readable(b), key, rate / 60) for (b, key), rate in per_minute.most_common()),
+    )
+
+
+def _database(
+    layout: Layout, bucket: bytes, held: dict[str, _Replica], down: set[str]
+) -> DatabaseStatus:
+    owners = tuple(layout.owners(b"any", bucket))
+    best = max((name for name in (*owners, *held) if name in held), key=held.__getitem__)
+    behind = down | {name for name, replica in held.items() if not replica.is_current}
+    lagging = tuple(name for name in owners if name in behind)
+    proposer = None if best in behind else best
+    return DatabaseStatus(readable(bucket), proposer, held[best].keys, owners, lagging)

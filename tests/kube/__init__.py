@@ -1,0 +1,1 @@
+"""A Kubernetes control plane on loopback, for tests/py/server/test_kubernetes.py."""

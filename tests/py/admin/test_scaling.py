@@ -1,0 +1,195 @@
+"""The scaling controller, on simulated nodes."""
+
+import random
+from dataclasses import replace
+
+import dynakv
+import pytest
+from dynakv.scaling import Controller
+
+
+class Killed(Exception):
+    pass
+
+
+class SimPlatform:
+    """Fails the test if a member is stopped, or the volume of a running node is deleted."""
+
+    prefix = "n"
+
+    def __init__(self, sim):
+        self.sim, self.count, self.marked, self.deleted = sim, len(sim.nodes), set(), []
+        self.kills = lambda: False
+
+    def _acted(self):
+        if self.kills():
+            raise Killed
+
+    def _owns_slots(self, number):
+        return self.sim.layout.slots_owned().get(f"n{number}", 0) > 0
+
+    def node_count(self):
+        return self.count
+
+    def set_node_count(self, count):
+        for number in range(self.count, count):
+            self.sim.restart(number) if number < len(self.sim.nodes) else self.sim.add_node()
+        for number in range(count, self.count):
+            assert not self._owns_slots(number)
+            self.sim.crash(number)
+        self.count = count
+        self._acted()
+
+    def is_stopped(self, number):
+        return number >= self.count
+
+    def mark_volume(self, number):
+        self.marked.add(number)
+        self._acted()
+
+    def has_marked_volume(self, number):
+        return number in self.marked
+
+    def delete_volume(self, number):
+        assert self.is_stopped(number)
+        assert f"n{number}" not in {member.name for member in self.sim.layout.members}
+        self.sim.wipe(number)
+        self.marked.remove(number)
+        self.deleted.append(number)
+        self._acted()
+
+
+class Scaled:
+    def __init__(self, nodes=3, seed=1, **options):
+        buckets = {"db": {"conflict": "strong", "single_partition": True}}
+        self.sim = dynakv.Simulation(nodes, seed=seed, buckets=buckets, **options)
+        self.platform, self.kv = SimPlatform(self.sim), self.sim.client()
+        self.written, self.errors = [], []
+        self.restart()
+
+    def restart(self):
+        admin = self.sim.client("controller").admin
+        self.controller = Controller(admin, self.platform, clock=self.sim.time)
+
+    def step(self, desired):
+        for bucket in ("default", "db"):
+            key = f"k{len(self.written) + len(self.errors)}"
+            try:
+                self.kv.bucket(bucket).put(key, key.encode() * 500)
+                self.written.append((bucket, key))
+            except dynakv.DynakvError as error:
+                self.errors.append(error)
+        self.sim.run_for(1)
+        try:
+            return self.controller.step(desired)
+        except Killed:
+            self.restart()
+            return self.step(desired)
+
+    def run(self, desired, until="steady"):
+        for _ in range(400):
+            if (progress := self.step(desired)).state == until:
+                return progress
+        pytest.fail(f"stuck: {progress}")
+
+    def check(self, count):
+        assert (
+            self.run(count).members == self.platform.count == len(self.sim.layout.members) == count
+        )
+        for bucket, key in self.written:
+            assert set(self.kv.bucket(bucket).get(key, timeout=20).values) == {key.encode() * 500}
+
+
+def test_it_grows_shrinks_and_grows_again_although_it_is_killed_after_each_action():
+    scaled = Scaled()
+    scaled.platform.kills = iter([True, False] * 100).__next__
+    for count in (5, 3, 4):
+        scaled.check(count)
+    assert (scaled.platform.deleted, scaled.errors) == ([4, 3], [])
+
+
+@pytest.mark.parametrize(
+    ("first", "state"), [(5, "starting"), (5, "moving"), (3, "moving"), (3, "stopping")]
+)
+def test_a_count_can_be_reversed_in_each_state(first, state):
+    scaled = Scaled(4)
+    scaled.run(first, until=state)
+    scaled.check(4)
+    assert scaled.errors == []
+
+
+def test_it_waits_while_a_member_is_down_and_never_removes_it():
+    scaled = Scaled(4)
+    scaled.sim.crash(3)
+    scaled.sim.run_for(600)
+    assert scaled.step(3).message == scaled.step(5).message == "not responding: n3"
+    assert (scaled.platform.count, scaled.sim.layout.version) == (4, 1)
+    scaled.sim.restart(3)
+    scaled.check(3)
+
+
+def test_it_keeps_as_many_members_as_the_largest_n():
+    progress = Scaled(5, n=4).run(0, until="waiting")
+    assert (progress.members, "n=4" in progress.message) == (4, True)
+
+
+def test_it_waits_if_the_data_would_not_fit(monkeypatch):
+    scaled, plan = Scaled(4), dynakv.Admin.plan
+    # Simulated nodes do not report their disks.
+    disks = (dynakv.DiskUse("n0", total=100, before=80, after=99, peak=99, limit=90),)
+    monkeypatch.setattr(
+        dynakv.Admin, "plan", lambda *it, **how: replace(plan(*it, **how), disk_use=disks)
+    )
+    assert "would not fit: n0 receives" in scaled.run(3, until="waiting").message
+    assert (scaled.sim.layout.version, scaled.platform.marked) == (1, set())
+
+
+def test_a_node_that_does_not_start_holds_up_only_the_later_ones():
+    scaled = Scaled()
+    scaled.run(6, until="starting")
+    scaled.sim.crash(4)
+    progress = scaled.run(6, until="waiting")
+    assert (progress.members, progress.message.partition(";")[0]) == (
+        4,
+        "n4 has not reached all members",
+    )
+
+
+def test_it_leaves_alone_what_an_operator_has_removed():
+    scaled = Scaled(5)
+    admin = scaled.kv.admin
+    admin.commit(admin.plan(leave=["n4"]))
+    scaled.check(4)
+    admin.commit(admin.plan(leave=["n1"]))
+    scaled.sim.run_for(60)
+    assert (
+        "include n3 and lack n1" in scaled.run(3, until="waiting").message + scaled.step(3).message
+    )
+    assert (scaled.platform.count, scaled.platform.deleted) == (4, [])
+
+
+@pytest.mark.parametrize(
+    "seed", [1, *(pytest.param(it, marks=pytest.mark.extended) for it in range(2, 31))]
+)
+def test_no_write_is_lost_under_faults_kills_and_changing_counts(seed, request):
+    print(f"replay: pytest '{request.node.nodeid}'")
+    draw, scaled = random.Random(seed), Scaled(seed=seed)
+    scaled.platform.kills = lambda: draw.random() < 0.3
+    scaled.sim.start_faults()
+    for _ in range(10):
+        desired = draw.randint(3, 7)
+        for _ in range(draw.randint(1, 15)):
+            scaled.step(desired)
+    scaled.sim.stop_faults()
+    scaled.sim.run_for(30)
+    assert scaled.sim.layout.version > 1
+    scaled.check(4)
+
+
+@pytest.mark.extended
+def test_it_grows_from_ten_nodes_to_a_hundred():
+    scaled = Scaled(10)
+    for _ in range(20):
+        scaled.step(10)
+    scaled.check(100)
+    assert scaled.errors == []

@@ -1,0 +1,142 @@
+"""Nodes answer as Sentinels, and send their clients away when they cannot serve them."""
+
+import http.client
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, suppress
+
+import dynakv
+import pytest
+
+from tests.resp_client import RespClient, host_and_port, plain
+
+redis = pytest.importorskip("redis")
+STRONG = {"conflict": "strong", "single_partition": True}
+
+
+def master_at(address, name="mymaster"):
+    with suppress(ConnectionError), RespClient(address) as client:
+        return b":".join(client.value("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name) or []).decode()
+
+
+def health(cluster, page, node=0):
+    with closing(http.client.HTTPConnection(cluster.http_addresses[node], timeout=30)) as probe:
+        probe.request("GET", f"/health/{page}")
+        return probe.getresponse().status
+
+
+def three_nodes(**buckets):
+    return dynakv.LocalCluster(3, storage="memory", resp=True, http_api=True, buckets=buckets)
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_each_node_names_itself_and_lists_the_others(served_strong, protocol):
+    first, *others = map(host_and_port, served_strong.resp_addresses)
+    sentinel = redis.Sentinel(
+        [first], min_other_sentinels=3, sentinel_kwargs={"protocol": protocol}
+    )
+    with sentinel.sentinels[0] as asked:
+        assert sentinel.discover_master("mymaster") == first
+        assert sentinel.discover_slaves("mymaster") == []
+        listed = asked.execute_command("SENTINEL SENTINELS", "mymaster")
+        assert {(it["ip"], it["port"]) for it in listed} == set(others)
+
+
+def test_wrong_questions_get_the_replies_of_redis(strong):
+    assert strong("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "other") == ("*", b"-1")
+    for word in ("MASTER", "SENTINELS", "REPLICAS", "CKQUORUM"):
+        assert strong("SENTINEL", word, "mymaster")[0] != "-"
+        assert strong("SENTINEL", word, "other") == ("-", b"ERR No such master with that name")
+        assert b"wrong number" in strong("SENTINEL", word)[1]
+    assert b"does not support" in strong("SENTINEL", "FAILOVER", "mymaster")[1]
+
+
+@pytest.mark.parametrize(
+    ("given", "told"), [("db.example:1", "db.example:1"), ("[::1]:7", "::1:7")]
+)
+def test_the_name_and_the_address_are_settings(given, told):
+    settings = {"resp": True, "resp_service_name": "jobs", "resp_advertise": given}
+    with dynakv.LocalCluster(1, n=1, storage="memory", **settings) as cluster:
+        assert [master_at(cluster.resp_addresses[0], it) for it in ("jobs", "mymaster")] == [
+            told,
+            "",
+        ]
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [{"resp_advertise": "0.0.0.0:1"}, {"resp_advertise": "h:0"}, {"resp_service_name": ""}],
+)
+def test_unusable_settings_are_refused(setting):
+    with pytest.raises(dynakv.ConfigError, match=next(iter(setting))):
+        dynakv.NodeConfig(storage="memory", **setting)
+
+
+@pytest.mark.slow
+def test_a_cut_off_node_answers_then_closes_and_retries_nothing_later(wait_until):
+    with three_nodes(db0=STRONG) as cluster, ExitStack() as stack:
+        own, *others = cluster.resp_addresses
+        idle, writer, waiter, subscriber = (stack.enter_context(RespClient(own)) for _ in range(4))
+        writer.value("SET", "k", "first")
+        subscriber.value("SUBSCRIBE", "news")
+        waiter.send("BLPOP", "jobs", 0)
+        cluster.partition([0], [1, 2])
+        assert writer("APPEND", "k", "+stale")[1].startswith((b"INDOUBT", b"TRYAGAIN"))
+        for client in (idle, writer, waiter, subscriber):
+            with pytest.raises(ConnectionError):
+                client.read()
+        assert master_at(own) in others
+        assert (health(cluster, "ready"), health(cluster, "live"), health(cluster, "ready", 1)) == (
+            503,
+            200,
+            200,
+        )
+        moved = stack.enter_context(RespClient(master_at(own)))
+        moved.value("SET", "k", "second")
+        cluster.heal()
+        wait_until(lambda: master_at(own) == own and health(cluster, "ready") == 200, timeout_s=60)
+        assert stack.enter_context(RespClient(own)).value("GET", "k") == b"second"
+
+
+@pytest.mark.slow
+def test_a_lone_node_goes_on_serving_what_needs_no_other():
+    with three_nodes(db0=STRONG, db1={"conflict": "crdt", "w": 1}) as cluster:
+        own = cluster.resp_addresses[0]
+        with RespClient(own) as strong, RespClient(own) as eventual:
+            eventual.value("SELECT", 1)
+            cluster.kill(1)
+            cluster.kill(2)
+            with pytest.raises(ConnectionError):
+                strong.read()
+            assert (eventual.value("SET", "k", "v"), health(cluster, "ready")) == (b"OK", 200)
+
+
+def test_a_database_that_no_node_can_serve_sends_no_client_to_a_dead_node(wait_until):
+    with three_nodes(db0=STRONG, db1=STRONG | {"n": 1}) as cluster:
+        owner = int(cluster.layout().owners(b"k", b"db1")[0][1:])
+        other = cluster.resp_addresses[owner - 1]
+        cluster.kill(owner)
+        with RespClient(other) as client:
+            wait_until(lambda: client("SENTINEL", "CKQUORUM", "mymaster")[0] == "-", timeout_s=60)
+        wait_until(lambda: master_at(other) == other)
+
+
+@pytest.mark.slow
+def test_a_graceful_stop_loses_no_popped_element(wait_until):
+    def consume(address):
+        with suppress(ConnectionError), RespClient(address) as client:
+            while True:
+                popped.append(int(client.value("BLPOP", "jobs", 0)[1]))
+
+    popped, count = [], 20_000
+    with ThreadPoolExecutor(16) as pool, three_nodes(db0=STRONG) as cluster:
+        first, own, last = (int(it[1:]) for it in cluster.layout().owners(b"k", b"db0"))
+        with RespClient(cluster.resp_addresses[last]) as observer:
+            observer.value("RPUSH", "jobs", *range(count))
+            cluster.delay(own, first, 0.02)
+            consumers = [pool.submit(consume, cluster.resp_addresses[own]) for _ in range(16)]
+            wait_until(lambda: len(popped) > 100, timeout_s=60)
+            cluster.nodes[own].stop()
+            for consumer in consumers:
+                consumer.result()
+            left = map(int, plain(observer("LRANGE", "jobs", 0, -1)))
+    assert sorted([*popped, *left]) == list(range(count))

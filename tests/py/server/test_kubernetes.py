@@ -1,0 +1,161 @@
+"""deploy/autoscaling on a real control plane, installed as the manual says."""
+
+import re
+import shutil
+import subprocess
+import sys
+import threading
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(ROOT))
+
+from tests.kube.control_plane import ControlPlane  # noqa: E402
+from tests.kube.kubelet import Kubelet  # noqa: E402
+
+pytestmark = pytest.mark.extended
+CONTROLLER = "system:serviceaccount:dynakv:dynakv-controller"
+
+
+class Deployment:
+    def __init__(self, stack, machines):
+        self._machines, self.directory = machines, machines.directory
+        first = machines.port("control plane")
+        self.plane = ControlPlane(stack, self.directory, range(first, first + 3), machines.wait)
+        self.kubelet, self.kubectl = Kubelet(self.plane, machines), self.plane.kubectl
+        self._install()
+        self.plane.start_controllers()
+        self.kv, self.written = None, {}
+        self.reach(3)
+        self.kv = stack.enter_context(
+            machines.connect("dynakv-0", tls=self.directory / "certs/controller")
+        )
+
+    def _install(self):
+        manifest = (
+            shutil.copytree(ROOT / "deploy", self.directory / "deploy") / "autoscaling/cluster.yaml"
+        )
+        manifest.write_text(manifest.read_text().replace("--cooldown=120", "--cooldown=5"))
+        page = (ROOT / "docs/operations/scaling.md").read_text()
+        commands = re.search(r"### Installation.*?```console\n(.*?)```", page, re.DOTALL)[1]
+        script = 'dynakv() { "$0" -m dynakv "$@"; }\n' + re.sub(r"(?m)^\$ ", "", commands)
+        subprocess.run(
+            ["bash", "-ec", script, sys.executable],
+            cwd=self.directory,
+            env=self.plane.environment(),
+            check=True,
+        )
+
+    def wait(self, condition, what=""):
+        def holds():
+            self.kubelet.sync()
+            if self.kv is not None:
+                key = b"%d" % len(self.written)
+                self.kv.put(key, self.written.setdefault(key, key * 5000))
+            return condition() or threading.Event().wait(0.2)
+
+        self._machines.wait(holds, what, 240)
+
+    def status(self):
+        resource = self.plane.get("dynakvcluster/dynakv")
+        status = resource.get("status", {})
+        return (
+            status if status.get("observedGeneration") == resource["metadata"]["generation"] else {}
+        )
+
+    def reach(self, count, state="steady"):
+        self.wait(
+            lambda: self.status().items() >= {"replicas": count, "state": state}.items(),
+            f"{count} {state}",
+        )
+
+    def scale(self, count):
+        self.kubectl("scale", "dynakvcluster/dynakv", f"--replicas={count}")
+
+    def kill_controller(self):
+        self._machines.kill(*(name for name in self._machines.processes if "controller" in name))
+
+    def check_data(self):
+        assert {it.key: set(it.values) for it in self.kv.scan()} == {
+            key: {value} for key, value in self.written.items()
+        }
+
+
+@pytest.fixture
+def deployment(machines):
+    if not shutil.which("kube-apiserver"):
+        pytest.skip("./dev test --stage kubernetes installs Kubernetes")
+    with ExitStack() as stack:
+        yield Deployment(stack, machines)
+
+
+def test_kubectl_scale_moves_the_data_before_a_pod_stops(deployment):
+    deployment.scale(6)
+    deployment.reach(6)
+    deployment.kubectl("apply", "-f", deployment.directory / "deploy/autoscaling/cluster.yaml")
+    assert [
+        it["spec"]["replicas"] for it in deployment.plane.get("dynakvcluster,sts")["items"]
+    ] == [6, 6]
+    deployment.scale(3)
+    deployment.reach(6, "moving")
+    deployment.kill_controller()
+    deployment.reach(5, "stopping")
+    deployment.kill_controller()
+    deployment.reach(3, "stopping")
+    deployment.scale(4)
+    deployment.reach(4)
+    assert deployment.kubelet.events == [
+        event for it in (5, 4, 3) for event in (f"stopped dynakv-{it}", f"deleted data-dynakv-{it}")
+    ]
+    deployment.check_data()
+
+
+def test_an_autoscaler_sets_the_count_and_a_lost_pod_removes_no_member(deployment):
+    def autoscaler_says(reason):
+        return lambda: reason in str(deployment.plane.get("hpa/dynakv")["status"])
+
+    deployment.kubectl("apply", "-f", ROOT / "deploy/autoscaling/autoscaler.yaml")
+    # With a selector it asks for metrics, and there is no server for them.
+    deployment.wait(autoscaler_says("FailedGetResourceMetric"))
+    deployment.kubectl("patch", "hpa/dynakv", '-p={"spec": {"minReplicas": 4}}')
+    deployment.wait(autoscaler_says("InvalidSelector"))
+    deployment.reach(4)
+    deployment.wait(autoscaler_says("FailedGetResourceMetric"))
+    deployment.kubectl("delete", "hpa/dynakv")
+
+    deployment.kubelet.unschedulable.add("dynakv-3")
+    deployment.kubectl("delete", "pod/dynakv-3", "--wait=false")
+    deployment.reach(4, "waiting")
+    deployment.scale(3)
+    deployment.reach(4, "waiting")
+    assert deployment.status()["message"] == "not responding: dynakv-3"
+    deployment.kubelet.unschedulable.clear()
+    deployment.reach(3)
+    deployment.check_data()
+
+
+def test_rights_and_keys_are_confined(deployment):
+    attempt = deployment.plane.attempt
+    for words in (
+        "scale sts/dynakv --replicas=2",
+        "scale sts/dynakv --replicas=0",
+        'patch sts/dynakv -p={"spec":{"replicas":null}}',
+    ):
+        assert "hand over their data" in attempt(*words.split()).stderr
+    deployment.kubectl("rollout", "restart", "sts/dynakv")
+    for count in (2, 13):
+        assert (
+            "spec.replicas"
+            in attempt("scale", "dynakvcluster/dynakv", f"--replicas={count}").stderr
+        )
+    for action in ("get secrets", "delete pvc/data-dynakv-2", "delete pods", "patch sts/dynakv"):
+        assert attempt("auth", "can-i", f"--as={CONTROLLER}", *action.split()).stdout == "no\n"
+    mounted = {
+        it.name: it.read_text() for it in (deployment.kubelet.root("dynakv-1") / "tls").iterdir()
+    }
+    assert mounted == {
+        it.name: it.read_text() for it in (deployment.directory / "certs/dynakv-1").iterdir()
+    }

@@ -1,0 +1,20 @@
+"""Sets new keys through the Sentinels in SENTINELS, and prints each acknowledged one."""
+
+import itertools
+import os
+import threading
+
+import redis
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
+
+addresses = [each.rpartition(":")[::2] for each in os.environ["SENTINELS"].split()]
+sentinel = redis.Sentinel(addresses, sentinel_kwargs={"socket_timeout": 1.5, "retry": None})
+client = sentinel.master_for("mymaster", socket_timeout=3, retry=Retry(ConstantBackoff(0.1), 3))
+for number in itertools.count():
+    threading.Event().wait(0.02)
+    try:
+        client.set(f"py:{number}", 1)
+        print(f"py:{number}", flush=True)
+    except redis.RedisError as error:
+        print("!", repr(error), flush=True)
