@@ -66,8 +66,12 @@ class Processes:
     def is_stopped(self, number: int) -> bool:
         return number not in self._processes
 
-    def mark_volume(self, number: int) -> None:
-        (self._directory / f"n{number}.leaving").touch()
+    def mark_volume(self, number: int, *, marked: bool) -> None:
+        mark = self._directory / f"n{number}.leaving"
+        if marked:
+            mark.touch()
+        else:
+            mark.unlink(missing_ok=True)
 
     def has_marked_volume(self, number: int) -> bool:
         return (self._directory / f"n{number}.leaving").exists()

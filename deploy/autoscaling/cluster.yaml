@@ -116,8 +116,15 @@ spec:
             exec:
               command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
                 --key tls.key https://$POD_NAME:7480/health/ready']
+          # A large volume can take minutes to open after a crash.
+          startupProbe:
+            periodSeconds: 2
+            failureThreshold: 900
+            timeoutSeconds: 5
+            exec:
+              command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
+                --key tls.key https://$POD_NAME:7480/health/live']
           livenessProbe:
-            initialDelaySeconds: 30
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -218,7 +225,7 @@ spec:
             - {name: DYNAKV_TLS, value: /tls}
           args:
             - controller
-            - --at=dynakv-0.dynakv.dynakv.svc:7400
+            - --at=dynakv-0.dynakv.dynakv.svc:7400,dynakv-1.dynakv.dynakv.svc:7400,dynakv-2.dynakv.dynakv.svc:7400
             - --cooldown=120
           resources:
             requests: {cpu: 50m, memory: 256Mi}

@@ -27,6 +27,7 @@ _MEMBERS_MAX = 4096
 # New nodes join together, which moves less data, unless some take longer than this to start.
 _START_TIMEOUT_S = 60.0
 _REQUEST_TIMEOUT_S = 5.0
+_FAILED_AFTER_S = 30.0
 
 
 class Platform(Protocol):
@@ -47,8 +48,8 @@ class Platform(Protocol):
     def is_stopped(self, number: int) -> bool:
         """Return whether the node's process has ended."""
 
-    def mark_volume(self, number: int) -> None:
-        """Record durably that the node of this volume is asked to leave."""
+    def mark_volume(self, number: int, *, marked: bool) -> None:
+        """Record durably whether the node of this volume is handing over its data."""
 
     def has_marked_volume(self, number: int) -> bool:
         """Return whether a marked volume still exists. A new one has no mark."""
@@ -125,6 +126,7 @@ class Controller:
             return Progress("moving", "the layout is changing", count)
         if self._platform.node_count() < count:
             self._platform.set_node_count(count)
+        self._review_mark(layout, statuses, desired)
         if unsettled := _unsettled(layout, statuses):
             return unsettled
         if self._platform.has_marked_volume(count):
@@ -150,6 +152,23 @@ class Controller:
             f"{listed([*names - expected])} and lack {listed([*expected - names])}; correct that "
             "with dynakv cluster change"
         )
+
+    def _review_mark(self, layout: Layout, statuses: Sequence[NodeStatus], desired: int) -> None:
+        """A member that is declared dead may hold the last replica, so it must have no mark."""
+        number = len(layout.members) - 1
+        last = self._name(number)
+        if layout.stage in ("switched", "leaving"):
+            marked = not layout.slots_owned().get(last)
+        elif _has_failed(last, statuses):
+            marked = False
+        elif any(status.state != "up" for status in statuses):
+            return
+        elif layout.stage == "moving":
+            marked = not any(last in each for each in layout.other_slot_owners())
+        else:
+            marked = desired <= number and self._platform.has_marked_volume(number)
+        if marked != self._platform.has_marked_volume(number):
+            self._platform.mark_volume(number, marked=marked)
 
     def _discard(self, number: int, *, was_stopped: bool) -> Progress:
         """A node that has left can join again only with an empty volume."""
@@ -187,9 +206,14 @@ class Controller:
             return Progress("moving", "the layout is changing", count)
         if shortage := _shortage(planned):
             return shortage
-        self._platform.mark_volume(count - 1)
+        self._platform.mark_volume(count - 1, marked=True)
         self._admin.commit(planned)
         return Progress("moving", f"{last} is leaving", count, is_copying=True)
+
+
+def _has_failed(name: str, statuses: Sequence[NodeStatus]) -> bool:
+    silences = [p.silent_for for status in statuses for p in status.peers if p.name == name]
+    return min(silences, default=0) >= _FAILED_AFTER_S
 
 
 def _shortage(planned: Plan) -> Progress | None:

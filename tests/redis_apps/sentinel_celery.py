@@ -11,6 +11,7 @@ OPTIONS = {
     "sentinel_kwargs": {"socket_timeout": 1.5, "retry": None},
     "socket_timeout": 3,
     "socket_connect_timeout": 3,
+    "health_check_interval": 2,
 }
 app = Celery("sentinel_celery", broker=URL, backend=URL)
 app.conf.broker_transport_options = app.conf.result_backend_transport_options = OPTIONS

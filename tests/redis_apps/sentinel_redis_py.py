@@ -5,12 +5,10 @@ import os
 import threading
 
 import redis
-from redis.backoff import ConstantBackoff
-from redis.retry import Retry
 
 addresses = [each.rpartition(":")[::2] for each in os.environ["SENTINELS"].split()]
 sentinel = redis.Sentinel(addresses, sentinel_kwargs={"socket_timeout": 1.5, "retry": None})
-client = sentinel.master_for("mymaster", socket_timeout=3, retry=Retry(ConstantBackoff(0.1), 3))
+client = sentinel.master_for("mymaster", socket_timeout=3, retry=None)
 for number in itertools.count():
     threading.Event().wait(0.02)
     try:

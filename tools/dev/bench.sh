@@ -38,7 +38,8 @@ cmd_bench() {
   kept=build/bench/$(date -u +%Y-%m-%dT%H%M)-$(git rev-parse --short HEAD 2>/dev/null || echo none)
   mkdir -p build/bench
   case ${1-} in
-    python | ranges | data_types | peers | protocols | databases | failover | client_failover | strong)
+    python | ranges | data_types | peers | protocols | databases | failover | client_failover | \
+      strong)
       [[ $1 != python ]] || PACKAGES+=(redis-server)
       cmd_setup
       install_release_package >&2

@@ -22,8 +22,8 @@ class DatabaseStatus:
     name : str
     proposer : str or None
         The owner that orders its commands, or that would order the next. None without a majority.
-    keys : int
-        The number of its keys.
+    keys : int or None
+        The number of its keys. None if no owner has responded.
     owners : tuple of str
     lagging : tuple of str
         The owners that have missed writes, reach no majority, or did not respond.
@@ -31,7 +31,7 @@ class DatabaseStatus:
 
     name: str
     proposer: str | None
-    keys: int
+    keys: int | None
     owners: tuple[str, ...]
     lagging: tuple[str, ...]
 
@@ -62,9 +62,9 @@ class Activity:
     Attributes
     ----------
     databases : tuple of DatabaseStatus
-        Those of which some owner has responded, at most 64.
+        The first 64 by name, and all whose owners are down.
     hot_keys : tuple of HotKey
-        The busiest first.
+        The busiest first. Requests that a spare has received are not sampled.
     """
 
     databases: tuple[DatabaseStatus, ...]
@@ -96,6 +96,10 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
         for bucket, stamp, keys, is_proposer, is_lagging in reported:
             replicas[bucket][member.name] = _Replica(not is_lagging, is_proposer, stamp, keys)
         per_minute.update({(bucket, key): rate for bucket, key, rate in sampled})
+    for bucket in (name.encode() for name in layout.buckets):
+        is_database = layout.properties(bucket).get("single_partition")
+        if is_database and down.issuperset(layout.owners(b"any", bucket)):
+            replicas.setdefault(bucket, {})
     databases = (_database(latest(), bucket, held, down) for bucket, held in replicas.items())
     return Activity(
         tuple(sorted(databases, key=lambda database: by_name(database.name))),
@@ -107,6 +111,8 @@ def _database(
     layout: Layout, bucket: bytes, held: dict[str, _Replica], down: set[str]
 ) -> DatabaseStatus:
     owners = tuple(layout.owners(b"any", bucket))
+    if not held:
+        return DatabaseStatus(readable(bucket), None, None, owners, owners)
     best = max((name for name in (*owners, *held) if name in held), key=held.__getitem__)
     behind = down | {name for name, replica in held.items() if not replica.is_current}
     lagging = tuple(name for name in owners if name in behind)

@@ -84,7 +84,8 @@ def with_statuses(planned: Plan, statuses: Sequence[NodeStatus]) -> Plan:
 def copy_bytes(layout: Layout, statuses: Iterable[NodeStatus]) -> float:
     """Return how many bytes a copy of a slot takes on average, by what the nodes say."""
     owned = layout.slots_owned()
-    whole = [s for s in statuses if s.state == "up" and not s.counters["slots_to_copy"]]
+    up = [status for status in statuses if status.state == "up"]
+    whole = [s for s in up if not s.counters["slots_to_copy"] and not _strong_slots(layout, s)]
     slots = sum(owned.get(status.name, 0) for status in whole)
     return sum(_object_bytes(s) for s in whole if owned.get(s.name)) / max(slots, 1)
 
@@ -119,7 +120,11 @@ def unfinished_work(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]
 
 
 def _strong_slots(layout: Layout, status: NodeStatus) -> int:
-    return status.counters.get("strong_slots_to_copy", 0) if layout.stage == "moving" else 0
+    """Blocked slots need an operator, and hold up only a move. Earlier releases do not tell."""
+    slots = status.counters.get("strong_slots_to_copy", 0)
+    if layout.stage == "moving":
+        return slots
+    return slots - status.counters.get("strong_slots_blocked", slots)
 
 
 def begin_change(latest: Callable[[], Layout], planned: Plan, *, force: bool) -> Steps[Layout]:

@@ -83,8 +83,12 @@ class Node:
             If the storage cannot be opened.
         """
         config = self.config
-        members = {} if config._contacts else config.members or self._initial_members
-        return self._start(members, config._contacts)
+        if config._contacts:
+            return self._start({}, config._contacts)
+        members = config.members or self._initial_members
+        # An initial member that has left comes back as a spare.
+        others = [address for name, address in members.items() if name != config.name]
+        return self._start(members, others if config.allow_spares else [])
 
     def _start_rejoining(self, contacts: Sequence[str]) -> None:
         self._start({}, contacts)

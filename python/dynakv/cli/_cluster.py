@@ -109,7 +109,7 @@ def _print_databases(databases: Sequence[dynakv.DatabaseStatus]) -> None:
         [
             it.name,
             it.proposer or "no majority",
-            f"{it.keys:,}",
+            "-" if it.keys is None else f"{it.keys:,}",
             ", ".join(it.owners),
             ", ".join(it.lagging),
         ]

@@ -87,9 +87,9 @@ class KubernetesPlatform:
         pod = f"{self.prefix}{number}"
         return _if_found(self._core.read_namespaced_pod, pod, self._namespace) is None
 
-    def mark_volume(self, number: int) -> None:
-        marks = {**self._marks(), self._claim(number): self._claim_uid(number)}
-        self._update_status(markedVolumes=marks)
+    def mark_volume(self, number: int, *, marked: bool) -> None:
+        uid = self._claim_uid(number) if marked else ""
+        self._update_status(markedVolumes={**self._marks(), self._claim(number): uid})
 
     def has_marked_volume(self, number: int) -> bool:
         marked = self._marks().get(self._claim(number))

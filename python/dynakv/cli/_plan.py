@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import shlex
 import time
 import warnings
@@ -271,6 +272,7 @@ def _wait(client: dynakv.Client, stall_timeout: float, *, tells: bool) -> None:
     told_at = progress_at = monotonic()
     progress: object = None
     told: list[str] = []
+    first_records = math.inf
     while True:
         # A client hears of newer layouts from those that it asks.
         statuses = client.admin.status()
@@ -283,6 +285,7 @@ def _wait(client: dynakv.Client, stall_timeout: float, *, tells: bool) -> None:
         # A full node completes empty slots and fetches records again, but cannot finish.
         with_space = [each for each in statuses if not each.counters.get("node.disk_full")]
         records = _total(with_space, "recovered_records") + _total(statuses, "handed_over")
+        first_records = min(first_records, records)
         reached = (layout.version, _total(with_space, "slots_to_copy"), records)
         if not causes or progress != reached:
             progress, progress_at = reached, now
@@ -298,6 +301,8 @@ def _wait(client: dynakv.Client, stall_timeout: float, *, tells: bool) -> None:
                 if seconds and left and not causes:
                     size = decimal(round(left * copy_bytes(layout, statuses)))
                     rest = f"; about {size} and {seconds:.0f} s of copying left"
+                elif records > first_records:
+                    rest = f"; {records - first_records:,} records copied"
                 _tell([", ".join(work) + rest])
             if causes != told:
                 _tell(causes)

@@ -106,6 +106,27 @@ TEST(StrongCatchUp, AfterAWipeCopiesALargePartitionOnce) {
   EXPECT_LT(count, kManyItems * 3 / 2);
 }
 
+TEST(StrongCatchUp, ContinuesAfterAnUnrelatedChangeOfTheLayout) {
+  StrongOwners owners(kCollection);
+  write_many(owners);
+  std::ptrdiff_t count = 0;
+  std::ptrdiff_t count_max = kManyItems * 3 / 4;
+  owners.holds = [&](int, int, const Body& body) {
+    const auto* page = get_if<StrongPage>(&body);
+    if (page != nullptr) count += std::ssize(page->records);
+    return page != nullptr && count > count_max;
+  };
+  owners.wipe(2);
+  ASSERT_GT(owners.core(2).counters().at("strong_slots_to_copy"), 0U);
+  EXPECT_EQ(owners.core(2).counters().at("strong_slots_blocked"), 0U);
+  owners.begin_to_add_bucket();
+  count_max = PTRDIFF_MAX;
+  owners.release([](int, int, const Body&) { return true; });
+  owners.wait(seconds(20));
+  EXPECT_EQ(owners.core(2).counters().at("strong_slots_to_copy"), 0U);
+  EXPECT_LT(count, kManyItems * 5 / 4);
+}
+
 TEST(StrongHandover, DoesNotAskForEachItemOfAPartitionThatHasChanged) {
   StrongOwners owners(kCollection, 4);
   write_many(owners);

@@ -117,6 +117,10 @@ class StrongOwners {
     const Layout present = *cluster_.core(node(0)).layout();
     begin_change(cluster_, node(0), with_copies(present, "s", properties(n)).value());
   }
+  void begin_to_add_bucket() {
+    const Layout present = *cluster_.core(node(0)).layout();
+    begin_change(cluster_, node(0), with_bucket(present, "other", {}).value());
+  }
   void set_n(int n) {
     begin_to_set_n(n);
     wait(seconds(30));

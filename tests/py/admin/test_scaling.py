@@ -43,8 +43,8 @@ class SimPlatform:
     def is_stopped(self, number):
         return number >= self.count
 
-    def mark_volume(self, number):
-        self.marked.add(number)
+    def mark_volume(self, number, *, marked):
+        (self.marked.add if marked else self.marked.discard)(number)
         self._acted()
 
     def has_marked_volume(self, number):
@@ -155,10 +155,33 @@ def test_a_node_that_does_not_start_holds_up_only_the_later_ones():
     )
 
 
+@pytest.mark.parametrize("was_given_up", [False, True])
+def test_it_keeps_the_volume_of_a_member_that_is_declared_dead(was_given_up):
+    scaled = Scaled(4)
+    admin = scaled.kv.admin
+    admin.create_bucket("solo", n=1, r=1, w=1)
+    scaled.platform.kills = lambda: scaled.sim.crash(3)
+    scaled.run(3, until="moving")
+    scaled.platform.kills = lambda: False
+    assert scaled.platform.marked == {3}
+    if was_given_up:
+        admin.give_up()
+        scaled.sim.restart(3)
+        scaled.check(4)
+        scaled.sim.crash(3)
+    scaled.sim.run_for(10 if was_given_up else 40)
+    scaled.step(3)
+    with pytest.warns(dynakv.DataLossWarning):
+        admin.commit(admin.plan(dead=["n3"]))
+    scaled.check(3)
+    assert scaled.platform.deleted == []
+
+
 def test_it_leaves_alone_what_an_operator_has_removed():
     scaled = Scaled(5)
     admin = scaled.kv.admin
     admin.commit(admin.plan(leave=["n4"]))
+    scaled.sim.run_for(60)
     scaled.check(4)
     admin.commit(admin.plan(leave=["n1"]))
     scaled.sim.run_for(60)
@@ -193,3 +216,14 @@ def test_it_grows_from_ten_nodes_to_a_hundred():
         scaled.step(10)
     scaled.check(100)
     assert scaled.errors == []
+
+
+def test_a_removal_is_unfinished_until_a_large_strong_database_is_copied():
+    scaled = Scaled(4)
+    admin, dead = scaled.kv.admin, scaled.sim.layout.owners(b"any", b"db")[0]
+    scaled.kv.bucket("db").put_many({str(key): b"v" * 4000 for key in range(2000)})
+    scaled.sim.crash(int(dead[1:]))
+    scaled.sim.run_for(30)
+    admin.commit(admin.plan(dead=[dead]))
+    assert any(not admin.moves_left() for _ in range(100_000))
+    assert [status.counters["strong_slots_to_copy"] for status in admin.status()] == [0, 0, 0]

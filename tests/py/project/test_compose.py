@@ -32,9 +32,9 @@ def test_all_build_dependencies_are_installed(file: str) -> None:
     assert needed <= set((ROOT / file).read_text().split())
 
 
-def test_the_image_has_the_extras_of_the_debian_package() -> None:
+def test_the_image_has_the_extras_of_the_debian_package_and_the_controller() -> None:
     (extras,) = re.findall(r"BUNDLED_EXTRAS=(.*)", (ROOT / "packaging/deb.sh").read_text())
-    assert f"/src[{extras}]" in (ROOT / "deploy/Containerfile").read_text()
+    assert f"/src[{extras},kubernetes]" in (ROOT / "deploy/Containerfile").read_text()
 
 
 @pytest.mark.extended

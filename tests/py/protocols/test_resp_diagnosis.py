@@ -151,3 +151,13 @@ def test_status_and_page_follow_the_proposer_of_a_database(fresh, run_cli, wait_
     for lost, proposer, lagging in ((owners[0], owners[1], owners[:1]), (owners[1], None, owners)):
         fresh.kill(int(lost[1:]))
         wait_until(lambda: shows(proposer, lagging), timeout_s=60)  # noqa: B023
+
+
+def test_a_database_whose_owners_are_all_down_is_still_listed():
+    sim = dynakv.Simulation(
+        3, seed=1, n=1, buckets={"db": {"conflict": "strong", "single_partition": True}}
+    )
+    admin, (owner,) = sim.client().admin, sim.layout.owners(b"any", b"db")
+    sim.crash(int(owner[1:]))
+    (database,) = admin.activity().databases
+    assert (database.proposer, database.keys, database.lagging) == (None, None, (owner,))

@@ -327,6 +327,8 @@ def test_flags_and_key_positions_equal_those_of_redis(resp, program, tmp_path):
         for _, name in resp("COMMAND", "LIST")[1]:
             if name in (b"ssubscribe", b"sunsubscribe", b"spublish"):
                 continue  # Redis reports their channels as keys, for its cluster mode
+            if name == b"sentinel":
+                continue  # Redis has it only in its Sentinel mode
             *expected, has_subcommands = described(redis, name)
             # Redis flags each subcommand instead.
             assert has_subcommands or list(described(resp, name)[:3]) == expected, name

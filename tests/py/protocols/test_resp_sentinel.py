@@ -103,11 +103,13 @@ def test_a_lone_node_goes_on_serving_what_needs_no_other():
         own = cluster.resp_addresses[0]
         with RespClient(own) as strong, RespClient(own) as eventual:
             eventual.value("SELECT", 1)
+            assert health(cluster, "redis") == 200
             cluster.kill(1)
             cluster.kill(2)
             with pytest.raises(ConnectionError):
                 strong.read()
             assert (eventual.value("SET", "k", "v"), health(cluster, "ready")) == (b"OK", 200)
+            assert health(cluster, "redis") == 503
 
 
 def test_a_database_that_no_node_can_serve_sends_no_client_to_a_dead_node(wait_until):

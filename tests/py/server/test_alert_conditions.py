@@ -178,8 +178,8 @@ def test_a_slow_and_a_broken_network(fires):
         clients = [cluster.client(via=node).with_options(timeout=30) for node in (0, 1)]
         with fires(cluster.http_addresses[0], "Slow"):
             for other in (1, 2):
-                cluster.delay(0, other, 0.4)
-            clients[0].put("k", b"v")
+                cluster.delay(0, other, 0.6)
+            clients[0].get("k")
         cluster.heal()
         cluster.partition([0], [1])
         with fires(cluster.http_addresses[0], "ProposersCompete"):
@@ -198,6 +198,7 @@ def test_a_disk_that_fills_up(machines, fires):
             os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - free)
 
 
+@pytest.mark.filterwarnings("ignore::dynakv.SiblingsWarning")
 def test_an_old_backup_siblings_and_corruption(machines, fires):
     address = form(machines, ["n1"])
     machines.run("n1", "backup", "--to", "backups")

@@ -42,3 +42,13 @@ def test_only_a_node_certificate_of_the_cluster_makes_a_spare(machines):
         machines.wait(
             lambda: [peer.name for peer in kv.admin.status(timeout=30)[0].peers] == ["good"]
         )
+
+
+def test_an_initial_member_that_has_left_returns_as_a_spare(machines):
+    machines.form("a", "b", n=1, allow_spares=True)
+    machines.run("a", "cluster", "change", "--leave", "b")
+    machines.lose_disk("b")
+    machines.start("b")
+    machines.wait_until_known("a", "b")
+    machines.run("a", "cluster", "change", "--join", "b")
+    assert "cannot form" not in machines.log("b")

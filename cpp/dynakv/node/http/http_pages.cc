@@ -23,6 +23,7 @@ constexpr char kIndex[] =
     "/metrics        Prometheus metrics\n"
     "/health/live    200 while the node runs\n"
     "/health/ready   200 when it accepts writes\n"
+    "/health/redis   200 when it also serves every Redis database\n"
     "/status         JSON: node status, peers, buckets and counters\n"
     "/databases      JSON: the proposer, size and lagging owners of each strong database\n"
     "/owners/BUCKET/KEY     JSON: the owners of a key\n"
@@ -107,6 +108,13 @@ HttpAnswer readiness(const NodeStatus& status) {
                           : "not ready: the node has not joined a cluster yet\n"};
 }
 
+HttpAnswer redis_readiness(const NodeStatus& status) {
+  const auto serving = status.counters.find("node.resp_serving");
+  if (serving == status.counters.end()) return {503, "not ready: the node has no Redis port\n"};
+  if (!status.ready || serving->second != 0) return readiness(status);
+  return {503, "not ready: a Redis database has no quorum at this node, or the node is leaving\n"};
+}
+
 }  // namespace
 
 ClientProof proof_in(const HttpRequest& request, const ProvenPeer& peer) {
@@ -174,6 +182,7 @@ HttpAnswer http_page(const std::string& path, const NodeStatus& status,
   }
   if (path == "/health/live") return {200, "alive\n"};
   if (path == "/health/ready") return readiness(status);
+  if (path == "/health/redis") return redis_readiness(status);
   if (path == "/status") return json_page(status_json(status, core.layout()));
   if (path == "/") return {200, live_page(), "text/html; charset=utf-8"};
   return {404, std::string("page not found; available pages:\n") + kIndex};

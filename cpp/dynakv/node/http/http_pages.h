@@ -4,6 +4,7 @@
 //   /metrics        for Prometheus
 //   /health/live    200 while the node's loop runs
 //   /health/ready   200 when it accepts writes, else 503 and the reason
+//   /health/redis   the same, if it also serves every Redis database
 //   /status         the same and more, as JSON
 //   /databases      the strong databases: node/http/databases_page.h
 //   /owners/B/K     the nodes that hold the key K of the bucket B, as JSON

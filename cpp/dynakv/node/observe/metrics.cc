@@ -43,6 +43,8 @@ constexpr MetricRow kRows[] = {
      "Strong partitions in which this node has missed effects and is catching up."},
     {"strong_slots_to_copy", "dynakv_strong_slots_to_copy",
      "Slots of strong buckets that this node has yet to copy from their other owners."},
+    {"strong_slots_blocked", "dynakv_strong_slots_blocked",
+     "Strong slots that this node cannot copy, because too few reachable owners have their data."},
     // What brings copies together.
     {"hints_made", "dynakv_hints_made_total",
      "Hints created for writes that this node coordinated."},
@@ -197,6 +199,8 @@ constexpr MetricRow kRows[] = {
     {"node.resp_errors", "dynakv_resp_errors_total", "Redis commands answered with an error."},
     {"node.resp_outage_errors", "dynakv_resp_outage_errors_total",
      "Redis commands that got TRYAGAIN or INDOUBT, or whose connection was closed instead."},
+    {"node.resp_serving", "dynakv_resp_serving",
+     "1 if the node has a quorum for every Redis database and is not leaving, otherwise 0."},
     {"node.resp_connections_shed", "dynakv_resp_connections_shed_total",
      "Connections of the Redis protocol closed so that their clients use another node."},
     {"node.resp_connections_refused", "dynakv_resp_connections_refused_total",

@@ -69,7 +69,8 @@ bool ClusterFinder::examine(Instant now, const LayoutFetcher::Fetched& fetched) 
   if (const Member* former = fetched.layout.find_by_name(self.name)) {
     return fetched.source.was_dialled || former->address == self.address;
   }
-  if (!node_.core.is_forming() || !fetched.source.was_dialled) return false;
+  if (!node_.core.is_forming() || !fetched.source.was_dialled || !node_.contact_points.empty())
+    return false;
   const auto line = throttle_.admit(
       now, source,
       "the cluster cannot form, because the initial member at " + source +

@@ -31,6 +31,8 @@ class ClusterFinder {
     AsioReactor& reactor;
     StreamFilters* tls;
     const Log& log;
+    /// A node that has some joins as a spare if the cluster has formed without it.
+    const std::vector<std::string>& contact_points;
   };
 
   ClusterFinder(const Dependencies& dependencies, Random random)

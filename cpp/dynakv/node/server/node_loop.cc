@@ -112,7 +112,8 @@ Status NodeLoop::start_core(const StartEvidence& evidence, Random random) {
   core_options.effects_wait_for_sync = options_.durability == Durability::group;
   runner_ = std::make_unique<StepRunner>(std::move(core_options), *store_, random);
   if (Status started = runner_->start(link_now(), evidence); !started) return started;
-  finder_.emplace(ClusterFinder::Dependencies{core(), address_, reactor_, access_.tls(), log_},
+  finder_.emplace(ClusterFinder::Dependencies{core(), address_, reactor_, access_.tls(), log_,
+                                              options_.contact_points},
                   random.stream("cluster finder"));
   if (!options_.first_cluster) return {};
   // An error is reported at once, and success only when the step is released.

@@ -296,7 +296,13 @@ void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusReq
 }
 
 BucketReport NodeCore::Parts::report(const StatusRequest& request) {
-  BucketReport counted = report_buckets(objects.census(), view, identity, request);
+  SlotSet partial = objects.census().uncounted();
+  // Recovery leaves the items of large strong partitions to a later copy.
+  for (const auto& [bucket, backlog] : voter.backlogs()) {
+    if (!request.bucket.empty() && request.bucket != bucket) continue;
+    partial |= backlog.lacking & objects.census().slots_of(item_keyspace_of(bucket));
+  }
+  BucketReport counted = report_buckets(objects.census(), view, identity, partial, request);
   eraser.add_to(counted, request.bucket);
   return counted;
 }

@@ -145,6 +145,7 @@ struct NodeCore::Parts {
   Membership membership;
   Leftovers leftovers;
   Foreground foreground;
+  CopyPacer copy_pacer{foreground, options.protocol.recovery.rate_max};
   EarlyMessages early;
   OperationRunner operations{options.interpreter, options.protocol.admission.value_bytes_max};
   strong::Promises promises{store};
@@ -245,8 +246,7 @@ struct NodeCore::Parts {
   strong::Acceptor& acceptor = add<strong::Acceptor>(consensus, chores);
   strong::PageSource& page_source = add<strong::PageSource>(
       strong::PageSource::Dependencies{consensus, store, objects, trees, applied});
-  strong::PartitionCopier& partition_copier = add<strong::PartitionCopier>(
-      consensus, CopyPacer(foreground, options.protocol.recovery.rate_max));
+  strong::PartitionCopier& partition_copier = add<strong::PartitionCopier>(consensus, copy_pacer);
   strong::LagCheck& lag_check = add<strong::LagCheck>(consensus, partition_copier);
   strong::SlotCopier& slot_copier = add<strong::SlotCopier>(consensus, trees);
   strong::Proposer& proposer = add<strong::Proposer>(
@@ -279,6 +279,7 @@ struct NodeCore::Parts {
       .foreground = foreground,
       .options = options.protocol.recovery,
       .voter = voter,
+      .pacer = copy_pacer,
   });
   AntiEntropy& anti_entropy = add<AntiEntropy>(AntiEntropy::Needs{
       .identity = identity,

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <vector>
 
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
@@ -17,10 +16,9 @@ class CopyPacer {
   CopyPacer(const Foreground& foreground, std::int64_t rate_max)
       : foreground_(foreground), rate_max_(rate_max) {}
 
-  void note_page(Instant now, const std::vector<RecoveryRecord>& records) {
+  void note_copied(Instant now, const RecoveryRecord& record) {
     if (rate_max_ == 0 || !foreground_.is_busy(now)) return;
-    std::size_t bytes = 0;
-    for (const auto& [bucket, key, object] : records) bytes += key.size() + object.size();
+    const std::size_t bytes = record.key.size() + record.object.size();
     next_page_at_ =
         std::max(next_page_at_, now) + seconds(static_cast<std::int64_t>(bytes)) / rate_max_;
   }

@@ -132,8 +132,10 @@ void Recovery::skip_large_partition(const ObjectCursor& from, ObjectCursor& next
       voter_.is_complete(next.bucket, static_cast<Slot>(next.slot))) {
     return;
   }
-  const Bytes head = strong::locate_record(next.bucket, next.key).partition.key;
-  if (from.key.starts_with(head)) next.key = std::max(next.key, head + "\xff\xff");
+  Bytes last = strong::locate_record(next.bucket, next.key).partition.key;
+  if (!from.key.starts_with(last)) return;
+  last.resize(kStoredKeyBytesMax, '\xff');
+  next.key = std::move(last);
 }
 
 void Recovery::fill(Now now, Outbox& out) {
@@ -231,7 +233,7 @@ void Recovery::handle_message(Now now, const Origin& from, RecoveryPage page, Ou
   source.patience = (now.steady - source.question.first_at) * 2;
   skip_large_partition(source.question.from, page.next);
   source.note_end(page.next);
-  pacer_.note_page(now.steady, page.records);
+  for (const RecoveryRecord& record : page.records) pacer_.note_copied(now.steady, record);
   for (const ForgottenCell& record : page.forgotten) fence_.note_forgotten(record);
   source.arrived.push_back({std::exchange(source.question, {}), std::move(page)});
   // The next page comes while this one is merged.

@@ -62,6 +62,7 @@ class Recovery final : public Machine {
     const Foreground& foreground;
     const RecoveryOptions& options;
     const strong::VoterState& voter;
+    CopyPacer& pacer;
   };
   explicit Recovery(const Needs& needs)
       : identity_(needs.identity),
@@ -71,7 +72,8 @@ class Recovery final : public Machine {
         fence_(needs.fence),
         foreground_(needs.foreground),
         options_(needs.options),
-        voter_(needs.voter) {}
+        voter_(needs.voter),
+        pacer_(needs.pacer) {}
 
   /// Finds the sources anew, and begins with the first incomplete slot. For a start, and a new
   /// layout. Does nothing when no slot is incomplete, or there is no layout.
@@ -214,7 +216,7 @@ class Recovery final : public Machine {
   std::map<NodeId, Source> sources_;
   /// What was lost once more right after a recovery waits until then.
   Instant rest_until_;
-  CopyPacer pacer_{foreground_, options_.rate_max};
+  CopyPacer& pacer_;
   std::uint64_t recovered_count_ = 0;
   std::uint64_t completed_count_ = 0;
 };

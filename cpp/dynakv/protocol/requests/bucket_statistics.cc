@@ -34,13 +34,14 @@ std::vector<std::uint8_t> counting_positions(const ClusterView& view, const Node
 }  // namespace
 
 BucketReport report_buckets(const BucketCensus& census, const ClusterView& view,
-                            const Identity& identity, const StatusRequest& request) {
+                            const Identity& identity, const SlotSet& partial,
+                            const StatusRequest& request) {
   BucketReport report;
   report.slots_by_position.resize(kReplicasMax);
   std::vector<std::uint8_t> positions = counting_positions(view, identity.id(), request.skipped);
   for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
     if (positions[slot] == kCountedElsewhere) continue;
-    if (census.uncounted()[slot] || !identity.copy_counts(static_cast<Slot>(slot))) {
+    if (partial[slot] || !identity.copy_counts(static_cast<Slot>(slot))) {
       positions[slot] = kCountedElsewhere;
       ++report.slots_missing;
     } else {

@@ -12,9 +12,10 @@
 
 namespace dynakv {
 
-/// REQUIRES: the view has a layout.
+/// The slots `partial` are reported as missing. REQUIRES: the view has a layout.
 BucketReport report_buckets(const BucketCensus& census, const ClusterView& view,
-                            const Identity& identity, const StatusRequest& request);
+                            const Identity& identity, const SlotSet& partial,
+                            const StatusRequest& request);
 
 /// The `count` buckets with the most bytes and the `count` with the most keys with siblings, in the
 /// order of their names. The counts cover all of this node's replicas.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/protocol/config/strong_sometimes.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/strong/canary.h"
 #include "dynakv/protocol/strong/voters.h"
 
@@ -40,6 +41,14 @@ void PartitionCopier::follow_losses() {
   copies_.clear();
 }
 
+void PartitionCopier::handle_new_layout(Now, const LayoutNews& news, Outbox&) {
+  const LayoutVersion last = std::exchange(layout_, news.view.version());
+  const bool is_only_change =
+      to_number(last) + 1 == to_number(layout_) && revision_ + 1 == shared_.voter.revision();
+  if (is_only_change && !news.has_new_places && !news.has_new_copies && news.cleared.empty())
+    ++revision_;
+}
+
 void PartitionCopier::flush(Now now, Outbox& out) {
   follow_losses();
   while (copies_.size() < shared_.options.copy_count && !shared_.partitions.lagging().empty() &&
@@ -50,7 +59,10 @@ void PartitionCopier::flush(Now now, Outbox& out) {
       continue;
     }
     if (!shared_.view.strong_properties_of(partition.keyspace)) continue;
-    Copy copy{.begun_at = now.steady, .wanted = wanted};
+    Copy copy{.begun_at = now.steady,
+              .wanted = wanted,
+              .loss_accepted_at = shared_.voter.loss_accepted_at(partition.keyspace)};
+    layout_ = shared_.view.version();
     const Voters voters(shared_.view, partition.keyspace, partition.head().slot());
     for (const Voters::Voter& voter : voters.all()) copy.sources.push_back(voter.node);
     if (std::erase(copy.sources, shared_.identity.id()) == 0) continue;
@@ -84,8 +96,7 @@ void PartitionCopier::begin_source(Now now, Copies::iterator at, Outbox& out) {
   }
   // No owner has all the effects. If an operator has accepted that, the mixture is the new state.
   const auto stored = shared_.partitions.load_head(partition.head());
-  const std::uint32_t accepted_at = shared_.voter.loss_accepted_at(partition.keyspace);
-  if (stored && copy.has_heard_all && layout_of(stored->head.base) < accepted_at &&
+  if (stored && copy.has_heard_all && layout_of(stored->head.base) < copy.loss_accepted_at &&
       shared_.voter.is_complete(partition.keyspace, partition.head().slot())) {
     shared_.partitions.prove(partition.head(), stored->head.base);
   }
@@ -122,6 +133,12 @@ void PartitionCopier::handle_message(Now now, const NodeId& from, Message&& mess
     return each.second.asked == message.id && each.second.sources.back() == from;
   });
   if (at == copies_.end()) return;
+  const auto* refusal = get_if<ReplicaError>(&message.body);
+  if (refusal != nullptr && refusal->error.code == ErrorCode::stale_layout &&
+      !at->second.from.empty()) {
+    at->second.asked = {};
+    return;
+  }
   const auto* page = get_if<StrongPage>(&message.body);
   if (page == nullptr || page->marks.size() != 1) return end_source(now, at, false, out);
   handle_page(now, at, *page, out);
@@ -155,7 +172,11 @@ void PartitionCopier::handle_page(Now now, Copies::iterator at, const StrongPage
   if (!shared_.voter.is_complete(head.bucket, head.slot())) {
     shared_.identity.incomplete().note_progress(now.steady);
     recovered_count_ += page.records.size();
-    pacer_.note_page(now.steady, page.records);
+    for (const RecoveryRecord& record : page.records) {
+      // Otherwise the copy would never reach the end of a list that grows faster than the limit.
+      const bool is_old = decode_stamp(record.object).value_or(0) <= copy.lowest;
+      if (is_old) pacer_.note_copied(now.steady, record);
+    }
     if (pacer_.next_page_at() > now.steady + kCopyTimerInterval) return;
   }
   ask(now, at, false, out);

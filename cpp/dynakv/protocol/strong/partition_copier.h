@@ -20,7 +20,7 @@ PageMerge merge_page(const Shared& shared, const StrongPage& page);
 
 class PartitionCopier final : public Machine {
  public:
-  PartitionCopier(const Shared& shared, CopyPacer pacer) : shared_(shared), pacer_(pacer) {}
+  PartitionCopier(const Shared& shared, CopyPacer& pacer) : shared_(shared), pacer_(pacer) {}
 
   /// Begins the copies that PartitionStore has asked for. Ends each step.
   void flush(Now now, Outbox& out);
@@ -39,6 +39,8 @@ class PartitionCopier final : public Machine {
   }
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
+  /// Copies outlast a layout that changes no owner and clears nothing.
+  void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void add_to(Counters& counters) const override {
     counters["recovered_records"] += recovered_count_;
     counters["strong_catch_ups"] += copy_count_;
@@ -54,10 +56,12 @@ class PartitionCopier final : public Machine {
     Instant begun_at;
     /// See PartitionStore::note_lagging().
     Stamp wanted = 0;
+    /// When the copy began.
+    std::uint32_t loss_accepted_at = 0;
     Stamp since = 0;
     Stamp lowest = 0;
     Bytes from;
-    /// Zero while it waits for the pacer.
+    /// Zero while it waits for the pacer, or for a layout.
     RequestId asked{};
     Instant asked_at;
     Duration timeout;
@@ -72,10 +76,11 @@ class PartitionCopier final : public Machine {
   void follow_losses();
 
   const Shared& shared_;
-  CopyPacer pacer_;
+  CopyPacer& pacer_;
   RequestIds ids_{Waiter::partition_copier};
   Copies copies_;
   std::uint64_t revision_ = 0;
+  LayoutVersion layout_{};
   bool is_armed_ = false;
   /// After the disk has refused a page.
   Instant not_before_;

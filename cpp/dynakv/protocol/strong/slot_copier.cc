@@ -60,6 +60,7 @@ void SlotCopier::begin_cycle(Now now, Outbox& out) {
   if (cycle_.revision != shared_.voter.revision()) {
     fences_.clear();
     copied_.clear();
+    blocked_.clear();
   }
   cycle_ = {bucket, shared_.voter.revision(),
             shared_.voter.loss_accepted_at(bucket) > to_number(backlog.since)};
@@ -193,10 +194,13 @@ Bytes SlotCopier::next_start(const StrongPage& page, Source& source) {
 
 void SlotCopier::finish(const SlotSet& slots, Outbox& out) {
   SlotSet& copied = copied_[cycle_.bucket];
+  SlotSet& blocked = blocked_[cycle_.bucket];
   for (std::uint32_t number = next_slot(slots, 0); number < kSlotCount;
        number = next_slot(slots, number + 1)) {
     const auto slot = static_cast<Slot>(number);
-    if (!copied[number] && !is_copied(slot)) continue;
+    const Progress progress = copied[number] ? Progress::copied : progress_of(slot);
+    if (progress != Progress::pending) blocked.set(number, progress == Progress::blocked);
+    if (progress != Progress::copied) continue;
     copied.set(number);
     if (!shared_.owed_effects.are_held(cycle_.bucket, slot)) continue;
     shared_.voter.note_copied(cycle_.bucket, slot);
@@ -204,10 +208,11 @@ void SlotCopier::finish(const SlotSet& slots, Outbox& out) {
   }
 }
 
-bool SlotCopier::is_copied(Slot slot) const {
+SlotCopier::Progress SlotCopier::progress_of(Slot slot) const {
   const Voters voters(shared_.view, cycle_.bucket, slot);
   int complete = 0;
   bool has_merged_all = true;
+  bool is_pending = false;
   for (const Voters::Voter& voter : voters.all()) {
     if (!voter.is_owner) continue;
     if (voter.node == shared_.identity.id()) {
@@ -217,10 +222,18 @@ bool SlotCopier::is_copied(Slot slot) const {
     const auto source = cycle_.sources.find(voter.node);
     const bool is_asked = source != cycle_.sources.end();
     has_merged_all = has_merged_all && is_asked && source->second.merged[to_number(slot)];
+    is_pending = is_pending || (is_asked && !source->second.merged[to_number(slot)]);
     complete += is_asked && source->second.complete[to_number(slot)] ? 1 : 0;
   }
   const int required = canary(StrongCanary::copy_needs_one_source) ? 1 : voters.blocking_count();
-  return complete >= required || (cycle_.accepts_loss && has_merged_all);
+  if (complete >= required || (cycle_.accepts_loss && has_merged_all)) return Progress::copied;
+  return is_pending ? Progress::pending : Progress::blocked;
+}
+
+void SlotCopier::add_to(Counters& counters) const {
+  std::uint64_t& count = counters["strong_slots_blocked"];
+  if (cycle_.revision != shared_.voter.revision()) return;
+  for (const auto& [bucket, slots] : blocked_) count += slots.count();
 }
 
 }  // namespace dynakv::strong

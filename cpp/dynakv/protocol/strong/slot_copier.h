@@ -29,6 +29,7 @@ class SlotCopier final : public Machine {
   }
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
+  void add_to(Counters& counters) const override;
 
  private:
   struct Source {
@@ -63,7 +64,8 @@ class SlotCopier final : public Machine {
   Bytes next_start(const StrongPage& page, Source& source);
   /// Completes those of the slots that have been merged from enough sources.
   void finish(const SlotSet& slots, Outbox& out);
-  bool is_copied(Slot slot) const;
+  enum class Progress : std::uint8_t { pending, blocked, copied };
+  Progress progress_of(Slot slot) const;
 
   const Shared& shared_;
   const MerkleTrees& trees_;
@@ -75,6 +77,8 @@ class SlotCopier final : public Machine {
   std::map<Slot, Stamp> fences_;
   /// By bucket, the slots that were copied under this revision, and wait only for OwedEffects.
   std::map<Bytes, SlotSet> copied_;
+  /// Likewise those for which the reachable owners did not suffice.
+  std::map<Bytes, SlotSet> blocked_;
   Instant next_cycle_at_;
   bool is_armed_ = false;
 };

@@ -52,9 +52,8 @@ Failover::Shedding Failover::follow(Instant now, const NodeCore& core) {
   Shedding shedding;
   const Layout* layout = core.layout();
   if (layout == nullptr) return shedding;
-  if (std::exchange(layout_, layout->version) != layout->version) {
-    const bool was_leaving = std::exchange(is_leaving_, has_given_up_slots(*layout, core.id()));
-    shedding.is_leaving = is_leaving_ && !was_leaving;
+  if (std::exchange(layout_, layout->version) != layout->version && !is_leaving_) {
+    shedding.is_leaving = is_leaving_ = has_given_up_slots(*layout, core.id());
   }
   if (now < checks_at_) return shedding;
   checks_at_ = now + kQuorumCheckInterval;

@@ -49,6 +49,7 @@ class Failover {
   /// The databases that exist, or database 0 if none does, and those of them that it can serve.
   static DatabaseSet existing(const NodeCore& core);
   DatabaseSet served(const NodeCore& core) const;
+  bool serves_all(const NodeCore& core) const { return served(core) == existing(core); }
   /// Of the longest present outage.
   Duration outage_time(Instant now) const;
 

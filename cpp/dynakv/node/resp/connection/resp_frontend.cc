@@ -164,8 +164,9 @@ void RespFrontend::shed(const resp::Failover::Shedding& shedding) {
     resp::Session& session = client.pipeline.session();
     const auto database = static_cast<std::size_t>(session.database);
     session.is_shed = session.is_shed || shedding.first[database];
-    const bool is_due = session.is_shed || shedding.is_leaving ||
-                        (shedding.again[database] && session.has_used_data);
+    const bool is_due =
+        session.is_shed || shedding.is_leaving ||
+        (shedding.again[database] && (session.has_used_data || session.subscriber.count() > 0));
     if (is_due && !client.has_ended_input && !session.is_closing)
       chosen.emplace(session.id, connection);
   }
@@ -303,11 +304,13 @@ void RespFrontend::run_timers(Instant now) {
 
 Instant RespFrontend::next_timer() const {
   if (!ready_.empty()) return now_().steady;
-  return std::min({login_deadlines_.next(), wake_times_.next(), server_.failover.next_timer()});
+  const Instant next = std::min(login_deadlines_.next(), wake_times_.next());
+  return clients_.empty() ? next : std::min(next, server_.failover.next_timer());
 }
 
 void RespFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const {
   counters["node.resp_port"] = server_.port;
+  counters["node.resp_serving"] = server_.failover.serves_all(server_.context.host.core()) ? 1 : 0;
   counters["node.resp_connections"] = clients_.size();
   counters["node.resp_blocked_clients"] = server_.blocked_count;
   counters["node.resp_commands"] = server_.stats.call_count;

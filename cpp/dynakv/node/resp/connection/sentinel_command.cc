@@ -130,7 +130,7 @@ Task<> sentinel(Call& call) {
   } else if (asks_of_service(call, "replicas") || asks_of_service(call, "slaves")) {
     reply.array(0);
   } else if (asks_of_service(call, "ckquorum")) {
-    if (server.failover.served(core) != Failover::existing(core)) {
+    if (!server.failover.serves_all(core)) {
       throw CommandError("NOQUORUM this node cannot serve all databases");
     }
     reply.status("OK this node can serve all databases");
