@@ -160,6 +160,7 @@ def test_it_keeps_the_volume_of_a_member_that_is_declared_dead(was_given_up):
     scaled = Scaled(4)
     admin = scaled.kv.admin
     admin.create_bucket("solo", n=1, r=1, w=1)
+    scaled.run(4)
     scaled.platform.kills = lambda: scaled.sim.crash(3)
     scaled.run(3, until="moving")
     scaled.platform.kills = lambda: False

@@ -24,6 +24,15 @@ ErrorReply behind_its_flow() {
                  "more owners are up");
 }
 
+/// The owner to which the last attempt was forwarded in vain; nil if it failed otherwise.
+NodeId abandoned_owner(const PendingOperation& pending) {
+  const ErrorReply* reply = pending.target.is_nil() ? pending.last_error.get() : nullptr;
+  const bool is_abandoned = reply != nullptr && reply->error.code == ErrorCode::quorum_timeout &&
+                            reply->node_errors.size() == 1 &&
+                            reply->node_errors.front().code == ErrorCode::no_nodes_available;
+  return is_abandoned ? reply->node_errors.front().node : NodeId{};
+}
+
 }  // namespace
 
 RetryPolicy::Verdict RetryPolicy::after_error(PendingOperation& pending, ErrorReply error) const {
@@ -110,9 +119,17 @@ Duration RetryPolicy::strong_pause(PendingOperation& pending, const NodeError& f
   const bool is_refusal =
       pending.target.is_nil() && pending.last_error && !pending.last_error->in_doubt;
   pending.maybe_applied = pending.maybe_applied || (pending.changes_data() && !is_refusal);
-  if (pending.node_errors.size() < kStrongFailuresKept) pending.node_errors.push_back(failure);
+  const bool is_kept = pending.node_errors.size() < kStrongFailuresKept;
+  const bool is_first =
+      is_kept && std::ranges::count(pending.node_errors, failure.node, &NodeError::node) == 0;
+  if (is_kept) pending.node_errors.push_back(failure);
   if (pending.failed_targets.size() >= view_.up().size()) pending.failed_targets.clear();
   if (pending.waits_for_layout) return options_.silent_after;
+  // That node now avoids the owner, whereas each other one would first wait for it too.
+  if (const NodeId owner = abandoned_owner(pending); is_first && !owner.is_nil()) {
+    pending.failed_targets.push_back(owner);
+    return {};
+  }
   pending.failed_targets.push_back(failure.node);
   // An unanswered attempt has waited long enough.
   if (!pending.target.is_nil() && failure.code == ErrorCode::timeout) return {};

@@ -28,6 +28,8 @@ constexpr Duration kFaultNoticedAfter = seconds(20);
 /// second for each round trip.
 constexpr Duration kProgressTimeout = seconds(10);
 constexpr int kProgressWriteCount = 4;
+/// With fewer, the repeated attempts of one request overload the proposer.
+constexpr std::size_t kProgressInFlightMin = 4;
 
 /// The reply to a change has the layout that was chosen, which may be another one.
 std::uint64_t loss_accepted_in(const Body& reply, BytesView bucket) {
@@ -116,6 +118,7 @@ void StrongWorkload::check_progress() {
   const ClientOptions& client = plan_.simulation.client;
   // A client that may not try another node stays with the first owner.
   if (!plan_.is_strong_only || client.attempts_max == 1 || !random.chance(1, kProgressCheckEvery) ||
+      plan_.simulation.protocol.admission.in_flight_max < kProgressInFlightMin ||
       simulation_.is_moving() || !are_all_members_running()) {
     return;
   }
@@ -142,7 +145,8 @@ void StrongWorkload::check_progress() {
   simulation_.run_for(kFaultNoticedAfter);
   retries_left_ = 0;
   caller_.set_timeout(kProgressTimeout + (client.silent_after + client.retry_pause) * 4);
-  for (int i = 0; i < kProgressWriteCount; ++i) {
+  // A change that was already proposed may have begun, and may need the first owner.
+  for (int i = 0; i < kProgressWriteCount && !simulation_.is_moving(); ++i) {
     if (succeeds([this](const Ended& ended) { banks_.back().delete_all(ended); })) continue;
     oracle_.report("liveness",
                    "while the first owner " + std::string(name) + ": " + caller_.last_error());
