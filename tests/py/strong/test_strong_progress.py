@@ -47,6 +47,15 @@ def test_a_slow_first_owner_is_avoided_until_it_recovers(seed, factor):
     assert sim.nodes[nodes[0]].counters["strong_proposals"] > before
 
 
+def test_a_client_does_not_let_every_node_discover_a_slow_owner(seed):
+    sim, nodes = simulation(seed, 9)
+    client = sim.client()
+    client.put("k", b"0")
+    sim.slow(nodes[0], 2000)
+    client.put("k", b"1", timeout=30)
+    assert sum(node.counters["forwarded"] > 0 for node in sim.nodes) == 1
+
+
 def test_owners_that_cannot_reach_each_other_do_not_stay_rivals(seed):
     sim, nodes = simulation(seed, 3)
     sim.partition(nodes[0], nodes[1])
