@@ -313,6 +313,11 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   pending.sent_at = now.steady;
   pending.layout = view_.version();
   const bool may_wait = pending.is_strong && StrongRequests::may_wait(pending);
+  // This node probably waits for the same proposer as the last, and should not seem silent for
+  // that.
+  if (pending.superseded_count != 0 && !silence_.is_awaited(pending.target)) {
+    out.send(pending.target, RequestId{}, StatusRequest{});
+  }
   if (!may_wait) silence_.note_asked(now.steady, pending.target);
   sometimes(Sometimes::client_tried_second_owner, !pending.failed_targets.empty());
   pending.request = request_ids_.next();

@@ -41,7 +41,7 @@ void StrongBank::use(int client) {
 }
 
 void StrongBank::read_all(const std::function<void(bool)>& ended) {
-  read_page(std::make_shared<Visit>(Visit{.ended = ended}), {});
+  read_page(std::make_shared<Visit>(Visit{.ended = ended, .overload_retries = 50}), {});
 }
 
 void StrongBank::delete_all(const std::function<void(bool)>& ended) {
@@ -54,17 +54,22 @@ void StrongBank::delete_all(const std::function<void(bool)>& ended) {
 
 void StrongBank::read(const std::shared_ptr<Visit>& visit, const strong::Transaction& request,
                       Result then) {
-  caller_.start(
-      visit->client, operation_of(request),
-      [this, visit, then = std::move(then)](const checks::StrongCall& call, const Body& outcome) {
-        if (const auto* reply = get_if<WriteReply>(&outcome)) {
-          auto result = strong::decode_result(reply->result).value();
-          visit->transaction.validated_at = result.state;
-          return then(call, std::move(result));
-        }
-        caller_.history().add(name_, call, {visit->seen});
-        visit->ended(false);
-      });
+  caller_.start(visit->client, operation_of(request),
+                [this, visit, request, then = std::move(then)](const checks::StrongCall& call,
+                                                               const Body& outcome) {
+                  if (const auto* reply = get_if<WriteReply>(&outcome)) {
+                    auto result = strong::decode_result(reply->result).value();
+                    visit->transaction.validated_at = result.state;
+                    return then(call, std::move(result));
+                  }
+                  const auto* refusal = get_if<ErrorReply>(&outcome);
+                  if (refusal != nullptr && refusal->error.code == ErrorCode::overloaded &&
+                      visit->overload_retries-- > 0) {
+                    return read(visit, request, then);
+                  }
+                  caller_.history().add(name_, call, {visit->seen});
+                  visit->ended(false);
+                });
 }
 
 void StrongBank::read_account(const std::shared_ptr<Visit>& visit, const Bytes& account) {

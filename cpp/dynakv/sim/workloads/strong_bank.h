@@ -40,6 +40,8 @@ class StrongBank {
     Bytes from;
     Bytes to;
     std::function<void(bool)> ended = [](bool) {};
+    /// Repeated attempts for one page can fill a node with a small limit, which refuses the next.
+    int overload_retries = 0;
   };
   using Result = std::function<void(const checks::StrongCall&, strong::TransactionResult)>;
 

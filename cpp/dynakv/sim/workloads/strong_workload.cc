@@ -29,7 +29,7 @@ constexpr Duration kFaultNoticedAfter = seconds(20);
 constexpr Duration kProgressTimeout = seconds(10);
 constexpr int kProgressWriteCount = 4;
 /// With fewer, the repeated attempts of one request overload the proposer.
-constexpr std::size_t kProgressInFlightMin = 4;
+constexpr std::size_t kProgressInFlightMin = 5;
 
 /// The reply to a change has the layout that was chosen, which may be another one.
 std::uint64_t loss_accepted_in(const Body& reply, BytesView bucket) {
@@ -128,9 +128,11 @@ void StrongWorkload::check_progress() {
   std::vector<int> others;
   for (const std::uint16_t owner : simulation_.ring().owners(slot, bucket.n)) {
     others.push_back(simulation_.host_of(simulation_.ring().node(owner)));
-    if (simulation_.node(others.back()).core().is_recovering()) return;
   }
-  if (others.size() < 3) return;
+  const auto is_recovering = [this](int host) {
+    return simulation_.node(host).core().is_recovering();
+  };
+  if (others.size() < 3 || std::ranges::any_of(others, is_recovering)) return;
   const int first = others.front();
   others.erase(others.begin());
   const std::array<std::pair<const char*, std::function<void()>>, 5> faults{{
@@ -148,6 +150,8 @@ void StrongWorkload::check_progress() {
   // A change that was already proposed may have begun, and may need the first owner.
   for (int i = 0; i < kProgressWriteCount && !simulation_.is_moving(); ++i) {
     if (succeeds([this](const Ended& ended) { banks_.back().delete_all(ended); })) continue;
+    // The write has come upon earlier damage, so the others are no complete majority.
+    if (std::ranges::any_of(others, is_recovering)) break;
     oracle_.report("liveness",
                    "while the first owner " + std::string(name) + ": " + caller_.last_error());
   }
