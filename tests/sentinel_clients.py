@@ -21,6 +21,7 @@ COMMANDS = {
     "go-redis": ["./sentinel_go_redis"],
 }
 WORKER = [sys.executable, "-mcelery", "-Asentinel_celery", "worker", "-c1", "--without-mingle"]
+WORKER += ["--without-gossip", "--without-heartbeat"]
 WRITES_TO_RESUME = 10
 DYNAKV_FAULTS = {
     "killed": lambda cluster, node: cluster.kill(node),
