@@ -244,7 +244,9 @@ void StrongWorkload::check_end(const std::function<bool()>& delete_others) {
   std::string unwritable = visit_all(&StrongKeys::delete_key, &StrongBank::delete_all);
   if (delete_others && !delete_others()) unwritable = kStrongDatabase;
   has_deleted_all_ = unwritable.empty();
-  if (!has_deleted_all_) oracle_.report("liveness", "cannot delete " + unwritable);
+  // The copy after an accepted loss may be the first to read a corrupt last replica.
+  if (has_deleted_all_ || cluster_.has_lasting_damage()) return;
+  oracle_.report("liveness", "cannot delete " + unwritable);
 }
 
 std::string StrongWorkload::leftover() const {
