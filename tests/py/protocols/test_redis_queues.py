@@ -135,18 +135,25 @@ def test_an_idle_worker_outlives_an_outage(failover, start, wait_until, options,
     cluster = failover.cluster
     kept = (failover.proposer() + (survivor == "acceptor")) % 3
     address, lost = cluster.resp_addresses[kept], {0, 1, 2} - {kept}
-    with RespClient(address, source="127.0.0.2") as observer:
-        application = start(address, address, *options)
-        application.enqueue([3])  # Celery also blocks while it starts
-        wait_until(lambda: application.runs() == [3], timeout_s=90)
-        wait_until(lambda: b"blocked_clients:1" in observer.value("INFO", "clients"), timeout_s=90)
-        for index in lost:
-            cluster.kill(index)
-        for _ in range(4):  # each takes 10 s
-            assert observer("GET", "k")[1].startswith(b"TRYAGAIN")
-            assert application.runs() == [3]
-        for index in lost:
-            cluster.nodes[index].start()
-        wait_until(lambda: observer("SET", "k", 1)[0] == "+", timeout_s=60)
+
+    def observe(*command):
+        """The node closes connections during the outage, so each command takes a new one."""
+        with suppress(ConnectionError), RespClient(address, source="127.0.0.2") as observer:
+            return observer(*command)[1]
+        return b""
+
+    application = start(address, address, *options)
+    application.enqueue([3])  # Celery also blocks while it starts
+    wait_until(lambda: application.runs() == [3], timeout_s=90)
+    wait_until(lambda: int(observe("HLEN", "unacked")) == 0, timeout_s=90)
+    wait_until(lambda: b"blocked_clients:1" in observe("INFO", "clients"), timeout_s=90)
+    for index in lost:
+        cluster.kill(index)
+    for _ in range(5):  # each but the first takes 10 s
+        assert (observe("GET", "k") or observe("GET", "k")).startswith(b"TRYAGAIN")
+        assert application.runs() == [3]
+    for index in lost:
+        cluster.nodes[index].start()
+    wait_until(lambda: observe("SET", "k", 1) == b"OK", timeout_s=60)
     application.enqueue([1, 2])
     wait_until(lambda: application.runs() == [1, 2, 3], timeout_s=120)
