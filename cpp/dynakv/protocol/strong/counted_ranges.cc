@@ -19,6 +19,11 @@ CountedRanges::Iterator CountedRanges::containing(BytesView key) {
   return at != end() && at->first <= key ? at : end();
 }
 
+bool CountedRanges::has_bound(BytesView key) {
+  const auto at = next(ranges_.upper_bound(key), true);
+  return at != end() && (at->first == key || at->second.last == key);
+}
+
 CountedRanges::Iterator CountedRanges::first_from(BytesView bound, bool is_reversed) {
   const auto after = ranges_.lower_bound(bound);
   const auto before = next(after, true);

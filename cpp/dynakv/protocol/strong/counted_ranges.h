@@ -25,6 +25,8 @@ class CountedRanges {
   bool empty() const { return ranges_.empty(); }
   Iterator end() { return ranges_.end(); }
   Iterator containing(BytesView key);
+  /// Some range begins or ends there.
+  bool has_bound(BytesView key);
   /// The first range that a scan from this bound would enter, or is in.
   Iterator first_from(BytesView bound, bool is_reversed);
   Iterator next(Iterator range, bool is_reversed);

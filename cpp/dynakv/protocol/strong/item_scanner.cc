@@ -10,15 +10,58 @@
 namespace dynakv::strong {
 namespace {
 
-/// A block that has grown by this factor is counted anew, in parts.
+/// A block or span that has grown by this factor is counted anew, in parts.
 constexpr std::size_t kBlockGrowthMax = 3;
-constexpr std::size_t kBlocksPerStretch = 16'384;
+constexpr std::size_t kSpansPerStretch = 16'384;
 
 bool holds_value(BytesView record) { return shape_of(record).has_value; }
 
 NameRange store_keys_of(const Bytes& prefix, const NameRange& range) {
   return {prefix + (range.first.empty() ? Bytes(1, '\0') : range.first),
           range.last.empty() ? end_of_prefix(prefix) : prefix + range.last, range.is_reversed};
+}
+
+/// Adds up to `range_count` adjacent ranges from the start of `keys`. If none fits, it instead ends
+/// `keys` at the next bound of a range, and sets `is_gap` unless they lie within one.
+ItemScanner::Stretch add_up(CountedRanges& ranges, std::size_t range_count, std::size_t count_max,
+                            NameRange& keys, bool& is_gap) {
+  const bool is_reversed = keys.is_reversed;
+  const auto near_end = [&](auto at) -> BytesView {
+    return is_reversed ? at->second.last : at->first;
+  };
+  const auto far_end = [&](auto at) -> BytesView {
+    return is_reversed ? at->first : at->second.last;
+  };
+  const auto precedes = [&](BytesView a, BytesView b) { return is_reversed ? b < a : a < b; };
+  ItemScanner::Stretch stretch;
+  BytesView bound = keys.start();
+  auto at = ranges.first_from(bound, is_reversed);
+  for (; at != ranges.end() && stretch.examined_count < range_count;
+       at = ranges.next(at, is_reversed)) {
+    if (near_end(at) != bound || precedes(keys.end(), far_end(at)) ||
+        stretch.live_count + at->second.count > count_max) {
+      break;
+    }
+    bound = far_end(at);
+    stretch.live_count += at->second.count;
+    ++stretch.examined_count;
+  }
+  stretch.end = bound;
+  if (stretch.examined_count > 0) return stretch;
+  is_gap = at == ranges.end() || precedes(bound, near_end(at));
+  if (at != ranges.end()) {
+    const BytesView end = is_gap ? near_end(at) : far_end(at);
+    if (precedes(end, keys.end())) keys.end() = end;
+  }
+  return stretch;
+}
+
+void change_count(CountedRanges& ranges, BytesView key, bool is_live, std::size_t usual_count) {
+  const auto at = ranges.containing(key);
+  if (at == ranges.end()) return;
+  std::size_t& count = at->second.count;
+  count = is_live ? count + 1 : count - 1;
+  if (count == 0 || count > kBlockGrowthMax * usual_count) ranges.erase(at);
 }
 
 }  // namespace
@@ -81,39 +124,26 @@ Result<ItemScanner::Stretch> ItemScanner::count(const KeyRef& head, const NameRa
                                                 std::size_t count_max) {
   const Bytes prefix = object_key(head);
   NameRange keys = store_keys_of(prefix, range);
-  const bool is_reversed = keys.is_reversed;
-  const auto near_end = [&](auto at) -> BytesView {
-    return is_reversed ? at->second.last : at->first;
-  };
-  const auto far_end = [&](auto at) -> BytesView {
-    return is_reversed ? at->first : at->second.last;
-  };
-  const auto precedes = [&](BytesView a, BytesView b) { return is_reversed ? b < a : a < b; };
-  Stretch stretch;
-  BytesView bound = keys.start();
-  auto block = blocks_.first_from(bound, is_reversed);
-  for (; block != blocks_.end() && stretch.examined_count < kBlocksPerStretch;
-       block = blocks_.next(block, is_reversed)) {
-    if (near_end(block) != bound || precedes(keys.end(), far_end(block)) ||
-        stretch.live_count + block->second.count > count_max) {
-      break;
-    }
-    bound = far_end(block);
-    stretch.live_count += block->second.count;
-    ++stretch.examined_count;
+  bool is_gap = false;
+  Result<Stretch> stretch = add_up(spans_, kSpansPerStretch, count_max, keys, is_gap);
+  if (stretch->examined_count == 0) stretch = count_by_blocks(head.slot(), keys, count_max);
+  if (!stretch) return stretch;
+  // Spans end where blocks do, so that entering one needs no scan.
+  keys.end() = stretch->end;
+  if (is_gap && blocks_.has_bound(keys.end())) {
+    spans_.add(std::move(keys.first), {std::move(keys.last), stretch->live_count},
+               span_record_count());
   }
-  if (stretch.examined_count > 0) {
-    stretch.end = bound.substr(prefix.size());
-    return stretch;
-  }
-  const bool is_in_block = block != blocks_.end() && !precedes(bound, near_end(block));
-  if (block != blocks_.end()) {
-    const BytesView end = is_in_block ? far_end(block) : near_end(block);
-    if (precedes(end, keys.end())) keys.end() = end;
-  }
-  auto scanned = count_by_scan(head.slot(), std::move(keys), !is_in_block);
-  if (scanned) scanned->end.erase(0, prefix.size());
-  return scanned;
+  stretch->end.erase(0, prefix.size());
+  return stretch;
+}
+
+Result<ItemScanner::Stretch> ItemScanner::count_by_blocks(Slot slot, NameRange keys,
+                                                          std::size_t count_max) {
+  bool is_gap = false;
+  Stretch stretch = add_up(blocks_, options_.block_record_count, count_max, keys, is_gap);
+  if (stretch.examined_count > 0) return stretch;
+  return count_by_scan(slot, std::move(keys), is_gap);
 }
 
 Result<ItemScanner::Stretch> ItemScanner::count_by_scan(Slot slot, NameRange keys,
@@ -134,14 +164,11 @@ Result<ItemScanner::Stretch> ItemScanner::count_by_scan(Slot slot, NameRange key
 }
 
 void ItemScanner::note_change(BytesView store_key, BytesView before, BytesView after) {
-  if (tombstones_.empty() && blocks_.empty()) return;
+  if (tombstones_.empty() && blocks_.empty() && spans_.empty()) return;
   const bool is_live = holds_value(after);
   if (is_live == holds_value(before)) return;
-  if (const auto block = blocks_.containing(store_key); block != blocks_.end()) {
-    std::size_t& count = block->second.count;
-    count = is_live ? count + 1 : count - 1;
-    if (count == 0 || count > kBlockGrowthMax * options_.block_record_count) blocks_.erase(block);
-  }
+  change_count(blocks_, store_key, is_live, options_.block_record_count);
+  change_count(spans_, store_key, is_live, span_record_count());
   Bytes successor = Bytes(store_key) + '\0';
   const auto run = tombstones_.containing(is_live ? store_key : BytesView(successor));
   if (run == tombstones_.end()) return;
@@ -156,6 +183,7 @@ void ItemScanner::note_change(BytesView store_key, BytesView before, BytesView a
 void ItemScanner::forget() {
   tombstones_.clear();
   blocks_.clear();
+  spans_.clear();
 }
 
 }  // namespace dynakv::strong

@@ -1,5 +1,6 @@
 // Scans the items of this node's strong partitions, and remembers what saves later scans their
-// work: runs of tombstones, and the numbers of live records in blocks.
+// work: runs of tombstones, and the numbers of live records in blocks and in *spans* of many
+// blocks.
 //
 // Both describe the stored records, so they do not depend on ballots or drafts. PartitionStore
 // reports each record that appears or goes, and has them forgotten after a loss or a new layout.
@@ -43,13 +44,18 @@ class ItemScanner {
   Result<ScanResult> read(Slot slot, const NameRange& keys, ScanLimit limit);
   bool skip_run(NameRange& keys);
   void note_tombstones(const NameRange& keys, const ScanResult& records);
+  Result<Stretch> count_by_blocks(Slot slot, NameRange keys, std::size_t count_max);
   Result<Stretch> count_by_scan(Slot slot, NameRange keys, bool is_new_block);
+  std::size_t span_record_count() const {
+    return options_.block_record_count * options_.block_record_count;
+  }
 
   Store& store_;
   ObjectTable& objects_;
   const RecordOptions& options_;
   CountedRanges tombstones_{options_.range_cache_bytes};
   CountedRanges blocks_{options_.range_cache_bytes};
+  CountedRanges spans_{options_.range_cache_bytes};
 };
 
 }  // namespace dynakv::strong
