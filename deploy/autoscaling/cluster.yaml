@@ -121,16 +121,14 @@ spec:
             periodSeconds: 2
             failureThreshold: 900
             timeoutSeconds: 5
-            exec:
+            exec: &live
               command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
                 --key tls.key https://$POD_NAME:7480/health/live']
           livenessProbe:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-            exec:
-              command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
-                --key tls.key https://$POD_NAME:7480/health/live']
+            exec: *live
           resources:
             requests: {cpu: "1", memory: 1Gi}
             limits: {memory: 2Gi}

@@ -55,7 +55,7 @@ class StatusFields(TypedDict):
     report: NotRequired[ReportFields]
     # Databases and hot keys, as in protocol/messages/node_activity.h.
     activity: NotRequired[
-        tuple[list[tuple[bytes, int, int, bool, bool]], list[tuple[bytes, bytes, int]]]
+        tuple[list[tuple[bytes, tuple[int, ...], int, bool]], list[tuple[bytes, bytes, int]]]
     ]
 
 class RangeFields(TypedDict):

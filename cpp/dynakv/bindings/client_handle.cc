@@ -122,8 +122,8 @@ py::dict to_object(const BucketReport& report) {
 py::tuple to_object(const NodeActivity& activity) {
   py::list databases;
   for (const DatabaseReplica& each : activity.databases) {
-    databases.append(py::make_tuple(py::bytes(each.bucket), each.stamp, each.key_count,
-                                    each.is_proposer, each.is_lagging));
+    databases.append(
+        py::make_tuple(py::bytes(each.bucket), each.rank(), each.key_count, each.is_lagging));
   }
   py::list hot_keys;
   for (const auto& [bucket, key, rate] : activity.hot_keys) {

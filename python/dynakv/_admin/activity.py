@@ -72,12 +72,9 @@ class Activity:
 
 
 class _Replica(NamedTuple):
-    """The greatest is the proposer's."""
-
-    is_current: bool
-    is_proposer: bool
-    stamp: int
+    rank: tuple[int, ...]
     keys: int
+    is_lagging: bool
 
 
 def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
@@ -93,8 +90,8 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
             down.add(member.name)
             continue
         reported, sampled = answer.get("activity", ([], []))
-        for bucket, stamp, keys, is_proposer, is_lagging in reported:
-            replicas[bucket][member.name] = _Replica(not is_lagging, is_proposer, stamp, keys)
+        for bucket, *fields in reported:
+            replicas[bucket][member.name] = _Replica(*fields)
         per_minute.update({(bucket, key): rate for bucket, key, rate in sampled})
     for bucket in (name.encode() for name in layout.buckets):
         is_database = layout.properties(bucket).get("single_partition")
@@ -114,7 +111,7 @@ def _database(
     if not held:
         return DatabaseStatus(readable(bucket), None, None, owners, owners)
     best = max((name for name in (*owners, *held) if name in held), key=held.__getitem__)
-    behind = down | {name for name, replica in held.items() if not replica.is_current}
+    behind = down | {name for name, replica in held.items() if replica.is_lagging}
     lagging = tuple(name for name in owners if name in behind)
     proposer = None if best in behind else best
     return DatabaseStatus(readable(bucket), proposer, held[best].keys, owners, lagging)

@@ -23,9 +23,6 @@ PageJson describe_database(const NodeCore& core, const Bytes& bucket,
                {"keys", nullptr},
                {"owners", PageJson::array()},
                {"lagging", PageJson::array()}};
-  const auto rank = [](const DatabaseReplica& each) {
-    return std::tuple(!each.is_lagging, each.is_proposer, each.stamp);
-  };
   const DatabaseReplica* best = nullptr;
   for (const NodeId& owner : core.owners_of({bucket, {}})) {
     const Bytes& name = core.layout()->find(owner)->name;
@@ -33,7 +30,7 @@ PageJson describe_database(const NodeCore& core, const Bytes& bucket,
     row["owners"].push_back(as_ascii(name));
     if (found == replicas.end() || found->second.is_lagging)
       row["lagging"].push_back(as_ascii(name));
-    if (found == replicas.end() || (best != nullptr && rank(found->second) <= rank(*best)))
+    if (found == replicas.end() || (best != nullptr && found->second.rank() <= best->rank()))
       continue;
     best = &found->second;
     row["keys"] = best->key_count;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <tuple>
 #include <vector>
 
 #include "dynakv/base/bytes.h"
@@ -18,6 +19,9 @@ struct DatabaseReplica {
   bool is_proposer = false;
   /// It has missed writes, or reaches no majority.
   bool is_lagging = false;
+
+  /// The owner with the highest is the proposer.
+  auto rank() const { return std::tuple(!is_lagging, is_proposer, stamp); }
 };
 
 struct HotKey {
