@@ -121,6 +121,33 @@ def test_corruption_in_unread_data_is_reported_and_the_remedy_works(machines):
 
 
 @pytest.mark.extended
+def test_a_strong_database_whose_last_replica_is_corrupt_is_restored(machines):
+    machines.form("n1", "n2", "n3")
+    data = values(200)
+    with machines.connect("n1") as kv:
+        kv.admin.create_bucket("db", conflict="strong", single_partition=True)
+        bucket = kv.bucket("db")
+        put_all(bucket, data)
+        machines.run("n1", "backup", "--to", "backups")
+        kv.admin.reclaim_space()
+        machines.lose_disk("n2", "n3")
+        machines.kill("n1")
+        table = corrupt_largest_table(machines, "n1")
+        machines.start("n1", "n2", "n3")
+        machines.wait_for_log("n1", f"db/{table} is corrupt")
+        machines.run("n2", "bucket", "accept-loss", "db", "--yes")
+        assert any(
+            isinstance(each, Exception) for each in bucket.get_many(data, timeout=2).values()
+        )
+
+        machines.lose_disk("n1")
+        machines.start("n1")
+        machines.run("n2", "bucket", "accept-loss", "db", "--yes")
+        machines.run("n2", "restore", "backups")
+        assert {each.key: each.value for each in bucket.scan()} == data
+
+
+@pytest.mark.extended
 def test_a_node_that_cannot_compact_any_more_says_why_it_stops(machines):
     machines.form("n1", n=1)
     with machines.connect("n1") as kv:
