@@ -22,6 +22,7 @@ import dynakv
 import redis
 from paired import alternate, ratios, seconds_of, summary
 from peer_servers import cpu_seconds, plain_redis
+from peers import wait_until_quiet
 
 BATCH = 2000
 READ_COUNT = 200_000
@@ -188,7 +189,8 @@ def main() -> None:
         for records in sizes:
             print(f"== {records:,} records")
             database.grow_to(records)
-            database.light_load(15)  # flushes and compactions end meanwhile
+            database.light_load(15)  # it causes the last flush
+            wait_until_quiet(database.pids(), 120)
             print(f"CPU under light load, against empty: {database.light_load(15) / empty:.2f}")
             time.sleep(4)  # the sessions expire
             database.expiry()

@@ -120,10 +120,10 @@ def alternate_loads(ours: Load, theirs: Load, rounds: int) -> tuple[list[Round],
     return alternate(lambda: run(ours), lambda: run(theirs), rounds)
 
 
-def wait_until_quiet(pids: list[int]) -> None:
-    """Let compactions finish, for up to ten seconds, so that the other store does not pay."""
+def wait_until_quiet(pids: list[int], seconds_max: int = 10) -> None:
+    """Let compactions finish, so that the other store does not pay."""
     interval = 0.2
-    for _ in range(50):
+    for _ in range(round(seconds_max / interval)):
         before = cpu_seconds(pids)
         time.sleep(interval)
         if cpu_seconds(pids) - before <= QUIET_CORES * interval:
