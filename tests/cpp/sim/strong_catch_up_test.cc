@@ -78,6 +78,30 @@ TEST(StrongCatchUp, OfNewOwnersDoesNotStopWrites) {
   EXPECT_TRUE(owners.is_write_acknowledged());
 }
 
+TEST(StrongCatchUp, OfItsSuccessorDelaysTheStopOfAProposer) {
+  StrongOwners owners(PartitionKind::database);
+  owners.holds = isolating(1);
+  for (const char* key : {"a", "b", "c"}) owners.write(0, key, "1");
+  owners.holds = is_page_with_marks;
+  owners.begin_stop(0);
+  EXPECT_FALSE(owners.core(0).is_settled());
+  owners.holds = nullptr;
+  owners.release(is_page_with_marks);
+  owners.wait(milliseconds(100));
+  EXPECT_TRUE(owners.core(0).is_settled());
+  owners.crash(0);
+  owners.holds = [](int, int, const Body& body) { return asks(body, AskKind::open); };
+  EXPECT_EQ(owners.read(1, "a"), "1");
+}
+
+TEST(StrongCatchUp, DoesNotDelayTheStopOfAnotherOwner) {
+  StrongOwners owners(PartitionKind::database);
+  owners.write(0, "a", "1");
+  owners.holds = is_any;
+  owners.begin_stop(1);
+  EXPECT_TRUE(owners.core(1).is_settled());
+}
+
 constexpr int kManyItems = 4000;
 
 void write_many(StrongOwners& owners) {

@@ -9,11 +9,15 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/adapters/system/system_fiber.h"
 #include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/domain/strong/transaction.h"
+#include "dynakv/protocol/containers/key_table.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/workloads/strong_caller.h"
@@ -22,17 +26,33 @@
 
 namespace dynakv::testing {
 
+enum class PartitionKind : std::uint8_t { single_key, collection, database };
+
+/// Its program is the name of a key, which it reads after a suspension.
+class SlowReader final : public Interpreter {
+  Result<OperationResult> run(BytesView, Partition&, const OperationTerms&) const override {
+    return fail(ErrorCode::version_mismatch, "only programs are run");
+  }
+  Result<OperationResult> run_program(BytesView key, strong::KeyTable& keys,
+                                      const OperationTerms&) const override {
+    keys.records().suspend();
+    return OperationResult{keys.find(key, {}).value_or(Element{"absent"}).value};
+  }
+  std::unique_ptr<Fiber> make_fiber() const override { return make_system_fiber(); }
+};
+
 /// The owners of one partition, numbered in the order of the ring.
 class StrongOwners {
  public:
   using Rule = std::function<bool(int from, int to, const Body& body)>;
 
-  explicit StrongOwners(bool is_collection, int n = 3, int spare_count = 0,
+  explicit StrongOwners(PartitionKind kind, int n = 3, int spare_count = 0,
                         const StrongOptions& strong = {})
-      : is_collection_(is_collection),
-        cluster_(n + spare_count, {}, {{"s", properties(n)}}, options(strong)) {
+      : kind_(kind),
+        cluster_(n + spare_count, {}, {{"s", properties(n)}}, options(strong), &reader_) {
     const Ring ring = Ring::build(cluster_.layout);
-    for (const std::uint16_t owner : ring.owners(slot_of(token_of_key("p")), n + spare_count)) {
+    for (const std::uint16_t owner :
+         ring.owners(locate("a").partition.head().slot(), n + spare_count)) {
       ids_.push_back(ring.node(owner));
       nodes_.push_back(cluster_.index_of(ids_.back()));
     }
@@ -72,11 +92,12 @@ class StrongOwners {
   }
   /// Another owner repairs the item, before any message that is on its way.
   void begin_repair(int owner, BytesView item, const Bytes& record) {
-    const RequestHead name = head(owner, item);
+    const auto [partition, name] = locate(item);
     cluster_.queue.push_front(
         {ids_.at(owner == 0 ? 1 : 0),
          ids_.at(static_cast<std::size_t>(owner)),
-         {RequestId{}, ReplicaPut{{name.bucket, name.key, core(owner).stamp()}, record}}});
+         {RequestId{},
+          ReplicaPut{{partition.keyspace, partition.key + name, core(owner).stamp()}, record}}});
   }
   /// The owner will find the item corrupt while it is repaired, and forget its applied stamp.
   void begin_to_corrupt(int owner, BytesView item, const Bytes& repair) {
@@ -103,6 +124,12 @@ class StrongOwners {
   }
   void shift_wall(Duration span) { cluster_.now.wall.milliseconds += span.milliseconds(); }
   void crash(int owner) { cluster_.crash(node(owner)); }
+  void begin_stop(int owner) {
+    Outbox out;
+    cluster_.core(node(owner)).begin_stop();
+    cluster_.end_step(node(owner), out);
+    cluster_.run();
+  }
   void start(int owner) {
     cluster_.start(node(owner), ++request_count_);
     cluster_.connect(node(owner));
@@ -148,6 +175,18 @@ class StrongOwners {
                                 .value = strong::encode_transaction(transaction).value(),
                                 .is_strong = true});
   }
+  /// Runs a SlowReader until it is suspended.
+  void begin_slow_read(int proposer, const Bytes& key) {
+    enqueue(proposer, WriteRequest{.head = head(proposer, {}),
+                                   .kind = WriteKind::program,
+                                   .value = key,
+                                   .is_strong = true,
+                                   .is_read_only = true});
+    cluster_.deliver_next();
+  }
+  Bytes result() const {
+    return is_write_acknowledged() ? get_as<WriteReply>(reply_).result : "unavailable";
+  }
   bool is_write_acknowledged() const { return holds_alternative<WriteReply>(reply_); }
   /// The value, "absent" or "unavailable".
   Bytes read(int proposer, BytesView item) {
@@ -170,12 +209,14 @@ class StrongOwners {
     ReplicaPut put{{ask.keyspace, ask.key, request->layout}, ask.record, {}, request->progress};
     body = std::move(put);
   }
-  static BucketProperties properties(int n) {
-    return {.n = n,
-            .r = QuorumSize::majority(),
-            .w = QuorumSize::majority(),
-            .kind = ObjectKind::strong,
-            .mode = QuorumMode::strict};
+  BucketProperties properties(int n) const {
+    BucketProperties bucket{.n = n,
+                            .r = QuorumSize::majority(),
+                            .w = QuorumSize::majority(),
+                            .kind = ObjectKind::strong,
+                            .mode = QuorumMode::strict};
+    bucket.is_single_partition = kind_ == PartitionKind::database;
+    return bucket;
   }
   static ProtocolOptions options(const StrongOptions& strong) {
     ProtocolOptions options{.strong = strong};
@@ -186,26 +227,38 @@ class StrongOwners {
   }
   int node(int owner) const { return nodes_.at(static_cast<std::size_t>(owner)); }
   MemoryStore& store_of(int owner) { return *cluster_.node(node(owner)).store; }
+  /// The keyspace and key by which a client names the item.
+  std::pair<Bytes, Bytes> name_of(BytesView item) const {
+    if (kind_ == PartitionKind::collection) return {item_keyspace_of("s"), item_key("p", item)};
+    return {"s", Bytes(kind_ == PartitionKind::database ? item : "p")};
+  }
+  strong::Location locate(BytesView item) const {
+    const auto [keyspace, key] = name_of(item);
+    return strong::locate(properties(1), keyspace, key, false);
+  }
   Bytes key_of(BytesView item) const {
-    return is_collection_ ? object_key({item_keyspace_of("s"), item_key("p", item)})
-                          : object_key({"s", "p"});
+    const auto [partition, name] = locate(item);
+    return object_key({partition.keyspace, partition.key + name});
   }
   int owner_of(const NodeId& id) const {
     return static_cast<int>(std::ranges::find(ids_, id) - ids_.begin());
   }
   RequestHead head(int proposer, BytesView item) {
-    return {.bucket = is_collection_ ? item_keyspace_of("s") : Bytes("s"),
-            .key = is_collection_ ? item_key("p", item) : Bytes("p"),
+    return {.bucket = name_of(item).first,
+            .key = name_of(item).second,
             .layout = cluster_.core(node(proposer)).layout()->version,
             .time_left = seconds(2),
             .forwarded = true,
             .is_delegated = true};
   }
   void send(int proposer, Body request) {
+    enqueue(proposer, std::move(request));
+    cluster_.run();
+  }
+  void enqueue(int proposer, Body request) {
     reply_ = {};
     const auto id = static_cast<RequestId>(++request_count_);
     cluster_.queue.push_back({kCaller, cluster_.id(node(proposer)), {id, std::move(request)}});
-    cluster_.run();
   }
   bool passes(CoreCluster::Envelope envelope) {
     Body& body = envelope.message.body;
@@ -221,7 +274,8 @@ class StrongOwners {
     return false;
   }
 
-  bool is_collection_;
+  PartitionKind kind_;
+  SlowReader reader_;
   CoreCluster cluster_;
   std::vector<NodeId> ids_;
   std::vector<int> nodes_;

@@ -13,8 +13,8 @@
 
 namespace dynakv::testing {
 
-inline constexpr bool kCollection = true;
-inline constexpr bool kSingleKey = false;
+inline constexpr PartitionKind kCollection = PartitionKind::collection;
+inline constexpr PartitionKind kSingleKey = PartitionKind::single_key;
 
 inline bool asks(const Body& body, AskKind kind) {
   const auto* request = get_if<StrongRequest>(&body);
@@ -473,6 +473,47 @@ inline Bytes lost_disks_with_a_large_partition() {
   return owners.read(1, "g");
 }
 
+// While a program is suspended, an old version replaces a corrupt record of its proposer.
+inline Bytes a_loss_during_a_program() {
+  StrongOwners owners(PartitionKind::database);
+  owners.empties_recovery = true;
+  owners.write(0, "a", "old");
+  const Bytes old = owners.record_of(0, "a");
+  owners.write(0, "a", "1");
+  owners.begin_slow_read(0, "a");
+  owners.holds = [](int from, int, const Body& body) {
+    return from == 0 && !holds_alternative<StrongRequest>(body) &&
+           !holds_alternative<WriteReply>(body);
+  };
+  owners.begin_to_corrupt(0, "a", old);
+  owners.wait(milliseconds(200));
+  owners.holds = nullptr;
+  owners.release(is_any);
+  owners.wait(seconds(1));
+  return owners.result();
+}
+
+// Between two pages of its copy, owner 3 loses the slot, erases it, and gains it again.
+inline Bytes a_slot_that_is_regained_during_a_copy() {
+  StrongOwners owners(kCollection, 4);
+  owners.keeps_receipts = owners.empties_recovery = true;
+  owners.holds = without(3);
+  owners.write_all(0, {"a", "b", "c", "d", "e", "f", "g"}, "1");
+  owners.holds = [pages = 0](int from, int, const Body& body) mutable {
+    return from == 3 && holds_alternative<PartitionPageRequest>(body) && ++pages > 3;
+  };
+  owners.write(0, "h", "1");
+  EXPECT_NE(owners.record_of(3, "e"), "");
+  owners.begin_to_set_n(3);
+  owners.wait(seconds(6));
+  EXPECT_EQ(owners.record_of(3, "e"), "");
+  owners.begin_to_set_n(4);
+  owners.wait(milliseconds(500));
+  owners.holds = nullptr;
+  owners.wait(seconds(30));
+  return owners.read(3, "e");
+}
+
 struct StrongScenario {
   const char* name;
   Bytes (*run)();
@@ -521,6 +562,9 @@ inline constexpr auto kStrongScenarios = std::to_array<StrongScenario>({
     {"a_copy_between_votes", a_copy_between_votes, "1", "copy_ends_no_ballots"},
     {"lost_disks_with_a_large_partition", lost_disks_with_a_large_partition, "1",
      "skipped_items_are_not_owed"},
+    {"a_loss_during_a_program", a_loss_during_a_program, "1", "draft_outlives_ballot"},
+    {"a_slot_that_is_regained_during_a_copy", a_slot_that_is_regained_during_a_copy, "1",
+     "copy_outlives_any_layout"},
 });
 
 inline std::string name_of_scenario(const ::testing::TestParamInfo<StrongScenario>& each) {

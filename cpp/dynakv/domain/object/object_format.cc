@@ -285,6 +285,15 @@ Result<ObjectHead> decode_object_head(BytesView bytes) {
   return head;
 }
 
+Result<ObjectHead> decode_last_sibling(BytesView bytes, SiblingView& last) {
+  Result<ObjectHead> head;
+  ByteReader in(bytes);
+  head->kind = read_head(in, head->context);
+  for (std::size_t left = in.count(kSiblingBytesMin); left > 0; --left) last = read_sibling(in);
+  if (!in.finished()) head = malformed();
+  return head;
+}
+
 [[gnu::flatten]] bool decode_simple_object(BytesView bytes, SimpleObject& object) {
   if (bytes.empty()) return true;
   ByteReader in(bytes);

@@ -85,6 +85,10 @@ struct SiblingView {
   BytesView value;
 };
 
+/// Reads an object's last sibling, if it has any, and does not validate the others' dots.
+/// Errors: corruption.
+Result<ObjectHead> decode_last_sibling(BytesView bytes, SiblingView& last);
+
 /// An object of the kind `siblings` with one value at the most, as nearly all are. It is read and
 /// written without a copy of that value.
 struct SimpleObject {

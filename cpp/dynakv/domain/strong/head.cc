@@ -1,9 +1,32 @@
 #include "dynakv/domain/strong/head.h"
 
 #include "dynakv/base/byte_io.h"
+#include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/strong/record.h"
 
 namespace dynakv::strong {
+namespace {
+
+tl::unexpected<Error> malformed_head() {
+  return fail(ErrorCode::corruption, "the head of a partition is malformed");
+}
+
+Head read_up_to_receipts(ByteReader& in) {
+  Head head;
+  in.fixed<std::uint8_t>();  // is_final follows from the rest
+  head.base = in.varint();
+  head.effects_id = in.varint();
+  head.item_count = in.varint();
+  head.keys = {in.varint(), in.varint(), Bytes(in.string()), in.varint(), in.varint()};
+  head.lock.token = in.varint();
+  if (head.lock.token != 0) {
+    head.lock.holder = in.fixed<std::uint64_t>();
+    head.lock.expires_at_ms = static_cast<std::int64_t>(in.fixed<std::uint64_t>());
+  }
+  return head;
+}
+
+}  // namespace
 
 Bytes encode_head(const Head& head) {
   constexpr std::size_t kFixedBytesMax = 96;
@@ -33,30 +56,36 @@ Bytes encode_head(const Head& head) {
 }
 
 Result<Head> decode_head(BytesView bytes) {
-  Head head;
-  if (bytes.empty()) return head;
+  if (bytes.empty()) return {};
   ByteReader in(bytes);
-  in.fixed<std::uint8_t>();  // is_final follows from the rest
-  head.base = in.varint();
-  head.effects_id = in.varint();
-  head.item_count = in.varint();
-  head.keys = {in.varint(), in.varint(), Bytes(in.string()), in.varint(), in.varint()};
-  head.lock.token = in.varint();
-  if (head.lock.token != 0) {
-    head.lock.holder = in.fixed<std::uint64_t>();
-    head.lock.expires_at_ms = static_cast<std::int64_t>(in.fixed<std::uint64_t>());
-  }
+  Head head = read_up_to_receipts(in);
   head.receipts = Receipts::decode(in);
   head.effects = in.raw(in.left());
-  if (!in.ok()) return fail(ErrorCode::corruption, "the head of a partition is malformed");
+  if (!in.ok()) return malformed_head();
   return head;
 }
 
+Result<HeadView> view_head(BytesView record) {
+  HeadView view;
+  if (record.empty()) return view;
+  SiblingView last;
+  const auto object = decode_last_sibling(record, last);
+  if (!object || object->kind != ObjectKind::strong) return malformed_head();
+  view.stamp = stamp_in(object->context);
+  if (last.dot.actor != kStampActor || last.value.size() <= 1) return view;
+  view.head = last.value.substr(1);  // after the entry's tag
+  ByteReader in(view.head);
+  const Head head = read_up_to_receipts(in);
+  Receipts::skip(in);
+  view.effects = {head.base, head.effects_id, head.item_count, in.raw(in.left())};
+  if (!in.ok()) return malformed_head();
+  return view;
+}
+
 std::vector<Bytes> effect_names(BytesView record) {
-  const Head head = decode_head(decode_record(record).value_or(Record{}).head).value_or(Head{});
   std::vector<Bytes> names;
-  for (ByteReader in(head.effects); in.ok() && !in.at_end(); in.string())
-    names.emplace_back(in.string());
+  ByteReader in(view_head(record).value_or(HeadView{}).effects.encoded);
+  for (; in.ok() && !in.at_end(); in.string()) names.emplace_back(in.string());
   return names;
 }
 

@@ -63,11 +63,30 @@ struct Head {
   Stamp last_effects() const { return effects_id != 0 ? effects_id : base; }
 };
 
+/// One link of a partition's chain.
+struct Effects {
+  Stamp base = 0;
+  Stamp id = 0;
+  /// See Head.
+  std::uint64_t item_count = 0;
+  BytesView encoded;
+};
+
+/// What a voter needs of a head's record. It refers to the bytes of that record.
+struct HeadView {
+  Stamp stamp = 0;
+  Effects effects;
+  /// For decode_head().
+  BytesView head;
+};
+
 /// Empty if there is nothing to remember. `is_final` is set if the partition has items and the head
 /// has nothing that will become obsolete; see ObjectOutline::has_lasting.
 Bytes encode_head(const Head& head);
 /// Errors: corruption.
 Result<Head> decode_head(BytesView bytes);
+/// Empty bytes are an absent record. Errors: corruption.
+Result<HeadView> view_head(BytesView record);
 /// The items that the effects in a head's record write; none if it is malformed.
 std::vector<Bytes> effect_names(BytesView record);
 

@@ -18,6 +18,10 @@ Location locate(const BucketProperties& bucket, BytesView keyspace, BytesView ke
   return location;
 }
 
+Slot slot_of_database(BytesView bucket) {
+  return locate({.is_single_partition = true}, bucket, {}, false).partition.head().slot();
+}
+
 Location locate_record(BytesView keyspace, BytesView key) {
   const BytesView name = is_item_keyspace(keyspace) ? split_item_key(key).sort_key : BytesView();
   key.remove_suffix(name.size());

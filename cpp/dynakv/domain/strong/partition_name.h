@@ -43,6 +43,8 @@ struct Location {
 
 /// For a key as clients name it. A lock is named like a collection, and is always in that head.
 Location locate(const BucketProperties& bucket, BytesView keyspace, BytesView key, bool is_lock);
+/// The slot that holds all keys of a single-partition bucket.
+Slot slot_of_database(BytesView bucket);
 /// For a key as it is stored.
 Location locate_record(BytesView keyspace, BytesView key);
 

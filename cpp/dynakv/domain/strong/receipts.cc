@@ -39,6 +39,19 @@ Receipts Receipts::decode(ByteReader& in) {
   return receipts;
 }
 
+void Receipts::skip(ByteReader& in) {
+  in.varint();
+  for (std::size_t clients = in.count(kClientBytes); clients > 0 && in.ok(); --clients) {
+    in.fixed<std::uint64_t>();
+    in.varint();
+    for (std::size_t left = 2 * in.count(kFinishedRangeBytes); left > 0; --left) in.varint();
+    for (std::size_t left = in.count(kReceiptBytes); left > 0; --left) {
+      in.varint();
+      in.string();
+    }
+  }
+}
+
 void Receipts::encode(ByteWriter& out) const {
   out.varint(empty() ? 0 : clock_ms_);
   out.varint(clients_.size());

@@ -34,6 +34,7 @@ class Receipts {
  public:
   /// Marks the reader bad if the input is malformed.
   static Receipts decode(ByteReader& in);
+  static void skip(ByteReader& in);
   void encode(ByteWriter& out) const;
 
   bool empty() const { return clients_.empty(); }

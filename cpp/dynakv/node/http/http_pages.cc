@@ -7,6 +7,7 @@
 
 #include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/node/http/json_page.h"
 #include "dynakv/node/http/live_page.h"
 #include "dynakv/node/observe/metrics.h"
@@ -166,7 +167,7 @@ HttpAnswer owners_page(const std::string& path, const NodeCore& core) {
   const KeyRef wanted(place->bucket, place->key);
   const bool is_database =
       core.layout() != nullptr && core.layout()->properties_of(wanted.bucket).is_single_partition;
-  const Slot slot = is_database ? slot_of_database(wanted.bucket) : wanted.slot();
+  const Slot slot = is_database ? strong::slot_of_database(wanted.bucket) : wanted.slot();
   PageJson page{{"slot", to_number(slot)}, {"owners", PageJson::array()}};
   for (const NodeId& owner : core.owners_of(wanted)) {
     page["owners"].push_back(as_ascii(name_in(core.layout(), owner)));

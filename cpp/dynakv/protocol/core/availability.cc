@@ -9,10 +9,6 @@
 
 namespace dynakv {
 
-Slot slot_of_database(BytesView bucket) {
-  return strong::locate({.is_single_partition = true}, bucket, {}, false).partition.head().slot();
-}
-
 Availability::Availability(const ClusterView& view, const NodeId& self) : view_(view), self_(self) {
   for (const Member& member : view.layout().members) {
     if (member.id == self || view.is_usable(member.id)) ++reachable_count_;
@@ -24,7 +20,8 @@ bool Availability::serves(BytesView bucket, bool is_local) const {
   const BucketProperties& properties = view_.layout().properties_of(bucket);
   const int n = properties.n;
   if (properties.is_single_partition) {
-    return strong::Voters(view_, bucket, slot_of_database(bucket)).can_reach_quorum(view_, self_);
+    return strong::Voters(view_, bucket, strong::slot_of_database(bucket))
+        .can_reach_quorum(view_, self_);
   }
   if (properties.is_strong()) return reachable_count_ > n / 2;
   if (!is_local)

@@ -5,9 +5,6 @@
 
 namespace dynakv {
 
-/// The slot that holds all keys of a single-partition bucket.
-Slot slot_of_database(BytesView bucket);
-
 class Availability {
  public:
   /// The view must not change while this object is used. REQUIRES: it has a layout.

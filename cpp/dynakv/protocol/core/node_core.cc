@@ -175,7 +175,10 @@ Status NodeCore::start(Now now, const StartEvidence& evidence, Outbox& out) {
   return {};
 }
 
-void NodeCore::begin_stop() { parts_->admission.close(); }
+void NodeCore::begin_stop() {
+  parts_->admission.close();
+  parts_->proposer.begin_stop();
+}
 
 bool NodeCore::is_settled() const {
   return std::all_of(parts_->machines.begin(), parts_->machines.end(),
@@ -477,7 +480,7 @@ std::vector<NodeId> NodeCore::owners_of(const KeyRef& key) const {
   const ClusterView& view = parts_->view;
   if (!view.has_layout()) return {};
   const BucketProperties& bucket = view.layout().properties_of(key.bucket);
-  return view.owners(bucket.is_single_partition ? slot_of_database(key.bucket) : key.slot(),
+  return view.owners(bucket.is_single_partition ? strong::slot_of_database(key.bucket) : key.slot(),
                      bucket.n);
 }
 

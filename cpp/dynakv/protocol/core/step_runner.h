@@ -121,7 +121,10 @@ class StepRunner final : public Greeter {
   void take_timer(TimerId timer) { timers_.cancel(timer); }
 
   /// The process is to end soon: see NodeCore::begin_stop().
-  void begin_stop() { core_.begin_stop(); }
+  void begin_stop() {
+    step_is_open_ = true;
+    core_.begin_stop();
+  }
   bool is_settled() const { return !reads_.has_fetches() && core_.is_settled(); }
   /// Ends the process cleanly: all is durable then, and all effects are released. Takes the place
   /// of a sync that is under way. REQUIRES: nothing else syncs the store. Errors: disk_full,

@@ -116,8 +116,10 @@ void Forwarder::withdraw_waits_of(const NodeId& client, Outbox& out) {
 void Forwarder::pass_back(const Origin& from, Body reply, Outbox& out) {
   const auto at = in_flight_.find(from.request);
   if (at == in_flight_.end() || at->second.owner != from.node) return;
-  out.answer(at->second.client, std::move(reply));
-  out.allow_early();
+  if (!at->second.client.node.is_nil()) {
+    out.answer(at->second.client, std::move(reply));
+    out.allow_early();
+  }
   end_flight(at);
 }
 
@@ -192,7 +194,7 @@ void Forwarder::fail_flight(std::map<RequestId, Flight>::iterator flight, ErrorC
       code, std::string(reason) + (lost.is_write ? "; the write may have been applied" : ""));
   reply.in_doubt = lost.is_write;
   reply.node_errors.push_back({lost.owner, ErrorCode::no_nodes_available});
-  out.answer(lost.client, std::move(reply));
+  if (!lost.client.node.is_nil()) out.answer(lost.client, std::move(reply));
   end_flight(flight);
 }
 

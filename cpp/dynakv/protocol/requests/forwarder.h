@@ -35,6 +35,7 @@ class Forwarder final : public Machine {
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   MachineLoad in_flight() const override { return {in_flight_.size() - waiter_count_}; }
 
+  /// A nil client gets no reply.
   void forward(Now now, const Origin& client, Body&& request, const ForwardTarget& to,
                bool is_strong, Outbox& out);
   /// Fails the requests for strong buckets that wait for a suspect, so that their clients retry.

@@ -7,6 +7,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/base/prefetch.h"
+#include "dynakv/domain/object/item_key.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -18,6 +19,9 @@ namespace {
 constexpr std::size_t kSegmentBytesMax = 64u << 10;
 /// In a small memory too, a sweep takes only a small part of the objects.
 constexpr std::size_t kSegmentCountMin = 16;
+/// One head may take this part of the memory, and keeps a block of up to this size.
+constexpr std::size_t kHeadShare = 3;
+constexpr std::size_t kSpareHeadBytes = 256u << 10;
 /// Of a block: what is known of the object, a usual key, and the beginning of the context.
 constexpr std::size_t kLookedAtBytes = 128;
 /// The next version of an object is often a little larger: another writer has its place in the
@@ -86,9 +90,13 @@ RecentObject* RecentObjects::set(RecentObject* known, const KeyRef& key, BytesVi
                                  const Hash128& digest) {
   const std::size_t room = room_for(encoded.size());
   const bool is_known = known != nullptr;
-  const bool is_small = encoded.size() <= item_bytes_max_;
+  // Each round of a strong partition reads its head several times, and its size varies widely.
+  const auto is_head = [&key] { return is_collection_head(key.bucket, key.key); };
+  const bool is_small =
+      encoded.size() <= item_bytes_max_ || (encoded.size() <= bytes_max_ / kHeadShare && is_head());
   // A block that is much too large is given back.
-  const bool fits = is_known && encoded.size() <= known->room_ && known->room_ <= 2 * room;
+  const bool fits = is_known && encoded.size() <= known->room_ &&
+                    (known->room_ <= 2 * room || (known->room_ <= kSpareHeadBytes && is_head()));
   if (is_small && fits) {
     known->assign(encoded, digest);
     known->is_used_ = true;

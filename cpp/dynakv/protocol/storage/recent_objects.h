@@ -92,7 +92,7 @@ class RecentObjects {
   /// Is shown each object that must make room for others. REQUIRES: it does not use this memory.
   using Farewell = std::function<void(RecentObject&)>;
 
-  /// `item_bytes_max`: larger objects are not kept.
+  /// `item_bytes_max`: larger objects are not kept, except the heads of strong collections.
   RecentObjects(std::size_t bytes_max, std::size_t item_bytes_max, Farewell farewell = {})
       : bytes_max_(bytes_max), item_bytes_max_(item_bytes_max), farewell_(std::move(farewell)) {}
   /// There is no room for any object.

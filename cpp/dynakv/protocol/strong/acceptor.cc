@@ -61,13 +61,13 @@ StrongAnswer Voting::accept(const StrongAsk& ask, const KeyRef& head) {
   }
   needs_sync_ = true;
   if (!partitions.merge_vote(head, ask.record)) return {ask.id, AskVerdict::deferred};
-  const auto stored = partitions.load_head(head);
+  const auto stored = partitions.load_stamps(head);
   if (!stored) return {ask.id, AskVerdict::deferred};
   if (ballot_of(stored->stamp) > ask.stamp && !canary(StrongCanary::lower_ballot_is_granted)) {
     return {.id = ask.id, .verdict = AskVerdict::refused, .stamp = ballot_of(stored->stamp)};
   }
-  if (partitions.is_whole(head, stored->head.base)) return {ask.id};
-  if (shared_.owed_effects.grant_vote(head, stored->head.base)) return {ask.id};
+  if (partitions.is_whole(head, stored->base)) return {ask.id};
+  if (shared_.owed_effects.grant_vote(head, stored->base)) return {ask.id};
   sometimes(StrongSometimes::vote_was_deferred);
   partitions.note_lagging(head);
   return {ask.id, canary(StrongCanary::lagging_acceptor_votes) ? AskVerdict::granted

@@ -51,6 +51,8 @@ namespace dynakv::strong {
   X(own_vote_is_deferred,       "I36: a whole proposer does not store its own head")              \
   X(copy_ends_no_ballots,       "I36: a forgotten vote still counts after the copy of its slot")  \
   X(skipped_items_are_not_owed, "I36: a slot is complete without its large partitions")           \
+  X(draft_outlives_ballot,      "I36: a suspended program goes on after a record was lost")       \
+  X(copy_outlives_any_layout,   "I36: a copy goes on although its first pages were erased")       \
   X(expiry_is_not_decided,      "I37: a lock or key expires without a proposal")
 // clang-format on
 

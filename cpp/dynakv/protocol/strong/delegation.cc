@@ -70,8 +70,8 @@ NodeId Delegation::relay(Instant now, const Partition& partition) const {
 }
 
 bool Delegation::lags(const KeyRef& head) const {
-  const auto own = shared_.partitions.load_head(head);
-  return own && !shared_.partitions.is_whole(head, own->head.base);
+  const auto own = shared_.partitions.load_stamps(head);
+  return own && !shared_.partitions.is_whole(head, own->base);
 }
 
 }  // namespace dynakv::strong

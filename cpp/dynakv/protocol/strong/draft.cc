@@ -26,6 +26,9 @@ constexpr std::size_t kScanBytes = std::size_t{128} << 20;
 constexpr std::size_t kCountedPerRecord = 16;
 constexpr std::size_t kCountedPerUnit = 4;
 
+/// Of an effect beyond Value::bytes(), about.
+constexpr std::size_t kEffectFrameBytes = 16;
+
 bool contains(const NameRange& range, BytesView name) {
   return name >= range.first && (range.last.empty() || name < range.last);
 }
@@ -419,6 +422,7 @@ std::pair<Stamp, Bytes> Draft::finish() {
   if (!partition().has_items()) {
     return {proposal, encode_record(proposal, load({}), encode_head(head_))};
   }
+  head_.effects.reserve(effect_bytes_ + kEffectFrameBytes * changed_.size());
   ByteWriter effects(head_.effects);
   for (const auto& [name, value] : changed_) {
     pace(1);
@@ -430,10 +434,15 @@ std::pair<Stamp, Bytes> Draft::finish() {
     effects.string(encode_record(proposal, value, {}));
     head_.effects_id = proposal;
   }
-  return {proposal, encode_record(proposal, {}, encode_head(head_))};
+  const Bytes head = encode_head(head_);
+  pace(head.size() / kUnitBytes);
+  return {proposal, encode_record(proposal, {}, head)};
 }
 
 void Draft::release() {
+  for (; !undo_.empty(); undo_.pop_back()) {
+    if (undo_.size() % kCountedPerUnit == 0) pace(1);
+  }
   for (ValueMap* values : {&read_, &changed_}) {
     for (; !values->empty(); values->erase(values->begin())) {
       if (values->size() % kCountedPerUnit == 0) pace(1);

@@ -47,6 +47,7 @@ void PartitionCopier::handle_new_layout(Now, const LayoutNews& news, Outbox&) {
       to_number(last) + 1 == to_number(layout_) && revision_ + 1 == shared_.voter.revision();
   if (is_only_change && !news.has_new_places && !news.has_new_copies && news.cleared.empty())
     ++revision_;
+  if (canary(StrongCanary::copy_outlives_any_layout)) revision_ = shared_.voter.revision();
 }
 
 void PartitionCopier::flush(Now now, Outbox& out) {
@@ -95,10 +96,10 @@ void PartitionCopier::begin_source(Now now, Copies::iterator at, Outbox& out) {
     return ask(now, at, false, out);
   }
   // No owner has all the effects. If an operator has accepted that, the mixture is the new state.
-  const auto stored = shared_.partitions.load_head(partition.head());
-  if (stored && copy.has_heard_all && layout_of(stored->head.base) < copy.loss_accepted_at &&
+  const auto stored = shared_.partitions.load_stamps(partition.head());
+  if (stored && copy.has_heard_all && layout_of(stored->base) < copy.loss_accepted_at &&
       shared_.voter.is_complete(partition.keyspace, partition.head().slot())) {
-    shared_.partitions.prove(partition.head(), stored->head.base);
+    shared_.partitions.prove(partition.head(), stored->base);
   }
   copies_.erase(at);
 }
@@ -116,9 +117,9 @@ void PartitionCopier::ask(Now now, Copies::iterator at, bool follows_epoch, Outb
 
 void PartitionCopier::end_source(Now now, Copies::iterator at, bool has_answered, Outbox& out) {
   const KeyRef head = at->first.head();
-  const auto stored = shared_.partitions.load_head(head);
+  const auto stored = shared_.partitions.load_stamps(head);
   if (has_answered && stored &&
-      shared_.partitions.is_whole(head, std::max(stored->head.base, at->second.wanted))) {
+      shared_.partitions.is_whole(head, std::max(stored->base, at->second.wanted))) {
     copies_.erase(at);
     return;
   }

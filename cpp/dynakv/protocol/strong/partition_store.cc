@@ -18,12 +18,23 @@ constexpr std::size_t kAppliedUnitBytes = 1024;
 /// Later slices are smaller than the first, which ordinary proposals must fit.
 constexpr std::size_t kSlicesPerFirst = 4;
 
-Result<HeadRecord> decode_head_record(BytesView encoded) {
+Result<HeadRecord> decode_head_record(BytesView encoded, bool has_items) {
+  const auto view = view_head(encoded);
+  auto head = view ? decode_head(view->head) : fail(view.error());
+  if (!head) return fail(head.error());
+  if (has_items) return HeadRecord{view->stamp, std::move(*head), {}};
   auto record = decode_record(encoded);
   if (!record) return fail(record.error());
-  auto head = decode_head(record->head);
-  if (!head) return fail(head.error());
   return HeadRecord{record->stamp, std::move(*head), std::move(record->value)};
+}
+
+std::size_t slice_work(const StrongOptions& options) {
+  return 1 + options.applied_work / kSlicesPerFirst;
+}
+
+std::size_t first_slice_work(const StrongOptions& options, const Effects& effects) {
+  const bool is_ordinary = effects.encoded.size() / 2 <= options.batch_bytes;
+  return is_ordinary ? options.applied_work : slice_work(options);
 }
 
 Status still_applying() { return fail(ErrorCode::not_ready, "earlier effects are being applied"); }
@@ -54,9 +65,23 @@ Result<HeadRecord> PartitionStore::load_head(const KeyRef& head) {
   ObjectTable::Place place = uses_.objects.find(head);
   const auto encoded = uses_.objects.view(place);
   if (!encoded) return fail(lose(head, encoded.error()));
-  auto record = decode_head_record(*encoded);
+  auto record = decode_head_record(*encoded, is_item_keyspace(head.bucket));
   if (!record) return fail(lose(head, record.error()));
   return record;
+}
+
+Result<HeadView> PartitionStore::view(ObjectTable::Place& place) {
+  const auto encoded = uses_.objects.view(place);
+  auto head = encoded ? view_head(*encoded) : fail(encoded.error());
+  if (!head) return fail(lose(place.key, head.error()));
+  return head;
+}
+
+Result<HeadStamps> PartitionStore::load_stamps(const KeyRef& head) {
+  ObjectTable::Place place = uses_.objects.find(head);
+  const auto stored = view(place);
+  if (!stored) return fail(stored.error());
+  return HeadStamps{stored->stamp, stored->effects.base};
 }
 
 void PartitionStore::follow_losses() {
@@ -102,26 +127,27 @@ Status PartitionStore::store_if_newer(const KeyRef& key, BytesView encoded) {
 
 Status PartitionStore::merge_head(const KeyRef& key, BytesView encoded, bool may_wait) {
   reaped_head_.reset();
-  auto incoming = decode_head_record(encoded);
+  const auto incoming = view_head(encoded);
   if (!incoming) return fail(incoming.error());
-  auto stored = load_head(key);
-  if (!stored && stored.error().code == ErrorCode::corruption) stored = HeadRecord{};
+  ObjectTable::Place place = uses_.objects.find(key);
+  auto stored = view(place);
+  if (!stored && stored.error().code == ErrorCode::corruption) stored = HeadView{};
   if (!stored) return fail(stored.error());
   const bool is_newer = incoming->stamp > stored->stamp;
-  const Head& newer = is_newer ? incoming->head : stored->head;
-  Head& older = is_newer ? stored->head : incoming->head;
-  bool is_decided =
-      newer.base == older.effects_id && !canary(StrongCanary::replaced_head_is_dropped);
+  const Effects& newer = is_newer ? incoming->effects : stored->effects;
+  const Effects& older = is_newer ? stored->effects : incoming->effects;
+  bool is_decided = newer.base == older.id && !canary(StrongCanary::replaced_head_is_dropped);
   std::size_t offset = 0;
   if (const auto begun = find_unapplied(key);
-      begun != unapplied_.end() && is_newer && newer.effects_id != older.effects_id) {
-    if (begun->second.head.effects_id == older.effects_id) offset = begun->second.offset;
+      begun != unapplied_.end() && is_newer && newer.id != older.id) {
+    if (begun->second.id == older.id) offset = begun->second.offset;
     unapplied_.erase(begun);
     is_decided = is_decided && !canary(StrongCanary::next_head_drops_slices);
   }
-  if (is_decided) {
-    const std::size_t work = may_wait && is_newer ? uses_.options.applied_work : SIZE_MAX;
-    if (Status applied = apply(key, {std::move(older), offset}, work); !applied) return applied;
+  if (is_decided && !is_whole(key, older.id)) {
+    const std::size_t work =
+        may_wait && is_newer ? first_slice_work(uses_.options, older) : SIZE_MAX;
+    if (Status applied = apply(key, {older, offset}, work); !applied) return applied;
     if (may_wait && is_applying(key)) return still_applying();
   }
   if (!is_newer) return {};
@@ -134,10 +160,11 @@ Status PartitionStore::merge_head(const KeyRef& key, BytesView encoded, bool may
 
 Status PartitionStore::learn(const KeyRef& head, Stamp decided) {
   if (is_applying(head)) return {};
-  auto stored = load_head(head);
+  ObjectTable::Place place = uses_.objects.find(head);
+  const auto stored = view(place);
   if (!stored) return fail(stored.error());
-  if (stored->head.effects_id != decided) return {};
-  return apply(head, {std::move(stored->head)}, uses_.options.applied_work);
+  if (stored->effects.id != decided) return {};
+  return apply(head, {stored->effects, 0}, first_slice_work(uses_.options, stored->effects));
 }
 
 void PartitionStore::apply_slice() {
@@ -147,20 +174,18 @@ void PartitionStore::apply_slice() {
   auto node = unapplied_.extract(next != unapplied_.end() ? next : unapplied_.begin());
   last_sliced_ = std::move(node.key());
   // After an error the replica is not whole, which the next round notices.
-  (void)apply(last_sliced_.head(), std::move(node.mapped()),
-              1 + uses_.options.applied_work / kSlicesPerFirst);
+  (void)apply(last_sliced_.head(), std::move(node.mapped()), slice_work(uses_.options));
 }
 
 Status PartitionStore::apply(const KeyRef& key, Unapplied effects, std::size_t work) {
-  const Head& head = effects.head;
-  if (is_whole(key, head.effects_id)) return {};
+  if (is_whole(key, effects.id)) return {};
   Bytes item(key.key);
   bool omits_names = false;
-  for (ByteReader in(BytesView(head.effects).substr(effects.offset)); !in.at_end();) {
+  for (ByteReader in(BytesView(effects.encoded).substr(effects.offset)); !in.at_end();) {
     if (work == 0 && unapplied_.size() < kUnappliedCountMax) {
       sometimes(StrongSometimes::effects_had_slices);
       if (canary(StrongCanary::first_slice_counts_as_all)) break;
-      effects.offset = head.effects.size() - in.left();
+      effects.offset = effects.encoded.size() - in.left();
       // A record that this slice has found corrupt is one that it has replaced.
       follow_losses();
       unapplied_.emplace(PartitionName{Bytes(key.bucket), Bytes(key.key)}, std::move(effects));
@@ -177,9 +202,9 @@ Status PartitionStore::apply(const KeyRef& key, Unapplied effects, std::size_t w
     if (Status stored = store_if_newer(name, record); !stored) return stored;
     work -= std::min(work, 1 + record.size() / kAppliedUnitBytes);
   }
-  uses_.applied.note_effects(key, head.base, head.effects_id);
-  if (omits_names) effects.head.effects.clear();
-  recent_.add(key, head);
+  uses_.applied.note_effects(key, effects.base, effects.id);
+  if (omits_names) effects.encoded.clear();
+  recent_.add(key, {effects.base, effects.id, effects.item_count, effects.encoded});
   return {};
 }
 
@@ -187,11 +212,10 @@ bool PartitionStore::may_reap(const KeyRef& item, Stamp tombstone) {
   if (canary(StrongCanary::reaping_ignores_lag)) return true;
   const Location location = locate_record(item.bucket, item.key);
   const KeyRef head = location.partition.head();
-  if (!reaped_head_ || reaped_head_->name != location.partition) {
-    const auto stored = load_head(head);
-    reaped_head_ = {location.partition, stored ? stored->stamp : 0, stored ? stored->head.base : 0};
+  if (!reaped_head_ || reaped_head_->first != location.partition) {
+    reaped_head_ = {location.partition, load_stamps(head).value_or(HeadStamps{})};
   }
-  const auto& [name, stamp, base] = *reaped_head_;
+  const auto [stamp, base] = reaped_head_->second;
   if (stamp >= tombstone && is_whole(head, base)) return true;
   note_lagging(head);
   return false;

@@ -33,6 +33,11 @@ struct HeadRecord {
   Value value;
 };
 
+struct HeadStamps {
+  Stamp stamp = 0;
+  Stamp base = 0;
+};
+
 class PartitionStore {
  public:
   struct Dependencies {
@@ -50,6 +55,7 @@ class PartitionStore {
   /// Empty for an absent record. Errors: corruption, after which the record is absent; storage.
   Result<Bytes> load(const KeyRef& key);
   Result<HeadRecord> load_head(const KeyRef& head);
+  Result<HeadStamps> load_stamps(const KeyRef& head);
   ItemScanner& items() {
     follow_losses();
     return items_;
@@ -93,8 +99,18 @@ class PartitionStore {
  private:
   /// The decided effects of a stored head, which are stored up to the offset.
   struct Unapplied {
-    Head head;
-    std::size_t offset = 0;
+    Unapplied(const Effects& effects, std::size_t stored_bytes)
+        : base(effects.base),
+          id(effects.id),
+          item_count(effects.item_count),
+          encoded(effects.encoded),
+          offset(stored_bytes) {}
+
+    Stamp base;
+    Stamp id;
+    std::uint64_t item_count;
+    Bytes encoded;
+    std::size_t offset;
   };
   using UnappliedMap = std::map<PartitionName, Unapplied>;
 
@@ -103,21 +119,17 @@ class PartitionStore {
   UnappliedMap::iterator find_unapplied(const KeyRef& head);
   /// Handles a record that cannot be read.
   Error lose(const KeyRef& key, Error error);
+  /// Valid as long as the place. Errors: those of load().
+  Result<HeadView> view(ObjectTable::Place& place);
   Status store_if_newer(const KeyRef& key, BytesView encoded);
   Status merge_head(const KeyRef& key, BytesView encoded, bool may_wait);
   /// Stores about this much of the effects, and leaves the rest to apply_slice().
   Status apply(const KeyRef& key, Unapplied effects, std::size_t work);
 
-  struct HeadStamps {
-    PartitionName name;
-    Stamp stamp = 0;
-    Stamp base = 0;
-  };
-
   Dependencies uses_;
   /// What may_reap() has last read in this step. A head can be large, and so can its tombstones'
   /// number.
-  std::optional<HeadStamps> reaped_head_;
+  std::optional<std::pair<PartitionName, HeadStamps>> reaped_head_;
   std::map<PartitionName, Stamp> lagging_;
   ItemScanner items_{uses_.store, uses_.objects, uses_.options.records};
   RecentChanges recent_{uses_.options};

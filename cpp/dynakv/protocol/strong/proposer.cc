@@ -103,6 +103,7 @@ void Proposer::mark_ready(Active& partition) {
 }
 
 void Proposer::flush(Now now, Outbox& out) {
+  if (succession_.has_begun()) chores_.found.clear();
   for (Location& chore : std::exchange(chores_.found, {})) {
     if (shared_.view.strong_properties_of(chore.partition.keyspace) == nullptr) continue;
     Active& partition = activate(std::move(chore.partition));
@@ -116,7 +117,8 @@ void Proposer::flush(Now now, Outbox& out) {
     partition.is_ready = false;
     work += 1 + advance(now, partition, out);
     if (partition.round || partition.execution || partition.is_ready) continue;
-    if (!partition.operations.has_queued() && std::exchange(partition.has_garbage, false)) {
+    if (!partition.operations.has_queued() && std::exchange(partition.has_garbage, false) &&
+        !succession_.has_begun()) {
       partition.operations.add({}, {}, {}).deadline = now.steady + kChoreTimeout;
       mark_ready(partition);
       continue;
@@ -125,6 +127,11 @@ void Proposer::flush(Now now, Outbox& out) {
     if (partition.operations.empty()) active_.erase(active_.find(partition.name));
   }
   asks_.send(now, out);
+  if (succession_.is_pending() && replies_.load.requests == 0 && rounds_.empty()) {
+    // Waiters and chores would make it a rival of its successor.
+    stop(now, out);
+    succession_.hand_over(now.steady, replies_.delegated);
+  }
   if (!suspended_.empty() && !std::exchange(is_slice_timer_armed_, true)) {
     out.set_timer(kSliceTimer, now.steady);
   }
@@ -260,7 +267,8 @@ void Proposer::resume(Now now, Outbox& out) {
   // The draft takes its stamps from the slot's ballot, and the partition is open only under its
   // own.
   const Ballots::Held* held = take_ballot(partition);
-  if (held != nullptr && held->ballot() == partition.execution->ballot() &&
+  const bool has_ballot = held != nullptr && held->ballot() == partition.execution->ballot();
+  if ((has_ballot || canary(StrongCanary::draft_outlives_ballot)) &&
       !shared_.partitions.is_applying(partition.head)) {
     run_slice(now, partition, out);
   } else {

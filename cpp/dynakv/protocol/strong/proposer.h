@@ -29,6 +29,7 @@
 #include "dynakv/protocol/strong/operation_queue.h"
 #include "dynakv/protocol/strong/partition_copier.h"
 #include "dynakv/protocol/strong/snapshots.h"
+#include "dynakv/protocol/strong/succession.h"
 #include "dynakv/protocol/strong/voters.h"
 
 namespace dynakv::strong {
@@ -52,6 +53,8 @@ class Proposer final : public Machine {
   std::vector<Delegated> take_delegated() { return std::exchange(replies_.delegated, {}); }
   /// The requests of this client or node that wait for a lock or for keys take nothing any more.
   void cancel_waits_of(const NodeId& origin);
+  /// It ends its requests, and then hands over (Succession).
+  void begin_stop() { succession_.begin(chores_); }
 
   MachineInputs inputs() const override;
   void handle_request(Now now, RoutedRequest&& request, Outbox& out) override;
@@ -61,6 +64,9 @@ class Proposer final : public Machine {
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void stop(Now now, Outbox& out) override;
   MachineLoad in_flight() const override { return replies_.load; }
+  bool is_settled() const override {
+    return in_flight().requests == 0 && !succession_.is_pending();
+  }
   void add_keys_in_flight(KeySet& keys) const override;
   void add_to(Counters& counters) const override;
 
@@ -139,6 +145,7 @@ class Proposer final : public Machine {
 
   const Shared& shared_;
   Delegation delegation_;
+  Succession succession_{shared_, delegation_};
   Chores& chores_;
   OperationRunner& runner_;
   Random random_;

@@ -21,17 +21,17 @@ void RecentChanges::Generation::sort() {
   if (!std::exchange(is_sorted, true)) std::ranges::sort(names);
 }
 
-void RecentChanges::add(const KeyRef& key, const Head& head) {
-  const bool is_large = head.item_count >= options_.large_item_count;
+void RecentChanges::add(const KeyRef& key, const Effects& effects) {
+  const bool is_large = effects.item_count >= options_.large_item_count;
   if (!is_large && chains_.empty()) return;
   PartitionName partition{Bytes(key.bucket), Bytes(key.key)};
   if (!is_large && !chains_.contains(partition)) return;
   const auto [at, is_new] = chains_.try_emplace(std::move(partition));
   Chain& chain = at->second;
-  if (!is_new && head.effects_id <= chain.end()) return;
-  if (is_new || (head.base != chain.end() && !canary(StrongCanary::recent_changes_hide_gap))) {
+  if (!is_new && effects.id <= chain.end()) return;
+  if (is_new || (effects.base != chain.end() && !canary(StrongCanary::recent_changes_hide_gap))) {
     while (!chain.generations.empty()) drop_oldest(chain);
-    chain.floor = head.base;
+    chain.floor = effects.base;
   }
   std::size_t bytes = 0;
   if (chain.generations.empty() ||
@@ -43,11 +43,11 @@ void RecentChanges::add(const KeyRef& key, const Head& head) {
   Generation& newest = generations_.back();
   // The effects of one proposal are in order.
   newest.is_sorted = newest.names.empty();
-  for (ByteReader in(head.effects); in.ok() && !in.at_end(); in.string()) {
+  for (ByteReader in(effects.encoded); in.ok() && !in.at_end(); in.string()) {
     bytes += kRecentNameBytes + newest.names.emplace_back(in.string()).size();
   }
   if (newest.names.size() >= options_.page_record_count) newest.sort();
-  newest.end = head.effects_id;
+  newest.end = effects.id;
   newest.bytes += bytes;
   for (bytes_ += bytes; bytes_ > options_.recent_name_bytes;) {
     const auto oldest = chains_.find(*generations_.front().partition);

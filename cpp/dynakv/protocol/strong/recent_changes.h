@@ -19,8 +19,8 @@ class RecentChanges {
  public:
   explicit RecentChanges(const StrongOptions& options) : options_(options) {}
 
-  /// All effects of this head have been stored.
-  void add(const KeyRef& key, const Head& head);
+  /// All these effects have been stored.
+  void add(const KeyRef& key, const Effects& effects);
 
   /// Whether it has the names of all effects in (since, applied].
   bool covers(const PartitionName& partition, Stamp since, Stamp applied) const;

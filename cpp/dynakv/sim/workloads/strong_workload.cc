@@ -123,8 +123,7 @@ void StrongWorkload::check_progress() {
     return;
   }
   const BucketProperties& bucket = cluster_.placed().properties_of(kSinglePartitionBucket);
-  const Slot slot =
-      strong::locate(bucket, kSinglePartitionBucket, {}, false).partition.head().slot();
+  const Slot slot = strong::slot_of_database(kSinglePartitionBucket);
   std::vector<int> others;
   for (const std::uint16_t owner : simulation_.ring().owners(slot, bucket.n)) {
     others.push_back(simulation_.host_of(simulation_.ring().node(owner)));
