@@ -193,3 +193,11 @@ def test_the_loss_of_a_majority_must_be_accepted(new_cluster, run_cli, wait_unti
     run_cli("bucket", "accept-loss", "strong", "--yes", *at)
     wait_until(lambda: not error_of_read(), timeout_s=60)
     assert bucket["k"] == b"1"
+
+
+def test_a_bucket_is_listed_while_only_heads_hold_its_items(new_simulation):
+    sim = new_simulation()
+    kv = sim.client()
+    written = kv.bucket("strong").collection("c").put("a", b"1", explain=True)
+    sim.crash(int(written.explain.coordinator[1:]))
+    assert "strong" in kv.buckets()

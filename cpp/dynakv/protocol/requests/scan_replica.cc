@@ -10,6 +10,7 @@
 #include "dynakv/domain/object/merkle_tree.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/reader_view.h"
+#include "dynakv/domain/strong/head.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
@@ -37,7 +38,7 @@ class WantedSlots {
     for (; at != all.end(); ++at) {
       if (is_one ? at->first != question.bucket : !at->first.starts_with(question.prefix)) break;
       // The head of a strong collection is no key, but may hold its only items.
-      if (at->second.counts.keys == 0 && (!is_one || !is_item_keyspace(at->first))) continue;
+      if (at->second.counts.keys == 0 && !is_item_keyspace(at->first)) continue;
       if (buckets_.size() == kBucketsMax) {
         buckets_.clear();
         uncounted_.set();
@@ -223,6 +224,11 @@ class Lister {
     if (!parts) return fail(ErrorCode::corruption, "an object record has a malformed key");
     const auto is_shown = shows_value(record.second, wall_);
     if (!is_shown) return fail(is_shown.error());
+    if (!*is_shown && is_collection_head(parts->bucket, parts->key)) {
+      // Its items may be acknowledged although no running owner has applied them.
+      const auto effects = strong::view_head(record.second).value_or(strong::HeadView{}).effects;
+      return Shown{*parts, effects.id != 0 && effects.item_count > 0};
+    }
     return Shown{*parts, *is_shown};
   }
 
