@@ -23,7 +23,7 @@ namespace dynakv {
 class SpareBlocks {
  public:
   /// Larger blocks are few, and filling them costs more than getting them.
-  static constexpr std::size_t kBlockBytesMax = 1536;
+  static constexpr std::size_t kBlockBytesMax = 2048;
   /// Enough for several hundred requests that end together.
   static constexpr std::size_t kBytesMax = 1u << 20;
 

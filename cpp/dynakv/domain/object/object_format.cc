@@ -104,6 +104,15 @@ std::size_t room_for_sibling(BytesView value) { return 64 + value.size(); }
   return in;
 }
 
+/// Entries are not siblings to a reader, and marks and deadlines alone are a tombstone.
+[[gnu::noinline]] bool has_data_entry(ByteReader in, std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i) {
+    const std::optional<Entry> entry = decode_entry(read_sibling(in).value);
+    if (!entry || entry->type != DataType::none) return true;
+  }
+  return !in.ok();
+}
+
 ObjectKind read_head(ByteReader& in, Context& context) {
   if (in.fixed<std::uint8_t>() != kObjectFormat) in.refuse();
   const auto kind = in.fixed<std::uint8_t>();
@@ -136,7 +145,7 @@ Context decode_context(ByteReader& in) {
   return context;
 }
 
-ObjectShape shape_of(BytesView encoded) {
+[[gnu::flatten]] ObjectShape shape_of(BytesView encoded) {
   if (encoded.empty()) return {};
   ObjectShape shape{.bytes = static_cast<std::uint32_t>(encoded.size())};
   ByteReader in(encoded);
@@ -149,11 +158,7 @@ ObjectShape shape_of(BytesView encoded) {
   }
   const std::size_t count = in.count(kSiblingBytesMin);
   if (traits_of(kind).has_entries) {
-    // Entries are not siblings to a reader, and marks and deadlines alone are a tombstone.
-    for (std::size_t i = 0; i < count && !shape.has_value; ++i) {
-      const std::optional<Entry> entry = decode_entry(read_sibling(in).value);
-      shape.has_value = !entry || entry->type != DataType::none;
-    }
+    shape.has_value = has_data_entry(in, count);
   } else if (count == 1) {
     decode_dot(in);
     shape.has_value = (in.fixed<std::uint8_t>() & kFlagDeleted) == 0;

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "dynakv/base/spare_blocks.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/context_scope.h"
@@ -45,6 +46,8 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
   const WritePlan& plan = std::get<WritePlan>(planned);
   LocalWrite local(local_needs_, routed.route.is_holder(self));
   const RequestId flight_id = ids_.next(identity_.progress());
+  // With its list node. A larger flight would cost each put a call of malloc, 7 % of its work.
+  static_assert(sizeof(Flight) + 32 <= SpareBlocks::kBlockBytesMax);
   const auto at = in_flight_.add(flight_id, routed.origin(), flight_id, std::move(request),
                                  std::move(routed.route), std::move(local), shared_);
   Flight& flight = at->second;

@@ -11,7 +11,8 @@
 namespace dynakv {
 namespace {
 
-BucketCounts counts_of_object(const KeyRef& key, const ObjectShape& shape) {
+[[gnu::always_inline]] inline BucketCounts counts_of_object(const KeyRef& key,
+                                                            const ObjectShape& shape) {
   if (shape.bytes == 0) return {};
   if (is_collection_head(key.bucket, key.key)) return {.bytes = key.key.size() + shape.bytes};
   return {.keys = shape.has_value ? 1u : 0u,
