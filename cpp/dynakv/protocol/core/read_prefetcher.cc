@@ -28,6 +28,7 @@ std::optional<KeyRef> object_read_by(const Body& body) {
     case kKindOf<GetRequest>:
       return key_in(get_as<GetRequest>(body).head);
     case kKindOf<WriteRequest>:
+      if (get_as<WriteRequest>(body).kind == WriteKind::program) return std::nullopt;
       return key_in(get_as<WriteRequest>(body).head);
     case kKindOf<ReplicaGet>:
       return key_in(get_as<ReplicaGet>(body).envelope);
@@ -40,9 +41,10 @@ std::optional<KeyRef> object_read_by(const Body& body) {
   }
 }
 
-/// Whether this is a put that replaces an object without reading it.
+/// Whether this is a put that replaces an object without reading it, or asks only for its digest.
 bool needs_only_version(const Body& body, const KeyRef& key, const ObjectTable& objects) {
   if (!objects.has_version_of(key)) return false;
+  if (const auto* get = get_if<ReplicaGet>(&body)) return get->digest_only;
   if (const auto* write = get_if<WriteRequest>(&body)) {
     if (write->precondition != Precondition::none) return false;
     const auto version = objects.version_of(key);

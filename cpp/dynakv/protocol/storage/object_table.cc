@@ -128,6 +128,9 @@ Result<Bytes> ObjectTable::load_encoded(const KeyRef& key) {
 
 Result<Hash128> ObjectTable::digest(const KeyRef& key) {
   Place place = find(key);
+  if (place.recent == nullptr && !versions_.is_empty()) {
+    if (const auto version = versions_.find(key)) return version->digest;
+  }
   const auto stored = view(place);
   if (!stored) return fail(stored.error());
   return place.recent != nullptr ? place.recent->digest() : digest_of_object(*stored);

@@ -435,6 +435,7 @@ TEST_F(Objects, NoVersionIsThatOfAnotherObjectThanTheStoredOne) {
     if (!version) continue;
     ++known_count;
     const Object now = decode_object(stored(name).value()).value();
+    ASSERT_EQ(table->digest(key).value(), digest_of_object(stored(name).value())) << event;
     ASSERT_EQ(version->context, now.context()) << event;
     ASSERT_EQ(now.siblings().size(), 1u);
     ASSERT_EQ(version->sibling->dot, now.siblings().front().dot);
