@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <utility>
+#include <vector>
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/prefetch.h"
@@ -12,6 +14,8 @@ namespace {
 
 /// While one entry is linked, so many that follow are on their way from memory.
 constexpr std::size_t kEntriesAhead = 8;
+/// Fewer entries are too far apart in their list to gain from sorting.
+constexpr std::size_t kSortedCountMin = 64;
 
 }  // namespace
 
@@ -73,6 +77,12 @@ void SlotLists::link_waiting(GroupState& state) {
   const std::lock_guard lock(group.linking);
   const std::size_t end = state.added_count.load();
   std::size_t ahead = state.linked_count.load();
+  const auto list_at = [&group](std::size_t at) {
+    return list_of(EntryKey::of_entry(group.queue[at % kQueueLength]).key);
+  };
+  if (end - ahead >= kSortedCountMin && list_at(ahead) == list_at(end - 1)) {
+    link_sorted(group, std::exchange(ahead, end), end);
+  }
   for (std::size_t at = ahead; at != end; ++at) {
     for (; ahead != end && ahead - at <= kEntriesAhead; ++ahead) {
       prefetch(&link_of(group.queue[ahead % kQueueLength], 0), kUsualEntryBytes);
@@ -82,16 +92,55 @@ void SlotLists::link_waiting(GroupState& state) {
   state.linked_count = end;
 }
 
+void SlotLists::link_sorted(Group& group, std::size_t first, std::size_t end) {
+  std::vector<std::pair<EntryKey, const char*>> entries;
+  entries.reserve(end - first);
+  for (std::size_t at = first; at != end; ++at) {
+    const char* entry = group.queue[at % kQueueLength];
+    entries.emplace_back(EntryKey::of_entry(entry), entry);
+  }
+  // Each proposal's effects are in order, which a merge sort makes use of.
+  std::stable_sort(entries.begin(), entries.end(),
+                   [](const auto& a, const auto& b) { return a.first < b.first; });
+  Path path;
+  std::size_t last_list = kGroupLists;
+  for (const auto& [key, entry] : entries) {
+    const std::size_t list = list_of(key.key) % kGroupLists;
+    if (std::exchange(last_list, list) != list) path.fill(group.heads[list].entry());
+    advance(key, path);
+    link_at(group, list, entry, path);
+  }
+}
+
+void SlotLists::advance(const EntryKey& key, Path& path) {
+  const auto precedes = [&key](const char* entry) {
+    return entry != nullptr && EntryKey::of_entry(entry) < key;
+  };
+  // Above the first level whose next entry is too far, all are.
+  std::size_t level = 0;
+  while (level < kHeightMax && precedes(link_of(path[level], level).load())) ++level;
+  const char* at = level > 0 ? path[level - 1] : nullptr;
+  while (level-- > 0) {
+    for (const char* next = nullptr; precedes(next = link_of(at, level).load());) at = next;
+    path[level] = at;
+  }
+}
+
 void SlotLists::link(Group& group, const char* entry) {
   const EntryKey key = EntryKey::of_entry(entry);
   const std::size_t list = list_of(key.key) % kGroupLists;
   Path path;
   descend(group.heads[list].entry(), &key, path);
+  link_at(group, list, entry, path);
+}
+
+void SlotLists::link_at(Group& group, std::size_t list, const char* entry, Path& path) {
   const auto height = static_cast<std::size_t>(entry - link_of(entry, 0).load()) / sizeof(Link) - 1;
   for (std::size_t level = 0; level < height; ++level) {
     Link& before = link_of(path[level], level);
     link_of(entry, level).store(before.load(), std::memory_order_relaxed);
     before.store(entry, std::memory_order_release);
+    path[level] = entry;
   }
   group.filled.store(group.filled.load() | 1ull << list, std::memory_order_release);
 }

@@ -117,7 +117,13 @@ class SlotLists {
   static std::size_t list_of(BytesView key);
   /// Returns the first entry of the list that is not before `key`. No key: all are before it.
   static const char* descend(const char* head, const EntryKey* key, Path& path);
+  /// Moves a path on to a later key of its list.
+  static void advance(const EntryKey& key, Path& path);
+  /// Links the entry behind the path, which then leads past it.
+  static void link_at(Group& group, std::size_t list, const char* entry, Path& path);
   static void link(Group& group, const char* entry);
+  /// For many entries of one list: in their order, each is found near the last.
+  static void link_sorted(Group& group, std::size_t first, std::size_t end);
   static void link_waiting(GroupState& state);
   /// The group of this list, in which nothing waits that was inserted before; or null.
   const Group* linked_group_of(std::size_t list) const;

@@ -140,8 +140,13 @@ void SortedSet::unindex(BytesView member, double score) const {
   ContainerHeader& header = container_.change_header();
   // A removal erases two records, and a new score one.
   if (container_.is_packed() || header.erased % kErasedPerTightening > 1) return;
-  header.low = container_.skip_tombstones({header.low, header.high});
-  header.high = container_.skip_tombstones({header.low, header.high, true});
+  // A lookup is far cheaper than a scan, and finds a bound that is still tight.
+  if (!container_.get(header.low))
+    header.low = container_.skip_tombstones({header.low, header.high});
+  if (!header.high.ends_with('\0') ||
+      !container_.get(BytesView(header.high).substr(0, header.high.size() - 1))) {
+    header.high = container_.skip_tombstones({header.low, header.high, true});
+  }
 }
 
 NameRange SortedSet::within_index(NameRange range) const {
