@@ -157,9 +157,7 @@ void DataService::advance() {
   while (const auto timer = timers_.take_due(now_.steady)) {
     session_.handle_timer(now_, *timer, out_);
   }
-  while (!paused_.empty() && paused_.begin()->first <= now_.steady) {
-    paused_.extract(paused_.begin()).mapped().resume();
-  }
+  while (has_ended_pause()) paused_.extract(paused_.begin()).mapped().resume();
   peers_.advance();
   while (!out_.empty()) {
     std::vector<Effect> effects = out_.take();

@@ -151,7 +151,9 @@ class DataService {
   /// Runs timers, resumes the coroutines whose operations have ended, and queues new requests.
   void advance();
   /// Whether advance() has something to do now.
-  bool has_work() const { return !out_.empty() || failure_ || peers_.has_ended_calls(); }
+  bool has_work() const {
+    return !out_.empty() || failure_ || peers_.has_ended_calls() || has_ended_pause();
+  }
   bool has_requests() const { return !requests_.empty(); }
   /// The next message for the core.
   std::optional<Message> take_request();
@@ -174,6 +176,7 @@ class DataService {
     Bytes bucket;
   };
 
+  bool has_ended_pause() const { return !paused_.empty() && paused_.begin()->first <= now_.steady; }
   void start(Operations& batch, std::size_t index);
   void withdraw_unauthorized();
   void perform(Effect& effect);

@@ -19,6 +19,7 @@
 #include "dynakv/node/resp/connection/resp_writer.h"
 #include "dynakv/node/resp/connection/worker_hosts.h"
 #include "dynakv/node/resp/execution/database.h"
+#include "dynakv/node/resp/execution/shared_programs.h"
 #include "dynakv/node/resp/pubsub/broker.h"
 #include "dynakv/node/resp/scripts/script_cache.h"
 
@@ -56,6 +57,7 @@ struct Server {
   ScriptCache scripts;
   Broker broker;
   WorkerHosts worker_hosts;
+  SharedPrograms shared_programs;
   Failover failover{context.options.resp_uses_local_quorum};
   /// One CLIENT LIST at a time collects the clients of all nodes, which bounds its memory.
   bool is_listing_clients = false;

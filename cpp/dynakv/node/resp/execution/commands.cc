@@ -144,6 +144,17 @@ Task<ShortList<Bytes>> run_or_refuse(Session& session, const Database& database,
   for (;; commands = commands.first(1)) {
     StrongExecutor executor(session, database, session.is_resp3);
     try {
+      if (commands.size() == 1) {
+        Instant deadline = Instant::far_future();
+        std::optional<Bytes> reply = co_await session.server.shared_programs.try_run(
+            session, database, *commands.front(), deadline);
+        if (reply) {
+          ShortList<Bytes> replies;
+          replies.push_back(std::move(*reply));
+          co_return replies;
+        }
+        executor.set_deadline(deadline);
+      }
       co_return co_await executor.run_some(commands);
     } catch (const RequestFailed& failed) {
       // Such an error may be due to any of the commands, so the first is tried alone.

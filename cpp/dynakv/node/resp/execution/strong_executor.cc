@@ -14,8 +14,6 @@
 namespace dynakv::resp {
 namespace {
 
-/// Between attempts that were refused without being applied.
-constexpr Duration kRefusalBackoff = milliseconds(50);
 /// A longer timeout is the same as none.
 constexpr std::int64_t kWaitMsMax = std::int64_t{1} << 40;
 
@@ -141,7 +139,7 @@ Task<ProgramResult> StrongExecutor::send(ProgramMode mode, strong::KeyWait wait)
     if (result.status != ProgramStatus::waiting) co_return result;
     co_await database_.settle(true);
   }
-  const Instant deadline = service.now().steady + wait.time + kStrongTimeout;
+  const Instant deadline = std::min(deadline_, service.now().steady + wait.time + kStrongTimeout);
   if (has_wait_ended(session_)) co_return ProgramResult{ProgramStatus::waiting};
   for (;;) {
     // A wait goes on after the deadline, so an attempt must not end in doubt because of it.
@@ -165,7 +163,7 @@ Task<ProgramResult> StrongExecutor::send(ProgramMode mode, strong::KeyWait wait)
     const auto* failed = get_if<ErrorReply>(&outcomes.front());
     const bool may_repeat = failed != nullptr && error_is_retryable(failed->error.code) &&
                             !failed->in_doubt && failed->error.code != ErrorCode::disk_full &&
-                            !is_last_attempt && !session_.is_shed;
+                            !is_last_attempt && !session_.is_shed && retries_;
     if (may_repeat && service.now().steady + kRefusalBackoff * 2 < deadline) {
       co_await service.pause(kRefusalBackoff);
       co_await database_.pacer().pace();

@@ -15,12 +15,18 @@ namespace dynakv::resp {
 
 /// Longer than the detection of an unresponsive proposer.
 inline constexpr Duration kStrongTimeout = seconds(10);
+/// Between attempts that were refused without being applied.
+inline constexpr Duration kRefusalBackoff = milliseconds(50);
 
 class StrongExecutor {
  public:
   /// The referents must outlive the executor, and the executor its tasks.
   StrongExecutor(Session& session, const Database& database, bool is_resp3)
       : session_(session), database_(database), is_resp3_(is_resp3) {}
+
+  void set_deadline(Instant deadline) { deadline_ = deadline; }
+  /// A refusal is then thrown at once.
+  void forgo_retries() { retries_ = false; }
 
   /// Returns the reply, which may be an error. A blocking command waits. All of these throw
   /// RequestFailed if the program as a whole fails.
@@ -41,6 +47,8 @@ class StrongExecutor {
   const Database& database_;
   const bool is_resp3_;
   Program program_;
+  Instant deadline_ = Instant::far_future();
+  bool retries_ = true;
   bool writes_ = false;
   bool runs_scripts_ = false;
   /// A proposer has run the program. It may cancel a waiting request without doing so.
