@@ -102,6 +102,20 @@ TEST(StrongCatchUp, DoesNotDelayTheStopOfAnotherOwner) {
   EXPECT_TRUE(owners.core(1).is_settled());
 }
 
+TEST(StrongDecision, IsAnnouncedAfterTheDelayOrUnderANewLayout) {
+  StrongOwners owners(kCollection, 3, 0, {.announce_after = milliseconds(500)});
+  owners.keeps_receipts = true;
+  owners.write(0, "a", "1");
+  owners.wait(milliseconds(400));
+  EXPECT_EQ(owners.record_of(1, "a"), "");
+  owners.wait(milliseconds(200));
+  EXPECT_NE(owners.record_of(1, "a"), "");
+  owners.write(0, "b", "1");
+  owners.begin_to_add_bucket();
+  owners.wait(milliseconds(100));
+  EXPECT_NE(owners.record_of(1, "b"), "");
+}
+
 constexpr int kManyItems = 4000;
 
 void write_many(StrongOwners& owners) {

@@ -223,6 +223,8 @@ class StrongOwners {
     options.anti_entropy.is_on = false;
     options.objects.cache_bytes = 0;
     options.strong.page_record_count = 2;
+    // Time stands still in most schedules.
+    if (strong.announce_after == StrongOptions{}.announce_after) options.strong.announce_after = {};
     return options;
   }
   int node(int owner) const { return nodes_.at(static_cast<std::size_t>(owner)); }

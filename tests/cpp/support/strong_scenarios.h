@@ -214,35 +214,82 @@ inline Bytes a_clock_that_is_set_back() {
   return first == "absent" ? owners.read(0, {}) : first;
 }
 
-inline Bytes read_after_power_loss(std::uint64_t seed) {
-  const BucketProperties bucket = apply_properties({}, {{"conflict", "strong"}}).value();
-  Simulation simulation({.node_count = 3,
-                         .seed = seed,
-                         .defaults = bucket,
-                         .sync_before_effects = false,
-                         .sync_delay_mean = seconds(5)});
+struct PowerLoss {
+  bool is_database = false;
+  bool has_group_durability = false;
+  /// After the last write, a read follows this much later. Zero: the power fails at once.
+  Duration read_after;
+};
+
+inline Bytes read_after_power_loss(const PowerLoss& loss, std::uint64_t seed) {
+  BucketProperties bucket = apply_properties({}, {{"conflict", "strong"}}).value();
+  bucket.is_single_partition = loss.is_database;
+  Simulation simulation(
+      {.node_count = 3,
+       .seed = seed,
+       .defaults = bucket,
+       .sync_before_effects = loss.has_group_durability,
+       .sync_delay_mean = loss.has_group_durability ? microseconds(200) : seconds(5)});
   const int client = simulation.add_client();
-  const auto perform = [&](SimOperation operation) {
-    simulation.run_for(seconds(20));
+  const auto perform = [&](Duration pause, SimOperation operation) {
+    simulation.run_for(pause);
     const OperationId id = simulation.start(client, std::move(operation));
     std::optional<Reply> reply;
     simulation.run_until([&] { return reply || (reply = simulation.take_reply(id)); }, seconds(60));
     return std::move(reply).value_or(Reply{}).outcome;
   };
-  perform(WriteOperation{.bucket = "s", .key = "k", .value = "1"});
-  for (int node = 0; node < 3; ++node) simulation.crash(node, true);
-  for (int node = 0; node < 3; ++node) EXPECT_TRUE(simulation.restart(node));
-  const Body read = perform(GetOperation{"s", "k"});
+  perform(seconds(20), WriteOperation{.bucket = "s", .key = "earlier", .value = "1"});
+  perform({}, WriteOperation{.bucket = "s", .key = "k", .value = "1"});
+  if (loss.read_after > Duration{}) perform(loss.read_after, GetOperation{"s", "k"});
+  // A proposer that keeps running remembers the others' steps.
+  const Ring& ring = simulation.ring();
+  const int first = simulation.host_of(ring.node(ring.owners(strong::slot_of_database("s"), 1)[0]));
+  for (int node = 0; node < 3; ++node) {
+    if (!loss.is_database || node != first) simulation.crash(node, true);
+  }
+  if (loss.is_database && loss.read_after == Duration{}) simulation.crash(first, true);
+  for (int node = 0; node < 3; ++node) {
+    EXPECT_TRUE((loss.is_database && node == first) || simulation.restart(node));
+  }
+  const Body read = perform(seconds(20), GetOperation{"s", "k"});
   const auto* got = get_if<GetReply>(&read);
   return got != nullptr ? strong_value_of(got->object).first : "unavailable";
 }
 
 // A power loss spares a random part of what was not synced.
-inline Bytes a_power_loss_with_os_durability() {
+inline Bytes read_after_power_losses(const PowerLoss& loss) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    if (Bytes found = read_after_power_loss(seed); found != "1") return found;
+    if (Bytes found = read_after_power_loss(loss, seed); found != "1") return found;
   }
   return "1";
+}
+inline Bytes a_power_loss_with_os_durability() { return read_after_power_losses({}); }
+inline Bytes a_power_loss_after_a_vote() { return read_after_power_losses({true, true}); }
+inline Bytes a_power_loss_after_applying() {
+  return read_after_power_losses({true, true, milliseconds(100)});
+}
+
+inline Bytes a_stop_after_a_decision() {
+  StrongOwners owners(kCollection, 3, 0, {.announce_after = seconds(1)});
+  owners.write(0, "a", "1");
+  EXPECT_EQ(owners.record_of(1, "a"), "");
+  owners.begin_stop(0);
+  return strong_value_of(owners.record_of(1, "a")).first;
+}
+
+inline Bytes a_late_confirmation() {
+  StrongOwners owners(kSingleKey);
+  owners.write(0, {}, "1");
+  owners.read(0, {});
+  std::vector<int> asked;
+  owners.holds = [&asked](int, int to, const Body& body) {
+    if (asks(body, AskKind::confirm)) asked.push_back(to);
+    return false;
+  };
+  owners.read(0, {});
+  EXPECT_EQ(asked.size(), 1U);
+  owners.holds = without(asked.at(0));
+  return owners.read(0, {});
 }
 
 /// These owners neither vote, nor propose, nor catch up.
@@ -562,6 +609,10 @@ inline constexpr auto kStrongScenarios = std::to_array<StrongScenario>({
     {"a_copy_between_votes", a_copy_between_votes, "1", "copy_ends_no_ballots"},
     {"lost_disks_with_a_large_partition", lost_disks_with_a_large_partition, "1",
      "skipped_items_are_not_owed"},
+    {"a_power_loss_after_a_vote", a_power_loss_after_a_vote, "1", "applying_hides_vote"},
+    {"a_power_loss_after_applying", a_power_loss_after_applying, "1", "unsynced_step_is_counted"},
+    {"a_stop_after_a_decision", a_stop_after_a_decision, "1", "stop_announces_nothing"},
+    {"a_late_confirmation", a_late_confirmation, "1", "late_owner_is_awaited"},
     {"a_loss_during_a_program", a_loss_during_a_program, "1", "draft_outlives_ballot"},
     {"a_slot_that_is_regained_during_a_copy", a_slot_that_is_regained_during_a_copy, "1",
      "copy_outlives_any_layout"},

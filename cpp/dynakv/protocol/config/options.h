@@ -364,6 +364,8 @@ struct StrongOptions {
   std::size_t recent_name_bytes = 32u << 20;
   /// Partitions that catch up at a time.
   std::size_t copy_count = 32;
+  /// A decision is announced if no proposal has followed it for this long.
+  Duration announce_after = milliseconds(10);
   /// A proposer that has been catching up for this long delegates its requests.
   Duration delegate_after = milliseconds(100);
   /// The earlier values that all open snapshots may hold together.

@@ -402,14 +402,23 @@ void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
   follow_request(now, out);
 }
 
-void NodeCore::end_step() {
-  parts_->voter.end_step();
-  parts_->partitions.end_step();
-  parts_->actors.end_step();
-  parts_->operations.end_step();
-  parts_->store.end_step();
-  parts_->summaries.end_step();
-  parts_->identity.end_step(parts_->disk.has_pending());
+bool NodeCore::end_step() {
+  Parts& p = *parts_;
+  p.voter.end_step();
+  p.actors.end_step();
+  p.operations.end_step();
+  p.store.end_step();
+  // Summaries describe the objects of their own batch, so they may be lost with them.
+  const bool is_redoable =
+      p.partitions.is_step_redoable() &&
+      (!p.identity.must_count_step() || canary(strong::StrongCanary::applying_hides_vote));
+  p.summaries.end_step();
+  // A peer that knew its number would take the loss of such a step for a rollback.
+  if (!is_redoable || canary(strong::StrongCanary::unsynced_step_is_counted)) {
+    p.identity.end_step(p.disk.has_pending());
+  }
+  p.partitions.end_step();
+  return !is_redoable;
 }
 
 std::vector<Member> NodeCore::peers() const { return contacts_of(parts_->known()); }

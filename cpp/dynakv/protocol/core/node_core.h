@@ -122,7 +122,8 @@ class NodeCore {
   void end_input(Now now, Outbox& out);
   /// Adds the step's own records (progress, counters) to the pending batch. Every step ends with
   /// it.
-  void end_step();
+  /// Returns false if the step's batch needs no sync.
+  bool end_step();
 
   const NodeId& id() const;
   const std::string& name() const;

@@ -7,6 +7,7 @@
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/strong/canary.h"
 
 namespace dynakv {
 
@@ -73,17 +74,22 @@ Status StepRunner::end_step(Now now) {
   ++counters_.steps;
   if (const auto& failure = core_.failure()) return fail(*failure);
   core_.end_input(now, out_);
-  core_.end_step();
+  const bool needs_sync = core_.end_step() || batch_is_held_;
   const bool has_batch = store_.has_pending();
   Status written = store_.write_step();
-  const bool must_sync = out_.take_sync() && !effects_wait_for_sync_;
-  if (written && must_sync) written = store_.sync();
+  const bool must_sync =
+      out_.take_sync() && (needs_sync || !canary(strong::StrongCanary::applying_hides_vote));
+  if (written && must_sync && !effects_wait_for_sync_) written = store_.sync();
   const bool is_held = !written && written.error().code == ErrorCode::disk_full;
   if (!written && !is_held) return written;
   sometimes(Sometimes::waiting_step_written, batch_is_held_ && !is_held);
   batch_is_held_ = is_held;
   if (has_batch) ++counters_.batches;
-  if (has_batch && !is_held) ++written_;
+  has_uncounted_batch_ = has_uncounted_batch_ || has_batch;
+  if (!is_held && (must_sync || (has_batch && needs_sync)) &&
+      std::exchange(has_uncounted_batch_, false)) {
+    ++written_;
+  }
   if (is_held) wait_for_room(now);
   // The batch that waits for room becomes one with those of the next steps.
   const bool waits_for_room = is_held && !canary(Canary::effects_before_room);

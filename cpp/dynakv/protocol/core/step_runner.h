@@ -13,7 +13,8 @@
 // Invariant 4: no message speaks of a step that could still be lost. Source: DESIGN §3, "The step
 // contract".
 //
-// Invariant 1 has one exception: a message that depends on no unsynced step leaves *early*, once
+// Invariant 1 has two exceptions. Nothing waits for a batch that can be made again
+// (NodeCore::end_step()). And a message that depends on no unsynced step leaves *early*, once
 // its step's batch is written (docs/internals/requests.md).
 //
 // Messages reach the core through a ReadScheduler, which holds back those that would block on the
@@ -177,6 +178,8 @@ class StepRunner final : public Greeter {
   std::uint64_t written_ = 0;
   std::uint64_t synced_ = 0;
   std::optional<std::uint64_t> syncing_;
+  /// A batch that needs no sync counts only with the next one, or at an Outbox::sync().
+  bool has_uncounted_batch_ = false;
   /// The store keeps the pending batch and adds later steps to it: their effects wait together.
   bool batch_is_held_ = false;
   bool sync_is_held_ = false;

@@ -277,8 +277,7 @@ Progress Identity::promise_step() {
 }
 
 void Identity::end_step(bool has_changes) {
-  const bool has_unsaved = peers_.has_unsaved() || incomplete_.has_unsaved();
-  if (!has_changes && !has_unsaved && !must_count_step_) return;
+  if (!has_changes && !must_count_step()) return;
   must_count_step_ = false;
   peers_.save();
   incomplete_.save();

@@ -124,7 +124,10 @@ class Identity {
   /// The step that is under way. REQUIRES of a sender of it: the step changes something.
   Progress current_step() const { return {incarnation_, run_, step_ + 1}; }
 
-  /// Counts the step when it has changes. Every step ends with it.
+  bool must_count_step() const {
+    return must_count_step_ || peers_.has_unsaved() || incomplete_.has_unsaved();
+  }
+  /// Counts the step when it has changes. Every step that needs a sync ends with it.
   void end_step(bool has_changes);
 
   const NodeId& id() const { return id_; }

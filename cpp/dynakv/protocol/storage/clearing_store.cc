@@ -112,7 +112,7 @@ Result<bool> ClearingStore::erase_page(Space space, Bytes& next, BytesView end, 
       if (!*is_old) continue;
       callbacks_.erased(space, record);
     }
-    store_.erase(space, record.first);
+    erase(space, record.first);
     if (!budget.is_reached()) budget.take(record);
   }
   if (!records->has_more()) return false;
@@ -125,6 +125,7 @@ void ClearingStore::save() {
   for (auto& [bucket, clear] : clears_) {
     if (!std::exchange(clear.is_unsaved, false)) continue;
     const Bytes key = Bytes(kClearingPrefix) + bucket;
+    ++change_count_;
     if (clear.hidden.any()) {
       store_.put(Space::node_state, key, encode_pending_clear(clear));
     } else {
@@ -144,6 +145,7 @@ Result<std::optional<Bytes>> ClearingStore::get(Space space, BytesView key) {
 
 void ClearingStore::put(Space space, BytesView key, BytesView value) {
   if (!clears_.empty() && !canary(Canary::clear_erases_new_writes)) prepare_put(space, key);
+  ++change_count_;
   store_.put(space, key, value);
 }
 

@@ -6,6 +6,7 @@
 // restart. Invariant 2: a record that is written after clear() is neither hidden nor erased.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -44,10 +45,15 @@ class ClearingStore final : public Store {
 
   const PendingClears& pending() const { return clears_; }
   bool has_scheduled() const;
+  /// Grows with every change to the pending batch.
+  std::uint64_t change_count() const { return change_count_; }
 
   Result<std::optional<Bytes>> get(Space space, BytesView key) override;
   void put(Space space, BytesView key, BytesView value) override;
-  void erase(Space space, BytesView key) override { store_.erase(space, key); }
+  void erase(Space space, BytesView key) override {
+    ++change_count_;
+    store_.erase(space, key);
+  }
   Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override;
   Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override;
   StoreCondition condition() const override { return store_.condition(); }
@@ -76,6 +82,7 @@ class ClearingStore final : public Store {
   Callbacks callbacks_;
   PendingClears clears_;
   bool has_unsaved_ = false;
+  std::uint64_t change_count_ = 0;
 };
 
 }  // namespace dynakv

@@ -6,6 +6,7 @@
 
 #include "dynakv/domain/strong/stamp.h"
 #include "dynakv/protocol/strong/promises.h"
+#include "dynakv/protocol/strong/voters.h"
 
 namespace dynakv::strong {
 
@@ -18,6 +19,7 @@ class Ballots {
     /// stamps of this ballot known to be this process's own.
     std::uint16_t established = 0;
     bool is_lost = true;
+    Voters::Subset last_quorum = 0;
 
     Stamp ballot() const { return ballot_of(last_stamp); }
     bool is_established(int n) const { return (established >> n & 1) != 0; }
@@ -32,6 +34,8 @@ class Ballots {
   /// Gives up `ballot` unless a later one was taken since. The next one will exceed `rival`.
   void lose(Slot slot, Stamp ballot, Stamp rival);
   void lose_all();
+  /// Those that have last confirmed the slot's ballot. REQUIRES: one was taken.
+  Voters::Subset& last_quorum(Slot slot) { return held_[to_number(slot)].last_quorum; }
 
  private:
   const Promises& promises_;

@@ -53,6 +53,10 @@ namespace dynakv::strong {
   X(skipped_items_are_not_owed, "I36: a slot is complete without its large partitions")           \
   X(draft_outlives_ballot,      "I36: a suspended program goes on after a record was lost")       \
   X(copy_outlives_any_layout,   "I36: a copy goes on although its first pages were erased")       \
+  X(applying_hides_vote,        "I36: a step that applies effects and votes is not synced")       \
+  X(unsynced_step_is_counted,   "I36: a step that is not synced takes a number")                  \
+  X(stop_announces_nothing,     "liveness: a stopping proposer keeps its last decision to itself") \
+  X(late_owner_is_awaited,      "liveness: a read asks no further owner")                         \
   X(expiry_is_not_decided,      "I37: a lock or key expires without a proposal")
 // clang-format on
 

@@ -145,9 +145,10 @@ Status PartitionStore::merge_head(const KeyRef& key, BytesView encoded, bool may
     is_decided = is_decided && !canary(StrongCanary::next_head_drops_slices);
   }
   if (is_decided && !is_whole(key, older.id)) {
-    const std::size_t work =
-        may_wait && is_newer ? first_slice_work(uses_.options, older) : SIZE_MAX;
-    if (Status applied = apply(key, {older, offset}, work); !applied) return applied;
+    const std::size_t work = may_wait ? first_slice_work(uses_.options, older) : SIZE_MAX;
+    Status applied =
+        is_newer ? apply_stored(key, {older, offset}, work) : apply(key, {older, 0}, SIZE_MAX);
+    if (!applied) return applied;
     if (may_wait && is_applying(key)) return still_applying();
   }
   if (!is_newer) return {};
@@ -164,7 +165,7 @@ Status PartitionStore::learn(const KeyRef& head, Stamp decided) {
   const auto stored = view(place);
   if (!stored) return fail(stored.error());
   if (stored->effects.id != decided) return {};
-  return apply(head, {stored->effects, 0}, first_slice_work(uses_.options, stored->effects));
+  return apply_stored(head, {stored->effects, 0}, first_slice_work(uses_.options, stored->effects));
 }
 
 void PartitionStore::apply_slice() {
@@ -174,7 +175,28 @@ void PartitionStore::apply_slice() {
   auto node = unapplied_.extract(next != unapplied_.end() ? next : unapplied_.begin());
   last_sliced_ = std::move(node.key());
   // After an error the replica is not whole, which the next round notices.
-  (void)apply(last_sliced_.head(), std::move(node.mapped()), slice_work(uses_.options));
+  (void)apply_stored(last_sliced_.head(), std::move(node.mapped()), slice_work(uses_.options));
+}
+
+Status PartitionStore::apply_stored(const KeyRef& key, Unapplied effects, std::size_t work) {
+  const std::uint64_t before = uses_.store.change_count();
+  const std::uint64_t revision = uses_.voter.revision();
+  Status applied = apply(key, std::move(effects), work);
+  if (applied && revision == uses_.voter.revision())
+    redoable_count_ += uses_.store.change_count() - before;
+  return applied;
+}
+
+bool PartitionStore::is_step_redoable() const {
+  return redoable_count_ != 0 &&
+         (earlier_change_count_ + redoable_count_ == uses_.store.change_count() ||
+          canary(StrongCanary::applying_hides_vote));
+}
+
+void PartitionStore::end_step() {
+  reaped_head_.reset();
+  earlier_change_count_ = uses_.store.change_count();
+  redoable_count_ = 0;
 }
 
 Status PartitionStore::apply(const KeyRef& key, Unapplied effects, std::size_t work) {

@@ -17,6 +17,7 @@
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/domain/strong/record.h"
 #include "dynakv/protocol/containers/records.h"
+#include "dynakv/protocol/storage/clearing_store.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/strong/applied_table.h"
 #include "dynakv/protocol/strong/item_scanner.h"
@@ -41,7 +42,7 @@ struct HeadStamps {
 class PartitionStore {
  public:
   struct Dependencies {
-    Store& store;
+    ClearingStore& store;
     ObjectTable& objects;
     AppliedTable& applied;
     VoterState& voter;
@@ -87,7 +88,10 @@ class PartitionStore {
   /// Whether no head that this replica holds or may still accept can undo the item's tombstone.
   /// If not, the replica catches up.
   bool may_reap(const KeyRef& item, Stamp tombstone);
-  void end_step() { reaped_head_.reset(); }
+  /// Whether all changes of the step are effects that a stored head still holds. They can be
+  /// applied again, so the step needs no sync.
+  bool is_step_redoable() const;
+  void end_step();
 
   /// The replica should be compared with others (PartitionCopier), until it has the base of its
   /// head and the effects `wanted`. Dropped if too many wait.
@@ -125,6 +129,8 @@ class PartitionStore {
   Status merge_head(const KeyRef& key, BytesView encoded, bool may_wait);
   /// Stores about this much of the effects, and leaves the rest to apply_slice().
   Status apply(const KeyRef& key, Unapplied effects, std::size_t work);
+  /// The same for those of the stored head.
+  Status apply_stored(const KeyRef& key, Unapplied effects, std::size_t work);
 
   Dependencies uses_;
   /// What may_reap() has last read in this step. A head can be large, and so can its tombstones'
@@ -136,6 +142,9 @@ class PartitionStore {
   UnappliedMap unapplied_;
   PartitionName last_sliced_;
   std::uint64_t revision_ = 0;
+  /// ClearingStore::change_count() when the step began, and what apply_stored() has added.
+  std::uint64_t earlier_change_count_ = 0;
+  std::uint64_t redoable_count_ = 0;
 };
 
 }  // namespace dynakv::strong

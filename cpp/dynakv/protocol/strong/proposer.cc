@@ -25,6 +25,9 @@ constexpr Duration kFirstResendAfter = milliseconds(200);
 constexpr Duration kResendAfterMax = seconds(2);
 /// Repeating a large accept while it is still on its way would only delay it further.
 constexpr Duration kResendPerByte{250};
+/// A read asks all owners at the first tick after this time, and now and then to find the fastest.
+constexpr Duration kWidenAfter = milliseconds(5);
+constexpr std::uint64_t kFullConfirmEvery = 61;
 constexpr Duration kBackoffUnit = milliseconds(10);
 constexpr int kBackoffDoublingsMax = 6;
 /// Of one proposal, beside those of its operations: for garbage, and for the head.
@@ -116,6 +119,10 @@ void Proposer::flush(Now now, Outbox& out) {
     ready_.pop_front();
     partition.is_ready = false;
     work += 1 + advance(now, partition, out);
+    if (now.steady >= partition.announce_at ||
+        (succession_.has_begun() && !canary(StrongCanary::stop_announces_nothing))) {
+      announce(partition.name, std::exchange(partition.unannounced, 0));
+    }
     if (partition.round || partition.execution || partition.is_ready) continue;
     if (!partition.operations.has_queued() && std::exchange(partition.has_garbage, false) &&
         !succession_.has_begun()) {
@@ -123,8 +130,8 @@ void Proposer::flush(Now now, Outbox& out) {
       mark_ready(partition);
       continue;
     }
-    announce(partition);
-    if (partition.operations.empty()) active_.erase(active_.find(partition.name));
+    if (partition.operations.empty() && partition.unannounced == 0)
+      active_.erase(active_.find(partition.name));
   }
   asks_.send(now, out);
   if (succession_.is_pending() && replies_.load.requests == 0 && rounds_.empty()) {
@@ -318,12 +325,22 @@ std::size_t Proposer::run_slice(Now now, Active& partition, Outbox& out) {
                  proposal->only_removes},
                 std::move(proposal->record), out);
   } else if (operations.awaits_reply() && !canary(StrongCanary::read_is_not_confirmed)) {
-    begin_round(now, partition, {.kind = AskKind::confirm, .ballot = ballot}, {}, out);
+    confirm(now, partition, ballot, out);
   } else {
     operations.reply(now, partition.voters, self(), out);
     if (operations.has_queued()) mark_ready(partition);
   }
   return draft.work();
+}
+
+void Proposer::confirm(Now now, Active& partition, Stamp ballot, Outbox& out) {
+  Round round{.kind = AskKind::confirm, .ballot = ballot};
+  const Voters::Subset last = ballots_.last_quorum(partition.head.slot());
+  if (++confirm_count_ % kFullConfirmEvery != 0 &&
+      partition.voters.can_reach_quorum(shared_.view, self(), last)) {
+    round.asked = last;
+  }
+  begin_round(now, partition, round, {}, out);
 }
 
 void Proposer::begin_round(Now now, Active& partition, Round round, Bytes record, Outbox& out) {
@@ -341,7 +358,7 @@ void Proposer::begin_round(Now now, Active& partition, Round round, Bytes record
 
 void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
   Round& round = *partition.round;
-  round.resend_at = now.steady + round.resend_after;
+  round.resend_at = now.steady + (round.asked == Voters::kAll ? round.resend_after : kWidenAfter);
   StrongAsk ask{.id = round.id,
                 .kind = round.kind,
                 .slot = to_number(partition.head.slot()),
@@ -359,7 +376,8 @@ void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
   for (const Voters::Voter& voter : partition.voters.all()) {
     if (voter.is_complete) continue;
     asks_self = asks_self || voter.node == self();
-    if (voter.node != self()) asks_.add(voter.node, ask);
+    if (voter.node != self() && partition.voters.contains(round.asked, voter))
+      asks_.add(voter.node, ask);
   }
   if (!asks_self || (canary(StrongCanary::own_vote_is_deferred) && round.effects_id != 0 &&
                      partition.opened == 0)) {
@@ -371,8 +389,12 @@ void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
 
 void Proposer::resend(Now now, Active& partition, Outbox& out) {
   Round& round = *partition.round;
-  round.resend_after =
-      std::max(round.resend_after, std::min(round.resend_after * 2, kResendAfterMax));
+  if (round.asked == Voters::kAll) {
+    round.resend_after =
+        std::max(round.resend_after, std::min(round.resend_after * 2, kResendAfterMax));
+  } else if (!canary(StrongCanary::late_owner_is_awaited)) {
+    round.asked = Voters::kAll;
+  }
   if (round.kind != AskKind::accept) return ask(now, partition, {}, out);
   auto record = shared_.partitions.load(partition.head);
   const Stamp stored = record ? decode_stamp(*record).value_or(0) : 0;
@@ -441,12 +463,17 @@ void Proposer::finish_round(Now now, Active& partition, Outbox& out) {
     return ballots_.establish(partition.head.slot(), round.ballot, partition.voters.owner_count());
   }
   chores_.note_own_round(partition.head.slot());
+  if (round.kind == AskKind::confirm)
+    ballots_.last_quorum(partition.head.slot()) = partition.voters.granted();
   partition.lost_count = 0;
   partition.opened = 0;
   if (round.effects_id != 0) {
     // After an error the replica is not whole, which the next round notices.
     (void)shared_.partitions.learn(partition.head, round.effects_id);
     partition.unannounced = round.effects_id;
+    // Large effects take all owners a while, so they begin together.
+    const bool is_large = shared_.partitions.is_applying(partition.head);
+    partition.announce_at = now.steady + (is_large ? Duration{} : shared_.options.announce_after);
   }
   partition.operations.reply(now, partition.voters, self(), out);
 }
@@ -469,15 +496,14 @@ void Proposer::back_off(Now now, Active& partition) {
   partition.not_before = now.steady + Duration{random_.between(0, longest.nanoseconds)};
 }
 
-void Proposer::announce(Active& partition) {
-  const Stamp decided = std::exchange(partition.unannounced, 0);
-  if (decided == 0) return;
-  for (const Voters::Voter& voter : partition.voters.all()) {
+void Proposer::announce(const PartitionName& name, Stamp decided) {
+  if (decided == 0 || shared_.view.strong_properties_of(name.keyspace) == nullptr) return;
+  const Voters voters(shared_.view, name.keyspace, name.head().slot());
+  for (const Voters::Voter& voter : voters.all()) {
     if (voter.node == self()) continue;
-    asks_.add(voter.node, {.kind = AskKind::decided,
-                           .keyspace = partition.name.keyspace,
-                           .key = partition.name.key,
-                           .stamp = decided});
+    asks_.add(
+        voter.node,
+        {.kind = AskKind::decided, .keyspace = name.keyspace, .key = name.key, .stamp = decided});
   }
 }
 
@@ -531,13 +557,20 @@ void Proposer::handle_new_layout(Now, const LayoutNews&, Outbox& out) {
   refuse_everything({ErrorCode::stale_layout, "the layout changed during the request"}, out);
 }
 
+void Proposer::begin_stop() {
+  succession_.begin(chores_);
+  for (auto& [name, partition] : active_) mark_ready(partition);
+}
+
 void Proposer::stop(Now, Outbox& out) {
   refuse_everything({ErrorCode::not_ready, "this node is stopping"}, out);
 }
 
 void Proposer::refuse_everything(const Error& error, Outbox& out) {
+  asks_.discard();
   for (auto& [name, partition] : active_) {
     partition.execution.reset();
+    if (!canary(StrongCanary::stop_announces_nothing)) announce(name, partition.unannounced);
     partition.operations.refuse_all(refused(error), out);
   }
   suspended_.clear();
@@ -546,7 +579,6 @@ void Proposer::refuse_everything(const Error& error, Outbox& out) {
   active_.clear();
   chores_.found.clear();
   chores_.forget_proposers();
-  asks_.discard();
   ballots_.lose_all();
 }
 

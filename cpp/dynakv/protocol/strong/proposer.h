@@ -5,7 +5,8 @@
 // replica, and their replies wait for one more round: an *accept* of the new head, or a *confirm*
 // of the ballot if nothing changed.
 //
-// An idle partition has no state here. It is open if its stored head has the present ballot.
+// An idle partition has no state here, once its last decision is announced.
+// It is open if its stored head has the present ballot.
 //
 // Invariant 1: a head of the present ballot is decided unless its accept is in progress. So giving
 // up an accept gives up the ballot. Invariant 2: each request gets one reply, or is delegated.
@@ -54,7 +55,7 @@ class Proposer final : public Machine {
   /// The requests of this client or node that wait for a lock or for keys take nothing any more.
   void cancel_waits_of(const NodeId& origin);
   /// It ends its requests, and then hands over (Succession).
-  void begin_stop() { succession_.begin(chores_); }
+  void begin_stop();
 
   MachineInputs inputs() const override;
   void handle_request(Now now, RoutedRequest&& request, Outbox& out) override;
@@ -80,6 +81,7 @@ class Proposer final : public Machine {
     Stamp effects_id = 0;
     /// See StrongAsk.
     bool only_removes = false;
+    Voters::Subset asked = Voters::kAll;
     Instant resend_at;
     Duration resend_after;
   };
@@ -100,6 +102,7 @@ class Proposer final : public Machine {
     Stamp opened = 0;
     /// Effects that the other owners do not know to be decided.
     Stamp unannounced = 0;
+    Instant announce_at;
     /// It backs off after losing a ballot.
     Instant not_before;
     int lost_count = 0;
@@ -126,6 +129,8 @@ class Proposer final : public Machine {
   void begin_round(Now now, Active& partition, Round round, Bytes record, Outbox& out);
   /// Asks the owners that have not granted the round.
   void ask(Now now, Active& partition, Bytes record, Outbox& out);
+  /// Asks only the owners that formed the last quorum, and the others if those are late.
+  void confirm(Now now, Active& partition, Stamp ballot, Outbox& out);
   void resend(Now now, Active& partition, Outbox& out);
   /// The answer has a head from before the tombstone of one of its records was reaped.
   bool is_outdated(const StrongAnswer& answer, std::uint64_t reap_epoch) const;
@@ -134,7 +139,7 @@ class Proposer final : public Machine {
   /// Its operations return to the queue.
   void abandon_round(Active& partition, Stamp rival);
   void back_off(Now now, Active& partition);
-  void announce(Active& partition);
+  void announce(const PartitionName& name, Stamp decided);
   /// This node has disk space, and so have enough reachable owners.
   bool has_space_for_quorum(const Active& partition) const;
   void refuse_unavailable(Active& partition, Outbox& out);
@@ -167,6 +172,7 @@ class Proposer final : public Machine {
   Instant tick_at_ = Instant::far_future();
   Instant ticked_at_;
   std::uint64_t proposal_count_ = 0;
+  std::uint64_t confirm_count_ = 0;
   std::uint64_t open_count_ = 0;
   std::uint64_t lost_ballot_count_ = 0;
 };

@@ -51,9 +51,15 @@ bool Voters::has_quorum() const {
                    [](const Voter& voter) { return voter.has_granted; });
 }
 
-bool Voters::can_reach_quorum(const Reachability& peers, const NodeId& self) const {
+Voters::Subset Voters::granted() const {
+  Subset subset = 0;
+  for (std::size_t i = 0; i < voters_.size(); ++i) subset |= voters_[i].has_granted ? 1U << i : 0;
+  return subset;
+}
+
+bool Voters::can_reach_quorum(const Reachability& peers, const NodeId& self, Subset among) const {
   const auto is_reachable = [&](const Voter& voter) {
-    return voter.node == self || peers.is_usable(voter.node);
+    return contains(among, voter) && (voter.node == self || peers.is_usable(voter.node));
   };
   return is_quorum(is_reachable, is_reachable);
 }

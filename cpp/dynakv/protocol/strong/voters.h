@@ -22,6 +22,10 @@ class Voters {
     bool is_complete = false;
   };
 
+  /// A bit for each place in all().
+  using Subset = std::uint32_t;
+  static constexpr Subset kAll = ~Subset{0};
+
   Voters() = default;
   /// In the order of the ring, the group that is read first.
   Voters(const ClusterView& view, BytesView keyspace, Slot slot);
@@ -35,8 +39,13 @@ class Voters {
   void begin_round();
   void grant(const NodeId& node, bool is_complete);
   bool has_quorum() const;
+  Subset granted() const;
+  /// REQUIRES: the voter is an element of all().
+  bool contains(Subset subset, const Voter& voter) const {
+    return (subset >> (&voter - voters_.data()) & 1U) != 0;
+  }
   /// The voters that can be reached would form a quorum.
-  bool can_reach_quorum(const Reachability& peers, const NodeId& self) const;
+  bool can_reach_quorum(const Reachability& peers, const NodeId& self, Subset among = kAll) const;
   /// All that can be reached have granted, and too few of them are complete.
   bool lacks_complete_owners(const Reachability& peers, const NodeId& self) const;
   int reachable_owner_count(const Reachability& peers, const NodeId& self) const;
