@@ -19,6 +19,8 @@ from paired import summary
 from peer_servers import Servers
 from peers import VALUE, wait_until_quiet
 from resp_load import (
+    CONNECTIONS,
+    GET,
     KEY,
     SET,
     Rounds,
@@ -36,6 +38,7 @@ ELEMENTS = 1_000_000
 CHUNK = 5000
 SAMPLES = 300
 JOBS = 500
+ZADD = encode("ZADD", "scores", "######", KEY)
 SCRIPT = (
     "redis.call('hset', KEYS[1], 'state', ARGV[1]) redis.call('expire', KEYS[1], 600) "
     "return redis.call('incr', KEYS[2])"
@@ -81,10 +84,34 @@ class Bench:
             ("SET", [SET]),
             ("INCR", [encode("INCR", f"n{KEY}")]),
             ("LPUSH with RPOP", [encode("LPUSH", "queue", VALUE), encode("RPOP", "queue")]),
-            ("ZADD", [encode("ZADD", "scores", "######", KEY)]),
+            ("ZADD", [ZADD]),
             ("A script of three commands", [encode("EVALSHA", digest, 2, f"h{KEY}", f"n{KEY}", 1)]),
         ]:
             self._rounds.against_peer(name, stores, requests)
+
+    def proposer(self) -> None:
+        """Print the rates of clients that are all connected to the proposer."""
+        ours, rounds = self._at_proposer(), self._rounds
+        print_head()
+        for name, requests, connections in [
+            ("SET, one at a time", [SET], 1),
+            ("SET", [SET], CONNECTIONS),
+            ("SET, pipelined by 16", [SET] * 16, CONNECTIONS),
+            ("GET, one at a time", [GET], 1),
+            ("GET", [GET], CONNECTIONS),
+            ("ZADD", [ZADD], CONNECTIONS),
+        ]:
+            load = partial(rounds.load, requests=requests, connections=connections)
+            rounds.compare(name, load(ours), load(self._valkey, waits=GET not in requests))
+
+    def steady(self) -> None:
+        """Print the rate of changing scores over a minute."""
+        load = Rounds(1, 10).load(self._at_proposer(), [ZADD])
+        print("ZADD/s, in each 10 s:", *(f"{load.run().rate:,.0f}" for _ in range(6)), flush=True)
+
+    def _at_proposer(self) -> Servers:
+        servers = servers_of(self._cluster)
+        return Servers(servers.pids, [servers.addresses[proposer_of(self._cluster)]])
 
     def sizes(self) -> None:
         """Print the time of commands on a large key against that on a small one."""
@@ -191,7 +218,9 @@ def _job_rate(address: str) -> float:
 
 def main() -> None:
     """Run the chosen parts."""
-    arguments = parse_arguments(__doc__, ["rates", "wake", "jobs", "sizes", "churn"])
+    arguments = parse_arguments(
+        __doc__, ["proposer", "rates", "steady", "wake", "jobs", "sizes", "churn"]
+    )
     with peer() as valkey, our_cluster("strong") as cluster:
         bench = Bench(cluster, valkey, Rounds(arguments.rounds, arguments.seconds))
         for part in arguments.only:

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import argparse
 import itertools
+import re
 import statistics
 import subprocess
 import sys
 import tempfile
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -89,14 +91,24 @@ class Database:
                 time.sleep(0.005)
             return time.monotonic() - began
 
+    def _thread_seconds(self) -> Counter[str]:
+        seconds: Counter[str] = Counter()
+        for pid in self.pids():
+            for task in Path(f"/proc/{pid}/task").iterdir():
+                name = re.sub(r"n\d+$", "loop", (task / "comm").read_text().strip())
+                seconds[name] += cpu_seconds([f"{pid}/task/{task.name}"])
+        return seconds
+
     def light_load(self, seconds: int) -> float:
-        """Return the cores that twenty writes a second take."""
-        before = cpu_seconds(self.pids())
+        """Return the cores that twenty writes a second take, and print the busiest threads."""
+        before = self._thread_seconds()
         for number in range(seconds * 10):
             self.redis.set(f"session:{number}", "x", ex=2)
             self.redis.delete(f"session:{number - number % 2}")
             time.sleep(0.1)
-        return (cpu_seconds(self.pids()) - before) / seconds
+        used = self._thread_seconds() - before
+        print(*(f"  {name} {each:.2f} s" for name, each in used.most_common(4)))
+        return used.total() / seconds
 
     def catch_up(self) -> None:
         self.cluster.nodes[self.owners[2]].stop()
@@ -154,10 +166,11 @@ class Database:
                 client.eval(script, 0, BATCH, "x" * 100)
 
             def cost(client: redis.Redis, command: list[str]) -> float:
-                before = client.info("cpu")
-                run_cli(client, command)
-                after = client.info("cpu")
-                return sum(after[key] - before[key] for key in ("used_cpu_user", "used_cpu_sys"))
+                pids = [peer.info()["process_id"]] if client is peer else self.pids()
+                wait_until_quiet(pids, 60)
+                before = cpu_seconds(pids)
+                run_cli(client, ["-r", "3", *command])
+                return cpu_seconds(pids) - before
 
             for command in (["HGETALL", "h"], ["XRANGE", "s", "-", "+"]):
                 costs = alternate(

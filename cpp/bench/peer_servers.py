@@ -8,7 +8,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -29,7 +29,7 @@ class Servers:
     addresses: list[str]
 
 
-def cpu_seconds(pids: list[int]) -> float:
+def cpu_seconds(pids: Iterable[int | str]) -> float:
     """Return the user and system time of the processes, with all their threads."""
     ticks = 0
     for pid in pids:
@@ -59,7 +59,8 @@ def wait_for(what: str, condition: Callable[[], object]) -> None:
 
 
 @contextmanager
-def _processes(commands: list[list[str]]) -> Iterator[list[int]]:
+def processes(commands: list[list[str]]) -> Iterator[list[int]]:
+    """Run the commands, and yield their process IDs."""
     if shutil.which(commands[0][0]) is None:
         raise SystemExit(f"{commands[0][0]} is not installed")
     running = [
@@ -78,7 +79,7 @@ def _processes(commands: list[list[str]]) -> Iterator[list[int]]:
 def plain_redis() -> Iterator[int]:
     """Run one Redis server without persistence, and yield its port."""
     (port,) = free_ports(1)
-    with _processes([["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""]]):
+    with processes([["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""]]):
         wait_for("Redis", lambda: socket.create_connection(("127.0.0.1", port)).close() is None)
         yield port
 
@@ -112,7 +113,7 @@ def valkey(directory: Path) -> Iterator[Servers]:
         with RespClient(primary) as client:
             return bool(client("INFO", "replication")[1].count(b"state=online") == NODES - 1)
 
-    with _processes(commands) as pids:
+    with processes(commands) as pids:
         wait_for("Valkey", has_replicas)
         yield Servers(pids, [primary])
 
@@ -142,7 +143,7 @@ def sentinels(
             )
             return all(len(each) == NODES - 1 for each in known)
 
-    with _processes(commands) as pids:
+    with processes(commands) as pids:
         wait_for("Sentinel", lambda: all(map(knows_all, addresses)))
         yield Servers(pids, addresses)
 
@@ -166,6 +167,6 @@ def etcd(directory: Path) -> Iterator[Servers]:
         }
         commands.append(["etcd", *(f"--{name}={value}" for name, value in options.items())])
     health = ["etcdctl", "--endpoints", ",".join(addresses), "endpoint", "health"]
-    with _processes(commands) as pids:
+    with processes(commands) as pids:
         wait_for("etcd", lambda: subprocess.run(health, capture_output=True, check=True))
         yield Servers(pids, addresses)

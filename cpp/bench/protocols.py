@@ -15,6 +15,7 @@ from paired import summary
 from peer_servers import Servers
 from peers import VALUE, Load, wait_until_quiet
 from resp_load import (
+    GET,
     KEY,
     SET,
     Rounds,
@@ -27,7 +28,6 @@ from resp_load import (
 
 from tests.resp_client import RespClient, encode
 
-GET = encode("GET", KEY)
 PIPELINE = 16
 IDLE_CONNECTIONS = 5000
 TAIL_SECONDS = 4

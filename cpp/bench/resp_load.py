@@ -25,6 +25,7 @@ KEY = "key:######"
 KEYS = 10_000
 CONNECTIONS = 50
 WAIT = encode("WAIT", 1, 0)
+GET = encode("GET", KEY)
 SET = encode("SET", KEY, VALUE)
 
 Consistency = Literal["eventual", "strong"]

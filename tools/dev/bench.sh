@@ -7,7 +7,7 @@ count_instructions() {
 
 # Into build/bench/site, as users get it: without the checks that tests want.
 install_release_package() {
-  has_package_changed_since build/bench/site/dynakv || return 0
+  has_package_changed_since build/bench/site/dynakv/__init__.py || return 0
   make_wheel "$PYTHON" build/bench/wheel
   rm -rf build/bench/site
   "$PYTHON" -m pip install -q --disable-pip-version-check --no-deps \
@@ -32,6 +32,16 @@ install_peers() {
   go -C cpp/bench/go_load build -o "$PWD/build/bench/go_load" .
 }
 
+# The server from Maven Central, and its driver beside the release package.
+install_cassandra() {
+  local folder=$PWD/build/bench/cassandra
+  [[ ! -d $folder/driver ]] || return 0
+  mvn -q -B -f cpp/bench/cassandra.pom -DoutputDirectory="$folder/jars" \
+    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies </dev/null
+  "$PYTHON" -m pip install -q --disable-pip-version-check --target "$folder/driver" \
+    'cassandra-driver>=3.29' </dev/null
+}
+
 cmd_bench() {
   ## [NAME] [argument...]  benchmarks; docs/benchmarks.md has their names
   local kept
@@ -45,6 +55,14 @@ cmd_bench() {
       install_release_package >&2
       [[ $1 == python || $1 == ranges || $1 == data_types ]] || install_peers "$1" >&2
       PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
+        "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
+      ;;
+    leaderless)
+      PACKAGES+=(maven openjdk-17-jre-headless)
+      cmd_setup
+      install_release_package >&2
+      install_cassandra >&2
+      PYTHONPATH=$PWD/build/bench/site:$PWD/build/bench/cassandra/driver \
         "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
     large_database)
