@@ -2,6 +2,7 @@
 
 import dynakv
 import pytest
+from dynakv._backup.requests import Requests
 
 
 def test_a_minority_refuses_at_once_and_applies_nothing(new_simulation):
@@ -200,4 +201,5 @@ def test_a_bucket_is_listed_while_only_heads_hold_its_items(new_simulation):
     kv = sim.client()
     written = kv.bucket("strong").collection("c").put("a", b"1", explain=True)
     sim.crash(int(written.explain.coordinator[1:]))
-    assert "strong" in kv.buckets()
+    # `kv.buckets()` would add those that have properties of their own.
+    assert Requests(kv.admin._connection, 10).buckets_with_keys() == {b"strong"}
