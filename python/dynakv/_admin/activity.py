@@ -90,8 +90,8 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
             down.add(member.name)
             continue
         reported, sampled = answer.get("activity", ([], []))
-        for bucket, *fields in reported:
-            replicas[bucket][member.name] = _Replica(*fields)
+        for bucket, rank, keys, is_lagging in reported:
+            replicas[bucket][member.name] = _Replica(rank, keys, is_lagging)
         per_minute.update({(bucket, key): rate for bucket, key, rate in sampled})
     for bucket in (name.encode() for name in layout.buckets):
         is_database = layout.properties(bucket).get("single_partition")

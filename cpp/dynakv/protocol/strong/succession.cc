@@ -20,7 +20,7 @@ void Succession::begin(const Chores& chores) {
 }
 
 void Succession::hand_over(Instant now, std::vector<Delegated>& reads) {
-  for (Bytes& bucket : std::exchange(buckets_, {})) {
+  for (const Bytes& bucket : std::exchange(buckets_, {})) {
     const BucketProperties* properties = shared_.view.strong_properties_of(bucket);
     if (properties == nullptr || !properties->is_single_partition) continue;
     const PartitionName name = locate(*properties, bucket, {}, false).partition;
@@ -28,7 +28,7 @@ void Succession::hand_over(Instant now, std::vector<Delegated>& reads) {
     const Voters voters(shared_.view, name.keyspace, head.slot());
     const NodeId successor = delegation_.other_proposer(now, {name, head, voters}, false);
     if (successor.is_nil()) continue;
-    GetRequest read{{.bucket = std::move(bucket),
+    GetRequest read{{.bucket = bucket,
                      .key = Bytes(1, '\0'),
                      .layout = shared_.view.version(),
                      .time_left = kSuccessionTimeout,
