@@ -121,8 +121,8 @@ class NodeCore {
   /// After the step's last input: begins the proposals for strong buckets, and notifies watchers.
   void end_input(Now now, Outbox& out);
   /// Adds the step's own records (progress, counters) to the pending batch. Every step ends with
-  /// it.
-  /// Returns false if the step's batch needs no sync.
+  /// it. Returns false if the batch needs no sync, because it holds only effects that can be
+  /// applied again (PartitionStore::is_step_redoable()).
   bool end_step();
 
   const NodeId& id() const;

@@ -12,6 +12,7 @@
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/reap_messages.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/write_reply.h"
@@ -78,6 +79,7 @@ class StepRunnerTest : public ::testing::Test {
     ASSERT_TRUE(runner_->start(now_, {"boot", "place"}));
     FirstCluster first;
     first.members = {{.name = "n0", .address = "n0:1"}};
+    first.defaults = defaults_;
     first.defaults.n = 1;
     first.defaults.r = first.defaults.w = QuorumSize::count(1);
     runner_->form_cluster(now_, first,
@@ -160,6 +162,7 @@ class StepRunnerTest : public ::testing::Test {
   }
 
   Now now_{Instant{} + seconds(100), {}};
+  BucketProperties defaults_;
   ScriptedStore store_;
   std::optional<StepRunner> runner_;
   std::vector<bool> formed_;
@@ -193,6 +196,32 @@ TEST_F(StepRunnerTest, OneSyncIsUnderWayAtATime) {
   ASSERT_TRUE(runner_->begin_sync());
   ASSERT_TRUE(put("a"));
   EXPECT_FALSE(runner_->begin_sync());
+}
+
+TEST_F(StepRunnerTest, AppliedEffectsAreSyncedOnlyWhenAReapRoundReliesOnThem) {
+  defaults_ = apply_properties({}, {{"conflict", "strong"}, {"single_partition", "true"}}).value();
+  begin();
+  runner_->handle_message(
+      now_, kClient,
+      {RequestId{1}, WriteRequest{.head = head_of("a"), .value = "1", .is_strong = true}});
+  for (const char* vote : {"the promise", "the accept"}) {
+    ASSERT_TRUE(runner_->end_step(now_));
+    sync();
+    ASSERT_EQ(take_acknowledged(), Ids{}) << vote;
+    runner_->wake(now_);
+  }
+  const std::uint64_t batches = runner_->counters().batches;
+  ASSERT_TRUE(runner_->end_step(now_));
+  ASSERT_EQ(runner_->counters().batches, batches + 1) << "the effects";
+  ASSERT_FALSE(runner_->begin_sync());
+  ASSERT_EQ(take_acknowledged(), Ids{1});
+
+  runner_->handle_message(now_, runner_->own_id(),
+                          {{}, ReapRequest{runner_->core().stamp(), 1, ReapStage::seal, {}}});
+  ASSERT_TRUE(runner_->end_step(now_));
+  ASSERT_EQ(runner_->counters().batches, batches + 1);
+  EXPECT_FALSE(runner_->take_released().has_value());
+  EXPECT_TRUE(runner_->begin_sync());
 }
 
 TEST_F(StepRunnerTest, EffectsOfABatchWithoutRoomWaitForItAndAreNotLost) {  // I22
