@@ -245,7 +245,8 @@ Result<ScanResult> RocksDbStore::scan(Space space, BytesView first, BytesView la
     next = parts_->ahead->take(first, last, found);
   }
   if (!next) return found;
-  RocksDbCursor cursor(*parts_->db, parts_->family(space));
+  // A seek reads a block of each level, which may hold megabytes from outside the range.
+  RocksDbCursor cursor(*parts_->db, parts_->family(space), 0, CacheUse::fill);
   if (space == Space::objects) cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned =
       cursor.scan({*next, last}, parts_->pending.range(space, *next, last), found);
@@ -255,7 +256,7 @@ Result<ScanResult> RocksDbStore::scan(Space space, BytesView first, BytesView la
 
 Result<ScanResult> RocksDbStore::scan_backward(BytesView first, BytesView last, ScanLimit limit) {
   ScanResult found(limit);
-  RocksDbCursor cursor(*parts_->db, parts_->family(Space::objects));
+  RocksDbCursor cursor(*parts_->db, parts_->family(Space::objects), 0, CacheUse::fill);
   cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned = cursor.scan_backward(
       {first, last}, parts_->pending.range(Space::objects, first, last), found);

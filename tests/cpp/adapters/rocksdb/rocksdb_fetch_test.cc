@@ -101,6 +101,24 @@ TEST_F(ObjectsTogether, TheDiskIsAskedForAllBeforeOneIsWaitedFor) {
   EXPECT_EQ(table_calls, "ppprrrr");
 }
 
+TEST_F(ObjectsTogether, ScansDoNotKeepReadingLargeRecordsBesideTheirRange) {
+  options_.block_cache_bytes = 4 << 20;
+  store_.reset();
+  store_ = open_or_die(options_);
+  for (const char* key : {"0", "3"}) put(key, 1 << 20);
+  ASSERT_TRUE(store_->write_step());
+  ASSERT_TRUE(store_->flush());
+  for (const bool is_backward : {false, true}) {
+    for (int time = 0; time < 2; ++time) {
+      table_calls.clear();
+      const auto found = is_backward ? store_->scan_backward("150", "160", {100, 1 << 20})
+                                     : store_->scan(Space::objects, "150", "160", {100, 1 << 20});
+      EXPECT_EQ(found.value().size(), 10U);
+    }
+    EXPECT_EQ(table_calls, "") << is_backward;
+  }
+}
+
 TEST_F(ObjectsTogether, WithoutPrefetchesTheyAreReadOneByOne) {
   env_.can_prefetch = false;
   const Keys keys{"100", "150", "200"};
