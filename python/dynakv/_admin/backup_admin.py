@@ -338,10 +338,15 @@ class BackupAdmin(UserAdmin):
 
     def _estimate_keys(self, up: dict[Member, _core.StatusFields] | None = None) -> int | None:
         """Return roughly how many keys the cluster has, as the total of a progress display."""
+        layout = self.layout()
+        if any(
+            layout.properties(name.encode()).get("single_partition")
+            for name in ("", *layout.buckets)
+        ):
+            return None  # the nodes count elements as keys
         with contextlib.suppress(DynakvError):  # older nodes, or no right to read all buckets
             stats = self._run(bucket_stats(self.layout, None), 5.0)
             return sum(each.keys for each in stats.values()) or None
-        layout = self.layout()
         up = up or self._members_up(layout.members)
         records = sum(
             each["counters"].get("node.store_records_estimate", 0) for each in up.values()

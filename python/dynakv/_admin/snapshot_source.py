@@ -189,6 +189,7 @@ def open_snapshots(
     members = settings.member_count
     shares = {name: settings.properties(name)["n"] * len(used) / members for name in buckets}
     total = sum(replicas[name] / max(1, shares[name]) for name in buckets)
+    counts_elements = any(settings.properties(name).get("single_partition") for name in buckets)
     notes = [] if gaps else [f"{each}; the other snapshots hold its keys" for each in damage]
     if any(settings.properties(name)["conflict"] == "strong" for name in buckets):
         notes.append(
@@ -200,7 +201,7 @@ def open_snapshots(
         settings,
         buckets,
         _joined(used, settings, selection, now_ms),
-        None if selection.prefix else round(total),
+        None if selection.prefix or counts_elements else round(total),
         [*damage, *gaps] if gaps else [],
         notes,
     )

@@ -12,6 +12,7 @@ from dynakv._backup.requests import Requests
 
 _BATCH_KEYS = 64
 _BATCH_ELEMENTS = 8192
+_BATCH_BYTES = 2 << 20
 
 
 class Loaded(Enum):
@@ -39,7 +40,7 @@ class ContainerLoader:
         self._keys, self._report = Containers(requests, bucket), report
         self._overwrite, self._dry_run = overwrite, dry_run
         self._batch: list[Content] = []
-        self._batch_elements = 0
+        self._batch_elements = self._batch_bytes = 0
 
     def add(self, content: Content) -> None:
         """Take all elements of a key, of which there is at least one."""
@@ -51,12 +52,18 @@ class ContainerLoader:
             return
         self._batch.append(content._replace(elements=first))
         self._batch_elements += len(first)
-        if len(self._batch) >= _BATCH_KEYS or self._batch_elements >= _BATCH_ELEMENTS:
+        self._batch_bytes += sum(len(name) + len(value) for name, value in first)
+        if (
+            len(self._batch) >= _BATCH_KEYS
+            or self._batch_elements >= _BATCH_ELEMENTS
+            or self._batch_bytes >= _BATCH_BYTES
+        ):
             self.flush()
 
     def flush(self) -> None:
         """Write what is queued."""
-        batch, self._batch, self._batch_elements = self._batch, [], 0
+        batch, self._batch = self._batch, []
+        self._batch_elements = self._batch_bytes = 0
         writes = []
         for content, held in zip(batch, self._held(batch), strict=True):
             outcome = self._judge(content, held, Digest.of(content.type, content.elements))
@@ -65,7 +72,10 @@ class ContainerLoader:
             else:
                 self._report(content.key, outcome)
         for (content, _), is_written in zip(writes, self._keys.write_small(writes), strict=True):
-            self._report(content.key, Loaded.WRITTEN if is_written else Loaded.DIFFERENT)
+            outcome = Loaded.WRITTEN
+            if not is_written:
+                outcome = self._judge_refusal(content, Digest.of(content.type, content.elements))
+            self._report(content.key, outcome)
 
     def _held(self, contents: list[Content]) -> list[Held | None]:
         if self._dry_run and not self._keys.exists():  # a dry run creates no bucket
@@ -77,7 +87,7 @@ class ContainerLoader:
         if self._dry_run or (held and not self._overwrite):
             return self._judge(content, held, Digest.of(content.type, content.elements))
         # The elements can be read only once, so they are uploaded before they can be compared.
-        digest, outcome = Digest(content.type), Loaded.WRITTEN
+        digest, outcome = Digest(content.type), Loaded.DIFFERENT
 
         def is_wanted() -> bool:
             nonlocal outcome
@@ -87,7 +97,13 @@ class ContainerLoader:
         passing = content._replace(elements=digest.passing(content.elements))
         if self._keys.write(passing, held.version if held else 0, is_wanted):
             return Loaded.WRITTEN
-        return Loaded.DIFFERENT if outcome is Loaded.WRITTEN else outcome
+        return self._judge_refusal(content, digest) if outcome is Loaded.WRITTEN else outcome
+
+    def _judge_refusal(self, content: Content, digest: Digest) -> Loaded:
+        """Compare again, because a write that is repeated after a timeout conflicts with itself."""
+        (held,) = self._held([content])
+        is_same = self._judge(content, held, digest) is Loaded.SAME
+        return Loaded.WRITTEN if is_same else Loaded.DIFFERENT
 
     def _judge(self, content: Content, held: Held | None, digest: Digest) -> Loaded:
         if held is None:

@@ -2,12 +2,14 @@
 
 import json
 import sys
+import tracemalloc
 from contextlib import ExitStack
 from pathlib import Path
 
 import dynakv
 import pytest
 from dynakv._backup import containers
+from dynakv._backup.container_loader import ContainerLoader, Loaded
 from dynakv._backup.requests import Requests
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
@@ -36,12 +38,15 @@ def test_every_type_is_restored(new_database, tmp_path, kind):
     _, kv, redis = new_database(storage="rocksdb", data_dir=tmp_path / "data")
     count = fill(redis)
     source = kv.admin.backup().values() if kind == "snapshot" else tmp_path / "safe"
+    totals = set()
+    noting = {"on_progress": lambda _stage, _done, total: totals.add(total)}
     if kind == "backup":
-        assert kv.admin.backup_to(source, "monday").keys == count
+        assert kv.admin.backup_to(source, "monday", **noting).keys == count
         assert dynakv.BackupStore(source).verify("monday").state == "complete"
     _, other, copy = new_database(buckets={})
     assert other.admin.restore(source, dry_run=True).restored == count
-    assert other.admin.restore(source).restored == count
+    assert other.admin.restore(source, **noting).restored == count
+    assert totals <= {None, count}
     assert dump(copy) == dump(redis)
     assert list(other.bucket("db0").collections()) == []
     for key, last in (("emptied", "7-7"), ("XADD:100", "200-0")):
@@ -84,6 +89,45 @@ def test_a_large_key_is_saved_in_one_state(new_database, tmp_path):
     _, other, copy = new_database()
     other.admin.restore(tmp_path)
     assert dump(copy) in states[:-3]
+
+
+def load_lists(kv, lists):
+    outcomes = {}
+    requests = Requests(kv._connection, 30)
+    loader = ContainerLoader(requests, b"db0", outcomes.__setitem__, overwrite=False)
+    for key, elements in lists:
+        loader.add(containers.Content(key, "list", 0, [(each, b"") for each in elements]))
+    loader.flush()
+    return list(outcomes.values())
+
+
+def test_keys_of_one_large_element_are_not_held_together(new_database):
+    _, kv, _ = new_database()
+    tracemalloc.start()
+    try:
+        outcomes = load_lists(kv, ((b"%d" % n, [bytes(1 << 20)]) for n in range(24)))
+        assert tracemalloc.get_traced_memory()[1] < 12 << 20
+    finally:
+        tracemalloc.stop()
+    assert outcomes == [Loaded.WRITTEN] * 24
+
+
+@pytest.mark.parametrize("length", [1, 3000])
+@pytest.mark.parametrize("outcome", [Loaded.WRITTEN, Loaded.DIFFERENT])
+def test_a_repeated_write_is_told_from_that_of_a_client(new_database, monkeypatch, length, outcome):
+    _, kv, redis = new_database()
+    transact = Requests.transact
+
+    def overtake(self, requests):
+        part = requests[0][1].part
+        if part and part.is_last and outcome is Loaded.WRITTEN:
+            transact(self, requests).wait()  # its reply is lost
+        elif part and part.is_last:
+            redis.value("RPUSH", "queue", "newer")
+        return transact(self, requests)
+
+    monkeypatch.setattr(Requests, "transact", overtake)
+    assert load_lists(kv, [(b"queue", [b"job"] * length)]) == [outcome]
 
 
 def test_a_key_that_lacks_a_part_is_not_restored(new_database, tmp_path):
