@@ -145,6 +145,17 @@ def test_long_keys_and_members_work(strong):
     assert strong.value("KEYS", "*") == [key.encode()]
 
 
+def test_a_scan_of_few_large_fields_has_pages(strong):
+    value = bytes(1 << 20)
+    for number in range(12):
+        strong.value("HSET", "few", number, value)
+    cursor, first = strong.value("HSCAN", "few", 0)
+    assert cursor != b"0"
+    cursor, rest = strong.value("HSCAN", "few", cursor)
+    assert (cursor, sorted(map(int, (first + rest)[::2]))) == (b"0", list(range(12)))
+    assert set((first + rest)[1::2]) == {value}
+
+
 def test_a_scan_finds_every_key_that_stays_through_any_node(connect_strong):
     clients = [connect_strong(node) for node in range(4)]
     staying = {b"a long common prefix:%d" % i for i in range(500)}

@@ -61,8 +61,8 @@ Error exhaustion_error() {
               " records or " + std::to_string(kOperationEffectBytesMax >> 20) +
               " MiB, and examine " + std::to_string(kOperationRecordsMax) + " records or " +
               std::to_string(kOperationWorkBytesMax >> 20) +
-              " MiB; nothing was changed; use smaller ranges or counts, or scan; in the middle of "
-              "a long list, overwrite an element with LSET instead of removing it"};
+              " MiB; nothing was changed; use smaller ranges or counts, scan, or trim in steps; "
+              "in the middle of a long list, overwrite an element with LSET instead of LREM"};
 }
 
 }  // namespace

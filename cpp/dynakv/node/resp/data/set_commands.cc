@@ -15,6 +15,7 @@ namespace {
 
 /// A scan returns a key of this size in one page, as Redis does.
 constexpr std::size_t kOnePageElementCount = 128;
+constexpr std::size_t kOnePageBytes = std::size_t{8} << 20;
 
 std::vector<Bytes> common_members(DataCall& call, std::span<const BytesView> names,
                                   std::size_t count_max) {
@@ -118,18 +119,24 @@ void scan_elements(DataCall& call) {
   const std::size_t size = call.key().size(type);
   const ScanFilter filter = size == 0 ? ScanFilter{} : filter_argument(call.from(3), false);
   Key::Elements page;
-  if (size > kOnePageElementCount && call.table_if_any() != nullptr) {
+  const bool is_short = size <= kOnePageElementCount;
+  if (size > 0 && call.table_if_any() != nullptr &&
+      !(is_short && call.container(call.arguments[1], type).is_packed())) {
+    const std::size_t count_max = is_short ? size : std::min(filter.count, kScanPageCountMax);
+    const std::size_t bytes_max = is_short ? kOnePageBytes : kScanPageBytes;
     std::size_t bytes = 0;
     cursor = strong::Fields(call.container(call.arguments[1], type))
                  .scan(cursor, [&](BytesView name, BytesView value) {
                    page.emplace_back(name, strong::KeyTable::element_of(type, value).value);
                    bytes += name.size() + value.size();
-                   return page.size() < std::min(filter.count, kScanPageCountMax) &&
-                          bytes < kScanPageBytes;
+                   return page.size() < count_max && bytes < bytes_max;
                  });
   } else {
     cursor = 0;
     page = call.key().elements(type);
+  }
+  if (is_short) {
+    std::ranges::sort(page);
     // Encoded scores sort like their numbers.
     if (type == DataType::sorted_set)
       std::ranges::stable_sort(page, {}, &Key::Elements::value_type::second);
