@@ -289,6 +289,8 @@ LIMITS = {
               "For all databases of one proposer. Further ones retry."),
         Limit("Keys that one command waits for", count, "node/resp/data/data_commands.h",
               "kAwaitedKeyCountMax"),
+        Limit("Elements that a negative count draws at random", count, "node/resp/arguments.cc",
+              "kRepeatCountMax"),
         Limit("Product of the lengths in `LCS`", count, "node/resp/data/lcs_command.cc",
               "kLcsCellCountMax"),
     ],

@@ -95,8 +95,8 @@ class Client(Bucket[bytes]):
             The bucket's name. A bucket does not have to be created first; without explicit
             properties, it uses the cluster's defaults.
         conflict : "siblings", "lww", "crdt" or "strong", optional
-            The conflict policy that the bucket must have, so that a mistyped name is an error. The
-            call sends a request only if the client's cached layout disagrees.
+            The conflict policy that the bucket must have. Unless it is the default, a mistyped
+            name is then an error. The call sends a request only if the cached layout disagrees.
         codec : Codec
             Encodes and decodes values: `bytes_codec`, `str_codec`, `json_codec` or a custom
             `Codec`.
