@@ -98,8 +98,9 @@ def _outcome(before: NodeStatus, status: NodeStatus) -> Outcome | None:
     ):
         return None
     if counters["node.store_reclaim_lacked_space"]:
-        lacking = max(0, counters["node.disk_reserve_bytes"] - counters["node.disk_free_bytes"])
-        return DiskFull(f"a compaction lacks space; free {readable_size(lacking)}, and try again")
+        lacking = counters["node.disk_reserve_bytes"] - counters["node.disk_free_bytes"]
+        amount = readable_size(lacking) if lacking > 0 else "some"
+        return DiskFull(f"a compaction lacks space; free {amount}, and try again")
     if not counters["node.store_reclaim_failed"]:
         return max(0, _store_bytes(before) - _store_bytes(status))
     if status.corrupt_files:

@@ -155,6 +155,19 @@ def test_the_runbook_ends_the_trouble_under_load(machines, small_disks):
         machines.wait(lambda: max(map(machines.store_bytes, FIRST)) < 1.3 * live)
 
 
+def test_the_reserve_holds_the_compactions_of_a_reclaim(machines, small_disks):
+    small_disks(200, "n1")
+    machines.form("n1", n=1)
+    with machines.connect("n1") as kv:
+        keys = fill(kv, ["default"])["default"]
+        for part in range(4):
+            # Their few small tables overlap all the large ones.
+            kv.delete_many(keys[part::40])
+            reserve = kv.admin.status()[0].counters["node.disk_reserve_bytes"]
+            occupy(machines.directory / "n1", leaving=reserve)
+            machines.run("n1", "reclaim")
+
+
 def test_deletes_free_full_disks_in_every_kind_of_bucket(machines, small_disks):
     small_disks(150, *FIRST)
     machines.form(*FIRST)
@@ -309,7 +322,7 @@ def test_a_strong_database_is_emptied_on_disks_that_another_program_has_filled(
 
 def test_a_change_that_does_not_fit_is_announced_waits_and_can_be_given_up(machines, small_disks):
     names = (*FIRST, "n4")
-    small_disks(150, *names)
+    small_disks(164, *names)
     machines.form(*names)
     keys = [b"k%d" % number for number in range(2900)]
     with machines.connect("n1") as kv:

@@ -143,8 +143,10 @@ void RocksDbUpkeep::survey_tables(Family& family) const {
     if (std::cmp_less_equal(level.level, base)) upper_bytes += level.size;
     for (const auto& table : level.files) running_bytes += table.being_compacted ? table.size : 0;
   }
+  // A manual compaction takes tables until it has passed the limit, and the last of them may
+  // overlap as much again.
   const std::uint64_t lower_bytes =
-      compaction_bytes_of(needs_.options) +
+      2 * (compaction_bytes_of(needs_.options) + needs_.options.table_bytes) +
       2 * std::max<std::uint64_t>(needs_.options.table_bytes, largest_value_bytes_);
   family.table_bytes = tables.size;
   family.level0_count = tables.levels.front().files.size();
