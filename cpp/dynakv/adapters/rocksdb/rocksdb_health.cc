@@ -62,6 +62,9 @@ void RocksDbHealth::try_to_recover(rocksdb::DB& db) {
       has_upkeep_ && now >= next_resume_at_ && space_.free_bytes() >= RocksDbSpace::kLogMarginBytes;
   if (!may_try && !space_.can_flush()) return;
   next_resume_at_ = now + kResumeInterval;
+  // Waits for the running jobs. If one failed within Resume(), that would leave its flush queued
+  // without a thread, and the next Resume() would wait for it forever.
+  if (db.PauseBackgroundWork().ok()) db.ContinueBackgroundWork().PermitUncheckedError();
   const rocksdb::Status status = db.Resume();
   if (status.ok()) {
     writes_stopped_ = false;

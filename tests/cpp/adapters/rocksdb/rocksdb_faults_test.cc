@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
 
+#include <future>
 #include <thread>
 
 #include "dynakv/adapters/rocksdb/rocksdb_status.h"
@@ -107,6 +108,57 @@ TEST_F(RocksDbFaults, AFlushWithoutSpaceStopsWritesUntilThereIsSome) {
   store_.reset();
   open();
   for (int i = 0; i < written; ++i) ASSERT_TRUE(has(i)) << i;
+}
+
+/// Runs the function on the thread for flushes, which wait meanwhile.
+std::future<void> run_among_flushes(std::function<void()> function) {
+  using Job = std::packaged_task<void()>;
+  auto job = std::make_unique<Job>(std::move(function));
+  std::future<void> ended = job->get_future();
+  rocksdb::Env::Default()->Schedule(
+      [](void* own) { (*std::unique_ptr<Job>(static_cast<Job*>(own)))(); }, job.release(),
+      rocksdb::Env::Priority::HIGH);
+  return ended;
+}
+
+bool is_main_thread_blocked() { return read_file("/proc/self/stat").find(") S ") != Bytes::npos; }
+
+TEST_F(RocksDbFaults, ACompactionThatFailsDuringARecoveryDoesNotHangTheNext) {
+  enum Phase : std::uint8_t { kFilling, kCompacting, kRecovering, kRefused };
+  std::atomic<Phase> phase = kFilling;
+  faults_.before_compaction_writes = [&] {
+    if (phase != kFilling) return;
+    phase = kCompacting;
+    EXPECT_TRUE(wait_until([&] { return phase >= kRecovering && is_main_thread_blocked(); }));
+  };
+  open();
+  const auto write = [&] {
+    put(0);
+    return store_->write_step();
+  };
+  for (int table = 0; table < 12; ++table) EXPECT_TRUE(write() && store_->flush());
+  EXPECT_TRUE(wait_until([&] { return phase == kCompacting; }));
+  faults_.tables_are_full = true;
+  EXPECT_TRUE(write() && !store_->flush());
+  run_among_flushes([] {}).wait();
+
+  // The recovery's flush begins only if the recovery waits for it.
+  const std::future<void> delay = run_among_flushes([&] {
+    phase = kRecovering;
+    EXPECT_TRUE(wait_until([&] {
+      const auto queued = env_.GetThreadPoolQueueLen(rocksdb::Env::Priority::HIGH);
+      return phase == kRefused || (queued > 0 && is_main_thread_blocked());
+    }));
+  });
+  while (phase != kRecovering) std::this_thread::yield();
+  EXPECT_FALSE(write());
+  phase = kRefused;
+  delay.wait();
+  run_among_flushes([] {}).wait();
+
+  faults_.tables_are_full = false;
+  EXPECT_TRUE(write());
+  store_.reset();
 }
 
 TEST(RocksDbStatus, AStalledWriteThatEndsForLackOfSpaceIsDiskFull) {

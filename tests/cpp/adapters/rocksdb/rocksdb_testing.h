@@ -10,6 +10,7 @@
 #include <atomic>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <iterator>
 #include <memory>
 #include <string>
@@ -77,6 +78,7 @@ struct DiskFaults {
   std::atomic<bool> tables_are_full{false};  // appends to table files
   std::atomic<std::uint64_t> free_bytes{1 << 30};
   std::atomic<int> sync_count{0};
+  std::function<void()> before_compaction_writes;
 };
 
 class FaultyFile final : public rocksdb::WritableFileWrapper {
@@ -90,6 +92,9 @@ class FaultyFile final : public rocksdb::WritableFileWrapper {
         faults_(faults) {}
 
   rocksdb::Status Append(const rocksdb::Slice& data) override {
+    if (is_table_ && faults_.before_compaction_writes &&
+        read_file("/proc/thread-self/comm") == "rocksdb:low\n")
+      faults_.before_compaction_writes();
     const bool full = (is_log_ && faults_.log_is_full) || (is_table_ && faults_.tables_are_full);
     if (!full) return file_->Append(data);
     // Half of it arrives, as on a real disk.
