@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/domain/layout/bucket_copies.h"
 #include "dynakv/domain/layout/next_layout.h"
 
 namespace dynakv {

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/base/bytes.h"
 #include "dynakv/base/short_list.h"
 #include "dynakv/protocol/machine/outbox.h"
 

@@ -14,6 +14,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/operations/operation_runner.h"
 #include "dynakv/protocol/requests/write_event.h"
 #include "dynakv/protocol/routing/route.h"

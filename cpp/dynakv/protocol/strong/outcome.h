@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "dynakv/base/bytes.h"
 #include "dynakv/base/result.h"
 #include "dynakv/domain/strong/stamp.h"
 
