@@ -159,7 +159,9 @@ def test_a_forced_change_names_the_buckets_that_lose_data():
             ("two", slots, 0),
             (None, 0, 16_384),
         ]
-        assert "bucket 'two' loses about 33" in repr(planned)
+        assert slots / 16_384 == pytest.approx(1 / 3, abs=0.03)  # the nodes' IDs are random
+        loss = f"bucket 'two' loses about {slots / 16_384 * 100:.3g}% of its keys ({slots:,} of"
+        assert loss in repr(planned)
         with pytest.raises(dynakv.DataLossWarning, match="bucket 'two' loses"):
             kv.admin.commit(planned, force=True)  # warnings are errors here, so nothing changes
 
@@ -169,7 +171,7 @@ def test_a_forced_change_names_the_buckets_that_lose_data():
         for words, code in ((["plan"], 0), (["change"], 2), (["change", "--force"], 0)):
             result = run(cluster, "cluster", *words, *change)
             assert result.exit_code == code, result.output
-            assert "bucket 'two' loses about 33" in result.output
+            assert loss in " ".join(result.output.split())
         assert (present(cluster), present(cluster, "two")) == (len(KEYS), len(KEYS) - doomed)
 
 
