@@ -274,8 +274,10 @@ bool Links::handle_message(Link& link, Message&& message) {
     case Handshake::Verdict::refused: {
       const std::string reason = "refused: " + printable(outcome.refusal.error.message, 1024);
       report_failure(link, transport_.remote_address(link.connection), reason);
+      const bool is_dialled = link.handshake.is_dialled();
       hang_up(link.connection, reason);
-      handler_.handle_refusal(outcome.refusal);
+      // Anyone can connect and refuse. That must not hide why this side's own dials fail.
+      if (is_dialled) handler_.handle_refusal(outcome.refusal);
       return false;
     }
   }

@@ -180,6 +180,20 @@ TEST_F(Hostile, WhoDialsANodeDoesNotTellItThatItsIdentityIsGone) {
   }
 }
 
+TEST_F(Hostile, ACallersRefusalIsNotReportedAsTheReasonForMissingPeers) {
+  // The second connection closes only after the first refusal has been handled.
+  for (int i = 0; i < 2; ++i) {
+    Stranger client(address());
+    client.send(Message{RequestId{}, hello()});
+    ASSERT_TRUE(client.receive().has_value());
+    client.send(Message{RequestId{}, Refusal{{ErrorCode::auth, "an unexpected ID"}, {}}});
+    ASSERT_TRUE(client.is_closed());
+  }
+  const Status ready = node().wait_ready(milliseconds(1), 1);
+  ASSERT_FALSE(ready);
+  EXPECT_EQ(ready.error().message, "the node is ready and has 0 of the 1 required peers connected");
+}
+
 TEST_F(Hostile, TooLargeFramesAreRefusedByTheirHeader) {
   Bytes large = frame_of(hello());
   const std::uint32_t length = 1u << 20;
