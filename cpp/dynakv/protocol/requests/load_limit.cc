@@ -15,7 +15,9 @@ void LoadLimit::adapt(Instant now, std::size_t in_flight) {
   const std::uint64_t ended = admitted_count_ - in_flight;
   const auto count = static_cast<std::int64_t>(ended - ended_before_);
   const Duration span = now - begun_;
-  const bool were_many = waited_ >= span * static_cast<std::int64_t>(options_.in_flight_min);
+  // The first span is the machine's uptime, so a multiple of it could overflow.
+  const auto mean_in_flight = waited_.nanoseconds / std::max<std::int64_t>(span.nanoseconds, 1);
+  const bool were_many = mean_in_flight >= static_cast<std::int64_t>(options_.in_flight_min);
   if (were_many && waited_ > options_.request_time_max * count) {
     // So many end within that time.
     const auto able =

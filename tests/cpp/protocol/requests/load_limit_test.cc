@@ -79,5 +79,17 @@ TEST(LoadLimit, TakesAFewHoweverLongTheyTake) {
   }
 }
 
+TEST(LoadLimitClock, ALongUptimeOfTheMachineIsNoOverload) {
+  const AdmissionOptions options;
+  for (const std::int64_t days : {1, 416, 418, 3000}) {
+    const Instant now = Instant{} + seconds(days * 86'400);
+    LoadLimit limit(options);
+    limit.note_admitted();
+    EXPECT_TRUE(limit.has_room(now, 1));
+    limit.note_admitted(options.in_flight_min);
+    EXPECT_TRUE(limit.has_room(now, options.in_flight_min + 1)) << days << " days";
+  }
+}
+
 }  // namespace
 }  // namespace dynakv
