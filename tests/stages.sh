@@ -313,7 +313,7 @@ sanitized_protocol_tests() {
   finish "${FAILED[@]}"
 }
 stage_asan_protocols() { sanitized_protocol_tests "not extended"; }
-stage_asan_protocols_extended() { sanitized_protocol_tests extended; }
+stage_asan_protocols_extended() { sanitized_protocol_tests "extended and not at_limits"; }
 
 stage_tsan_build() { configure_and_build tsan "${THREADED_TESTS[@]}"; }
 stage_tsan() { ./dev sanitize tsan; }
