@@ -268,6 +268,10 @@ def test_work_that_grows_with_the_arguments_is_bounded(strong):
     strong.value("SADD", "a", *range(30))
     strong.value("SADD", "b", *range(30, 60))
     assert b"examine 1048576 records" in strong("SDIFF", "a", *["b"] * 199_000)[1]
+
+
+@pytest.mark.extended
+def test_too_many_awaited_keys_and_too_large_elements_are_refused(strong):
     assert b"4,096 keys" in strong("BLPOP", *range(4097), 0)[1]
     pushes = "return redis.call('rpush', 'l', string.rep('x', 9e6))"
     assert b"value_bytes_max" in strong("EVAL", pushes, 0)[1]
