@@ -9,10 +9,14 @@
 #include <fstream>
 #include <set>
 
+#include "dynakv/base/random.h"
 #include "tests/cpp/adapters/rocksdb/rocksdb_testing.h"
 
 namespace dynakv {
 namespace {
+
+/// Incompressible, so that 20,000 values exceed the disk however soon they are flushed.
+Bytes random_value(int seed) { return Random(static_cast<std::uint64_t>(seed)).bytes(2000); }
 
 class RocksDbDiskFull : public testing::Test {
  protected:
@@ -37,7 +41,7 @@ class RocksDbDiskFull : public testing::Test {
     if (free > left) std::ofstream(ballast(), std::ios::app) << Bytes(free - left, 'b');
   }
   Status put(int i) {
-    store_->put(Space::objects, "k" + std::to_string(i), Bytes(2000, 'v'));
+    store_->put(Space::objects, "k" + std::to_string(i), random_value(i));
     const Status status = store_->write_step();
     if (status) kept_.insert(i);
     return status;
@@ -51,7 +55,7 @@ class RocksDbDiskFull : public testing::Test {
     for (const int i : kept_) {
       const auto value = store_->get(Space::objects, "k" + std::to_string(i));
       ASSERT_TRUE(value) << value.error().message;
-      ASSERT_EQ(*value, Bytes(2000, 'v')) << i;
+      ASSERT_EQ(*value, random_value(i)) << i;
     }
   }
   StoreCondition condition_after_a_while() {
