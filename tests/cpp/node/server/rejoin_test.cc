@@ -1,6 +1,8 @@
 // A real node whose directory is gone comes back under its name, and gets its data back.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -26,7 +28,12 @@ class RejoinNodes : public ::testing::TestWithParam<ToldBy> {
   }
   void SetUp() override { ASSERT_NO_FATAL_FAILURE(cluster_.start()); }
 
-  void start_again(std::size_t index) {
+  void wipe(std::size_t index) {
+    cluster_.nodes[index].reset();
+    std::filesystem::remove_all(cluster_.options[index].data_dir);
+  }
+
+  void start_again(std::size_t index, NodeId former_id) {
     NodeOptions options = cluster_.options[index];
     std::vector<Member> members;
     for (const NodeOptions& node : cluster_.options) {
@@ -40,6 +47,8 @@ class RejoinNodes : public ::testing::TestWithParam<ToldBy> {
     ASSERT_TRUE(started.has_value()) << started.error().message;
     cluster_.nodes[index] = std::move(*started);
     if (GetParam() == ToldBy::first_members) {
+      // Once the node knows where its cluster is, it can take its id back at any moment.
+      EXPECT_NE(cluster_.nodes[index]->id(), former_id);
       const Status formed = cluster_.nodes[index]->bootstrap(members, {}, {});
       ASSERT_TRUE(formed.has_value()) << formed.error().message;
     }
@@ -58,10 +67,8 @@ TEST_P(RejoinNodes, AWipedNodeComesBackAndNothingIsLost) {
   }
   for (const Reply& reply : run(*client, puts)) ASSERT_EQ(text_of(reply), "no error");
   const NodeId id = cluster_.nodes[1]->id();
-  cluster_.nodes[1].reset();
-  std::filesystem::remove_all(cluster_.options[1].data_dir);
-  ASSERT_NO_FATAL_FAILURE(start_again(1));
-  EXPECT_NE(cluster_.nodes[1]->id(), id);
+  wipe(1);
+  ASSERT_NO_FATAL_FAILURE(start_again(1, id));
   const Node& node = *cluster_.nodes[1];
   ASSERT_TRUE(wait_until([&] { return node.id() == id && node.status().ready; }));
   ASSERT_TRUE(wait_until([&] { return !node.status().recovering; }));
@@ -79,6 +86,23 @@ TEST_P(RejoinNodes, AWipedNodeComesBackAndNothingIsLost) {
     EXPECT_EQ(values_of(replies[static_cast<std::size_t>(i)]),
               std::vector<Bytes>{"v" + std::to_string(i)});
   }
+}
+
+TEST_P(RejoinNodes, AWipedNodeComesBackAfterItsPeersSuspectIt) {
+  const NodeId id = cluster_.nodes[1]->id();
+  wipe(1);
+  const auto is_suspected_by = [&](std::size_t index) {
+    return std::ranges::any_of(cluster_.nodes[index]->status().peers, [&](const PeerStatus& peer) {
+      return peer.node == id && peer.state != PeerState::alive;
+    });
+  };
+  ASSERT_TRUE(wait_until([&] { return is_suspected_by(0) && is_suspected_by(2); }));
+  ASSERT_NO_FATAL_FAILURE(start_again(1, id));
+  const Node& node = *cluster_.nodes[1];
+  ASSERT_TRUE(wait_until([&] { return node.id() == id && node.status().ready; }));
+  ASSERT_TRUE(wait_until([&] { return !node.status().recovering; }));
+  EXPECT_EQ(node.status().counters.at("rejoins"), 1u);
+  EXPECT_EQ(node.status().counters.at("recoveries"), 1u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Ways, RejoinNodes,
