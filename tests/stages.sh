@@ -106,11 +106,15 @@ cpp_tests() {
   finish "${failed[@]}"
 }
 
-# sharded_tests <program>: its tests in so many processes that all cores stay busy to the end.
+# sharded_tests <program>...: their tests in so many processes that all cores stay busy to the end.
 sharded_tests() {
-  local failed=() count=$((JOBS * 6))
-  seq 0 $((count - 1)) | xargs -P "$JOBS" -I {} env GTEST_TOTAL_SHARDS=$count GTEST_SHARD_INDEX={} \
-    "$1" --gtest_brief=1 --gtest_output="xml:$RESULTS/shard-{}.xml" || failed=("$1")
+  local failed=() count=$((JOBS * 6)) program
+  for program in "$@"; do
+    seq 0 $((count - 1)) |
+      xargs -P "$JOBS" -I {} env GTEST_TOTAL_SHARDS=$count GTEST_SHARD_INDEX={} "$program" \
+        --gtest_brief=1 --gtest_output="xml:$RESULTS/shard-${program##*/}-{}.xml" ||
+      failed+=("$program")
+  done
   finish "${failed[@]}"
 }
 
@@ -274,7 +278,11 @@ asan_tests() {
 }
 stage_asan_nodes() { stage_asan_build; asan_tests --tests-regex '_(node|adapters)_'; }
 stage_asan() { stage_asan_build_tests; asan_tests --exclude-regex '_(node|adapters|sim)_'; }
-stage_asan_sim() { stage_asan_build_tests; asan_tests --tests-regex '_sim_'; }
+stage_asan_sim() {
+  stage_asan_build_tests
+  prepare_sanitizer asan
+  GTEST_FILTER='-*Extended.*' sharded_tests build/asan/bin/dynakv_sim_*tests
+}
 
 # A venv with the sanitized package, which borrows all other packages from .venv. Its copy of the
 # interpreter loads the ASan runtime first, and libstdc++ so that ASan finds __cxa_throw. Unlike
