@@ -180,5 +180,49 @@ TEST(StrongHandover, DoesNotAskForEachItemOfAPartitionThatHasChanged) {
   EXPECT_LT(count, kManyItems / 10);
 }
 
+bool is_strong_page(int /*from*/, int /*to*/, const Body& body) {
+  return holds_alternative<StrongPage>(body);
+}
+
+// An owner that lacks earlier effects is still not whole after the last slice of later ones.
+TEST(SlicedEffects, ALaggingOwnerWhoseCopyFailedCatchesUpForTheNextVote) {
+  StrongOwners owners(kCollection, 3, 0, {.applied_work = 1});
+  owners.holds = isolating(2);
+  owners.write(0, "a", "1");
+  owners.holds = is_strong_page;
+  owners.write_all(0, {"b", "c", "d"}, "1");
+  owners.wait(seconds(60));
+  ASSERT_EQ(owners.record_of(2, "a"), "");
+  ASSERT_NE(owners.record_of(2, "d"), "");
+
+  owners.crash(1);
+  owners.holds = nullptr;
+  owners.write(0, "e", "1");
+  owners.wait(seconds(1));
+  EXPECT_TRUE(owners.is_write_acknowledged());
+  for (const char* item : {"a", "b", "c", "d", "e"}) EXPECT_EQ(owners.read(2, item), "1") << item;
+}
+
+TEST(SlicedEffects, NewOwnersKeepVotingWhileTheyCopy) {
+  StrongOwners owners(kCollection, 1, 2, {.applied_work = 1});
+  owners.write(0, "a", "1");
+  owners.write(0, "b", "1");
+  owners.holds = is_strong_page;
+  owners.begin_to_set_n(3);
+  owners.wait(seconds(10));
+  for (const char* value : {"2", "3", "4"}) {
+    owners.write_all(0, {"b", "c", "d"}, value);
+    owners.wait(seconds(1));
+    EXPECT_TRUE(owners.is_write_acknowledged()) << value;
+  }
+  ASSERT_EQ(owners.core(0).layout()->move.stage, MoveStage::moving);
+
+  owners.holds = nullptr;
+  owners.wait(seconds(60));
+  owners.crash(0);
+  EXPECT_EQ(owners.read(1, "a"), "1");
+  for (const char* item : {"b", "c", "d"}) EXPECT_EQ(owners.read(1, item), "4") << item;
+}
+
 }  // namespace
 }  // namespace dynakv::testing

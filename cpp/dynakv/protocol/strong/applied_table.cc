@@ -36,6 +36,12 @@ void AppliedTable::save(BytesView key, State state) {
   store_.put(Space::node_state, key, record);
 }
 
+bool AppliedTable::has_effects(const KeyRef& head, Stamp id) {
+  if (id == 0) return true;
+  const State state = load(key_of(head));
+  return id <= state.applied || id == state.run_end;
+}
+
 void AppliedTable::note_effects(const KeyRef& head, Stamp base, Stamp id) {
   const Bytes key = key_of(head);
   State state = load(key);

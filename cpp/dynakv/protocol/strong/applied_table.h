@@ -28,6 +28,8 @@ class AppliedTable {
 
   /// Zero if there is no readable record, which promises nothing.
   Stamp of(const KeyRef& head) { return load(key_of(head)).applied; }
+  /// Whether the replica is whole up to these effects, or they are the last of its unbroken run.
+  bool has_effects(const KeyRef& head, Stamp id);
   /// The effects `id`, which follow the effects `base`, were stored in this step.
   void note_effects(const KeyRef& head, Stamp base, Stamp id);
   /// A copy has shown that the replica is whole up to this stamp.

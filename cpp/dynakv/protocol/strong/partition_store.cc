@@ -144,7 +144,7 @@ Status PartitionStore::merge_head(const KeyRef& key, BytesView encoded, bool may
     unapplied_.erase(begun);
     is_decided = is_decided && !canary(StrongCanary::next_head_drops_slices);
   }
-  if (is_decided && !is_whole(key, older.id)) {
+  if (is_decided && !uses_.applied.has_effects(key, older.id)) {
     const std::size_t work = may_wait ? first_slice_work(uses_.options, older) : SIZE_MAX;
     Status applied =
         is_newer ? apply_stored(key, {older, offset}, work) : apply(key, {older, 0}, SIZE_MAX);
@@ -200,7 +200,7 @@ void PartitionStore::end_step() {
 }
 
 Status PartitionStore::apply(const KeyRef& key, Unapplied effects, std::size_t work) {
-  if (is_whole(key, effects.id)) return {};
+  if (uses_.applied.has_effects(key, effects.id)) return {};
   Bytes item(key.key);
   bool omits_names = false;
   for (ByteReader in(BytesView(effects.encoded).substr(effects.offset)); !in.at_end();) {
