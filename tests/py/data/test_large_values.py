@@ -107,7 +107,8 @@ def test_a_pipeline_reads_more_than_the_port_may_hold(large, database):
         client.value("SELECT", database)
         client.value("SET", "page", VALUE)
         client.socket.sendall(encode("GET", "page") * 64)
-        assert all(client.read()[1] == VALUE for _ in range(64))
+        replies = (client.read()[1] for _ in range(64))
+        assert [reply[:200] for reply in replies if reply != VALUE] == []
         assert client.value("EXISTS", *["page"] * 64) == 64
         assert client.value("MGET", *["page"] * 7) == [VALUE] * 7
         assert b"64 MiB" in client("MGET", *["page"] * 64)[1]

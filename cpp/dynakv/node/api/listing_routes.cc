@@ -23,8 +23,7 @@ Task<> add_existing(const RoutedCall& call, std::span<const Bytes> keys, Json& l
     for (const Bytes& key : window) {
       gets.emplace_back(GetOperation{call.keyspace, key, call.query.options("r")});
     }
-    std::vector<Outcome> outcomes =
-        co_await call.caller.service().read_some(call.caller.proof, gets);
+    std::vector<Outcome> outcomes = co_await call.caller.read_some(gets);
     keys = keys.subspan(outcomes.size());
     count = next_read_window(outcomes.size());
     for (std::size_t i = 0; i < outcomes.size(); ++i) {

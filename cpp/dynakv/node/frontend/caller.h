@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -63,6 +65,10 @@ class Caller {
 
   /// Errors are returned as outcomes.
   Task<Outcome> run(AnyOperation operation) const;
+  /// See DataService::read_some().
+  DataService::Operations read_some(std::span<AnyOperation> gets) const {
+    return service_->read_some(proof, gets, received_bytes_);
+  }
   /// One page of a scan. It may list deleted keys that a stale replica still has.
   Task<KeyPage> list(ScanQuestion question, OperationOptions options = {}) const;
   /// Makes the bucket a `crdt` bucket or a single-partition strong one, unless it has other
@@ -76,6 +82,7 @@ class Caller {
 
  private:
   DataService* service_;
+  mutable std::uint64_t received_bytes_ = 0;
 };
 
 }  // namespace dynakv

@@ -53,11 +53,23 @@ bool DataService::Operations::await_suspend(std::coroutine_handle<> caller) {
   return waiting_ > 0;
 }
 
+bool DataService::Operations::failed_behind_own_reads(const Outcome& outcome) const {
+  const auto* failed = get_if<ErrorReply>(&outcome);
+  if (failed == nullptr || received_bytes_ == nullptr) return false;
+  const ErrorCode code = failed->error.code;
+  const bool may_be_load = code == ErrorCode::timeout || code == ErrorCode::quorum_timeout ||
+                           code == ErrorCode::overloaded;
+  return may_be_load && *received_bytes_ - received_bytes_before_ >= kBusyBytes;
+}
+
 void DataService::Operations::keep(std::size_t index, Outcome&& outcome) {
+  const auto* added = get_if<GetReply>(&outcome);
+  const std::size_t added_bytes = added != nullptr ? added->object.size() : 0;
+  if (received_bytes_ != nullptr) *received_bytes_ += added_bytes;
+  if (failed_behind_own_reads(outcome)) kept_count_ = std::min(kept_count_, index);
   if (index >= kept_count_) return;
   outcomes_[index] = std::move(outcome);
-  const auto* added = get_if<GetReply>(&outcomes_[index]);
-  read_bytes_ += added != nullptr ? added->object.size() : 0;
+  read_bytes_ += added_bytes;
   if (read_bytes_ <= read_bytes_max_) return;
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < outcomes_.size(); ++i) {

@@ -62,6 +62,7 @@ class DataService {
     friend class DataService;
 
     void keep(std::size_t index, Outcome&& outcome);
+    bool failed_behind_own_reads(const Outcome& outcome) const;
 
     DataService& service_;
     const ClientProof* proof_;
@@ -73,6 +74,9 @@ class DataService {
     std::size_t kept_count_ = SIZE_MAX;
     /// Of all objects that have arrived.
     std::size_t read_bytes_ = 0;
+    /// The argument of read_some(), or null; and its value when these operations began.
+    std::uint64_t* received_bytes_ = nullptr;
+    std::uint64_t received_bytes_before_ = 0;
     std::size_t waiting_ = 0;
     std::coroutine_handle<> caller_;
   };
@@ -98,11 +102,15 @@ class DataService {
   Operations run(const ClientProof& proof, std::span<AnyOperation> operations) {
     return {*this, &proof, operations};
   }
-  /// The same for gets, but yields only the first few outcomes, at least one, if all would exceed
-  /// kReadWindowBytes. The caller asks for the others again.
-  Operations read_some(const ClientProof& proof, std::span<AnyOperation> gets) {
+  /// The same for gets, but may yield only the first few outcomes, or none; the caller asks for the
+  /// others again. They end at kReadWindowBytes, and before a get that ran out of time or memory
+  /// while the caller was receiving large values. `received_bytes` sums all of the caller's gets.
+  Operations read_some(const ClientProof& proof, std::span<AnyOperation> gets,
+                       std::uint64_t& received_bytes) {
     Operations reads(*this, &proof, gets);
     reads.read_bytes_max_ = kReadWindowBytes;
+    reads.received_bytes_ = &received_bytes;
+    reads.received_bytes_before_ = received_bytes;
     return reads;
   }
   /// Like run(), with the node's own authority.
@@ -134,6 +142,8 @@ class DataService {
   Random& random() { return random_; }
   std::size_t value_bytes_max() const { return value_bytes_max_; }
   bool creates_strong_databases() const { return creates_strong_databases_; }
+  /// Whether a new operation would spend its timeout in a queue, behind large values.
+  bool is_congested() const { return session_.is_congested(node_); }
   /// Whether the front ends have used their share of this turn. Long work must then suspend, and
   /// continue in a later one.
   bool is_slice_over() const { return is_slice_over_ && is_slice_over_(); }

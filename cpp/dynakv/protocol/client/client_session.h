@@ -70,6 +70,10 @@ class ClientSession final : public Greeter {
   const Layout* layout() const;
   /// None of the nodes that it knows is connected: the contact points are to be dialled, again too.
   bool is_cut_off() const;
+  /// Whether a new operation for this node would wait in the queue behind large values.
+  bool is_congested(const NodeId& node) const {
+    return pacer_.is_busy(node) && !pacer_.has_room(node);
+  }
   /// Changes whenever the layout does, its members' addresses included.
   std::uint64_t layout_revision() const;
   /// For a WatchTable that shares the session's connections.

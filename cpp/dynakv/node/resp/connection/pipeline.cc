@@ -212,6 +212,7 @@ bool Pipeline::parse_next() {
 bool Pipeline::must_wait(const Job& job) const {
   if (job.keys.empty()) return !running_.empty();
   if (running_key_count_ + job.keys.size() > kPipelineDepth) return true;
+  if (!running_.empty() && session_.caller.service().is_congested()) return true;
   return std::ranges::any_of(running_, [&job](const Job& other) {
     if (other.is_done || canary(FrontendCanary::pipeline_ignores_keys)) return false;
     if (job.command->has(kRead) && other.command->has(kRead)) return false;

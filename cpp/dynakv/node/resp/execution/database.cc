@@ -62,7 +62,7 @@ void Database::count_lookup(bool is_found) const {
 }
 
 Task<std::vector<Outcome>> Database::read_some(std::span<AnyOperation> gets) const {
-  std::vector<Outcome> outcomes = co_await caller_->service().read_some(caller_->proof, gets);
+  std::vector<Outcome> outcomes = co_await caller_->read_some(gets);
   if (pacer_->defers(read_bytes_in(outcomes))) {
     outcomes.clear();
     co_await pacer_->pace();
