@@ -280,6 +280,7 @@ def check_adapters(root: Path) -> list[str]:
     found = []
     for path in files(root, "cpp/dynakv/adapters", suffixes=(".h", ".cc")):
         libraries = set()
+        _, own = layer_and_feature(path.relative_to(root / "cpp").as_posix())
         for number, angle, header in includes(path):
             libraries |= {
                 name
@@ -287,7 +288,7 @@ def check_adapters(root: Path) -> list[str]:
                 if angle and header.startswith(prefixes)
             }
             layer, adapter = layer_and_feature(header)
-            allowed = adapter == path.parent.name or header in SHARED_ADAPTER_HEADERS
+            allowed = adapter == own or header in SHARED_ADAPTER_HEADERS
             if layer == "dynakv/adapters" and not allowed:
                 found.append(finding(root, path, number, f"includes another adapter: {header}"))
         if len(libraries) > 1:

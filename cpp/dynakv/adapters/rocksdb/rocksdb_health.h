@@ -24,8 +24,8 @@
 #include <optional>
 #include <string>
 
-#include "dynakv/adapters/rocksdb/rocksdb_corrupt_tables.h"
-#include "dynakv/adapters/rocksdb/rocksdb_space.h"
+#include "dynakv/adapters/rocksdb/reads/rocksdb_corrupt_tables.h"
+#include "dynakv/adapters/rocksdb/space/rocksdb_space.h"
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/storage/store.h"
 

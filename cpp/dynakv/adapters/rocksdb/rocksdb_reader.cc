@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "dynakv/adapters/rocksdb/rocksdb_compat.h"
-#include "dynakv/adapters/rocksdb/rocksdb_mark.h"
 #include "dynakv/adapters/rocksdb/rocksdb_setup.h"
 #include "dynakv/adapters/rocksdb/rocksdb_status.h"
+#include "dynakv/adapters/rocksdb/wal/rocksdb_mark.h"
 
 namespace dynakv {
 namespace {

@@ -10,8 +10,8 @@
 #include <atomic>
 #include <cstdarg>
 
+#include "dynakv/adapters/rocksdb/memtable/rocksdb_memtable.h"
 #include "dynakv/adapters/rocksdb/rocksdb_compat.h"
-#include "dynakv/adapters/rocksdb/rocksdb_memtable.h"
 
 namespace dynakv {
 namespace {

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/rocksdb/rocksdb_system_table.h"
-#include "dynakv/adapters/rocksdb/rocksdb_table_env.h"
+#include "dynakv/adapters/rocksdb/reads/rocksdb_system_table.h"
+#include "dynakv/adapters/rocksdb/reads/rocksdb_table_env.h"
 #include "dynakv/base/random.h"
 #include "tests/cpp/adapters/rocksdb/rocksdb_testing.h"
 

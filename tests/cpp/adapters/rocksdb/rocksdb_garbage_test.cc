@@ -1,8 +1,8 @@
-#include "dynakv/adapters/rocksdb/rocksdb_garbage.h"
+#include "dynakv/adapters/rocksdb/space/rocksdb_garbage.h"
 
 #include <gtest/gtest.h>
 
-#include "dynakv/adapters/rocksdb/rocksdb_corrupt_tables.h"
+#include "dynakv/adapters/rocksdb/reads/rocksdb_corrupt_tables.h"
 
 namespace dynakv {
 namespace {

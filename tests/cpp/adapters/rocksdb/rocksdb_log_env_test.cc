@@ -1,5 +1,5 @@
 // The log goes over zeros that are there already, so that its syncs need not save a new size.
-#include "dynakv/adapters/rocksdb/rocksdb_log_env.h"
+#include "dynakv/adapters/rocksdb/wal/rocksdb_log_env.h"
 
 #include "tests/cpp/adapters/rocksdb/rocksdb_testing.h"
 

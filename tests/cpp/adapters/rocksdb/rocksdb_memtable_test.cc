@@ -1,13 +1,13 @@
 // RocksDB must answer with our memtables as it does with its own.
-#include "dynakv/adapters/rocksdb/rocksdb_memtable.h"
+#include "dynakv/adapters/rocksdb/memtable/rocksdb_memtable.h"
 
 #include <rocksdb/db.h>
 #include <rocksdb/merge_operator.h>
 
 #include <thread>
 
+#include "dynakv/adapters/rocksdb/memtable/rocksdb_slot_lists.h"
 #include "dynakv/adapters/rocksdb/rocksdb_compat.h"
-#include "dynakv/adapters/rocksdb/rocksdb_slot_lists.h"
 #include "dynakv/base/random.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/adapters/rocksdb/rocksdb_testing.h"

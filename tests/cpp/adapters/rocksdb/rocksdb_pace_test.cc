@@ -1,5 +1,5 @@
 // Compactions make way for clients, but never so much that clients' writes wait for them.
-#include "dynakv/adapters/rocksdb/rocksdb_pace.h"
+#include "dynakv/adapters/rocksdb/space/rocksdb_pace.h"
 
 #include <gtest/gtest.h>
 

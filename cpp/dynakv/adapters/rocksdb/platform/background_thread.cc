@@ -1,0 +1,51 @@
+#include "dynakv/adapters/rocksdb/platform/background_thread.h"
+
+#include <pthread.h>
+
+#include <exception>
+#include <utility>
+
+namespace dynakv {
+
+BackgroundThread::BackgroundThread(const char* name, Interval delay, Task task)
+    : thread_([this, name, delay, task = std::move(task)] {
+        (void)::pthread_setname_np(::pthread_self(), name);
+        for (Interval interval = delay; await_run(interval);) {
+          try {
+            interval = task(*this);
+          } catch (const std::exception&) {
+            interval = std::chrono::seconds(1);
+          }
+        }
+      }) {}
+
+BackgroundThread::~BackgroundThread() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  changed_.notify_one();
+  thread_.join();
+}
+
+void BackgroundThread::wake() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_woken_ = true;
+  }
+  changed_.notify_one();
+}
+
+bool BackgroundThread::rest(Interval interval) {
+  std::unique_lock lock(mutex_);
+  return !changed_.wait_for(lock, interval, [this] { return is_stopping_; });
+}
+
+bool BackgroundThread::await_run(Interval interval) {
+  std::unique_lock lock(mutex_);
+  changed_.wait_for(lock, interval, [this] { return is_woken_ || is_stopping_; });
+  is_woken_ = false;
+  return !is_stopping_;
+}
+
+}  // namespace dynakv

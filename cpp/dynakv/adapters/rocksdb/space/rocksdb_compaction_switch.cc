@@ -1,0 +1,50 @@
+#include "dynakv/adapters/rocksdb/space/rocksdb_compaction_switch.h"
+
+#include <string>
+#include <utility>
+
+namespace dynakv {
+namespace {
+
+/// Other compactions than the failed one get their turn after this time.
+constexpr std::chrono::seconds kSuspensionMax{30};
+constexpr std::chrono::seconds kSuspensionMin{2};
+constexpr int kNoLevel0Limit = 1 << 20;
+
+}  // namespace
+
+void RocksDbCompactionSwitch::follow(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                                     const State& state) {
+  const rocksdb::ColumnFamilyOptions usual;
+  const auto apply = [&] {
+    const auto limit = [this](int usual_count) {
+      return std::to_string(are_limits_lifted_ ? kNoLevel0Limit : usual_count);
+    };
+    // They are in effect even if their file cannot be written. A failure to write the manifest
+    // reaches RocksDbHealth.
+    db.SetOptions(&family,
+                  {{"disable_auto_compactions", obstacle_ != Obstacle::none ? "true" : "false"},
+                   {"level0_slowdown_writes_trigger", limit(usual.level0_slowdown_writes_trigger)},
+                   {"level0_stop_writes_trigger", limit(usual.level0_stop_writes_trigger)},
+                   {"soft_pending_compaction_bytes_limit",
+                    std::to_string(are_limits_lifted_ ? 0 : state.debt_bytes_max)}})
+        .PermitUncheckedError();
+  };
+  if (obstacle_ != Obstacle::none) {
+    const bool has_space = obstacle_ == Obstacle::no_space && !state.is_disk_full;
+    if (state.now - suspended_at_ < (has_space ? kSuspensionMin : kSuspensionMax)) return;
+    obstacle_ = Obstacle::none;
+    apply();
+  } else if (state.noted != Obstacle::none) {
+    obstacle_ = state.noted;
+    are_limits_lifted_ = true;
+    suspended_at_ = state.now;
+    apply();
+  } else if (are_limits_lifted_ &&
+             std::cmp_less(state.level0_count, usual.level0_file_num_compaction_trigger)) {
+    are_limits_lifted_ = false;
+    apply();
+  }
+}
+
+}  // namespace dynakv

@@ -1,0 +1,119 @@
+// Looks after a store's disk, several times a second: it updates the reserve and the ballast,
+// reclaims the space of garbage, and keeps the store running when compactions cannot.
+//
+// Threads: note_written() and note_live_bytes() belong to the store's; the rest to any.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "dynakv/adapters/rocksdb/reads/rocksdb_scrubber.h"
+#include "dynakv/adapters/rocksdb/rocksdb_health.h"
+#include "dynakv/adapters/rocksdb/rocksdb_store.h"
+#include "dynakv/adapters/rocksdb/space/rocksdb_compaction_switch.h"
+#include "dynakv/adapters/rocksdb/space/rocksdb_garbage.h"
+#include "dynakv/adapters/rocksdb/space/rocksdb_reclaimer.h"
+#include "dynakv/adapters/rocksdb/wal/rocksdb_log_space.h"
+#include "dynakv/protocol/storage/pending_changes.h"
+
+namespace dynakv {
+
+class RocksDbUpkeep {
+ public:
+  /// The referents outlive the upkeep.
+  struct Needs {
+    const RocksDbOptions& options;
+    rocksdb::DB& db;
+    /// In the order of Space.
+    const std::vector<rocksdb::ColumnFamilyHandle*>& families;
+    /// Reads tables.
+    rocksdb::Env& env;
+    RocksDbHealth& health;
+    RocksDbSpace& space;
+    RocksDbLogSpace& log_space;
+  };
+  /// Throws std::system_error if no thread can be started.
+  explicit RocksDbUpkeep(const Needs& needs);
+
+  void note_written(const PendingChanges& changes);
+  void note_live_bytes(const LiveBytes& live);
+  /// A read has failed with this message of corruption.
+  void note_corruption(const std::string& message);
+  /// See DurableStore::reclaim_space().
+  void request_pass();
+
+  std::map<std::string, std::uint64_t> gauges() const;
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  using Samples = std::array<std::optional<RocksDbGarbage::Sample>, kSpaces.size()>;
+
+  struct Family {
+    rocksdb::ColumnFamilyHandle* handle = nullptr;
+    /// Changes with the set of tables.
+    std::uint64_t version = 0;
+    std::uint64_t table_bytes = 0;
+    std::uint64_t uncompressed_bytes = 0;
+    std::uint64_t unflushed_bytes = 0;
+    /// The inputs of the largest compaction that may be running or come next.
+    std::uint64_t compaction_bytes = 0;
+    std::size_t level0_count = 0;
+    RocksDbGarbage garbage;
+    RocksDbCompactionSwitch compactions;
+    bool is_in_pass = false;
+
+    std::uint64_t live_bytes_on_disk() const;
+  };
+
+  std::uint64_t slack_bytes() const;
+  std::uint64_t table_bytes() const;
+  void tick();
+  void survey_tables(Family& family) const;
+  void follow_garbage(Clock::time_point now);
+  /// `written_bytes`: RocksDbSpace::written_bytes() before the memtables were read.
+  void follow_space(std::uint64_t written_bytes);
+  void follow_compactions(Clock::time_point now);
+  void end_pass(Clock::time_point now, const rocksdb::Status& outcome);
+  void begin_pass_if_due(Clock::time_point now);
+  void publish();
+
+  const Needs needs_;
+  std::array<Family, kSpaces.size()> families_;
+  std::uint64_t log_bytes_ = 0;
+  std::uint64_t last_free_bytes_ = 0;
+  std::uint64_t written_at_last_tick_ = 0;
+  bool is_settled_ = false;
+  Clock::time_point changed_at_;
+  Clock::time_point next_pass_at_;
+  /// Requests are numbered: the last one that the present pass serves, and the last one served.
+  std::uint64_t requests_begun_ = 0;
+  std::uint64_t requests_ended_ = 0;
+  std::uint64_t pass_count_ = 0;
+  /// Of the last pass that served a request.
+  std::optional<ErrorCode> request_error_;
+
+  std::array<std::uint64_t, kSpaces.size()> written_bytes_{};
+  std::atomic<std::uint64_t> written_total_{0};
+  std::atomic<std::uint64_t> largest_value_bytes_{0};
+  std::atomic<std::uint64_t> request_count_{0};
+  mutable std::mutex mutex_;
+  Samples samples_;
+  std::map<std::string, std::uint64_t> gauges_;
+
+  RocksDbReclaimer reclaimer_;
+  RocksDbScrubber scrubber_;
+  /// Last: it uses the others.
+  std::optional<BackgroundThread> thread_;
+};
+
+}  // namespace dynakv
