@@ -49,10 +49,11 @@ asan-seeds-short | all batch | asan-build | a few simulated clusters under ASan 
 strong-seeds-short | all batch | build | $STRONG_SEEDS_SHORT clusters that use strong buckets |
 seeds | all batch | build | $SEEDS simulated clusters |
 
-python-extended | nightly timed | package | Python tests marked extended, except the next six | .
+python-extended | nightly timed | package | Python tests marked extended, except the next seven | .
 install | nightly timed | package | pip install of the wheel, the sdist and a git URL | .
 full-disks | nightly timed | package | servers on disks that fill up, and the runbook for it | .
 power-loss | nightly timed | package | servers on ext4 images that lose power | .
+file-systems | nightly timed | package | servers on full and corrupt ext4, XFS and btrfs images | .
 lab | nightly timed | package | the playground in JupyterLab, in a browser | .
 soak | nightly timed | package | a gigabyte under load, through restarts, moves and a restore | .
 kubernetes | nightly timed | package | the scaling controller on a Kubernetes control plane | .
@@ -163,6 +164,7 @@ stage_strong_injected_bugs() { simulate_strong --inject all; }
 SERVER_TESTS=(tests/py/{admin,backup,protocols,server})
 INSTALL_TESTS=tests/py/project/test_install.py
 FULL_DISK_TESTS=tests/py/server/test_full_disks.py
+FILE_SYSTEM_TESTS=tests/py/server/test_file_systems.py
 KUBERNETES_TESTS=tests/py/server/test_kubernetes.py
 LAB_TESTS=tests/py/viz/test_lab.py
 POWER_LOSS_TESTS=tests/py/server/test_power_loss.py
@@ -176,7 +178,7 @@ stage_python_servers() {
 stage_python_extended() {
   python_tests "${PYTEST_WORKERS[@]}" -m extended --ignore="$INSTALL_TESTS" \
     --ignore="$FULL_DISK_TESTS" --ignore="$POWER_LOSS_TESTS" --ignore="$LAB_TESTS" \
-    --ignore="$SOAK_TESTS" --ignore="$KUBERNETES_TESTS"
+    --ignore="$SOAK_TESTS" --ignore="$KUBERNETES_TESTS" --ignore="$FILE_SYSTEM_TESTS"
 }
 stage_install() { python_tests -m extended "$INSTALL_TESTS"; }
 stage_soak() { python_tests -m extended --capture=no -o faulthandler_timeout=0 "$SOAK_TESTS"; }
@@ -203,12 +205,16 @@ mounting_tests() {
   finish "${FAILED[@]}"
 }
 stage_full_disks() { mounting_tests "$FULL_DISK_TESTS" --map-root-user; }
-stage_power_loss() {
+
+# image_tests <file> <package...>
+image_tests() {
   ((EUID == 0)) && [[ -e /dev/loop-control ]] || cannot_run "this stage needs root and loop devices"
-  PACKAGES+=(e2fsprogs)
+  PACKAGES+=("${@:2}")
   cmd_setup
-  mounting_tests "$POWER_LOSS_TESTS"
+  mounting_tests "$1"
 }
+stage_power_loss() { image_tests "$POWER_LOSS_TESTS" e2fsprogs; }
+stage_file_systems() { image_tests "$FILE_SYSTEM_TESTS" e2fsprogs xfsprogs btrfs-progs; }
 
 need_micromamba() { command -v micromamba >/dev/null || cannot_run "this stage needs micromamba"; }
 

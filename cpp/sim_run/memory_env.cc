@@ -16,6 +16,7 @@ DbStatus not_found(const std::string& path) { return DbStatus::NotFound(path, "n
 /// `Opened` on the file at `path`.
 template <typename Opened, typename Base>
 DbStatus open_file(MemoryFiles& files, const std::string& path, std::unique_ptr<Base>* opened) {
+  if (auto status = injected_status(files, FileOperation::open, path); !status.ok()) return status;
   MemoryFiles::FilePtr file = files.find(path);
   if (!file) return not_found(path);
   *opened = std::make_unique<Opened>(files, std::move(file));
@@ -43,10 +44,22 @@ MemoryEnv::~MemoryEnv() {
 void MemoryEnv::wait_until_quiet() {
   std::unique_lock lock(mutex_);
   may_work_ = may_rest_ = true;
-  is_resting_ = false;
-  changed_.notify_all();
+  may_flush_ = is_resting_ = false;
+  if (!jobs_.empty() || is_working_) changed_.notify_all();
   changed_.wait(lock, [this] { return is_resting_ || (jobs_.empty() && !is_working_); });
   may_work_ = false;
+}
+
+bool MemoryEnv::is_resting() {
+  const std::lock_guard lock(mutex_);
+  return is_resting_;
+}
+
+void MemoryEnv::let_flush() {
+  const std::lock_guard lock(mutex_);
+  may_flush_ = true;
+  may_rest_ = false;
+  if (!jobs_.empty()) changed_.notify_all();
 }
 
 void MemoryEnv::let_work() {
@@ -73,10 +86,15 @@ void MemoryEnv::work() {
     changed_.wait(lock, [this] { return is_ending_ || !jobs_.empty(); });
     if (jobs_.empty()) return;
     // A call that waits inside RocksDB for its jobs gets them late rather than never.
-    changed_.wait_for(lock, kPatience, [this] { return is_ending_ || may_work_; });
+    const auto first_flush = [this] {
+      return may_flush_ ? std::ranges::find(jobs_, true, &Job::is_flush) : jobs_.end();
+    };
+    changed_.wait_for(lock, kPatience,
+                      [&] { return is_ending_ || may_work_ || first_flush() != jobs_.end(); });
     if (jobs_.empty()) continue;
-    const Job job = jobs_.front();
-    jobs_.pop_front();
+    const auto next = first_flush() != jobs_.end() ? first_flush() : jobs_.begin();
+    const Job job = *next;
+    jobs_.erase(next);
     is_working_ = true;
     lock.unlock();
     job.function(job.argument);
@@ -86,11 +104,11 @@ void MemoryEnv::work() {
   }
 }
 
-void MemoryEnv::Schedule(void (*function)(void*), void* argument, Priority, void* tag,
+void MemoryEnv::Schedule(void (*function)(void*), void* argument, Priority priority, void* tag,
                          void (*unscheduled)(void*)) {
   {
     const std::lock_guard lock(mutex_);
-    jobs_.push_back({function, argument, tag, unscheduled});
+    jobs_.push_back({function, argument, tag, unscheduled, priority == Priority::HIGH});
   }
   changed_.notify_all();
 }
@@ -126,8 +144,9 @@ DbStatus MemoryEnv::NewRandomAccessFile(const std::string& path,
 DbStatus MemoryEnv::NewWritableFile(const std::string& path,
                                     std::unique_ptr<rocksdb::WritableFile>* file,
                                     const rocksdb::EnvOptions&) {
-  *file = std::make_unique<MemoryWritableFile>(files_, files_.create(path));
-  return DbStatus::OK();
+  DbStatus status = injected_status(files_, FileOperation::create, path);
+  if (status.ok()) *file = std::make_unique<MemoryWritableFile>(files_, files_.create(path));
+  return status;
 }
 
 DbStatus MemoryEnv::ReopenWritableFile(const std::string& path,
@@ -150,10 +169,10 @@ DbStatus MemoryEnv::NewRandomRWFile(const std::string& path,
   return open_file<MemoryRandomRWFile>(files_, path, file);
 }
 
-DbStatus MemoryEnv::NewDirectory(const std::string&,
+DbStatus MemoryEnv::NewDirectory(const std::string& path,
                                  std::unique_ptr<rocksdb::Directory>* directory) {
-  *directory = std::make_unique<MemoryDirectory>(files_);
-  return DbStatus::OK();
+  *directory = std::make_unique<MemoryDirectory>(files_, path);
+  return injected_status(files_, FileOperation::open, path);
 }
 
 DbStatus MemoryEnv::FileExists(const std::string& path) {
@@ -161,8 +180,9 @@ DbStatus MemoryEnv::FileExists(const std::string& path) {
 }
 
 DbStatus MemoryEnv::GetChildren(const std::string& path, std::vector<std::string>* names) {
-  *names = files_.names_in(path);
-  return DbStatus::OK();
+  DbStatus status = injected_status(files_, FileOperation::list, path);
+  if (status.ok()) *names = files_.names_in(path);
+  return status;
 }
 
 DbStatus MemoryEnv::GetChildrenFileAttributes(const std::string& path,
@@ -176,10 +196,13 @@ DbStatus MemoryEnv::GetChildrenFileAttributes(const std::string& path,
 }
 
 DbStatus MemoryEnv::DeleteFile(const std::string& path) {
+  if (auto status = injected_status(files_, FileOperation::remove, path); !status.ok())
+    return status;
   return files_.remove(path) ? DbStatus::OK() : not_found(path);
 }
 
 DbStatus MemoryEnv::RenameFile(const std::string& from, const std::string& to) {
+  if (auto status = injected_status(files_, FileOperation::rename, to); !status.ok()) return status;
   return files_.rename(from, to) ? DbStatus::OK() : not_found(from);
 }
 
@@ -191,7 +214,7 @@ DbStatus MemoryEnv::GetFileSize(const std::string& path, std::uint64_t* bytes) {
   const MemoryFiles::FilePtr file = files_.find(path);
   if (!file) return not_found(path);
   *bytes = files_.size(*file);
-  return DbStatus::OK();
+  return injected_status(files_, FileOperation::measure, path);
 }
 
 DbStatus MemoryEnv::GetFileModificationTime(const std::string&, std::uint64_t* time) {
@@ -220,7 +243,7 @@ DbStatus MemoryEnv::UnlockFile(rocksdb::FileLock* lock) {
 }
 
 DbStatus MemoryEnv::GetFreeSpace(const std::string&, std::uint64_t* bytes) {
-  *bytes = std::min<std::uint64_t>(free_bytes_, files_.room().value_or(free_bytes_));
+  *bytes = files_.room().value_or(SIZE_MAX);
   return DbStatus::OK();
 }
 

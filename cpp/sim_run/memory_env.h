@@ -27,10 +27,12 @@ class MemoryEnv final : public rocksdb::EnvWrapper {
   /// Lets background work run; returns when none is queued or runs, or when it rests after a
   /// failure, as RocksDB lets it do for a second: then the next call here goes on with it.
   void wait_until_quiet();
+  /// The last wait_until_quiet() has left work that rests.
+  bool is_resting();
   /// Lets it run without rest beside a call that waits for it, until the next wait_until_quiet().
   void let_work();
-  /// What GetFreeSpace tells, unless the files have less room.
-  void set_free_bytes(std::uint64_t bytes) { free_bytes_ = bytes; }
+  /// The same for flushes alone. Work that rests goes on resting.
+  void let_flush();
 
   const char* Name() const override { return "MemoryEnv"; }
   rocksdb::Status NewSequentialFile(const std::string& path,
@@ -85,17 +87,18 @@ class MemoryEnv final : public rocksdb::EnvWrapper {
     void* argument;
     void* tag;
     void (*unscheduled)(void*);
+    bool is_flush;
   };
 
   void work();
 
   MemoryFiles& files_;
-  std::uint64_t free_bytes_ = std::uint64_t{1} << 40;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Job> jobs_;
   /// Somebody waits for the jobs.
   bool may_work_ = false;
+  bool may_flush_ = false;
   bool is_working_ = false;
   bool is_resting_ = false;
   /// False while a call may wait inside RocksDB for what would rest.

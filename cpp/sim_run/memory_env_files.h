@@ -11,21 +11,39 @@
 
 namespace dynakv {
 
+/// What RocksDB makes of the error that MemoryFiles::fault_of() has for an operation.
+template <typename PathOrFile>
+rocksdb::Status injected_status(const MemoryFiles& files, FileOperation operation,
+                                const PathOrFile& file) {
+  const std::error_code error = files.fault_of(operation, file);
+  if (!error) return rocksdb::Status::OK();
+  return error == std::errc::no_space_on_device
+             ? rocksdb::Status::NoSpace("an injected fault", error.message())
+             : rocksdb::Status::IOError("an injected fault", error.message());
+}
+
 /// Copies into RocksDB's buffer, as files do.
 inline rocksdb::Status read_into(const MemoryFiles& files, const MemoryFiles::File& file,
                                  std::size_t offset, std::size_t count, rocksdb::Slice* result,
                                  char* scratch) {
+  *result = {};
+  if (auto status = injected_status(files, FileOperation::read, file); !status.ok()) return status;
   const Bytes bytes = files.read(file, offset, count);
   std::memcpy(scratch, bytes.data(), bytes.size());
   *result = rocksdb::Slice(scratch, bytes.size());
   return rocksdb::Status::OK();
 }
 
-inline rocksdb::Status written(bool has_room) {
-  return has_room ? rocksdb::Status::OK() : rocksdb::Status::NoSpace("the simulated disk is full");
+inline rocksdb::Status write_into(MemoryFiles& files, MemoryFiles::File& file, std::size_t offset,
+                                  const rocksdb::Slice& data) {
+  if (auto status = injected_status(files, FileOperation::write, file); !status.ok()) return status;
+  return files.write(file, offset, {data.data(), data.size()})
+             ? rocksdb::Status::OK()
+             : rocksdb::Status::NoSpace("the simulated disk is full");
 }
 
 inline rocksdb::Status sync_file(MemoryFiles& files, const MemoryFiles::FilePtr& file) {
+  if (auto status = injected_status(files, FileOperation::sync, *file); !status.ok()) return status;
   return files.sync(file) ? rocksdb::Status::OK()
                           : rocksdb::Status::IOError("the simulated sync failed");
 }
@@ -74,9 +92,10 @@ class MemoryWritableFile final : public rocksdb::WritableFile {
   using rocksdb::WritableFile::Append;
   rocksdb::Status Append(const rocksdb::Slice& data) override {
     const std::size_t at = std::exchange(end_, end_ + data.size());
-    return written(files_.write(*file_, at, {data.data(), data.size()}));
+    files_.note_appended(*file_, data.size());
+    return write_into(files_, *file_, at, data);
   }
-  rocksdb::Status Close() override { return rocksdb::Status::OK(); }
+  rocksdb::Status Close() override { return injected_status(files_, FileOperation::close, *file_); }
   rocksdb::Status Flush() override { return rocksdb::Status::OK(); }
   rocksdb::Status Sync() override { return sync_file(files_, file_); }
   bool IsSyncThreadSafe() const override { return true; }
@@ -95,7 +114,7 @@ class MemoryRandomRWFile final : public rocksdb::RandomRWFile {
       : files_(files), file_(std::move(file)) {}
 
   rocksdb::Status Write(std::uint64_t offset, const rocksdb::Slice& data) override {
-    return written(files_.write(*file_, offset, {data.data(), data.size()}));
+    return write_into(files_, *file_, offset, data);
   }
   rocksdb::Status Read(std::uint64_t offset, std::size_t count, rocksdb::Slice* result,
                        char* scratch) const override {
@@ -112,15 +131,17 @@ class MemoryRandomRWFile final : public rocksdb::RandomRWFile {
 
 class MemoryDirectory final : public rocksdb::Directory {
  public:
-  explicit MemoryDirectory(MemoryFiles& files) : files_(files) {}
+  MemoryDirectory(MemoryFiles& files, std::string path) : files_(files), path_(std::move(path)) {}
   rocksdb::Status Fsync() override {
-    files_.sync_names();
-    return rocksdb::Status::OK();
+    rocksdb::Status status = injected_status(files_, FileOperation::sync, path_);
+    if (status.ok()) files_.sync_names();
+    return status;
   }
   rocksdb::Status Close() override { return rocksdb::Status::OK(); }
 
  private:
   MemoryFiles& files_;
+  const std::string path_;
 };
 
 }  // namespace dynakv

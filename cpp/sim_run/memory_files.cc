@@ -17,6 +17,8 @@ constexpr std::size_t kSectorBytes = 512;
 struct MemoryFiles::File {
   std::string path;  // at its creation
   Bytes data;
+  /// It has taken the room for this size.
+  std::size_t allocated = 0;
   /// So many bytes of it are durable, without the latest writes in place.
   std::size_t synced = 0;
   /// Of each unsynced write in place: where it went, and what was there.
@@ -48,6 +50,7 @@ struct MemoryFiles::File {
     data.replace(from * kSectorBytes, bytes, earlier.data, from * kSectorBytes, bytes);
     return from > first || to < last;
   }
+  std::size_t room_taken() const { return std::max(data.size(), allocated); }
   void settle() {
     synced = data.size();
     overwritten.clear();
@@ -61,6 +64,8 @@ MemoryFiles::FilePtr MemoryFiles::create(const std::string& path) {
   change_names({{path, file}});
   return file;
 }
+
+MemoryFiles::FilePtr MemoryFiles::create_unnamed() { return std::make_shared<File>(); }
 
 MemoryFiles::FilePtr MemoryFiles::find(const std::string& path) const {
   const std::lock_guard lock(mutex_);
@@ -116,7 +121,7 @@ void MemoryFiles::sync_names() {
 
 std::size_t MemoryFiles::named_bytes() const {
   std::size_t bytes = 0;
-  for (const auto& [path, file] : names_) bytes += file->data.size();
+  for (const auto& [path, file] : names_) bytes += file->room_taken();
   return bytes;
 }
 
@@ -132,7 +137,8 @@ bool MemoryFiles::write(File& file, std::size_t offset, BytesView data) {
   if (is_frozen_) return true;
   const std::size_t size = file.data.size();
   const std::size_t end = offset + data.size();
-  if (end > size) file.data.resize(size + take_room(end - size));
+  const std::size_t taken = file.room_taken();
+  if (end > size) file.data.resize(end <= taken ? end : taken + take_room(end - taken));
   // What is new there is not durable in any case.
   if (offset < size && !data.empty()) {
     file.overwritten.emplace_back(offset, file.data.substr(offset, std::min(end, size) - offset));
@@ -143,6 +149,45 @@ bool MemoryFiles::write(File& file, std::size_t offset, BytesView data) {
     file.data.replace(offset, fits.size(), fits);
   }
   return end <= file.data.size();
+}
+
+bool MemoryFiles::allocate(File& file, std::size_t size) {
+  const std::lock_guard lock(mutex_);
+  if (is_frozen_ || size <= file.room_taken()) return true;
+  const std::size_t bytes = size - file.room_taken();
+  if (room_ && *room_ < bytes) return false;
+  take_room(bytes);
+  file.allocated = size;
+  return true;
+}
+
+std::size_t MemoryFiles::allocated_bytes(const File& file) const {
+  const std::lock_guard lock(mutex_);
+  return file.allocated;
+}
+
+void MemoryFiles::release_if_unnamed(File& file) {
+  const std::lock_guard lock(mutex_);
+  if (room_ && file.path.empty()) *room_ += std::exchange(file.allocated, 0);
+}
+
+void MemoryFiles::note_appended(const File& file, std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  if (!is_frozen_ && file.path.ends_with(".log")) log_bytes_appended_ += bytes;
+}
+
+std::size_t MemoryFiles::log_bytes_appended() const {
+  const std::lock_guard lock(mutex_);
+  return log_bytes_appended_;
+}
+
+std::error_code MemoryFiles::fault_of(FileOperation operation, const std::string& path) const {
+  const std::lock_guard lock(mutex_);
+  return faults_ && !is_frozen_ ? faults_(operation, path) : std::error_code();
+}
+
+std::error_code MemoryFiles::fault_of(FileOperation operation, const File& file) const {
+  return fault_of(operation, file.path);
 }
 
 Bytes MemoryFiles::read(const File& file, std::size_t offset, std::size_t count) const {

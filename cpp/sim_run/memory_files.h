@@ -15,12 +15,15 @@
 // Threads: any; RocksDB's background work writes too.
 #pragma once
 
+#include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -29,6 +32,22 @@
 #include "dynakv/sim/cluster/sim_store.h"
 
 namespace dynakv {
+
+enum class FileOperation : std::uint8_t {
+  create,
+  open,
+  read,
+  write,
+  allocate,
+  sync,
+  close,
+  rename,
+  remove,
+  list,
+  measure,
+};
+/// Is asked before each operation on a file or directory. Returns the error of one that fails.
+using FileFaults = std::function<std::error_code(FileOperation, const std::string& path)>;
 
 class MemoryFiles {
  public:
@@ -41,6 +60,7 @@ class MemoryFiles {
 
   /// A new empty file, in the place of any other.
   FilePtr create(const std::string& path);
+  static FilePtr create_unnamed();
   /// Null when there is none.
   FilePtr find(const std::string& path) const;
   bool remove(const std::string& path);
@@ -52,6 +72,14 @@ class MemoryFiles {
   /// Bytes that are there already need no room. False when there was none for all of the others:
   /// what found room is there.
   bool write(File& file, std::size_t offset, BytesView data);
+  /// Takes the room for the file to grow to this size. False when there is none.
+  bool allocate(File& file, std::size_t size);
+  std::size_t allocated_bytes(const File& file) const;
+  /// The last use of a file of create_unnamed() frees its room.
+  void release_if_unnamed(File& file);
+  /// Counts what the WAL has been given.
+  void note_appended(const File& file, std::size_t bytes);
+  std::size_t log_bytes_appended() const;
   Bytes read(const File& file, std::size_t offset, std::size_t count) const;
   std::size_t size(const File& file) const;
   /// False when the sync failed: its pages are clean now, and may be gone with the process.
@@ -59,6 +87,10 @@ class MemoryFiles {
 
   /// Damages the medium itself.
   void flip_bit(File& file, std::size_t bit);
+  /// REQUIRES: no file is in use.
+  void set_faults(FileFaults faults) { faults_ = std::move(faults); }
+  std::error_code fault_of(FileOperation operation, const std::string& path) const;
+  std::error_code fault_of(FileOperation operation, const File& file) const;
   /// The next sync of a log fails.
   void fail_next_sync();
 
@@ -91,6 +123,8 @@ class MemoryFiles {
   /// Their sync failed.
   std::vector<FilePtr> lost_;
   std::optional<std::size_t> room_;
+  FileFaults faults_;
+  std::size_t log_bytes_appended_ = 0;
   bool is_frozen_ = false;
   bool next_sync_fails_ = false;
 };

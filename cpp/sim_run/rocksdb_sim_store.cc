@@ -1,7 +1,7 @@
 #include "sim_run/rocksdb_sim_store.h"
 
+#include <array>
 #include <optional>
-#include <type_traits>
 #include <utility>
 
 #include "dynakv/adapters/rocksdb/rocksdb_store.h"
@@ -9,6 +9,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "sim_run/memory_env.h"
 #include "sim_run/memory_files.h"
+#include "sim_run/memory_platform.h"
 
 namespace dynakv {
 namespace {
@@ -19,72 +20,17 @@ constexpr std::size_t kMemtableBytes = std::size_t{16} << 20;
 /// Of every second disk; the others' logs grow with each step, as all do where steps are large.
 constexpr std::size_t kLogZeroBytes = std::size_t{8} << 10;
 constexpr std::size_t kEverything = std::size_t{1} << 30;
-constexpr std::uint64_t kReserveBytes = std::uint64_t{1} << 20;
-constexpr std::uint64_t kPlentyBytes = std::uint64_t{1} << 40;
-
-/// Counts what is put, and lets background work run in the calls that wait for it.
-class CountingStore final : public DurableStore {
- public:
-  CountingStore(RocksDbStore& store, MemoryEnv& env) : store_(store), env_(env) {}
-
-  Result<std::optional<Bytes>> get(Space space, BytesView key) override {
-    return store_.get(space, key);
-  }
-  void put(Space space, BytesView key, BytesView value) override {
-    bytes_ += key.size() + value.size();
-    store_.put(space, key, value);
-  }
-  void erase(Space space, BytesView key) override {
-    bytes_ += key.size();
-    store_.erase(space, key);
-  }
-  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
-    return store_.scan(space, first, last, limit);
-  }
-  Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override {
-    return store_.scan_backward(first, last, limit);
-  }
-  bool read_ahead(ReadAhead wish) override { return store_.read_ahead(std::move(wish)); }
-  bool has_reads() const override { return store_.has_reads(); }
-  void finish_reads() override { store_.finish_reads(); }
-  bool is_on_disk() const override { return store_.is_on_disk(); }
-  bool is_slow(BytesView object_key) override { return store_.is_slow(object_key); }
-  std::size_t fetch(std::span<const Bytes> object_keys) override {
-    return store_.fetch(object_keys);
-  }
-  StoreCondition condition() const override {
-    return beside_work([this] { return store_.condition(); });
-  }
-  bool has_pending() const override { return store_.has_pending(); }
-  Status write_step() override {
-    return beside_work([this] { return store_.write_step(); });
-  }
-  Status sync() override { return store_.sync(); }
-
-  std::size_t bytes() const { return bytes_; }
-  /// A database that has stopped for want of room may go on with the next calls, and flushes then.
-  void expect_recovery() { may_recover_ = true; }
-
- private:
-  template <typename Call>
-  std::invoke_result_t<Call> beside_work(Call call) const {
-    if (!may_recover_) return call();
-    env_.let_work();
-    auto result = call();
-    may_recover_ = store_.condition() == StoreCondition::disk_full;
-    env_.wait_until_quiet();
-    return result;
-  }
-
-  RocksDbStore& store_;
-  MemoryEnv& env_;
-  mutable bool may_recover_ = false;
-  std::size_t bytes_ = 0;
-};
+constexpr std::uint64_t kReserveBytes = std::uint64_t{1} << 30;
+/// A failed flush rests once. A compaction fails again and again until the upkeep suspends it.
+constexpr int kRestsMax = 3;
 
 class RocksDbSimStore final : public SimStore {
  public:
-  explicit RocksDbSimStore(Random random) : random_(random), env_(files_) { draw_flush(); }
+  RocksDbSimStore(Random random, RocksDbSimOptions options)
+      : random_(random), env_(files_), platform_(files_, options.can_allocate) {
+    files_.set_faults(std::move(options.faults));
+    draw_flush();
+  }
   ~RocksDbSimStore() override { end_process(); }
 
   Result<DurableStore*> open(const std::string& boot_id) override {
@@ -96,18 +42,19 @@ class RocksDbSimStore final : public SimStore {
     options.memtable_bytes = kMemtableBytes;
     options.reserve_bytes = kReserveBytes;
     options.log_zero_bytes = log_zero_bytes_;
+    options.margin_bytes = margin_bytes_;
     options.env = &env_;
+    options.platform = &platform_;
     auto opened = RocksDbStore::open(std::move(options));
     env_.wait_until_quiet();
     if (!opened) return fail(opened.error());
     store_ = std::move(*opened);
-    counting_.emplace(*store_, env_);
-    return &*counting_;
+    advanced_to_.reset();
+    return store_.get();
   }
 
   void close() override {
     env_.let_work();
-    counting_.reset();
     store_.reset();
     env_.wait_until_quiet();
   }
@@ -122,24 +69,31 @@ class RocksDbSimStore final : public SimStore {
   bool lose_power() override { return files_.lose_power(random_); }
 
   void rest() override {
-    if (store_ && counting_->bytes() >= flush_at_) {
+    if (store_ && files_.log_bytes_appended() >= flush_at_) {
       // What goes wrong here is in the store's condition, as with any background work.
       (void)store_->begin_flush();
-      flush_at_ = counting_->bytes();
+      flush_at_ = files_.log_bytes_appended();
       draw_flush();
     }
     env_.wait_until_quiet();
   }
 
-  void fail_next_sync() override { files_.fail_next_sync(); }
-  void set_full(bool full) override {
-    env_.set_free_bytes(full ? kReserveBytes / 2 : kPlentyBytes);
+  void advance(Instant now) override {
+    const Duration passed = now - std::exchange(advanced_to_, now).value_or(now);
+    platform_.pass(passed, [this](const std::function<void()>& run, bool was_woken) {
+      return run_task(run, was_woken);
+    });
   }
 
-  void limit_room(std::optional<std::size_t> bytes) override {
-    files_.limit_room(bytes);
-    if (counting_ && !bytes) counting_->expect_recovery();
+  void fail_next_sync() override { files_.fail_next_sync(); }
+
+  void set_fill(DiskFill fill) override {
+    const std::array<std::uint64_t, 4> free{MemoryPlatform::kDiskBytes, kReserveBytes / 2,
+                                            margin_bytes_ * 2, 0};
+    platform_.set_free_bytes(free.at(static_cast<std::size_t>(fill)));
   }
+
+  void limit_room(std::optional<std::size_t> bytes) override { files_.limit_room(bytes); }
 
   bool damage(BytesView value) override {
     (void)store_->begin_flush();
@@ -169,22 +123,40 @@ class RocksDbSimStore final : public SimStore {
   }
 
  private:
+  /// A task may wait for RocksDB's jobs: a periodic one for flushes, and one that was woken for a
+  /// compaction. No other job may run beside it, or the order of their files would vary.
+  bool run_task(const std::function<void()>& run, bool was_woken) {
+    if (was_woken) (void)store_->begin_flush();
+    env_.wait_until_quiet();
+    for (int i = 0; i < kRestsMax && env_.is_resting(); ++i) env_.wait_until_quiet();
+    if (was_woken && env_.is_resting()) return false;
+    was_woken ? env_.let_work() : env_.let_flush();
+    run();
+    env_.wait_until_quiet();
+    return true;
+  }
   bool is_readable(Space space) { return store_->scan(space, {}, {}, kEverything).has_value(); }
   void draw_flush() { flush_at_ += static_cast<std::size_t>(random_.between(4 << 10, 256 << 10)); }
 
   Random random_;
   const std::size_t log_zero_bytes_ = random_.stream("log").chance(1, 2) ? kLogZeroBytes : 0;
+  const std::uint64_t margin_bytes_ = std::uint64_t{1} << random_.stream("margin").between(10, 16);
   MemoryFiles files_;
   MemoryEnv env_;
+  MemoryPlatform platform_;
   std::unique_ptr<RocksDbStore> store_;
-  std::optional<CountingStore> counting_;
+  std::optional<Instant> advanced_to_;
   std::size_t flush_at_ = 0;
 };
 
 }  // namespace
 
 std::unique_ptr<SimStore> new_rocksdb_sim_store(Random random) {
-  return std::make_unique<RocksDbSimStore>(random);
+  return new_rocksdb_sim_store_with(random, {random.stream("allocation").chance(3, 4)});
+}
+
+std::unique_ptr<SimStore> new_rocksdb_sim_store_with(Random random, RocksDbSimOptions options) {
+  return std::make_unique<RocksDbSimStore>(random, std::move(options));
 }
 
 }  // namespace dynakv

@@ -208,7 +208,8 @@ void bind_faults(Class& simulation) {
            })
       .def("disk_full",
            [](SimHandle& h, int i, bool full) {
-             change(h, [i, full](Simulation& s) { s.node(i).disk().set_full(full); });
+             const DiskFill fill = full ? DiskFill::to_reserve : DiskFill::none;
+             change(h, [i, fill](Simulation& s) { s.node(i).disk().set_fill(fill); });
            })
       .def("disk_capacity",
            [](SimHandle& h, int i, std::optional<std::size_t> bytes) {

@@ -100,7 +100,9 @@ def _outcome(before: NodeStatus, status: NodeStatus) -> Outcome | None:
     if counters["node.store_reclaim_lacked_space"]:
         lacking = counters["node.disk_reserve_bytes"] - counters["node.disk_free_bytes"]
         amount = readable_size(lacking) if lacking > 0 else "some"
-        return DiskFull(f"a compaction lacks space; free {amount}, and try again")
+        return DiskFull(
+            f"a compaction lacks space; free {amount} or remove snapshots, and try again"
+        )
     if not counters["node.store_reclaim_failed"]:
         return max(0, _store_bytes(before) - _store_bytes(status))
     if status.corrupt_files:

@@ -217,13 +217,10 @@ def _file_system(directory: Path) -> str:
 
 def check_open_files() -> Iterator[Finding]:
     """The process may open enough files and connections."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    enough = soft == resource.RLIM_INFINITY or soft >= OPEN_FILES_MIN
-    can_raise = hard == resource.RLIM_INFINITY or hard >= OPEN_FILES_MIN
-    remedy = f"ulimit -n {OPEN_FILES_MIN}"
-    if not can_raise:
-        remedy = f"raise the hard limit to {OPEN_FILES_MIN} with LimitNOFILE= or in limits.conf"
-    detail = "unlimited" if soft == resource.RLIM_INFINITY else str(soft)
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)  # a node raises its soft limit
+    enough = hard == resource.RLIM_INFINITY or hard >= OPEN_FILES_MIN
+    remedy = f"raise the hard limit to {OPEN_FILES_MIN} with LimitNOFILE= or in limits.conf"
+    detail = "unlimited" if hard == resource.RLIM_INFINITY else str(hard)
     yield Finding("open files", "ok" if enough else "warn", detail, "" if enough else remedy)
 
 

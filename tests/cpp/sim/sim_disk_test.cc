@@ -63,7 +63,7 @@ class StepStore final : public SimStore, public DurableStore {
   }
   void rest() override {}
   void fail_next_sync() override { must_fail_ = true; }
-  void set_full(bool) override {}
+  void set_fill(DiskFill) override {}
   void limit_room(std::optional<std::size_t> bytes) override {
     room_ = bytes;
     has_no_room_ = has_no_room_ && bytes;

@@ -16,8 +16,13 @@ constexpr std::size_t kOpenStride = 151;
 constexpr std::size_t kStepStride = 61;
 constexpr std::size_t kTableStride = 4'999;
 
-std::unique_ptr<SimDisk> new_disk() {
-  return std::make_unique<SimDisk>(new_rocksdb_sim_store(Random(1)));
+std::unique_ptr<SimDisk> new_disk(bool can_allocate = true) {
+  return std::make_unique<SimDisk>(new_rocksdb_sim_store_with(Random(1), {can_allocate}));
+}
+
+/// Lets the upkeep notice the free space.
+void let_time_pass(SimDisk& disk) {
+  for (int i = 0; i < 24; ++i) disk.advance(Instant{} + milliseconds(250) * i);
 }
 
 /// Ends the process, makes room, and starts another: all that was written must be there.
@@ -58,12 +63,13 @@ Status write_until_full(SimDisk& disk) {
   return {};
 }
 
-// The log finds no room: the process ends, and has lost nothing but the step that failed.
+// Without fallocate(), the log finds no room: the process ends, and has lost nothing but the step
+// that failed.
 TEST(RocksDbNoRoom, ALogThatFindsNoRoomEndsTheProcessAndLosesNothing) {
   std::size_t ended = 0;
   for (std::size_t room = 0;; room += kStepStride) {
     SCOPED_TRACE("room for " + std::to_string(room) + " bytes");
-    const auto disk = new_disk();
+    const auto disk = new_disk(false);
     ASSERT_TRUE(disk->open("boot"));
     disk->limit_room(room);
     const Status written = write_until_full(*disk);
@@ -76,7 +82,8 @@ TEST(RocksDbNoRoom, ALogThatFindsNoRoomEndsTheProcessAndLosesNothing) {
   EXPECT_GT(ended, 100u);
 }
 
-// A table finds no room: steps wait, all in one batch, and go on when there is room.
+// A table, or the allocation for the log, finds no room: steps wait, all in one batch, and go on
+// when there is room.
 TEST(RocksDbNoRoom, ATableThatFindsNoRoomLetsStepsWait) {
   std::size_t waited = 0;
   for (std::size_t room = 0; room < 100 * kTableStride; room += kTableStride) {
@@ -91,13 +98,15 @@ TEST(RocksDbNoRoom, ATableThatFindsNoRoomLetsStepsWait) {
       written = disk->write_step();
     }
     ASSERT_EQ(disk->broken_promise(), "");
-    if (written || written.error().code != ErrorCode::disk_full) continue;
+    if (written) continue;
+    ASSERT_EQ(written.error().code, ErrorCode::disk_full) << written.error().message;
     ++waited;
     EXPECT_EQ(disk->condition(), StoreCondition::disk_full);
     const std::uint64_t before = disk->written_steps();
     disk->put(Space::hints, "added", "while it waits");
     ASSERT_EQ(disk->write_step().error().code, ErrorCode::disk_full);
     disk->limit_room({});
+    let_time_pass(*disk);
     const Status retried = disk->write_step();
     ASSERT_TRUE(retried) << retried.error().message;
     EXPECT_EQ(disk->written_steps(), before + 1);

@@ -148,8 +148,9 @@ class LyingStore final : public SimStore, public DurableStore {
   void end_process() override { real_->end_process(); }
   bool lose_power() override { return real_->lose_power(); }
   void rest() override { real_->rest(); }
+  void advance(Instant now) override { real_->advance(now); }
   void fail_next_sync() override { real_->fail_next_sync(); }
-  void set_full(bool full) override { real_->set_full(full); }
+  void set_fill(DiskFill fill) override { real_->set_fill(fill); }
   void limit_room(std::optional<std::size_t> bytes) override { real_->limit_room(bytes); }
   bool damage(BytesView value) override { return real_->damage(value); }
   std::shared_ptr<const SimFiles> image() const override { return real_->image(); }

@@ -77,7 +77,9 @@ LAYERS = {
     "sim_run": Layer(
         uses("base", "domain", "protocol", "sim"),
         headers=uses(
-            "dynakv/adapters/rocksdb/rocksdb_store.h", "sim_run/frontends/frontend_clients.h"
+            "dynakv/adapters/rocksdb/platform/rocksdb_platform.h",
+            "dynakv/adapters/rocksdb/rocksdb_store.h",
+            "sim_run/frontends/frontend_clients.h",
         ),
         third_party=("rocksdb/",),
     ),

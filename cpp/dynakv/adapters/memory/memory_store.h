@@ -33,6 +33,7 @@ class MemoryStore : public DurableStore {
   Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override;
   Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override;
   StoreCondition condition() const override { return condition_; }
+  SpareSpace spare_space() const override { return spare_space_; }
 
   bool has_pending() const override;
   /// The bytes of the keys and values in the pending batch.
@@ -51,8 +52,11 @@ class MemoryStore : public DurableStore {
   /// Writes `batch` and leaves in it what it replaced: a second call undoes the first.
   void exchange(Batch& batch);
 
-  /// Sets what condition() says; for tests and simulated disks.
-  void set_condition(StoreCondition condition) { condition_ = condition; }
+  /// Sets what condition() and spare_space() say; for tests and simulated disks.
+  void set_condition(StoreCondition condition, SpareSpace spare = {}) {
+    condition_ = condition;
+    spare_space_ = spare;
+  }
 
   /// What was written, without the pending batch.
   const Records& written(Space space) const { return of(space).map(); }
@@ -64,6 +68,7 @@ class MemoryStore : public DurableStore {
   std::array<MemoryRecords, kSpaces.size()> written_;
   PendingChanges pending_;
   StoreCondition condition_ = StoreCondition::healthy;
+  SpareSpace spare_space_;
 };
 
 }  // namespace dynakv

@@ -16,9 +16,9 @@ CompactionObstacle obstacle_in(const rocksdb::Status& status) {
 
 }  // namespace
 
-StoreCondition RocksDbHealth::condition(rocksdb::DB& db, std::size_t pending_bytes) {
+StoreCondition RocksDbHealth::condition(std::size_t pending_bytes) {
   const auto is_full = [&] { return writes_stopped_ || space_.is_full(bytes_ + pending_bytes); };
-  if (!failed_ && is_full() && ++calls_ % kCheckedCalls == 0) try_to_recover(db);
+  if (!failed_ && is_full() && ++calls_ % kCheckedCalls == 0) measure_space();
   if (failed_) return StoreCondition::failed;
   return is_full() ? StoreCondition::disk_full : StoreCondition::healthy;
 }
@@ -35,6 +35,7 @@ std::optional<Error> RocksDbHealth::failure() const {
 }
 
 Error RocksDbHealth::note_failure(Error error) {
+  if (error.code == ErrorCode::disk_full) error.code = ErrorCode::storage;
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!failure_) failure_ = std::move(error);
   failed_ = true;
@@ -53,19 +54,17 @@ void RocksDbHealth::measure_space() {
   space_.measure();
 }
 
-void RocksDbHealth::try_to_recover(rocksdb::DB& db) {
-  measure_space();
+void RocksDbHealth::try_to_resume(rocksdb::DB& db, Instant now) {
   if (!writes_stopped_ || failed_) return;
-  // Compression may make a flush fit that can_flush() does not expect to.
-  const auto now = std::chrono::steady_clock::now();
-  const bool may_try =
-      has_upkeep_ && now >= next_resume_at_ && space_.free_bytes() >= RocksDbSpace::kLogMarginBytes;
-  if (!may_try && !space_.can_flush()) return;
-  next_resume_at_ = now + kResumeInterval;
+  const bool should_fit = space_.can_flush();
+  const Duration interval = should_fit ? kResumeInterval : kDoubtfulResumeInterval;
+  if (resume_failed_at_ && now < *resume_failed_at_ + interval) return;
+  if (!should_fit && !space_.has_margin()) return;
   // Waits for the running jobs. If one failed within Resume(), that would leave its flush queued
   // without a thread, and the next Resume() would wait for it forever.
   if (db.PauseBackgroundWork().ok()) db.ContinueBackgroundWork().PermitUncheckedError();
   const rocksdb::Status status = db.Resume();
+  resume_failed_at_ = status.ok() ? std::nullopt : std::optional(now);
   if (status.ok()) {
     writes_stopped_ = false;
   } else if (!is_no_space(status) && !status.IsBusy()) {
@@ -76,14 +75,17 @@ void RocksDbHealth::try_to_recover(rocksdb::DB& db) {
 void RocksDbHealth::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                       rocksdb::Status* status) {
   const bool compaction = reason == rocksdb::BackgroundErrorReason::kCompaction;
-  if (compaction && has_upkeep_ && obstacle_in(*status) != CompactionObstacle::none) {
+  if (compaction && obstacle_in(*status) != CompactionObstacle::none) {
     *status = rocksdb::Status::OK();
     return;
   }
-  if (is_no_space(*status) && reason != rocksdb::BackgroundErrorReason::kWriteCallback) {
-    // A compaction without space changes nothing and stops nothing; the reserve reports the lack of
-    // space.
-    if (!compaction) writes_stopped_ = true;
+  const bool is_of_log = reason == rocksdb::BackgroundErrorReason::kWriteCallback ||
+                         reason == rocksdb::BackgroundErrorReason::kMemTable;
+  if (is_no_space(*status) && !is_of_log && !failed_) {
+    // RocksDB would take an exceeded quota for fatal.
+    *status = rocksdb::Status(rocksdb::Status::NoSpace(status->ToString()),
+                              rocksdb::Status::Severity::kHardError);
+    writes_stopped_ = true;
     return;
   }
   // RocksDB does not count this as an error of the database and compacts again by itself.
@@ -92,8 +94,6 @@ void RocksDbHealth::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
     return;
   }
   Error error = error_of(*status, "the store has failed");
-  // disk_full would promise that it ends by itself.
-  if (error.code == ErrorCode::disk_full) error.code = ErrorCode::storage;
   if (error.code == ErrorCode::corruption) error.message += kRejoinRemedy;
   note_failure(std::move(error));
 }

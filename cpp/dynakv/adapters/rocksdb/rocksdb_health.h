@@ -5,19 +5,21 @@
 // Invariant 2: only "no space" for a table or the manifest is ever taken back, and only by
 // RocksDB's own Resume(), which writes the memtables to new files (INVARIANTS §1.6). No space in
 // the log itself is a failure: 7.8.3 goes on with a new log whose first record was torn, and the
-// next write then ends the process in an assertion. The reserve exists to prevent that. RocksDB's
-// automatic recovery is off: it would retry at times of its own choosing, and after failed syncs.
-// Invariant 3: a compaction that lacks space or meets a corrupt table has changed nothing. In a
-// store with upkeep it is only an obstacle (RocksDbCompactionSwitch), and no error of the database.
+// next write then ends the process in an assertion. So is a log that cannot be created, from which
+// RocksDB never resumes. The reserve exists to prevent both. RocksDB's automatic recovery is off:
+// it would retry at times of its own choosing, and after failed syncs.
+// Invariant 3: a compaction that lacks space or meets a corrupt table has changed nothing. It is
+// only an obstacle (RocksDbCompactionSwitch), and no error of the database.
+// Invariant 4: a failure never has the code `disk_full`, which promises that it ends by itself.
 //
-// Threads: condition(), note_step() and try_to_recover() one strand; the rest any.
+// Threads: condition(), note_step() and measure_space() one strand, try_to_resume() another; the
+// rest any.
 #pragma once
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -36,10 +38,10 @@ enum class CompactionObstacle : std::uint8_t { none, no_space, corruption };
 class RocksDbHealth final : public rocksdb::EventListener {
  public:
   /// REQUIRES: `space` outlives the database.
-  RocksDbHealth(RocksDbSpace& space, bool has_upkeep) : space_(space), has_upkeep_(has_upkeep) {}
+  explicit RocksDbHealth(RocksDbSpace& space) : space_(space) {}
 
   /// `pending_bytes`: of the batch that is not written yet.
-  StoreCondition condition(rocksdb::DB& db, std::size_t pending_bytes);
+  StoreCondition condition(std::size_t pending_bytes);
 
   RocksDbCorruptTables& corrupt_tables() { return corrupt_tables_; }
   /// Why a compaction of this column family has failed; once.
@@ -60,8 +62,10 @@ class RocksDbHealth final : public rocksdb::EventListener {
   /// kCheckedSteps, so that a healthy store pays next to nothing for it.
   void note_step(std::size_t bytes);
 
-  /// Checks the free space and, when there is enough, lets a stopped database go on.
-  void try_to_recover(rocksdb::DB& db);
+  void measure_space();
+
+  /// Lets a stopped database go on if there is enough space. Waits for its flushes.
+  void try_to_resume(rocksdb::DB& db, Instant now);
 
   // RocksDB's threads call these.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
@@ -75,12 +79,11 @@ class RocksDbHealth final : public rocksdb::EventListener {
   /// While the disk is full: how many calls of condition() there are between two checks of the
   /// space.
   static constexpr std::size_t kCheckedCalls = 16;
-  static constexpr std::chrono::seconds kResumeInterval{5};
-
-  void measure_space();
+  /// After a failed attempt: if a flush should fit, and if only compression could make it fit.
+  static constexpr Duration kResumeInterval = seconds(1);
+  static constexpr Duration kDoubtfulResumeInterval = seconds(5);
 
   RocksDbSpace& space_;
-  const bool has_upkeep_;
   RocksDbCorruptTables corrupt_tables_;
 
   std::atomic<bool> failed_{false};
@@ -92,7 +95,7 @@ class RocksDbHealth final : public rocksdb::EventListener {
   std::size_t steps_ = 0;
   std::size_t bytes_ = 0;
   std::size_t calls_ = 0;
-  std::chrono::steady_clock::time_point next_resume_at_;
+  std::optional<Instant> resume_failed_at_;
 };
 
 }  // namespace dynakv

@@ -4,13 +4,13 @@
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
-#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <atomic>
 #include <cstdarg>
 
 #include "dynakv/adapters/rocksdb/memtable/rocksdb_memtable.h"
+#include "dynakv/adapters/rocksdb/platform/rocksdb_platform.h"
 #include "dynakv/adapters/rocksdb/rocksdb_compat.h"
 
 namespace dynakv {
@@ -27,6 +27,8 @@ constexpr std::uint64_t kDebtsPerDisk = 4;
 /// A table overlaps ten of the next level, on average. RocksDB's default is 25.
 constexpr std::uint64_t kTablesPerCompaction = 12;
 constexpr std::uint64_t kBaseLevelTablesMax = 8;
+/// Tables take at most this part of the limit on open files, which connections need too.
+constexpr std::uint64_t kOpenTableShare = 4;
 constexpr std::size_t kMemtableBytesMin = 64 << 10;
 /// Tables reach the disk in pieces of this size, so that syncs of the log come in between: with 1
 /// MiB at a time, one sync in a hundred took 2.5 ms instead of 0.7.
@@ -108,6 +110,7 @@ rocksdb::DBOptions database_options(const RocksDbOptions& options) {
   // No retry of failed background work; "no space" is taken back by RocksDbHealth alone.
   db.max_bgerror_resume_count = 0;
   db.max_background_jobs = 2;
+  db.max_open_files = options.open_table_count_max;
   // More than one needs threads in the middle of opening, and the process ends if it gets none.
   db.max_file_opening_threads = 1;
   // Spaces that are rarely written must not hold back old logs: bounds log and restart.
@@ -179,10 +182,9 @@ std::uint64_t compaction_bytes_of(const RocksDbOptions& options) {
   return kTablesPerCompaction * options.table_bytes;
 }
 
-void fit_to_disk(RocksDbOptions& options) {
-  struct statvfs info {};
-  const bool is_known = options.env == nullptr && ::statvfs(options.directory.c_str(), &info) == 0;
-  const std::uint64_t size = is_known ? std::uint64_t{info.f_frsize} * info.f_blocks : 0;
+void fit_to_disk(RocksDbOptions& options, RocksDbPlatform& platform) {
+  const auto disk = platform.disk_of(options.directory);
+  const std::uint64_t size = disk ? disk->total_bytes : 0;
   if (!options.reserve_bytes) {
     options.reserve_bytes = std::min(kReserveBytesMax, size / kReserveShare);
   }
@@ -191,6 +193,10 @@ void fit_to_disk(RocksDbOptions& options) {
   options.memtable_bytes = std::min<std::uint64_t>(options.memtable_bytes, part(kMemtablesPerDisk));
   options.table_bytes = std::min(options.table_bytes, part(kTablesPerDisk));
   options.compaction_debt_bytes = std::min(options.compaction_debt_bytes, part(kDebtsPerDisk));
+  const std::uint64_t open_count_max = platform.open_file_limit() / kOpenTableShare;
+  if (size / options.table_bytes > open_count_max) {
+    options.open_table_count_max = static_cast<int>(open_count_max);
+  }
 }
 
 }  // namespace dynakv

@@ -3,6 +3,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <system_error>
+
 #include "dynakv/base/check.h"
 
 namespace dynakv {
@@ -10,6 +13,12 @@ namespace {
 
 bool mentions(const rocksdb::Status& status, const char* words) {
   return status.ToString().find(words) != std::string::npos;
+}
+
+/// RocksDB keeps only the text of most errors of the system.
+bool is_system_error(const rocksdb::Status& status, int error) {
+  return (status.IsIOError() || status.IsIncomplete()) &&
+         status.ToString().ends_with(std::generic_category().message(error));
 }
 
 /// The process that holds the lock, 0 when that cannot be known.
@@ -39,10 +48,20 @@ const char kRejoinRemedy[] =
     "do not run a repair tool: deleted data could reappear";
 
 bool is_no_space(const rocksdb::Status& status) {
+  if (is_system_error(status, EDQUOT)) return true;
   // A write that was stalled behind the failed flush gets only the text of its error (11.8).
   if (status.IsIncomplete()) return mentions(status, "No space left on device");
   return status.IsNoSpace() ||
          (status.IsIOError() && status.subcode() == rocksdb::Status::kSpaceLimit);
+}
+
+bool is_media_error(const rocksdb::Status& status) {
+  return is_system_error(status, EIO) || is_system_error(status, EBADMSG) ||
+         is_system_error(status, EUCLEAN);
+}
+
+bool is_passing_open_error(const rocksdb::Status& status) {
+  return status.IsInvalidArgument() && mentions(status, "Direct I/O is not supported");
 }
 
 Error error_of(const rocksdb::Status& status, const std::string& what) {

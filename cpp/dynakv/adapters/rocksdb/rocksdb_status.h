@@ -13,8 +13,14 @@ namespace dynakv {
 /// every other failure is storage. REQUIRES: !status.ok(), and not NotFound, which is an answer.
 Error error_of(const rocksdb::Status& status, const std::string& what);
 
-/// Out of space on the disk, or beyond a limit of it.
+/// Out of space on the disk, or beyond a limit or quota of it.
 bool is_no_space(const rocksdb::Status& status);
+
+/// The disk or the file system has found a block unreadable.
+bool is_media_error(const rocksdb::Status& status);
+
+/// RocksDB could open CURRENT only at its second attempt, and has blamed direct I/O for that.
+bool is_passing_open_error(const rocksdb::Status& status);
 
 /// Why `directory` was not opened. As error_of, with three exceptions: a directory in use is
 /// invalid_argument, and the message names the process; missing files are corruption, and the

@@ -13,6 +13,7 @@
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include "dynakv/adapters/rocksdb/memtable/rocksdb_memtable.h"
 #include "dynakv/adapters/rocksdb/platform/rocksdb_private_env.h"
+#include "dynakv/adapters/rocksdb/platform/system_platform.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_read_ahead.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_scan.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_table_env.h"
@@ -28,7 +29,6 @@
 #include "dynakv/adapters/rocksdb/wal/rocksdb_log_gaps.h"
 #include "dynakv/adapters/rocksdb/wal/rocksdb_manifest.h"
 #include "dynakv/adapters/rocksdb/wal/rocksdb_mark.h"
-#include "dynakv/base/check.h"
 
 namespace dynakv {
 namespace {
@@ -54,11 +54,6 @@ struct RocksDbStore::Parts {
   ~Parts();
 
   rocksdb::Env& env() { return options.env == nullptr ? *rocksdb::Env::Default() : *options.env; }
-  /// Creates files. An Env from the options need not be backed by real ones.
-  rocksdb::Env& writing_env() {
-    if (options.env != nullptr) return log_env;
-    return private_env;
-  }
   rocksdb::ColumnFamilyHandle& family(Space space) {
     return *families[static_cast<std::size_t>(space)];
   }
@@ -75,18 +70,20 @@ struct RocksDbStore::Parts {
   tl::unexpected<Error> read_failed(Error error);
 
   RocksDbOptions options;
+  RocksDbPlatform& platform = *options.platform;
   RocksDbTableEnv table_env{env()};
   RocksDbLogEnv log_env{table_env, options.log_zero_bytes};
-  RocksDbPrivateEnv private_env{log_env};
-  RocksDbSpace disk_space{env(), options.directory, options.reserve_bytes.value_or(0)};
-  /// Both are for the upkeep.
-  std::optional<RocksDbLogSpace> log_space;
-  std::optional<RocksDbSpaceEnv> space_env;
-  std::optional<RocksDbThreads> threads;
+  /// Creates files.
+  RocksDbPrivateEnv private_env{log_env, platform};
+  RocksDbSpace disk_space{platform, options};
+  RocksDbBallast ballast{platform, disk_space, options.directory};
+  RocksDbLogSpace log_space{platform, ballast, options};
+  RocksDbSpaceEnv space_env{private_env, platform, disk_space, ballast};
+  std::shared_ptr<RocksDbHealth> health = std::make_shared<RocksDbHealth>(disk_space);
+  std::optional<RocksDbVitalFiles> vital_files;
+  RocksDbThreads threads;
   RocksDbLogGaps log_gaps;
   std::unique_ptr<RocksDbMark> mark;
-  std::shared_ptr<RocksDbHealth> health =
-      std::make_shared<RocksDbHealth>(disk_space, options.has_upkeep);
   std::shared_ptr<rocksdb::Cache> block_cache;
   /// Null when nothing bounds compactions.
   std::shared_ptr<RocksDbPace> pace;
@@ -126,6 +123,7 @@ RocksDbStore::Parts::~Parts() {
 }
 
 void RocksDbStore::Parts::note_tables() {
+  if (health->failure()) return;  // a sync of the manifest may have failed
   const Result<ManifestExtent> extent = sync_manifest(env(), options.directory);
   const Status noted = extent ? mark->note_manifest(*extent) : Status(fail(extent.error()));
   if (!noted) health->note_failure(noted.error());
@@ -142,11 +140,9 @@ Status RocksDbStore::Parts::open_database() {
     return checked;
   }
   rocksdb::DBOptions setup = database_options(options);
-  setup.env = &writing_env();
-  if (log_space) {
-    setup.env = &space_env.emplace(writing_env(), disk_space, *log_space);
-    setup.listeners.push_back(space_env->listener());
-  }
+  setup.env = &vital_files.emplace(
+      space_env, RocksDbVitalFiles::Dependencies{options.directory, platform, *health, log_space});
+  setup.listeners.push_back(space_env.listener());
   setup.wal_filter = &log_gaps;
   block_cache = new_block_cache(options.block_cache_bytes);
   std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
@@ -164,9 +160,12 @@ Status RocksDbStore::Parts::open_database() {
   setup.listeners.push_back(std::make_shared<RocksDbTableListener>([this] {
     if (is_open) note_tables();
   }));
-  if (options.env == nullptr) threads.emplace();
-  const rocksdb::Status status =
-      rocksdb::DB::Open(setup, options.directory, spaces, &families, RocksDbOutPtr(db));
+  const auto open = [&] {
+    return rocksdb::DB::Open(setup, options.directory, spaces, &families, RocksDbOutPtr(db));
+  };
+  rocksdb::Status status = open();
+  if (is_passing_open_error(status)) status = open();
+  if (const auto failure = health->failure()) return fail(*failure);
   if (!status.ok()) return fail(open_error(status, options.directory));
   const std::uint64_t sequence = db->GetLatestSequenceNumber();
   if (sequence < mark->sequence_min()) {
@@ -180,15 +179,13 @@ Status RocksDbStore::Parts::open_database() {
   if (Status begun = mark->begin(sequence, *extent); !begun) return begun;
   ahead = std::make_unique<RocksDbReadAhead>(*db, family(Space::objects), empty_ranges);
   is_open = true;
-  if (log_space) {
-    upkeep.emplace(
-        RocksDbUpkeep::Needs{options, *db, families, table_env, *health, disk_space, *log_space});
-  }
+  upkeep.emplace(RocksDbUpkeep::Needs{options, platform, *db, families, table_env, *health,
+                                      disk_space, ballast, *vital_files});
   return {};
 }
 
 tl::unexpected<Error> RocksDbStore::Parts::read_failed(Error error) {
-  if (upkeep && error.code == ErrorCode::corruption) upkeep->note_corruption(error.message);
+  if (error.code == ErrorCode::corruption) upkeep->note_corruption(error.message);
   return fail(std::move(error));
 }
 
@@ -197,15 +194,16 @@ RocksDbStore::RocksDbStore(std::unique_ptr<Parts> parts) : parts_(std::move(part
 RocksDbStore::~RocksDbStore() = default;
 
 Result<std::unique_ptr<RocksDbStore>> RocksDbStore::open(RocksDbOptions options) {
-  DYNAKV_CHECK(!options.has_upkeep || options.env == nullptr);
+  // Never destroyed, because a store may still be open when the process exits.
+  static auto* const system_platform = new SystemPlatform();
+  if (options.platform == nullptr) options.platform = system_platform;
   const std::string directory = options.directory;
   rocksdb::Env* env = options.env != nullptr ? options.env : rocksdb::Env::Default();
   const rocksdb::Status created = env->CreateDirIfMissing(directory);
   if (!created.ok()) return fail(error_of(created, "cannot create " + directory));
-  fit_to_disk(options);
+  fit_to_disk(options, *options.platform);
   auto parts = std::make_unique<Parts>(std::move(options));
-  if (parts->options.has_upkeep) parts->log_space.emplace(directory);
-  auto mark = RocksDbMark::open(parts->writing_env(), directory, parts->options.boot_id);
+  auto mark = RocksDbMark::open(parts->private_env, directory, parts->options.boot_id);
   if (!mark) return fail(mark.error());
   parts->mark = std::move(*mark);
   if (Status opened = parts->open_database(); !opened) return fail(opened.error());
@@ -268,13 +266,9 @@ bool RocksDbStore::read_ahead(ReadAhead wish) {
   return parts_->ahead->add(std::move(wish), parts_->pending);
 }
 
-void RocksDbStore::note_live_bytes(const LiveBytes& live) {
-  if (parts_->upkeep) parts_->upkeep->note_live_bytes(live);
-}
+void RocksDbStore::note_live_bytes(const LiveBytes& live) { parts_->upkeep->note_live_bytes(live); }
 
-void RocksDbStore::reclaim_space() {
-  if (parts_->upkeep) parts_->upkeep->request_pass();
-}
+void RocksDbStore::reclaim_space() { parts_->upkeep->request_pass(); }
 
 std::vector<std::string> RocksDbStore::corrupt_files() const {
   return parts_->health->corrupt_tables().names();
@@ -322,11 +316,11 @@ std::size_t RocksDbStore::Parts::fetch(BytesView object_key) {
 }
 
 StoreCondition RocksDbStore::condition() const {
-  return parts_->health->condition(*parts_->db, parts_->pending_bytes);
+  return parts_->health->condition(parts_->pending_bytes);
 }
 
-bool RocksDbStore::has_spare_reserve() const {
-  return parts_->disk_space.has_spare_reserve(parts_->pending_bytes);
+SpareSpace RocksDbStore::spare_space() const {
+  return parts_->disk_space.budget().spare_space(parts_->pending_bytes);
 }
 
 bool RocksDbStore::has_pending() const { return !parts_->pending.is_empty(); }
@@ -337,14 +331,12 @@ Status RocksDbStore::write_step() {
   RocksDbHealth& health = *parts_->health;
   if (const auto failure = health.failure()) return fail(*failure);
   if (!has_pending()) return {};
-  if (health.writes_stopped()) health.try_to_recover(*parts_->db);
-  if (const auto failure = health.failure()) return fail(*failure);
   if (health.writes_stopped()) {
     return fail(ErrorCode::disk_full, "the disk is full; the write batch remains pending");
   }
   stop_counting_on_this_thread();
   rocksdb::WriteBatch& batch = parts_->batch.make(parts_->pending, parts_->families);
-  if (parts_->log_space && !parts_->log_space->allocate(batch.GetDataSize())) {
+  if (!parts_->log_space.allocate(batch.GetDataSize())) {
     parts_->disk_space.measure();
     return fail(ErrorCode::disk_full, "the disk is full; the write batch remains pending");
   }
@@ -366,7 +358,7 @@ Status RocksDbStore::write_step() {
   health.note_step(batch.GetDataSize());
   if (parts_->pace) parts_->pace->note_written(batch.GetDataSize());
   parts_->flush_large_early(objects);
-  if (parts_->upkeep) parts_->upkeep->note_written(parts_->pending);
+  parts_->upkeep->note_written(parts_->pending);
   parts_->pending.clear();
   parts_->pending_bytes = 0;
   parts_->batch.shrink();
@@ -400,11 +392,7 @@ Status RocksDbStore::sync() {
     rocksdb::WriteBatch nothing;
     status = parts_->db->Write(synced, &nothing);
   }
-  if (!status.ok()) {
-    Error error = error_of(status, "cannot sync");
-    error.code = ErrorCode::storage;  // also for want of space: pages may be clean but lost
-    return fail(health.note_failure(std::move(error)));
-  }
+  if (!status.ok()) return fail(health.note_failure(error_of(status, "cannot sync")));
   if (Status noted = parts_->mark->note_synced(sequence); !noted) {
     return fail(health.note_failure(noted.error()));
   }
@@ -423,13 +411,13 @@ std::uint64_t RocksDbStore::object_bytes() const {
 }
 
 void RocksDbStore::note_busy(Instant now, bool is_busy) {
-  if (parts_->pace) parts_->pace->note_busy(now, is_busy && !parts_->disk_space.is_nearly_full());
+  if (parts_->pace)
+    parts_->pace->note_busy(now, is_busy && !parts_->disk_space.budget().is_nearly_full());
 }
 
 std::map<std::string, std::uint64_t> RocksDbStore::gauges() const {
-  parts_->health->try_to_recover(*parts_->db);  // so that condition() is current on an idle node
-  static constexpr std::array<std::pair<const char*, const char*>, 6> kProperties{{
-      {"store_live_bytes", "rocksdb.estimate-live-data-size"},
+  parts_->health->measure_space();  // so that condition() is current on an idle node
+  static constexpr std::array<std::pair<const char*, const char*>, 5> kProperties{{
       {"store_memtable_bytes", "rocksdb.cur-size-all-mem-tables"},
       {"store_table_reader_bytes", "rocksdb.estimate-table-readers-mem"},
       {"store_records_estimate", "rocksdb.estimate-num-keys"},
@@ -442,10 +430,8 @@ std::map<std::string, std::uint64_t> RocksDbStore::gauges() const {
     if (parts_->db->GetAggregatedIntProperty(property, &value)) found[name] = value;
   }
   found["store_block_cache_bytes"] = parts_->block_cache->GetUsage();
-  found["disk_reserve_bytes"] = parts_->disk_space.reserve_bytes();
-  if (parts_->upkeep) {
-    for (const auto& [name, value] : parts_->upkeep->gauges()) found[name] = value;
-  }
+  found["disk_reserve_bytes"] = parts_->disk_space.budget().reserve_bytes();
+  for (const auto& [name, value] : parts_->upkeep->gauges()) found[name] = value;
   return found;
 }
 
@@ -456,7 +442,7 @@ Status RocksDbStore::save_copy(const std::string& directory) {
   std::uint64_t sequence = 0;
   if (status.ok()) status = checkpoint->CreateCheckpoint(directory, 0, &sequence);
   if (!status.ok()) return fail(error_of(status, "cannot copy the store to " + directory));
-  return RocksDbMark::create_for_checkpoint(parts_->writing_env(), directory, sequence);
+  return RocksDbMark::create_for_checkpoint(parts_->private_env, directory, sequence);
 }
 
 Status RocksDbStore::flush() { return parts_->flush(true); }
@@ -464,6 +450,7 @@ Status RocksDbStore::flush() { return parts_->flush(true); }
 Status RocksDbStore::begin_flush() { return parts_->flush(false); }
 
 Status RocksDbStore::Parts::flush(bool waits) {
+  if (const auto failure = health->failure()) return fail(*failure);
   rocksdb::FlushOptions how;
   how.wait = waits;
   how.allow_write_stall = !waits;

@@ -35,6 +35,8 @@ class Env;
 
 namespace dynakv {
 
+class RocksDbPlatform;
+
 struct RocksDbOptions {
   /// Created when missing (its parents are not).
   std::string directory;
@@ -66,14 +68,18 @@ struct RocksDbOptions {
   std::size_t log_zero_bytes = std::size_t{256} << 10;
 
   /// Free bytes below which the disk counts as full (I22). Nothing: the smaller of 1 GiB and 5 % of
-  /// the file system. 0: never. The upkeep raises it to what flushes and compactions need.
+  /// the file system. The upkeep raises it to what flushes and compactions need.
   std::optional<std::uint64_t> reserve_bytes;
+  /// See SpaceDemand. The WAL and the ballast are also allocated in steps of this size.
+  std::uint64_t margin_bytes = std::uint64_t{2} << 20;
 
-  /// Threads look after the disk (RocksDbUpkeep). REQUIRES: no `env`.
-  bool has_upkeep = false;
+  /// -1: all tables stay open. fit_to_disk() may set a bound.
+  int open_table_count_max = -1;
 
   /// Where files are; nullptr is the operating system. Must outlive the store. Needs RandomRWFile.
   rocksdb::Env* env = nullptr;
+  /// Likewise for time, threads and disk space.
+  RocksDbPlatform* platform = nullptr;
 };
 
 class RocksDbStore final : public DurableStore {
@@ -104,7 +110,7 @@ class RocksDbStore final : public DurableStore {
 
   /// `disk_full` ends by itself when space returns. It asks the file system only now and then.
   StoreCondition condition() const override;
-  bool has_spare_reserve() const override;
+  SpareSpace spare_space() const override;
 
   bool has_pending() const override;
   /// May wait while RocksDB slows writers down because compaction is behind.
@@ -117,7 +123,6 @@ class RocksDbStore final : public DurableStore {
   /// See RocksDbOptions::compaction_rate_max.
   void note_busy(Instant now, bool is_busy) override;
 
-  /// These three need the upkeep.
   void note_live_bytes(const LiveBytes& live) override;
   void reclaim_space() override;
   std::vector<std::string> corrupt_files() const override;

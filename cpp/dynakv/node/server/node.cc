@@ -55,7 +55,6 @@ Result<std::unique_ptr<DurableStore>> open_store(const NodeOptions& options,
   store.memtable_bytes = options.memtable_bytes;
   store.has_slot_memtable = options.has_slot_memtable;
   store.compaction_rate_max = options.compaction_rate_max;
-  store.has_upkeep = true;
   auto opened = RocksDbStore::open(std::move(store));
   if (!opened) return fail(opened.error());
   if (const Status ready = prepare_store_format(**opened, options); !ready)
@@ -117,6 +116,7 @@ Result<std::unique_ptr<Node::Parts>> Node::Parts::start(NodeOptions options) {
 
 Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
   if (const Status valid = validate(options); !valid) return fail(valid.error());
+  raise_open_file_limit();
   if (const Status able = check_threads(kNodeThreadCount); !able) return fail(able.error());
   auto parts = start_with_resources([&] { return Parts::start(std::move(options)); });
   if (!parts) return fail(parts.error());

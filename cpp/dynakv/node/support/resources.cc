@@ -1,7 +1,9 @@
 #include "dynakv/node/support/resources.h"
 
 #include <pthread.h>
+#include <sys/resource.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <string>
@@ -43,6 +45,15 @@ Status check_threads(int count) {
   changed.notify_all();
   for (std::thread& thread : threads) thread.join();
   return result;
+}
+
+void raise_open_file_limit() {
+  // Child processes inherit the limit, and some close every descriptor below it.
+  constexpr rlim_t kRaisedLimitMax = 524'288;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = std::max(limit.rlim_cur, std::min(limit.rlim_max, kRaisedLimitMax));
+  (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 Error missing_resource(const std::exception& thrown) {

@@ -23,6 +23,9 @@ void name_thread(const std::string& name);
 /// Starts as many threads at once and ends them again. Errors: overloaded.
 Status check_threads(int count);
 
+/// Raises the soft limit on open files to the hard one, for tables and connections.
+void raise_open_file_limit();
+
 /// `overloaded`, with what the system said and what to do.
 Error missing_resource(const std::exception& thrown);
 

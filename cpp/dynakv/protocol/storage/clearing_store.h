@@ -57,7 +57,7 @@ class ClearingStore final : public Store {
   Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override;
   Result<ScanResult> scan_backward(BytesView first, BytesView last, ScanLimit limit) override;
   StoreCondition condition() const override { return store_.condition(); }
-  bool has_spare_reserve() const override { return store_.has_spare_reserve(); }
+  SpareSpace spare_space() const override { return store_.spare_space(); }
   bool read_ahead(ReadAhead wish) override { return store_.read_ahead(std::move(wish)); }
   bool is_slow(BytesView object_key) override { return store_.is_slow(object_key); }
 

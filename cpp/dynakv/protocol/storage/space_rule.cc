@@ -31,9 +31,9 @@ bool adds_data(const KeyRef& key, ObjectKind kind, const Object& stored, const O
   });
 }
 
-Status check_space(const Store& store, bool is_adding, std::size_t bytes) {
-  const bool needs_space = is_adding || (bytes > kSmallWriteBytes && !store.has_spare_reserve());
-  if (!needs_space || !is_full(store)) return {};
+Status check_space(const Store& store, bool is_adding, std::size_t bytes, std::size_t small_bytes) {
+  if (!is_adding && bytes <= small_bytes) return {};
+  if (!is_full(store) || (!is_adding && bytes <= store.spare_space().bytes)) return {};
   sometimes(Sometimes::disk_full_refused);
   return fail(
       ErrorCode::disk_full,

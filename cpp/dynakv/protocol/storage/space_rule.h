@@ -3,7 +3,7 @@
 //
 // A write that adds data is refused, also if it replaces as much: the old value keeps its space
 // until a compaction. Other writes use the reserve. A large one, such as a set without one of its
-// members, is refused too once the store has no spare reserve.
+// members, is refused too if it exceeds the store's spare space.
 #pragma once
 
 #include <cstddef>
@@ -24,6 +24,7 @@ inline bool is_full(const Store& store) { return store.condition() == StoreCondi
 bool adds_data(const KeyRef& key, ObjectKind kind, const Object& stored, const Object& incoming);
 
 /// Errors: disk_full.
-Status check_space(const Store& store, bool is_adding, std::size_t bytes);
+Status check_space(const Store& store, bool is_adding, std::size_t bytes,
+                   std::size_t small_bytes = kSmallWriteBytes);
 
 }  // namespace dynakv

@@ -97,6 +97,14 @@ class ScanResult {
 /// A full disk takes no new data (protocol/storage/space_rule.h). Reads and deletes continue.
 enum class StoreCondition : std::uint8_t { healthy, disk_full, failed };
 
+/// The largest writes that a full disk still takes if they add no data.
+struct SpareSpace {
+  /// It leaves the space for the next flush and compaction.
+  std::uint64_t bytes = UINT64_MAX;
+  /// It leaves only that for the flush.
+  std::uint64_t last_resort_bytes = UINT64_MAX;
+};
+
 /// As much of a store as it takes to walk over its records.
 class Scanner {
  public:
@@ -144,8 +152,8 @@ class Store : public Scanner {
     return false;
   }
 
-  /// False once a full disk has used so much of its reserve that compactions need the rest.
-  virtual bool has_spare_reserve() const { return true; }
+  /// Matters only while the disk is full.
+  virtual SpareSpace spare_space() const { return {}; }
 
   /// Whether get() of this object would wait for the disk.
   virtual bool is_slow(BytesView object_key) {

@@ -25,6 +25,9 @@ tl::unexpected<Error> call_failed() {
 }
 
 constexpr std::size_t kEverything = std::size_t{1} << 30;
+/// The model neither flushes nor compacts, so its demand is fixed.
+constexpr SpaceDemand kModelDemand{
+    .margin_bytes = 1U << 20, .compaction_bytes = 1U << 20, .slack_bytes = std::uint64_t{1} << 40};
 
 /// Equal, but for objects in `but`.
 bool are_equal(const MemoryStore& a, const MemoryStore& b, const std::set<Bytes>& but) {
@@ -61,8 +64,23 @@ Result<std::optional<Bytes>> SimDisk::get(Space space, BytesView key) {
   return expected;
 }
 
-bool SimDisk::is_at_reserve() const {
-  return is_full_ || (capacity_ && written_.object_bytes() + written_.hint_bytes() >= *capacity_);
+SpaceBudget SimDisk::budget() const {
+  const SpaceBudget levels(0, 0, kModelDemand);
+  const std::uint64_t used = written_.object_bytes() + written_.hint_bytes();
+  const std::uint64_t free = [&] {
+    switch (fill_) {
+      case DiskFill::none:
+        break;
+      case DiskFill::to_reserve:
+        return levels.reserve_bytes() - 1;
+      case DiskFill::to_compaction:
+        return levels.floor_bytes() + kModelDemand.compaction_bytes;
+      case DiskFill::to_floor:
+        return levels.floor_bytes();
+    }
+    return levels.reserve_bytes() - 1 + (capacity_ ? *capacity_ - used : kModelDemand.slack_bytes);
+  }();
+  return {free, 0, kModelDemand};
 }
 
 // Operations that remove entries may bring others, and a strong quorum may need a full owner.
@@ -162,6 +180,18 @@ StoreCondition SimDisk::condition() const {
   return is_at_reserve() || writes_stopped_ ? StoreCondition::disk_full : StoreCondition::healthy;
 }
 
+SpareSpace SimDisk::spare_space() const {
+  return opened_ != nullptr ? opened_->spare_space() : budget().spare_space();
+}
+
+void SimDisk::advance(Instant now) {
+  if (opened_ != nullptr) store_->advance(now);
+}
+
+void SimDisk::note_live_bytes(const LiveBytes& live) {
+  if (opened_ != nullptr) opened_->note_live_bytes(live);
+}
+
 Status SimDisk::write_step() {
   if (has_failed_) return failed_before();
   if (!has_pending()) return {};
@@ -188,7 +218,7 @@ Status SimDisk::write_step() {
   unsynced_.push_back(written_.write_undoable_step());
   ++done_;
   ++written_steps_;
-  if (capacity_) set_full(is_full_);
+  if (capacity_) set_fill(fill_);
   return {};
 }
 
@@ -295,14 +325,15 @@ void SimDisk::wipe() {
   has_damaged_files_ = false;
 }
 
-void SimDisk::set_full(bool full) {
-  is_full_ = full;
-  if (store_) store_->set_full(is_at_reserve());
+void SimDisk::set_fill(DiskFill fill) {
+  fill_ = fill;
+  if (!store_) return;
+  store_->set_fill(fill == DiskFill::none && is_at_reserve() ? DiskFill::to_reserve : fill);
 }
 
 void SimDisk::set_capacity(std::optional<std::size_t> bytes) {
   capacity_ = bytes;
-  set_full(is_full_);
+  set_fill(fill_);
 }
 
 void SimDisk::limit_room(std::optional<std::size_t> bytes, NoRoom what) {
@@ -315,7 +346,7 @@ void SimDisk::limit_room(std::optional<std::size_t> bytes, NoRoom what) {
 
 void SimDisk::clear_faults() {
   capacity_.reset();
-  set_full(false);
+  set_fill(DiskFill::none);
   limit_room({});
   fail_next_sync_ = false;
 }

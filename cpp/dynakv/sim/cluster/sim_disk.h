@@ -26,6 +26,7 @@
 
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/base/random.h"
+#include "dynakv/protocol/storage/space_budget.h"
 #include "dynakv/protocol/storage/store.h"
 #include "dynakv/sim/cluster/sim_store.h"
 
@@ -85,6 +86,7 @@ class SimDisk final : public DurableStore {
   bool is_slow(BytesView object_key) override;
   std::size_t fetch(std::span<const Bytes> object_keys) override;
   StoreCondition condition() const override;
+  SpareSpace spare_space() const override;
 
   std::uint64_t object_bytes() const override { return written_.object_bytes(); }
 
@@ -92,6 +94,10 @@ class SimDisk final : public DurableStore {
   Status write_step() override;
   /// At once; the simulated node uses begin_sync() and finish_sync() to let time pass between.
   Status sync() override;
+
+  /// Call after each step: a real store looks after its disk.
+  void advance(Instant now);
+  void note_live_bytes(const LiveBytes& live) override;
 
   /// How many steps were written so far.
   std::uint64_t written_steps() const { return written_steps_; }
@@ -105,8 +111,8 @@ class SimDisk final : public DurableStore {
   void lose_power(Random& random);
   void wipe();
   void fail_next_sync() { fail_next_sync_ = true; }
-  void set_full(bool full);
-  /// The disk is full while its objects and hints reach this size. Its reserve has no limit.
+  void set_fill(DiskFill fill);
+  /// The disk is full while its objects and hints reach this size. Its reserve is never used up.
   void set_capacity(std::optional<std::size_t> bytes);
   /// This many more bytes fit on the disk; nullopt makes room again. A store that found no room
   /// does not open until then.
@@ -145,7 +151,9 @@ class SimDisk final : public DurableStore {
   const Bytes& key_beyond_capacity() const { return key_beyond_capacity_; }
 
  private:
-  bool is_at_reserve() const;
+  /// Of the model.
+  SpaceBudget budget() const;
+  bool is_at_reserve() const { return budget().is_full(); }
   void check_reserve(BytesView key, BytesView object);
   using Scanned = Result<ScanResult>;
   /// The records, or corruption if one of them is damaged.
@@ -199,7 +207,7 @@ class SimDisk final : public DurableStore {
   std::map<Bytes, std::uint64_t> met_damage_;
   CallFault* calls_ = nullptr;
   bool fail_next_sync_ = false;
-  bool is_full_ = false;
+  DiskFill fill_ = DiskFill::none;
   std::optional<std::size_t> capacity_;
   Bytes key_beyond_capacity_;
   std::optional<std::size_t> room_;

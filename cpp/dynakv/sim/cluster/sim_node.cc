@@ -187,6 +187,10 @@ void SimNode::finish_step() {
   if (const Status ended = runner_->end_step(now); !ended) {
     return world_.host_failed(index_, ended.error().message);
   }
+  if (disk_.has_store() && !disk_.has_pending()) {
+    if (const auto live = core().live_bytes()) disk_.note_live_bytes(*live);
+  }
+  disk_.advance(now.steady);
   schedule_retry(now);
   release_effects();
   if (!runner_) return;

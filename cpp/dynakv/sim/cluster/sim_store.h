@@ -19,6 +19,9 @@
 
 namespace dynakv {
 
+/// How far another program has filled a disk (protocol/storage/space_budget.h).
+enum class DiskFill : std::uint8_t { none, to_reserve, to_compaction, to_floor };
+
 /// Files as they were at some time. Only their maker looks inside.
 class SimFiles {
  public:
@@ -43,10 +46,11 @@ class SimStore {
 
   /// Called after a step or a sync: lets the store do its background work.
   virtual void rest() = 0;
+  /// Runs the store's periodic tasks that are due at this time of its process.
+  virtual void advance(Instant /*now*/) {}
   /// The next sync fails, and what it should have covered is lost.
   virtual void fail_next_sync() = 0;
-  /// Its free space is below the reserve, or far above it.
-  virtual void set_full(bool full) = 0;
+  virtual void set_fill(DiskFill fill) = 0;
   /// This many more bytes fit in the files, and further writes fail; nullopt makes room.
   virtual void limit_room(std::optional<std::size_t> bytes) = 0;
   /// Flips a bit of the object `value` on the files, or else of another, and so damages everything

@@ -1,6 +1,7 @@
 #include "dynakv/sim/faults/fault_injector.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "dynakv/protocol/storage/store_keys.h"
@@ -13,6 +14,8 @@ constexpr Duration kBackupInterval = seconds(1);
 constexpr std::size_t kBackupsKept = 24;
 /// How often a supervisor checks whether its node still runs.
 constexpr Duration kSupervisorInterval = milliseconds(250);
+
+constexpr std::array kFills{DiskFill::to_reserve, DiskFill::to_compaction, DiskFill::to_floor};
 
 /// Longer is a partition.
 constexpr Duration kSwizzleMax = seconds(5);
@@ -110,8 +113,8 @@ void FaultInjector::inject_on_node(const PlannedFault& fault) {
                      [this, node] { simulation_.set_slowness(node, 1); });
       return;
     case FaultKind::disk_full:
-      disk.set_full(true);
-      simulation_.at(simulation_.now() + fault.lasts, [&disk] { disk.set_full(false); });
+      disk.set_fill(kFills.at(static_cast<std::size_t>(fault.amount)));
+      simulation_.at(simulation_.now() + fault.lasts, [&disk] { disk.set_fill(DiskFill::none); });
       return;
     case FaultKind::no_room:
       return fill_disk(fault);

@@ -164,7 +164,9 @@ TEST_P(RocksDbShortTable, B43ACompactionFails) {
     store_->put(Space::objects, key_of(kKeys / 2), value_of(kKeys / 2));
     if (!store_->write_step() || !store_->flush()) break;
   }
-  ASSERT_TRUE(wait_until([&] { return store_->condition() == StoreCondition::failed; }));
+  ASSERT_TRUE(wait_until([&] { return store_->gauges().at("store_background_errors") > 0; }));
+  EXPECT_EQ(store_->corrupt_files().size(), 1u);
+  EXPECT_EQ(store_->condition(), StoreCondition::healthy);
   EXPECT_GT(refused(*store_, kKeys), 0);
 }
 

@@ -11,6 +11,7 @@
 
 #include "dynakv/base/random.h"
 #include "tests/cpp/adapters/rocksdb/rocksdb_testing.h"
+#include "tests/cpp/support/wait.h"
 
 namespace dynakv {
 namespace {
@@ -27,6 +28,7 @@ class RocksDbDiskFull : public testing::Test {
     }
     RocksDbOptions options = small_options(mount_point_.path() + "/data");
     options.reserve_bytes = 4 << 20;
+    options.margin_bytes = 256 << 10;
     store_ = open_or_die(options);
   }
   void TearDown() override {
@@ -59,7 +61,7 @@ class RocksDbDiskFull : public testing::Test {
     }
   }
   StoreCondition condition_after_a_while() {
-    for (int i = 0; i < 64; ++i) (void)store_->condition();
+    (void)wait_until([this] { return store_->condition() != StoreCondition::disk_full; });
     return store_->condition();
   }
 

@@ -19,18 +19,19 @@ class RocksDbFaults : public testing::Test {
   void open(std::uint64_t reserve_bytes = 0) {
     RocksDbOptions options = small_options(directory_.path());
     options.env = &env_;
+    options.platform = &platform_;
     options.reserve_bytes = reserve_bytes;
     store_ = open_or_die(options);
   }
   void put(int i) { store_->put(Space::objects, "k" + std::to_string(i), Bytes(1000, 'v')); }
   bool has(int i) { return store_->get(Space::objects, "k" + std::to_string(i))->has_value(); }
-  /// Asks as often as a busy node does in a moment.
   StoreCondition condition_after_a_while() {
-    for (int i = 0; i < 64; ++i) (void)store_->condition();
+    for (int i = 0; i < 8; ++i) platform_.tick();
     return store_->condition();
   }
 
   FaultyEnv env_;
+  SteppedPlatform platform_;
   DiskFaults& faults_ = env_.faults;
   TempDirectory directory_;
   std::unique_ptr<RocksDbStore> store_;
@@ -56,7 +57,7 @@ TEST_F(RocksDbFaults, AFailedSyncIsFinal) {
 TEST_F(RocksDbFaults, BelowTheReserveTheDiskCountsAsFull) {
   open(1 << 20);
   for (int cycle = 0; cycle < 5; ++cycle) {
-    faults_.free_bytes = 1000;
+    platform_.free_bytes = 1000;
     int step = 0;
     while (store_->condition() == StoreCondition::healthy) {
       ASSERT_LT(step, 1000);
@@ -70,7 +71,7 @@ TEST_F(RocksDbFaults, BelowTheReserveTheDiskCountsAsFull) {
     EXPECT_TRUE(store_->sync());
     EXPECT_FALSE(has(0));
     EXPECT_EQ(condition_after_a_while(), StoreCondition::disk_full);
-    faults_.free_bytes = 1 << 21;
+    platform_.free_bytes = 1 << 23;
     EXPECT_EQ(condition_after_a_while(), StoreCondition::healthy);
   }
 }
@@ -151,12 +152,14 @@ TEST_F(RocksDbFaults, ACompactionThatFailsDuringARecoveryDoesNotHangTheNext) {
     }));
   });
   while (phase != kRecovering) std::this_thread::yield();
+  platform_.tick();
   EXPECT_FALSE(write());
   phase = kRefused;
   delay.wait();
   run_among_flushes([] {}).wait();
 
   faults_.tables_are_full = false;
+  EXPECT_EQ(condition_after_a_while(), StoreCondition::healthy);
   EXPECT_TRUE(write());
   store_.reset();
 }

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/adapters/rocksdb/platform/system_platform.h"
 #include "dynakv/adapters/rocksdb/rocksdb_store.h"
 #include "tests/cpp/support/temp_directory.h"
 
@@ -30,6 +31,7 @@ inline RocksDbOptions small_options(std::string directory) {
   options.memtable_bytes = 256 << 10;
   options.block_cache_bytes = 1 << 20;
   options.reserve_bytes = 0;
+  options.margin_bytes = 64 << 10;
   return options;
 }
 
@@ -76,7 +78,6 @@ struct DiskFaults {
   std::atomic<bool> sync_fails{false};       // of the log
   std::atomic<bool> log_is_full{false};      // appends to the log
   std::atomic<bool> tables_are_full{false};  // appends to table files
-  std::atomic<std::uint64_t> free_bytes{1 << 30};
   std::atomic<int> sync_count{0};
   std::function<void()> before_compaction_writes;
 };
@@ -130,15 +131,46 @@ class FaultyEnv final : public rocksdb::EnvWrapper {
     if (status.ok()) *file = std::make_unique<FaultyFile>(std::move(inner), name, faults);
     return status;
   }
-  rocksdb::Status GetFreeSpace(const std::string&, std::uint64_t* free_bytes) override {
-    *free_bytes = faults.free_bytes;
-    return rocksdb::Status::OK();
-  }
   /// RocksDB rests a second after a failed flush.
   void SleepForMicroseconds(int) override {}
   const char* Name() const override { return "FaultyEnv"; }
 
   DiskFaults faults;
+};
+
+/// Real files, with the free space that the test sets. The upkeep runs when the test says so.
+class SteppedPlatform final : public SystemPlatform {
+ public:
+  /// Lets the upkeep's interval pass, and runs it.
+  void tick() { now_ += upkeep_(idle_).nanoseconds; }
+
+  Instant now() const override { return {now_}; }
+  std::unique_ptr<BackgroundTask> start(const char* name, Duration delay,
+                                        BackgroundTask::Work work) override {
+    if (name != std::string("dynakv upkeep")) return SystemPlatform::start(name, delay, work);
+    upkeep_ = std::move(work);
+    return std::make_unique<Idle>();
+  }
+  std::optional<Disk> disk_of(const std::string&) override { return Disk{total_bytes, free_bytes}; }
+  std::uint64_t open_file_limit() const override { return file_limit; }
+  bool occupy(const std::string& path, std::uint64_t bytes) override {
+    return SystemPlatform::occupy(path, is_at_quota ? 0 : bytes) && (bytes == 0 || !is_at_quota);
+  }
+
+  std::uint64_t total_bytes = std::uint64_t{1} << 40;
+  std::atomic<std::uint64_t> free_bytes{1 << 30};
+  std::atomic<bool> is_at_quota{false};
+  std::uint64_t file_limit = UINT64_MAX;
+
+ private:
+  struct Idle final : BackgroundTask {
+    void wake() override {}
+    bool rest(Duration) override { return true; }
+  };
+
+  std::atomic<std::int64_t> now_{0};
+  BackgroundTask::Work upkeep_;
+  Idle idle_;
 };
 
 }  // namespace dynakv

@@ -2,19 +2,20 @@
 
 #include <pthread.h>
 
+#include <chrono>
 #include <exception>
 #include <utility>
 
 namespace dynakv {
 
-BackgroundThread::BackgroundThread(const char* name, Interval delay, Task task)
-    : thread_([this, name, delay, task = std::move(task)] {
+BackgroundThread::BackgroundThread(const char* name, Duration delay, Work work)
+    : thread_([this, name, delay, work = std::move(work)] {
         (void)::pthread_setname_np(::pthread_self(), name);
-        for (Interval interval = delay; await_run(interval);) {
+        for (Duration interval = delay; await_run(interval);) {
           try {
-            interval = task(*this);
+            interval = work(*this);
           } catch (const std::exception&) {
-            interval = std::chrono::seconds(1);
+            interval = seconds(1);
           }
         }
       }) {}
@@ -36,14 +37,16 @@ void BackgroundThread::wake() {
   changed_.notify_one();
 }
 
-bool BackgroundThread::rest(Interval interval) {
+bool BackgroundThread::rest(Duration interval) {
   std::unique_lock lock(mutex_);
-  return !changed_.wait_for(lock, interval, [this] { return is_stopping_; });
+  return !changed_.wait_for(lock, std::chrono::nanoseconds(interval.nanoseconds),
+                            [this] { return is_stopping_; });
 }
 
-bool BackgroundThread::await_run(Interval interval) {
+bool BackgroundThread::await_run(Duration interval) {
   std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, interval, [this] { return is_woken_ || is_stopping_; });
+  changed_.wait_for(lock, std::chrono::nanoseconds(interval.nanoseconds),
+                    [this] { return is_woken_ || is_stopping_; });
   is_woken_ = false;
   return !is_stopping_;
 }

@@ -1,36 +1,29 @@
-// A thread that repeats one task, and rests between its runs.
+// A BackgroundTask on a thread of its own. After an exception, its work runs again a second later.
 //
 // Threads: any.
 #pragma once
 
-#include <chrono>
 #include <condition_variable>
-#include <functional>
 #include <mutex>
 #include <thread>
 
+#include "dynakv/adapters/rocksdb/platform/rocksdb_platform.h"
+
 namespace dynakv {
 
-class BackgroundThread {
+class BackgroundThread final : public BackgroundTask {
  public:
-  using Interval = std::chrono::steady_clock::duration;
-  /// Returns the time until its next run. After an exception, it runs again a second later.
-  using Task = std::function<Interval(BackgroundThread&)>;
-
-  /// The first run begins after `delay`. Throws std::system_error if no thread can be started.
-  BackgroundThread(const char* name, Interval delay, Task task);
-  /// Waits for a run that is in progress.
-  ~BackgroundThread();
+  /// See RocksDbPlatform::start().
+  BackgroundThread(const char* name, Duration delay, Work work);
+  ~BackgroundThread() override;
   BackgroundThread(const BackgroundThread&) = delete;
   BackgroundThread& operator=(const BackgroundThread&) = delete;
 
-  /// The next run begins without a rest.
-  void wake();
-  /// For the task: waits, and returns false at once if the thread is to end.
-  bool rest(Interval interval);
+  void wake() override;
+  bool rest(Duration interval) override;
 
  private:
-  bool await_run(Interval interval);
+  bool await_run(Duration interval);
 
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -1,29 +1,17 @@
 #include "dynakv/adapters/rocksdb/platform/rocksdb_private_env.h"
 
 #include <rocksdb/file_system.h>
-#include <sys/stat.h>
 
-#include <filesystem>
 #include <memory>
 #include <string>
 
 namespace dynakv {
 namespace {
 
-/// Best effort: some file systems have no permissions.
-void restrict_file(const std::string& path) {
-  struct stat file {};
-  struct stat directory {};
-  if (::stat(path.c_str(), &file) != 0 ||
-      ::stat(std::filesystem::path(path).parent_path().c_str(), &directory) != 0) {
-    return;
-  }
-  (void)::chmod(path.c_str(), file.st_mode & (S_IRWXU | (directory.st_mode & S_IRWXG)));
-}
-
 class PrivateFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  using FileSystemWrapper::FileSystemWrapper;
+  PrivateFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base, RocksDbPlatform& platform)
+      : FileSystemWrapper(base), platform_(platform) {}
 
   const char* Name() const override { return "PrivateFileSystem"; }
 
@@ -31,15 +19,19 @@ class PrivateFileSystem final : public rocksdb::FileSystemWrapper {
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status = FileSystemWrapper::NewWritableFile(path, options, file, debug);
-    if (status.ok()) restrict_file(path);
+    if (status.ok()) platform_.restrict_file(path);
     return status;
   }
+
+ private:
+  RocksDbPlatform& platform_;
 };
 
 }  // namespace
 
-RocksDbPrivateEnv::RocksDbPrivateEnv(rocksdb::Env& base) : EnvWrapper(&base) {
-  file_system_ = std::make_shared<PrivateFileSystem>(base.GetFileSystem());
+RocksDbPrivateEnv::RocksDbPrivateEnv(rocksdb::Env& base, RocksDbPlatform& platform)
+    : EnvWrapper(&base), platform_(platform) {
+  file_system_ = std::make_shared<PrivateFileSystem>(base.GetFileSystem(), platform);
   system_clock_ = base.GetSystemClock();
 }
 
@@ -47,13 +39,13 @@ rocksdb::Status RocksDbPrivateEnv::NewWritableFile(const std::string& path,
                                                    std::unique_ptr<rocksdb::WritableFile>* file,
                                                    const rocksdb::EnvOptions& options) {
   rocksdb::Status status = EnvWrapper::NewWritableFile(path, file, options);
-  if (status.ok()) restrict_file(path);
+  if (status.ok()) platform_.restrict_file(path);
   return status;
 }
 
 rocksdb::Status RocksDbPrivateEnv::LockFile(const std::string& path, rocksdb::FileLock** lock) {
   rocksdb::Status status = EnvWrapper::LockFile(path, lock);
-  if (status.ok()) restrict_file(path);
+  if (status.ok()) platform_.restrict_file(path);
   return status;
 }
 

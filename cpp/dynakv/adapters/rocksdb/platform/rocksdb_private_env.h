@@ -7,12 +7,14 @@
 
 #include <rocksdb/env.h>
 
+#include "dynakv/adapters/rocksdb/platform/rocksdb_platform.h"
+
 namespace dynakv {
 
 class RocksDbPrivateEnv final : public rocksdb::EnvWrapper {
  public:
-  /// REQUIRES: `base` works on the machine's real file system, and outlives this.
-  explicit RocksDbPrivateEnv(rocksdb::Env& base);
+  /// REQUIRES: the arguments outlive it.
+  RocksDbPrivateEnv(rocksdb::Env& base, RocksDbPlatform& platform);
 
   const char* Name() const override { return "RocksDbPrivateEnv"; }
 
@@ -20,6 +22,9 @@ class RocksDbPrivateEnv final : public rocksdb::EnvWrapper {
                                   std::unique_ptr<rocksdb::WritableFile>* file,
                                   const rocksdb::EnvOptions& options) override;
   rocksdb::Status LockFile(const std::string& path, rocksdb::FileLock** lock) override;
+
+ private:
+  RocksDbPlatform& platform_;
 };
 
 }  // namespace dynakv

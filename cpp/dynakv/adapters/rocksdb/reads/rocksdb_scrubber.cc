@@ -11,16 +11,17 @@
 #include <vector>
 
 #include "dynakv/adapters/rocksdb/rocksdb_setup.h"
+#include "dynakv/adapters/rocksdb/rocksdb_status.h"
 
 namespace dynakv {
 namespace {
 
-constexpr std::chrono::seconds kFirstScrubAfter{5};
+constexpr Duration kFirstScrubAfter = seconds(5);
 constexpr std::int64_t kScrubBytesPerSecond = 4 << 20;
 constexpr std::size_t kScrubReadBytes = 256 << 10;
 /// The rest after a cycle is this many times as long as the cycle, and at least a minute.
 constexpr int kScrubRestFactor = 9;
-constexpr std::chrono::minutes kScrubRestMin{1};
+constexpr Duration kScrubRestMin = seconds(60);
 
 /// Is called before each read with its size. False cancels the read.
 using ReadPacer = std::function<bool(std::size_t)>;
@@ -63,8 +64,7 @@ class PacedFileSystem final : public rocksdb::FileSystemWrapper {
 
 /// Other failures, such as a lack of file descriptors, say nothing about the table.
 bool is_unreadable(const rocksdb::Status& status) {
-  return status.IsCorruption() || status.IsPathNotFound() ||
-         status.ToString().find("Input/output error") != std::string::npos;
+  return status.IsCorruption() || status.IsPathNotFound() || is_media_error(status);
 }
 
 }  // namespace
@@ -77,15 +77,17 @@ std::set<std::string> live_tables_of(rocksdb::DB& db) {
   return names;
 }
 
-RocksDbScrubber::RocksDbScrubber(rocksdb::DB& db, rocksdb::Env& env, RocksDbCorruptTables& corrupt)
-    : db_(db),
+RocksDbScrubber::RocksDbScrubber(RocksDbPlatform& platform, rocksdb::DB& db, rocksdb::Env& env,
+                                 RocksDbCorruptTables& corrupt)
+    : platform_(platform),
+      db_(db),
       env_(env),
       corrupt_(corrupt),
-      thread_("dynakv scrub", kFirstScrubAfter,
-              [this](BackgroundThread& thread) { return run_cycle(thread); }) {}
+      task_(platform.start("dynakv scrub", kFirstScrubAfter,
+                           [this](BackgroundTask& task) { return run_cycle(task); })) {}
 
-BackgroundThread::Interval RocksDbScrubber::run_cycle(BackgroundThread& thread) {
-  const auto begun = std::chrono::steady_clock::now();
+Duration RocksDbScrubber::run_cycle(BackgroundTask& task) {
+  const Instant begun = platform_.now();
   const std::set<std::string> live = live_tables_of(db_);
   std::vector<std::string> names(live.begin(), live.end());
   if (names.empty()) return kFirstScrubAfter;
@@ -95,8 +97,7 @@ BackgroundThread::Interval RocksDbScrubber::run_cycle(BackgroundThread& thread) 
 
   const auto pace = [&](std::size_t bytes) {
     verified_bytes_ += bytes;
-    const BackgroundThread::Interval second = std::chrono::seconds(1);
-    return thread.rest(second * static_cast<std::int64_t>(bytes) / kScrubBytesPerSecond);
+    return task.rest(seconds(1) * static_cast<std::int64_t>(bytes) / kScrubBytesPerSecond);
   };
   const std::unique_ptr<rocksdb::Env> paced =
       rocksdb::NewCompositeEnv(std::make_shared<PacedFileSystem>(env_.GetFileSystem(), pace));
@@ -105,14 +106,13 @@ BackgroundThread::Interval RocksDbScrubber::run_cycle(BackgroundThread& thread) 
   rocksdb::ReadOptions reads = read_options();
   reads.readahead_size = kScrubReadBytes;
   for (const std::string& name : names) {
-    if (!thread.rest({})) break;
+    if (!task.rest({})) break;
     const rocksdb::Status status =
         rocksdb::VerifySstFileChecksum(options, {}, reads, db_.GetName() + "/" + name);
     if (status.ok()) corrupt_.remove(name);
     if (is_unreadable(status) && live_tables_of(db_).contains(name)) corrupt_.add(name);
   }
-  const BackgroundThread::Interval took = std::chrono::steady_clock::now() - begun;
-  return std::max<BackgroundThread::Interval>(took * kScrubRestFactor, kScrubRestMin);
+  return std::max((platform_.now() - begun) * kScrubRestFactor, kScrubRestMin);
 }
 
 }  // namespace dynakv

@@ -8,10 +8,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 
-#include "dynakv/adapters/rocksdb/platform/background_thread.h"
+#include "dynakv/adapters/rocksdb/platform/rocksdb_platform.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_corrupt_tables.h"
 
 namespace dynakv {
@@ -22,21 +23,23 @@ std::set<std::string> live_tables_of(rocksdb::DB& db);
 class RocksDbScrubber {
  public:
   /// Tables are read through `env`. REQUIRES: the arguments outlive this object.
-  RocksDbScrubber(rocksdb::DB& db, rocksdb::Env& env, RocksDbCorruptTables& corrupt);
+  RocksDbScrubber(RocksDbPlatform& platform, rocksdb::DB& db, rocksdb::Env& env,
+                  RocksDbCorruptTables& corrupt);
 
   /// Ends the rest between two cycles.
-  void hurry() { thread_.wake(); }
+  void hurry() { task_->wake(); }
   std::uint64_t verified_bytes() const { return verified_bytes_; }
 
  private:
-  BackgroundThread::Interval run_cycle(BackgroundThread& thread);
+  Duration run_cycle(BackgroundTask& task);
 
+  RocksDbPlatform& platform_;
   rocksdb::DB& db_;
   rocksdb::Env& env_;
   RocksDbCorruptTables& corrupt_;
   std::atomic<std::uint64_t> verified_bytes_{0};
   /// Last: it uses the others.
-  BackgroundThread thread_;
+  std::unique_ptr<BackgroundTask> task_;
 };
 
 }  // namespace dynakv

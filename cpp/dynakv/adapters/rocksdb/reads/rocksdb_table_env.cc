@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "dynakv/adapters/rocksdb/reads/rocksdb_system_table.h"
+#include "dynakv/adapters/rocksdb/rocksdb_status.h"
 
 namespace dynakv {
 namespace {
@@ -39,6 +40,11 @@ class TableFile final : public rocksdb::RandomAccessFileWrapper {
       }
     }
     rocksdb::Status status = file_->Read(offset, bytes, result, scratch);
+    // Once more, so that a brief fault of the device does not count as corruption.
+    if (is_media_error(status)) status = file_->Read(offset, bytes, result, scratch);
+    if (is_media_error(status)) {
+      return rocksdb::Status::Corruption(path_ + " has an unreadable block", status.ToString());
+    }
     if (!status.ok() || result->size() == bytes || offset + result->size() >= size_) return status;
     return rocksdb::Status::Corruption(path_ + " was truncated after it was opened");
   }

@@ -4,6 +4,9 @@
 // the end of the file. Where it reads ahead, it then asks for the rest of a block, and 7.8.3 as
 // Debian builds it ends the process in an assertion (FilePrefetchBuffer::CalculateOffsetAndLen). A
 // table that is short from the start does not open.
+//
+// A block that the disk or the file system cannot read is corruption, like one with a wrong
+// checksum. File systems with checksums of their own report a flipped bit that way.
 #pragma once
 
 #include <rocksdb/env.h>

@@ -7,8 +7,8 @@ namespace dynakv {
 namespace {
 
 /// Other compactions than the failed one get their turn after this time.
-constexpr std::chrono::seconds kSuspensionMax{30};
-constexpr std::chrono::seconds kSuspensionMin{2};
+constexpr Duration kSuspensionMax = seconds(30);
+constexpr Duration kSuspensionMin = seconds(2);
 constexpr int kNoLevel0Limit = 1 << 20;
 
 }  // namespace
@@ -20,8 +20,7 @@ void RocksDbCompactionSwitch::follow(rocksdb::DB& db, rocksdb::ColumnFamilyHandl
     const auto limit = [this](int usual_count) {
       return std::to_string(are_limits_lifted_ ? kNoLevel0Limit : usual_count);
     };
-    // They are in effect even if their file cannot be written. A failure to write the manifest
-    // reaches RocksDbHealth.
+    // They are in effect even if their file or the manifest cannot be written.
     db.SetOptions(&family,
                   {{"disable_auto_compactions", obstacle_ != Obstacle::none ? "true" : "false"},
                    {"level0_slowdown_writes_trigger", limit(usual.level0_slowdown_writes_trigger)},

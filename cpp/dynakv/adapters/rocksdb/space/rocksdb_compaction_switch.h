@@ -10,19 +10,16 @@
 
 #include <rocksdb/db.h>
 
-#include <chrono>
-
 #include "dynakv/adapters/rocksdb/rocksdb_health.h"
 
 namespace dynakv {
 
 class RocksDbCompactionSwitch {
  public:
-  using Clock = std::chrono::steady_clock;
   using Obstacle = CompactionObstacle;
 
   struct State {
-    Clock::time_point now;
+    Instant now;
     /// Why a compaction has failed since the last call.
     Obstacle noted = Obstacle::none;
     bool is_disk_full = false;
@@ -38,7 +35,7 @@ class RocksDbCompactionSwitch {
  private:
   Obstacle obstacle_ = Obstacle::none;
   bool are_limits_lifted_ = false;
-  Clock::time_point suspended_at_;
+  Instant suspended_at_;
 };
 
 }  // namespace dynakv

@@ -40,12 +40,13 @@ void RocksDbGarbage::note_pass_ended() {
 
 bool RocksDbGarbage::is_worth_a_pass(const Circumstances& circumstances) const {
   if (!last_) return false;
-  if (circumstances.urgent_bytes != 0 && bytes() >= circumstances.urgent_bytes) return true;
+  const std::uint64_t freed = bytes() - std::min(bytes(), circumstances.shared_bytes);
+  if (circumstances.urgent_bytes != 0 && freed >= circumstances.urgent_bytes) return true;
   const std::uint64_t percent = last_->live_bytes / 100;
   const std::uint64_t threshold =
       circumstances.is_settled ? std::max(percent * kSettledGarbagePercent, kSettledGarbageBytesMin)
                                : percent * kBusyGarbagePercent + circumstances.usual_bytes;
-  return bytes() >= threshold / (circumstances.is_short_of_space ? kShortageFactor : 1);
+  return freed >= threshold / (circumstances.is_short_of_space ? kShortageFactor : 1);
 }
 
 }  // namespace dynakv

@@ -28,6 +28,8 @@ class RocksDbGarbage {
     std::uint64_t usual_bytes = 0;
     /// Unless 0: the reserve is running out, and this amount of garbage is worth a pass.
     std::uint64_t urgent_bytes = 0;
+    /// Of the tables that snapshots share. A pass would rewrite them without freeing them.
+    std::uint64_t shared_bytes = 0;
   };
 
   /// `stored_bytes`: of all tables and memtables. Returns by how much the live bytes changed.

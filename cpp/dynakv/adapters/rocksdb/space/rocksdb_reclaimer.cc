@@ -9,15 +9,17 @@
 namespace dynakv {
 namespace {
 
-constexpr std::chrono::hours kUntilWoken{24};
+constexpr Duration kUntilWoken = seconds(86'400);
 
 rocksdb::Status flush_and_compact(rocksdb::DB& db, const RocksDbReclaimer::Families& flushed,
-                                  const RocksDbReclaimer::Families& compacted) {
+                                  const RocksDbReclaimer::Families& compacted,
+                                  std::atomic<bool>& is_cancelled) {
   // Otherwise both would wait for automatic compactions, which may lack the space.
   rocksdb::FlushOptions flush;
   flush.allow_write_stall = true;
   rocksdb::CompactRangeOptions compact;
   compact.allow_write_stall = true;
+  compact.canceled = &is_cancelled;
   compact.exclusive_manual_compaction = false;
   compact.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   rocksdb::Status status = db.Flush(flush, flushed);
@@ -27,15 +29,16 @@ rocksdb::Status flush_and_compact(rocksdb::DB& db, const RocksDbReclaimer::Famil
     const rocksdb::Status done = db.CompactRange(compact, family, nullptr, nullptr);
     if (status.ok()) status = done;
   }
-  return status;
+  return status.IsManualCompactionPaused() ? rocksdb::Status::NoSpace() : status;
 }
 
 }  // namespace
 
-RocksDbReclaimer::RocksDbReclaimer(rocksdb::DB& db, Families all)
+RocksDbReclaimer::RocksDbReclaimer(RocksDbPlatform& platform, rocksdb::DB& db, Families all)
     : db_(db),
       all_(std::move(all)),
-      thread_("dynakv reclaim", kUntilWoken, [this](BackgroundThread&) { return run(); }) {}
+      task_(platform.start("dynakv reclaim", kUntilWoken,
+                           [this](BackgroundTask&) { return run(); })) {}
 
 RocksDbReclaimer::~RocksDbReclaimer() { db_.DisableManualCompaction(); }
 
@@ -47,15 +50,16 @@ void RocksDbReclaimer::begin(Families compacted) {
   db_.GetLiveFilesMetaData(&tables);
   for (const auto& table : tables) last_old_table_ = std::max(last_old_table_, table.file_number);
   initial_bytes_ = old_bytes();
+  is_cancelled_ = false;
   is_requested_ = true;
-  thread_.wake();
+  task_->wake();
 }
 
-BackgroundThread::Interval RocksDbReclaimer::run() {
+Duration RocksDbReclaimer::run() {
   if (!is_requested_.exchange(false)) return kUntilWoken;
   rocksdb::Status status;
   try {
-    status = flush_and_compact(db_, all_, compacted_);
+    status = flush_and_compact(db_, all_, compacted_, is_cancelled_);
   } catch (const std::exception& error) {
     status = rocksdb::Status::Aborted(error.what());
   }

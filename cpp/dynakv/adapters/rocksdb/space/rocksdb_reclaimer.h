@@ -10,11 +10,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <vector>
 
-#include "dynakv/adapters/rocksdb/platform/background_thread.h"
+#include "dynakv/adapters/rocksdb/platform/rocksdb_platform.h"
 
 namespace dynakv {
 
@@ -23,12 +24,14 @@ class RocksDbReclaimer {
   using Families = std::vector<rocksdb::ColumnFamilyHandle*>;
 
   /// REQUIRES: the database and all its families outlive this object.
-  RocksDbReclaimer(rocksdb::DB& db, Families all);
+  RocksDbReclaimer(RocksDbPlatform& platform, rocksdb::DB& db, Families all);
   /// Cancels a pass.
   ~RocksDbReclaimer();
 
   /// Flushes all families, which frees the WAL, and then compacts these. REQUIRES: !is_busy().
   void begin(Families compacted);
+  /// The pass ends soon, with a lack of space as its outcome.
+  void cancel() { is_cancelled_ = true; }
   bool is_busy() const { return is_busy_; }
   /// The outcome of the pass, once, after it has ended.
   std::optional<rocksdb::Status> take_outcome();
@@ -36,7 +39,7 @@ class RocksDbReclaimer {
   std::uint64_t percent_done() const;
 
  private:
-  BackgroundThread::Interval run();
+  Duration run();
   /// Of the compacted families' tables that existed when the pass began.
   std::uint64_t old_bytes() const;
 
@@ -47,10 +50,11 @@ class RocksDbReclaimer {
   std::uint64_t last_old_table_ = 0;
   std::uint64_t initial_bytes_ = 0;
   std::atomic<bool> is_requested_{false};
+  std::atomic<bool> is_cancelled_{false};
   std::mutex mutex_;
   std::optional<rocksdb::Status> outcome_;
   /// Last: it uses the others.
-  BackgroundThread thread_;
+  std::unique_ptr<BackgroundTask> task_;
 };
 
 }  // namespace dynakv

@@ -9,22 +9,17 @@
 namespace dynakv {
 namespace {
 
-constexpr std::chrono::milliseconds kUpkeepInterval{250};
+constexpr Duration kUpkeepInterval = milliseconds(250);
 /// RocksDB stores a sequence number and a type with each record.
 constexpr std::uint64_t kRecordTrailerBytes = 8;
 /// The store is settled once less than kUnsettlingBytes have changed per tick for this long.
-constexpr std::chrono::seconds kSettledAfter{2};
+constexpr Duration kSettledAfter = seconds(2);
 constexpr std::uint64_t kUnsettlingBytes = std::uint64_t{32} << 10;
-constexpr std::chrono::seconds kFailedPassInterval{10};
-constexpr std::chrono::minutes kCorruptPassInterval{10};
+constexpr Duration kFailedPassInterval = seconds(10);
+constexpr Duration kCorruptPassInterval = seconds(600);
 /// Level 0 and the base level hold about this number of memtables under load.
 constexpr std::uint64_t kUpperLevelMemtables = 16;
-/// Beyond what a start would flush. The ballast changes in steps of this size.
-constexpr std::uint64_t kBallastStepBytes = std::uint64_t{2} << 20;
-constexpr std::uint64_t kBallastBytesMin = 2 * kBallastStepBytes;
-constexpr std::uint64_t kFillingBytes = std::uint64_t{256} << 10;
-/// The ballast also holds a compaction, up to this part of the tables.
-constexpr std::uint64_t kBallastShare = 20;
+constexpr Duration kSharedCountInterval = seconds(2);
 /// A settled store flushes a WAL of this size, if that is also this part of its tables.
 constexpr std::uint64_t kFlushedLogBytesMin = std::uint64_t{2} << 20;
 constexpr std::uint64_t kFlushedLogShare = 40;
@@ -53,14 +48,19 @@ std::uint64_t RocksDbUpkeep::Family::live_bytes_on_disk() const {
   return static_cast<std::uint64_t>(static_cast<double>(live) * ratio);
 }
 
+std::uint64_t RocksDbUpkeep::Family::growth_by_pass(std::uint64_t shared_bytes) const {
+  const std::uint64_t stored = table_bytes + unflushed_bytes;
+  return shared_bytes - std::min(shared_bytes, stored - std::min(stored, live_bytes_on_disk()));
+}
+
 RocksDbUpkeep::RocksDbUpkeep(const Needs& needs)
     : needs_(needs),
-      reclaimer_(needs.db, needs.families),
-      scrubber_(needs.db, needs.env, needs.health.corrupt_tables()) {
+      reclaimer_(needs.platform, needs.db, needs.families),
+      scrubber_(needs.platform, needs.db, needs.env, needs.health.corrupt_tables()) {
   for (std::size_t i = 0; i < families_.size(); ++i) families_[i].handle = needs.families[i];
-  changed_at_ = Clock::now();
+  changed_at_ = needs.platform.now();
   tick();
-  thread_.emplace("dynakv upkeep", kUpkeepInterval, [this](BackgroundThread&) {
+  task_ = needs.platform.start("dynakv upkeep", kUpkeepInterval, [this](BackgroundTask&) {
     tick();
     return kUpkeepInterval;
   });
@@ -98,7 +98,7 @@ void RocksDbUpkeep::note_corruption(const std::string& message) {
 
 void RocksDbUpkeep::request_pass() {
   ++request_count_;
-  thread_->wake();
+  task_->wake();
 }
 
 std::uint64_t RocksDbUpkeep::slack_bytes() const {
@@ -113,11 +113,16 @@ std::uint64_t RocksDbUpkeep::table_bytes() const {
 }
 
 void RocksDbUpkeep::tick() {
-  const Clock::time_point now = Clock::now();
+  const Instant now = needs_.platform.now();
+  if (const Status whole = needs_.vital_files.check(); !whole) {
+    needs_.health.note_failure(whole.error());
+  }
+  needs_.health.try_to_resume(needs_.db, now);
+  if (needs_.health.failure()) return;
   const std::uint64_t written_bytes = needs_.space.written_bytes();
   if (const auto outcome = reclaimer_.take_outcome()) end_pass(now, *outcome);
   // Memtables first: a flush in between then counts twice, which loses no garbage.
-  log_bytes_ = needs_.log_space.log_bytes();
+  log_bytes_ = needs_.vital_files.log_bytes();
   for (Family& family : families_) {
     family.unflushed_bytes = std::min(memtable_bytes(needs_.db, family.handle), log_bytes_);
     const std::uint64_t version =
@@ -127,9 +132,13 @@ void RocksDbUpkeep::tick() {
   RocksDbCorruptTables& corrupt = needs_.health.corrupt_tables();
   if (!corrupt.names().empty()) corrupt.keep_only(live_tables_of(needs_.db));
   follow_garbage(now);
-  follow_space(written_bytes);
+  follow_space(now, written_bytes);
   follow_compactions(now);
-  if (!reclaimer_.is_busy()) begin_pass_if_due(now);
+  if (!reclaimer_.is_busy()) {
+    begin_pass_if_due(now);
+  } else if (needs_.space.is_full() && !does_pass_fit()) {
+    reclaimer_.cancel();  // a snapshot was taken meanwhile
+  }
   publish();
 }
 
@@ -160,7 +169,7 @@ void RocksDbUpkeep::survey_tables(Family& family) const {
   }
 }
 
-void RocksDbUpkeep::follow_garbage(Clock::time_point now) {
+void RocksDbUpkeep::follow_garbage(Instant now) {
   std::unique_lock lock(mutex_);
   const Samples samples = std::exchange(samples_, {});
   lock.unlock();
@@ -175,8 +184,8 @@ void RocksDbUpkeep::follow_garbage(Clock::time_point now) {
   is_settled_ = now - changed_at_ >= kSettledAfter;
 }
 
-void RocksDbUpkeep::follow_space(std::uint64_t written_bytes) {
-  RocksDbSpace::Demand demand{.written_bytes = written_bytes, .slack_bytes = slack_bytes()};
+void RocksDbUpkeep::follow_space(Instant now, std::uint64_t written_bytes) {
+  SpaceDemand demand{.margin_bytes = needs_.options.margin_bytes, .slack_bytes = slack_bytes()};
   for (const Family& family : families_) {
     demand.unflushed_bytes += family.unflushed_bytes;
     demand.compaction_bytes =
@@ -184,29 +193,18 @@ void RocksDbUpkeep::follow_space(std::uint64_t written_bytes) {
   }
   demand.unflushed_bytes = std::min(demand.unflushed_bytes, log_bytes_);
 
-  const std::uint64_t work =
-      demand.unflushed_bytes + std::min(demand.compaction_bytes, table_bytes() / kBallastShare);
-  const std::uint64_t wanted = kBallastBytesMin + work / kBallastStepBytes * kBallastStepBytes;
-  RocksDbSpace& space = needs_.space;
-  RocksDbLogSpace& log_space = needs_.log_space;
-  const std::uint64_t ballast = log_space.ballast_bytes();
-  demand.missing_ballast_bytes = wanted - std::min(wanted, ballast);
-  space.note_demand(demand);
-  const std::uint64_t free = space.free_bytes();
-  // A program that is still filling the disk would take the ballast's space too.
-  const bool is_filling = std::exchange(last_free_bytes_, free) > free + kFillingBytes;
-  if (!space.has_spare_reserve()) {
-    if (ballast != 0 && !is_filling) log_space.resize_ballast(0);
-  } else if (wanted > ballast ? free >= space.reserve_bytes()
-                              : wanted < ballast && (is_settled_ || space.is_full())) {
-    log_space.resize_ballast(wanted);
-  }
-  if (log_space.ballast_bytes() == ballast) return;
-  demand.missing_ballast_bytes = wanted - std::min(wanted, log_space.ballast_bytes());
-  space.note_demand(demand);
+  const std::uint64_t wanted = ballast_bytes_for(demand, table_bytes());
+  const auto note_demand = [&](std::uint64_t ballast_bytes) {
+    demand.missing_ballast_bytes = wanted - std::min(wanted, ballast_bytes);
+    needs_.space.note_demand(demand, written_bytes);
+  };
+  const std::uint64_t before = needs_.ballast.bytes();
+  note_demand(before);
+  needs_.ballast.follow({now, wanted, is_settled_, needs_.health.writes_stopped()});
+  if (const std::uint64_t after = needs_.ballast.bytes(); after != before) note_demand(after);
 }
 
-void RocksDbUpkeep::follow_compactions(Clock::time_point now) {
+void RocksDbUpkeep::follow_compactions(Instant now) {
   for (Family& family : families_) {
     const CompactionObstacle noted = needs_.health.take_obstacle(family.handle->GetID());
     family.compactions.follow(needs_.db, *family.handle,
@@ -224,7 +222,7 @@ void RocksDbUpkeep::follow_compactions(Clock::time_point now) {
   }
 }
 
-void RocksDbUpkeep::end_pass(Clock::time_point now, const rocksdb::Status& outcome) {
+void RocksDbUpkeep::end_pass(Instant now, const rocksdb::Status& outcome) {
   for (Family& family : families_) {
     if (std::exchange(family.is_in_pass, false) && outcome.ok()) family.garbage.note_pass_ended();
   }
@@ -235,21 +233,25 @@ void RocksDbUpkeep::end_pass(Clock::time_point now, const rocksdb::Status& outco
   next_pass_at_ = outcome.IsCorruption() ? now + kCorruptPassInterval : now + kFailedPassInterval;
 }
 
-void RocksDbUpkeep::begin_pass_if_due(Clock::time_point now) {
+void RocksDbUpkeep::begin_pass_if_due(Instant now) {
   const std::uint64_t request_count = request_count_;
   const bool is_requested = request_count != requests_ended_;
   if (!is_requested && now < next_pass_at_) return;
   requests_begun_ = request_count;
   // A failed flush would stop all writes.
-  if (!needs_.space.can_flush()) return end_pass(now, rocksdb::Status::NoSpace());
+  if (!needs_.space.can_flush() || needs_.health.writes_stopped() ||
+      (is_requested && !does_pass_fit())) {
+    return end_pass(now, rocksdb::Status::NoSpace());
+  }
+  const SpaceBudget budget = needs_.space.budget();
   const RocksDbGarbage::Circumstances circumstances{
       .is_settled = is_settled_,
-      .is_short_of_space = needs_.space.is_nearly_full(),
+      .is_short_of_space = budget.is_nearly_full(),
       .usual_bytes = kUpperLevelMemtables * needs_.options.memtable_bytes,
-      .urgent_bytes = needs_.space.is_running_out() ? slack_bytes() / 4 : 0};
+      .urgent_bytes = budget.is_running_out() ? slack_bytes() / 4 : 0};
   RocksDbReclaimer::Families compacted;
   for (Family& family : families_) {
-    family.is_in_pass = is_requested || family.garbage.is_worth_a_pass(circumstances);
+    family.is_in_pass = is_requested || is_worth_a_pass(now, family, circumstances);
     if (!family.is_in_pass) continue;
     family.garbage.note_pass_begun();
     compacted.push_back(family.handle);
@@ -259,6 +261,40 @@ void RocksDbUpkeep::begin_pass_if_due(Clock::time_point now) {
       (needs_.space.is_full() || (is_settled_ && log_bytes_ >= table_bytes() / kFlushedLogShare));
   if (!compacted.empty()) ++pass_count_;
   if (!compacted.empty() || is_log_large) reclaimer_.begin(std::move(compacted));
+}
+
+bool RocksDbUpkeep::is_worth_a_pass(Instant now, Family& family,
+                                    RocksDbGarbage::Circumstances circumstances) {
+  if (now < family.next_count_at || !family.garbage.is_worth_a_pass(circumstances)) return false;
+  const std::uint64_t shared = count_shared_bytes(family);
+  if (shared == 0) return true;
+  family.next_count_at = now + kSharedCountInterval;
+  const double share =
+      static_cast<double>(shared) / static_cast<double>(std::max(shared, family.table_bytes));
+  circumstances.shared_bytes =
+      static_cast<std::uint64_t>(share * static_cast<double>(family.uncompressed_bytes));
+  return family.garbage.is_worth_a_pass(circumstances);
+}
+
+bool RocksDbUpkeep::does_pass_fit() const {
+  std::uint64_t growth = 0;
+  for (const Family& family : families_)
+    growth += family.growth_by_pass(count_shared_bytes(family));
+  // The small tables of a family without garbage must not block a pass on a full disk.
+  return growth <= needs_.space.budget().headroom_bytes() + needs_.options.margin_bytes;
+}
+
+std::uint64_t RocksDbUpkeep::count_shared_bytes(const Family& family) const {
+  rocksdb::ColumnFamilyMetaData tables;
+  needs_.db.GetColumnFamilyMetaData(family.handle, &tables);
+  std::uint64_t bytes = 0;
+  for (const rocksdb::LevelMetaData& level : tables.levels) {
+    for (const auto& table : level.files) {
+      const auto file = needs_.platform.file_at(table.directory + "/" + table.relative_filename);
+      if (file && file->link_count > 1) bytes += table.size;
+    }
+  }
+  return bytes;
 }
 
 void RocksDbUpkeep::publish() {

@@ -1,5 +1,6 @@
 // Looks after a store's disk, several times a second: it updates the reserve and the ballast,
-// reclaims the space of garbage, and keeps the store running when compactions cannot.
+// reclaims the space of garbage, keeps the store running when compactions cannot, resumes it when
+// space returns, and fails it when its files are gone.
 //
 // Threads: note_written() and note_live_bytes() belong to the store's; the rest to any.
 #pragma once
@@ -8,7 +9,6 @@
 
 #include <array>
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -23,7 +23,7 @@
 #include "dynakv/adapters/rocksdb/space/rocksdb_compaction_switch.h"
 #include "dynakv/adapters/rocksdb/space/rocksdb_garbage.h"
 #include "dynakv/adapters/rocksdb/space/rocksdb_reclaimer.h"
-#include "dynakv/adapters/rocksdb/wal/rocksdb_log_space.h"
+#include "dynakv/adapters/rocksdb/wal/rocksdb_vital_files.h"
 #include "dynakv/protocol/storage/pending_changes.h"
 
 namespace dynakv {
@@ -33,6 +33,7 @@ class RocksDbUpkeep {
   /// The referents outlive the upkeep.
   struct Needs {
     const RocksDbOptions& options;
+    RocksDbPlatform& platform;
     rocksdb::DB& db;
     /// In the order of Space.
     const std::vector<rocksdb::ColumnFamilyHandle*>& families;
@@ -40,7 +41,8 @@ class RocksDbUpkeep {
     rocksdb::Env& env;
     RocksDbHealth& health;
     RocksDbSpace& space;
-    RocksDbLogSpace& log_space;
+    RocksDbBallast& ballast;
+    const RocksDbVitalFiles& vital_files;
   };
   /// Throws std::system_error if no thread can be started.
   explicit RocksDbUpkeep(const Needs& needs);
@@ -55,7 +57,6 @@ class RocksDbUpkeep {
   std::map<std::string, std::uint64_t> gauges() const;
 
  private:
-  using Clock = std::chrono::steady_clock;
   using Samples = std::array<std::optional<RocksDbGarbage::Sample>, kSpaces.size()>;
 
   struct Family {
@@ -71,30 +72,38 @@ class RocksDbUpkeep {
     RocksDbGarbage garbage;
     RocksDbCompactionSwitch compactions;
     bool is_in_pass = false;
+    /// When to count again what snapshots share, after that has ruled out a pass.
+    Instant next_count_at;
 
     std::uint64_t live_bytes_on_disk() const;
+    /// By how much a pass would make the disk fuller, if snapshots share this much.
+    std::uint64_t growth_by_pass(std::uint64_t shared_bytes) const;
   };
 
   std::uint64_t slack_bytes() const;
   std::uint64_t table_bytes() const;
   void tick();
   void survey_tables(Family& family) const;
-  void follow_garbage(Clock::time_point now);
+  void follow_garbage(Instant now);
   /// `written_bytes`: RocksDbSpace::written_bytes() before the memtables were read.
-  void follow_space(std::uint64_t written_bytes);
-  void follow_compactions(Clock::time_point now);
-  void end_pass(Clock::time_point now, const rocksdb::Status& outcome);
-  void begin_pass_if_due(Clock::time_point now);
+  void follow_space(Instant now, std::uint64_t written_bytes);
+  void follow_compactions(Instant now);
+  void end_pass(Instant now, const rocksdb::Status& outcome);
+  void begin_pass_if_due(Instant now);
+  bool is_worth_a_pass(Instant now, Family& family, RocksDbGarbage::Circumstances circumstances);
+  /// Whether a pass over all families leaves the reserve free, in spite of snapshots.
+  bool does_pass_fit() const;
+  /// The bytes of the family's tables that have further links.
+  std::uint64_t count_shared_bytes(const Family& family) const;
   void publish();
 
   const Needs needs_;
   std::array<Family, kSpaces.size()> families_;
   std::uint64_t log_bytes_ = 0;
-  std::uint64_t last_free_bytes_ = 0;
   std::uint64_t written_at_last_tick_ = 0;
   bool is_settled_ = false;
-  Clock::time_point changed_at_;
-  Clock::time_point next_pass_at_;
+  Instant changed_at_;
+  Instant next_pass_at_;
   /// Requests are numbered: the last one that the present pass serves, and the last one served.
   std::uint64_t requests_begun_ = 0;
   std::uint64_t requests_ended_ = 0;
@@ -113,7 +122,7 @@ class RocksDbUpkeep {
   RocksDbReclaimer reclaimer_;
   RocksDbScrubber scrubber_;
   /// Last: it uses the others.
-  std::optional<BackgroundThread> thread_;
+  std::unique_ptr<BackgroundTask> task_;
 };
 
 }  // namespace dynakv

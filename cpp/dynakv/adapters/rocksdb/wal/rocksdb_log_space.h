@@ -1,58 +1,59 @@
 // Keeps disk space for the WAL, whatever else fills the file system.
 //
 // RocksDB cannot continue after a failed write to its WAL, so the blocks of each write are
-// allocated before it. If they cannot be, the *ballast* is given up: a file that only occupies
-// space. It is also given up at each start, when RocksDB writes the WAL's contents to a table.
+// allocated before it. If they cannot be, the ballast is given up.
 //
 // RocksDB may begin a new WAL file for any write. The *spare*, a file without a name, therefore
 // holds the write's space a second time, and releases it to the new file.
-//
-// On a file system without fallocate(), this class does nothing.
 //
 // Threads: any.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <mutex>
-#include <set>
 #include <string>
+
+#include "dynakv/adapters/rocksdb/space/rocksdb_ballast.h"
 
 namespace dynakv {
 
 class RocksDbLogSpace {
  public:
-  explicit RocksDbLogSpace(const std::string& directory);
-  ~RocksDbLogSpace();
-  RocksDbLogSpace(const RocksDbLogSpace&) = delete;
-  RocksDbLogSpace& operator=(const RocksDbLogSpace&) = delete;
+  /// REQUIRES: the arguments outlive it.
+  RocksDbLogSpace(RocksDbPlatform& platform, RocksDbBallast& ballast, const RocksDbOptions& options)
+      : platform_(platform), ballast_(ballast), options_(options) {}
 
-  /// RocksDB has created this WAL file, and writes to it from now on.
-  void note_created(const std::string& path);
-  void note_deleted(const std::string& path);
-  /// The size of all WAL files.
-  std::uint64_t log_bytes() const;
+  /// Creates the WAL file that RocksDB writes to from now on, by calling `create`.
+  template <typename Create>
+  auto begin_file(const std::string& path, Create create) {
+    const std::lock_guard lock(mutex_);
+    // The new file may need its inode too.
+    spare_ = {};
+    auto status = create();
+    if (status.ok()) take_over(path);
+    return status;
+  }
 
   /// Allocates the blocks for a write batch. False: the disk has no space for it.
   bool allocate(std::uint64_t batch_bytes);
 
-  std::uint64_t ballast_bytes() const;
-  /// Best effort.
-  void resize_ballast(std::uint64_t bytes) const;
-
  private:
   struct File {
-    /// -1 if there is none.
-    int descriptor = -1;
+    /// Null if there is none.
+    std::unique_ptr<Allocation> allocation;
     /// Behind its end, and not yet promised to a batch.
     std::uint64_t allocated_bytes = 0;
   };
 
+  void take_over(const std::string& path);
   /// Ensures that `bytes` are allocated. False: the disk has no space for them.
-  bool extend(File& file, std::uint64_t bytes, std::uint64_t ahead_bytes) const;
+  bool extend(File& file, std::uint64_t bytes, std::uint64_t ahead_bytes);
 
-  const std::string ballast_path_;
-  mutable std::mutex mutex_;
-  std::set<std::string> logs_;
+  RocksDbPlatform& platform_;
+  RocksDbBallast& ballast_;
+  const RocksDbOptions& options_;
+  std::mutex mutex_;
   /// The newest WAL file.
   File log_;
   File spare_;

@@ -10,8 +10,6 @@
 namespace dynakv {
 namespace {
 
-// Not beginning with LOG: RocksDB takes such a file for its own and deletes it.
-constexpr char kFileName[] = "DYNAKV-MARK";
 constexpr BytesView kMarkMagic = "DKVMARK1";
 constexpr std::size_t kMarkBytes = 68;
 
@@ -39,7 +37,7 @@ Status check_has_no_database(rocksdb::Env& env, const std::string& directory) {
   if (!status.ok()) return fail(error_of(status, "cannot list " + directory));
   if (std::any_of(names.begin(), names.end(), belongs_to_rocksdb)) {
     return fail(ErrorCode::corruption, directory + " contains database files, but lacks the file " +
-                                           kFileName + kRejoinRemedy);
+                                           RocksDbMark::kFileName + kRejoinRemedy);
   }
   return {};
 }

@@ -37,6 +37,9 @@ namespace dynakv {
 
 class RocksDbMark {
  public:
+  // Not beginning with LOG: RocksDB takes such a file for its own and deletes it.
+  static constexpr char kFileName[] = "DYNAKV-MARK";
+
   /// Reads the mark of `directory`, or makes one in an empty directory.
   /// Errors: corruption when it is damaged, or missing beside files of RocksDB; storage; disk_full.
   static Result<std::unique_ptr<RocksDbMark>> open(rocksdb::Env& env, const std::string& directory,
