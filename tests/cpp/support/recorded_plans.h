@@ -26,6 +26,8 @@ inline void ask_plainly(PlanLimits& limits) {
   limits.frontends_percent = 0;
   limits.small_thresholds_percent = 0;
   limits.small_disks_percent = 0;
+  limits.deep_fill_percent = 0;
+  limits.full_cluster_percent = 0;
 }
 
 /// Before 2026-11-22: the end of a partition ended all, witnesses were away by chance only, and

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -122,6 +123,17 @@ class StrongOwners {
       cluster_.advance(milliseconds(50));
     }
   }
+  void fill_disk(int owner, SpareSpace spare) {
+    store_of(owner).set_condition(StoreCondition::disk_full, spare);
+  }
+  void free_disk(int owner) { store_of(owner).set_condition(StoreCondition::healthy); }
+  /// Restarts the owner on a copy of its data in this store.
+  void move_to(int owner, const std::shared_ptr<MemoryStore>& store) {
+    crash(owner);
+    *store = store_of(owner);
+    cluster_.node(node(owner)).store = store;
+    start(owner);
+  }
   void shift_wall(Duration span) { cluster_.now.wall.milliseconds += span.milliseconds(); }
   void crash(int owner) { cluster_.crash(node(owner)); }
   void begin_stop(int owner) {
@@ -188,6 +200,10 @@ class StrongOwners {
     return is_write_acknowledged() ? get_as<WriteReply>(reply_).result : "unavailable";
   }
   bool is_write_acknowledged() const { return holds_alternative<WriteReply>(reply_); }
+  bool is_refused_for_space() const {
+    const auto* error = get_if<ErrorReply>(&reply_);
+    return error != nullptr && error->error.code == ErrorCode::disk_full && !error->in_doubt;
+  }
   /// The value, "absent" or "unavailable".
   Bytes read(int proposer, BytesView item) {
     send(proposer, GetRequest{head(proposer, item)});

@@ -479,11 +479,14 @@ inline Bytes a_loss_between_slices() {
   return owners.read(1, "a");
 }
 
-inline Bytes two_writes_under_one_ballot() {
-  StrongOwners owners(kCollection);
-  owners.write(0, "a", "old");
-  owners.write(0, "a", "1");
-  return owners.read(0, "a");
+inline Bytes a_proposer_without_space() {
+  StrongOwners owners(kSingleKey, 3, 0, {.small_head_bytes = 0, .removal_bytes_max = 0});
+  owners.write(0, {}, "old");
+  owners.fill_disk(0, {0, 0});
+  owners.write(0, {}, "");
+  const Bytes expected = owners.is_write_acknowledged() ? "absent" : "old";
+  owners.free_disk(0);
+  return owners.read(0, {}) == expected ? "as replied" : "forgotten";
 }
 
 // Owner 4 votes, forgets that, and copies from three owners before one of them votes too.
@@ -605,7 +608,7 @@ inline constexpr auto kStrongScenarios = std::to_array<StrongScenario>({
      "old_pages_are_not_fenced"},
     {"a_missed_last_delete", a_missed_last_delete, "absent", "tidying_skips_tombstones"},
     {"a_loss_between_slices", a_loss_between_slices, "1", "slices_outlive_loss"},
-    {"two_writes_under_one_ballot", two_writes_under_one_ballot, "1", "own_vote_is_deferred"},
+    {"a_proposer_without_space", a_proposer_without_space, "as replied", "own_vote_is_deferred"},
     {"a_copy_between_votes", a_copy_between_votes, "1", "copy_ends_no_ballots"},
     {"lost_disks_with_a_large_partition", lost_disks_with_a_large_partition, "1",
      "skipped_items_are_not_owed"},

@@ -320,6 +320,109 @@ def test_a_strong_database_is_emptied_on_disks_that_another_program_has_filled(
         machines.wait(lambda: not full_nodes(kv))
 
 
+def strong_database(machines):
+    """Start three nodes; return their names in the order of the database's owners."""
+    for name in FIRST:
+        machines.configure(name, FIRST, resp=machines.resp(name), resp_consistency="strong")
+    machines.start(*FIRST)
+    with machines.connect("n1") as kv, RespClient(machines.resp("n1")) as redis:
+        redis.value("SET", "small", "value")
+        return [owner.name for owner in kv.admin.where("small", bucket="db0").owners]
+
+
+def keep_full(machines, kv, names, leaving):
+    """Occupy the disks, also what their nodes give up, until all nodes know that they are full."""
+
+    def is_known():
+        for name in names:
+            occupy(machines.directory / name, leaving)
+        if any((machines.directory / name / "db/DYNAKV-BALLAST").exists() for name in names):
+            return False
+        return all(
+            {peer.name for peer in status.peers if peer.disk_full} >= set(names) - {status.name}
+            for status in kv.admin.status(timeout=30)
+        )
+
+    machines.wait(is_known)
+
+
+@pytest.mark.parametrize("leaving", [0, 5 << 20])
+def test_a_script_is_whole_although_its_proposer_fills_up_meanwhile(machines, small_disks, leaving):
+    small_disks(300, *FIRST)
+    first, second, _ = strong_database(machines)
+    script = """local start = redis.call('TIME')[1]
+        while redis.call('TIME')[1] - start < 3 do for i = 1, 10000 do end end
+        for i = 1, 200 do redis.call('RPUSH', 'entries', string.rep('e', 100)) end
+        return redis.call('INCRBY', 'total', 200)"""
+    with RespClient(machines.resp(first)) as redis:
+        for number in range(10):
+            redis.value("SET", f"k{number}", os.urandom(1_000_000))
+        occupy(machines.directory / first, leaving=80 << 20)
+        redis.send("EVAL", script, 0)
+        occupy(machines.directory / first, leaving)
+        kind, reply = redis.read()
+    (machines.directory / first / "filler").unlink()
+    with RespClient(machines.resp(first)) as redis:
+        total = redis.value("INCR", "total")
+    assert total == 201 if kind == ":" else total in (1, 201), reply
+    machines.kill(first)
+    with RespClient(machines.resp(second)) as redis:
+        assert redis.value("LLEN", "entries") == int(redis.value("GET", "total")) - 1 == total - 1
+
+
+@pytest.mark.parametrize("count", [12, 150])
+def test_a_pop_that_full_owners_cannot_store_is_refused_and_blocks_nothing(
+    machines, small_disks, count
+):
+    small_disks(400, *FIRST)
+    first, *others = strong_database(machines)
+    with machines.connect(first) as kv, RespClient(machines.resp(first)) as redis:
+        for _ in range(20):
+            redis.value("RPUSH", "jobs", *(os.urandom(100_000) for _ in range(10)))
+        keep_full(machines, kv, others, leaving=8 << 20)
+        kind, text = redis("LPOP", "jobs", count)
+        assert kind == "-"
+        assert b"remove less at a time" in text
+        assert redis.value("LLEN", "jobs") == 200
+        assert len(redis.value("LPOP", "jobs", 2)) == 2
+        assert redis.value("GET", "small") == b"value"
+        assert redis.value("DEL", "jobs") == 1
+
+
+def test_a_node_without_inodes_serves_reads_and_deletes_and_resumes(machines, mount):
+    mount("n1", "-t", "tmpfs", "-o", "size=300m,nr_inodes=500", "none")
+    machines.form("n1", n=1)
+    other = machines.directory / "n1/other"
+    other.mkdir()
+    with machines.connect("n1") as kv:
+        kv.put_many({"kept": b"v", "deleted": b"v"})
+        with suppress(OSError):
+            for number in itertools.count():
+                (other / str(number)).touch()
+        machines.wait(lambda: not takes_puts(kv))
+        kv.delete("deleted")
+        assert kv.get("kept").value == b"v"
+        shutil.rmtree(other)
+        machines.wait(lambda: takes_puts(kv))
+        assert not kv.get("deleted").exists
+
+
+def test_a_reclaim_does_not_copy_a_snapshot_until_the_disk_is_full(machines, small_disks):
+    small_disks(200, "n1")
+    machines.form("n1", n=1)
+    keys = [b"k%d" % number for number in range(2200)]
+    with machines.connect("n1") as kv:
+        for key in keys:
+            kv.put(key, value_of(key))
+        machines.run("n1", "reclaim")
+        machines.run("n1", "backup", "monday")
+        kv.delete_many(keys[::4])
+        assert "remove snapshots" in machines.run("n1", "reclaim", exit_code=1)
+        assert takes_puts(kv)
+        shutil.rmtree(machines.directory / "n1/backups/monday")
+        machines.wait(lambda: machines.store_bytes("n1") < 0.9 * len(keys) * VALUE_BYTES)
+
+
 def test_a_change_that_does_not_fit_is_announced_waits_and_can_be_given_up(machines, small_disks):
     names = (*FIRST, "n4")
     small_disks(164, *names)

@@ -370,6 +370,10 @@ struct StrongOptions {
   Duration delegate_after = milliseconds(100);
   /// The earlier values that all open snapshots may hold together.
   std::size_t snapshot_bytes_max = std::size_t{256} << 20;
+  /// An owner without spare disk space still stores a head of this size, and one of the second size
+  /// that only removes data. The latter holds the tombstones of a large batch.
+  std::size_t small_head_bytes = 4096;
+  std::size_t removal_bytes_max = 1u << 20;
 };
 
 /// Each machine's options under its name.

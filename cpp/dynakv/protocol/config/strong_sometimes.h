@@ -13,6 +13,9 @@ namespace dynakv {
   X(effects_were_adopted,     "a proposer had the effects of an earlier ballot decided")          \
   X(vote_was_deferred,        "an acceptor lacked the base of a head")                            \
   X(proposal_was_fenced,      "a proposal from before a reap round was refused")                  \
+  X(own_vote_lacked_space,    "a proposer had no disk space for its own proposal")                \
+  X(write_exceeded_spare,     "a write was refused as too large for the owners' spare space")     \
+  X(vote_took_last_resort,    "a full owner stored a large head to unblock its partition")        \
   X(request_was_delegated,    "a proposer passed a request to another owner")                     \
   X(retry_found_receipt,      "a retried write was answered from its receipt")                    \
   X(partition_copy_had_pages, "a replica caught up in several pages")                             \

@@ -38,10 +38,9 @@ struct StrongAsk {
   strong::Stamp known = 0;
   /// To accept.
   Bytes record;
-  /// The record holds values, and the owners that have disk space form a quorum. A full owner then
-  /// defers it. Otherwise it accepts, or the partition could not even be read or deleted.
+  /// The owners that have disk space form a quorum, so a full one may defer its vote.
   bool is_optional = false;
-  /// Its operations only remove data, so every owner gains space by it.
+  /// It brings no new data, or blocks its partition. A full owner stores it unless it is large.
   bool only_removes = false;
 };
 
@@ -67,7 +66,8 @@ struct StrongAnswer {
   AskVerdict verdict = AskVerdict::granted;
   /// The owner has lost nothing of the slot.
   bool is_complete = false;
-  /// Of a refusal: the owner's ballot. Of an open: the last effects that it has applied.
+  /// Of a refusal: the owner's ballot. Of an open: the last effects that it has applied. Of a
+  /// confirmation: its spare disk space (protocol/strong/vote_space.h).
   strong::Stamp stamp = 0;
   Bytes record;
 };

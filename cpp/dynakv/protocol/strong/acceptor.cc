@@ -3,16 +3,10 @@
 #include <utility>
 
 #include "dynakv/protocol/config/strong_sometimes.h"
-#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/strong/canary.h"
+#include "dynakv/protocol/strong/vote_space.h"
 
 namespace dynakv::strong {
-namespace {
-
-/// Holds the tombstones of a large batch. A larger record holds values, such as popped elements.
-constexpr std::size_t kRemovalBytesMax = 1u << 20;
-
-}  // namespace
 
 void sync_votes(Outbox& out) {
   if (!canary(StrongCanary::votes_are_not_synced)) out.sync();
@@ -28,7 +22,9 @@ StrongAnswer Voting::answer(const StrongAsk& ask) {
   if ((ask.stamp < promise.ballot || is_rival) && !canary(StrongCanary::lower_ballot_is_granted)) {
     return {.id = ask.id, .verdict = AskVerdict::refused, .stamp = promise.ballot};
   }
-  if (ask.kind == AskKind::confirm) return {ask.id};
+  if (ask.kind == AskKind::confirm) {
+    return {.id = ask.id, .stamp = encode_spare_bytes(shared_.partitions.store())};
+  }
   const KeyRef head(ask.keyspace, ask.key);
   if (head.slot() != slot || shared_.view.strong_properties_of(head.bucket) == nullptr) {
     return {ask.id, AskVerdict::deferred};
@@ -55,8 +51,7 @@ StrongAnswer Voting::accept(const StrongAsk& ask, const KeyRef& head) {
     return {ask.id, AskVerdict::fenced};
   }
   PartitionStore& partitions = shared_.partitions;
-  const bool is_removal = ask.only_removes && ask.record.size() <= kRemovalBytesMax;
-  if (!is_removal && !check_space(partitions.store(), ask.is_optional, ask.record.size())) {
+  if (!has_space_for_vote(shared_, {head, ask.record.size(), ask.only_removes, ask.is_optional})) {
     return {ask.id, AskVerdict::deferred};
   }
   needs_sync_ = true;

@@ -9,14 +9,14 @@ void AskQueue::add(const NodeId& owner, StrongAsk ask) {
   if (shared_.view.is_up(owner)) asks_[owner].push_back(std::move(ask));
 }
 
-std::optional<StrongAnswer> AskQueue::ask_self(const StrongAsk& ask) {
+StrongAnswer AskQueue::ask_self(const StrongAsk& ask) {
   Voting voting(shared_, shared_.identity.progress().run, shared_.fence.epoch());
   StrongAnswer answer = voting.answer(ask);
   if (ask.kind == AskKind::confirm) return answer;
   // Even without a write: the promise of an earlier step may not be durable either.
-  own_answers_.push_back(std::move(answer));
+  own_answers_.push_back(answer);
   must_sync_ = must_sync_ || voting.needs_sync();
-  return std::nullopt;
+  return answer;
 }
 
 void AskQueue::send(Now now, Outbox& out) {

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <optional>
 #include <vector>
 
 #include "dynakv/protocol/strong/acceptor.h"
@@ -21,8 +20,9 @@ class AskQueue {
   explicit AskQueue(const Shared& shared) : shared_(shared) {}
 
   void add(const NodeId& owner, StrongAsk ask);
-  /// The node stores its promise or vote at once. Returns the answer if it needs no sync.
-  std::optional<StrongAnswer> ask_self(const StrongAsk& ask);
+  /// The node stores its promise or vote at once. Unless the ask is to confirm, the answer
+  /// counts only when take_durable() returns it.
+  StrongAnswer ask_self(const StrongAsk& ask);
   /// Drops the asks of this step, which must not leave under another layout.
   void discard() { asks_.clear(); }
   /// Sends the step's asks. They may leave before the step is synced.

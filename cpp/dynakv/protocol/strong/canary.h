@@ -25,6 +25,7 @@ namespace dynakv::strong {
   X(other_layouts_count,        "I36: requests of another layout are granted")                    \
   X(incomplete_owner_counts,    "I36: an owner that has lost data counts in an open")             \
   X(copy_needs_one_source,      "I36: a slot is complete after the first source")                 \
+  X(own_vote_is_deferred,       "I36: a proposer proposes a head that it has not stored")         \
   X(lagging_acceptor_votes,     "I36: an acceptor votes although it lacks the head's base")       \
   X(replaced_head_is_dropped,   "I36: a head is replaced, and its decided effects are lost")      \
   X(copy_proves_last_page,      "I36: a copy proves the mark of its last page, not the lowest")   \
@@ -48,7 +49,6 @@ namespace dynakv::strong {
   X(old_pages_are_not_fenced,   "I2: a page from before a reap round is merged")                  \
   X(tidying_skips_tombstones,   "I36: a partition with tombstones loses its base")                \
   X(slices_outlive_loss,        "I36: slices go on after a record was lost")                      \
-  X(own_vote_is_deferred,       "I36: a whole proposer does not store its own head")              \
   X(copy_ends_no_ballots,       "I36: a forgotten vote still counts after the copy of its slot")  \
   X(skipped_items_are_not_owed, "I36: a slot is complete without its large partitions")           \
   X(draft_outlives_ballot,      "I36: a suspended program goes on after a record was lost")       \

@@ -5,6 +5,7 @@
 // clock. A failed read of the store reads as absent and sets failure(): the draft is then void.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -106,6 +107,10 @@ class Draft final : public Records {
   std::size_t work() const { return record_count_ + (read_bytes_ + written_bytes_) / kUnitBytes; }
   std::size_t change_count() const { return changed_.size(); }
   std::size_t written_bytes() const { return written_bytes_; }
+  /// By how much the present operation has made the effects grow, about.
+  std::size_t operation_effect_bytes() const {
+    return effect_bytes_ - std::min(effect_bytes_, start_.effect_bytes);
+  }
   /// The stamp and the record of the head to propose. Ends the draft.
   std::pair<Stamp, Bytes> finish();
   /// Frees the records of a draft that has ended, in slices.

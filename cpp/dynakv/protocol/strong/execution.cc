@@ -20,7 +20,7 @@ void Execution::run() {
   const Stamp found = draft_.found_stamp();
   Snapshots& snapshots = draft_.snapshots();
   snapshots.note_draft(draft_.partition(), ballot_, found);
-  Executor executor(draft_, uses_.runner, uses_.is_disk_full);
+  Executor executor(draft_, uses_.runner, uses_.space);
   uses_.operations.execute(executor, draft_, uses_.options);
   collect_garbage(draft_);
   // A proposal of an earlier ballot could still be adopted after a read, unless a head displaces
@@ -28,7 +28,9 @@ void Execution::run() {
   const bool needs_barrier =
       ballot_of(found) != ballot_ && !canary(StrongCanary::first_read_is_no_barrier);
   if (!draft_.failure() && (draft_.has_changes() || needs_barrier)) {
-    const bool only_removes = draft_.has_changes() && !executor.has_added_data();
+    // The barrier of a single key rewrites its value.
+    const bool rewrites_value = !draft_.has_changes() && !draft_.partition().has_items();
+    const bool only_removes = !rewrites_value && !executor.has_added_data();
     auto [stamp, record] = draft_.finish();
     proposal_ = Proposal{stamp, std::move(record), only_removes};
   }

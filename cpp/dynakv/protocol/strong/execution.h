@@ -16,7 +16,7 @@ class Execution {
     OperationQueue& operations;
     OperationRunner& runner;
     const StrongOptions& options;
-    bool is_disk_full = false;
+    Executor::Space space;
   };
   struct Proposal {
     Stamp stamp = 0;

@@ -80,6 +80,9 @@ std::optional<Body> Executor::write(const WriteRequest& request, const Turn& tur
   if (outcome && turn.may_wait && !awaited_keys_.empty()) return std::nullopt;
   if (outcome && request.is_read_only && draft_.has_operation_written())
     outcome = read_only_error();
+  if (outcome && draft_.has_operation_written()) {
+    if (const Status fits = check_size(*outcome); !fits) outcome = fail(fits.error());
+  }
   if (!outcome) {
     draft_.roll_back(0);
     const ErrorCode code = outcome.error().code;
@@ -140,13 +143,23 @@ Status Executor::check_version(const WriteRequest& request, const Value& value) 
 }
 
 Status Executor::check_space(bool adds_data) {
-  if (!adds_data || !is_disk_full_) {
+  if (!adds_data || !space_.is_full) {
     has_added_data_ = has_added_data_ || adds_data;
     return {};
   }
   return fail(ErrorCode::disk_full,
               "too many owners of the partition have nearly full disks; nothing was stored; "
               "delete data or free space on them");
+}
+
+Status Executor::check_size(const Applied& applied) const {
+  const std::size_t bytes =
+      draft_.operation_effect_bytes() + applied.reply.size() + draft_.head().receipts.bytes();
+  if (bytes <= space_.write_bytes_max) return {};
+  sometimes(StrongSometimes::write_exceeded_spare);
+  return fail(ErrorCode::disk_full,
+              "the partition's owners lack the disk space for a write of this size, including its "
+              "reply; nothing was stored; remove less at a time, or free space on them");
 }
 
 WriteOutcome Executor::put_or_delete(const WriteRequest& request, BytesView name) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -29,9 +30,16 @@ class Executor {
     bool is_cancelled = false;
   };
 
-  /// `is_disk_full`: writes that add data are refused.
-  Executor(Draft& draft, OperationRunner& runner, bool is_disk_full)
-      : draft_(draft), runner_(runner), is_disk_full_(is_disk_full) {}
+  /// What the owners' disks take.
+  struct Space {
+    /// Writes that add data are refused.
+    bool is_full = false;
+    /// So is one whose effects and receipts have more.
+    std::uint64_t write_bytes_max = UINT64_MAX;
+  };
+
+  Executor(Draft& draft, OperationRunner& runner, Space space)
+      : draft_(draft), runner_(runner), space_(space) {}
 
   /// Returns the reply to a get or write, which is valid once the draft is decided or confirmed.
   /// Nothing: the request waits, for awaited_keys() or else for the lock.
@@ -56,10 +64,12 @@ class Executor {
   Status check_version(const WriteRequest& request, const Value& value) const;
   /// Errors: disk_full.
   Status check_space(bool adds_data);
+  /// For an operation that has run. Errors: disk_full.
+  Status check_size(const Applied& applied) const;
 
   Draft& draft_;
   OperationRunner& runner_;
-  bool is_disk_full_;
+  Space space_;
   bool has_added_data_ = false;
   /// The present operation has changed the lock.
   bool has_changed_lock_ = false;

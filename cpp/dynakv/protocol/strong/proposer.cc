@@ -11,8 +11,8 @@
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
-#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/strong/canary.h"
+#include "dynakv/protocol/strong/vote_space.h"
 
 namespace dynakv::strong {
 namespace {
@@ -162,7 +162,7 @@ std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
     return 0;
   }
   if (replies_.held_bytes >= shared_.options.held_reply_bytes) return 0;
-  // Its own vote must not be deferred: the others could decide a head that it has not stored.
+  // It could not store its own vote yet.
   if (shared_.partitions.is_applying(partition.head)) return 0;
   auto current = shared_.partitions.load_head(partition.head);
   if (!current) {
@@ -185,6 +185,8 @@ std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
   const Stamp ballot = held->ballot();
   const bool is_own =
       held->is_established(partition.voters.owner_count()) && ballot_of(current->stamp) == ballot;
+  if (canary(StrongCanary::own_vote_is_deferred)) partition.decided = 0;
+  DYNAKV_CHECK(!is_own || current->stamp >= partition.decided);
   if (!is_own && partition.opened != ballot) {
     ++open_count_;
     begin_round(now, partition,
@@ -202,8 +204,8 @@ std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
     sometimes(StrongSometimes::effects_were_adopted);
     follow_clock(*current, ballot, now);
     const Stamp stamp = ++held->last_stamp;
-    begin_round(now, partition, {{}, AskKind::accept, ballot, stamp, head.effects_id},
-                encode_record(stamp, current->value, encode_head(head)), out);
+    propose(now, partition, {{}, AskKind::accept, ballot, stamp, head.effects_id, true},
+            encode_record(stamp, current->value, encode_head(head)), out);
     return 0;
   }
   return execute(now, partition, std::move(*current), *held, out);
@@ -226,12 +228,6 @@ bool Proposer::may_propose(Now now, Active& partition, Outbox& out) {
          now.steady >= partition.not_before;
 }
 
-bool Proposer::has_space_for_quorum(const Active& partition) const {
-  if (is_full(shared_.partitions.store())) return false;
-  return !shared_.view.has_full() ||
-         partition.voters.can_reach_quorum(shared_.view.without_full(), self());
-}
-
 void Proposer::refuse_unavailable(Active& partition, Outbox& out) {
   const int reachable = partition.voters.reachable_owner_count(shared_.view, self());
   const int required = partition.voters.majority();
@@ -249,6 +245,17 @@ void Proposer::refuse_unavailable(Active& partition, Outbox& out) {
 
 std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ballots::Held& held,
                               Outbox& out) {
+  Executor::Space space{.is_full = !has_space_for_quorum(shared_, partition.voters)};
+  const auto spare_bytes = std::exchange(partition.spare_bytes, std::nullopt);
+  if (space.is_full && partition.name.has_items()) {
+    if (!spare_bytes) {
+      begin_round(now, partition,
+                  {.kind = AskKind::confirm, .ballot = held.ballot(), .is_probe = true}, {}, out);
+      return 0;
+    }
+    space.write_bytes_max =
+        std::max<std::uint64_t>(*spare_bytes, shared_.options.removal_bytes_max);
+  }
   const BucketProperties* bucket = shared_.view.strong_properties_of(partition.name.keyspace);
   const bool has_keys = bucket != nullptr && bucket->is_single_partition;
   std::unique_ptr<Fiber> fiber;
@@ -258,8 +265,7 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   const Draft::Source source{shared_.partitions, snapshots_,      shared_.options.records,
                              partition.name,     held.last_stamp, has_keys,
                              fiber.get()};
-  const Execution::Dependencies uses{partition.operations, runner_, shared_.options,
-                                     !has_space_for_quorum(partition)};
+  const Execution::Dependencies uses{partition.operations, runner_, shared_.options, space};
   partition.execution =
       std::make_unique<Execution>(uses, source, std::move(current), now, std::move(fiber));
   const std::size_t work = run_slice(now, partition, out);
@@ -306,24 +312,20 @@ std::size_t Proposer::run_slice(Now now, Active& partition, Outbox& out) {
   OperationQueue& operations = partition.operations;
   partition.has_garbage = draft.head().keys.has_garbage() && !draft.failure();
   if (draft.failure()) {
-    const NodeId other = delegation_.other_proposer(now.steady, partition.described(), false);
-    if (draft.failure()->code == ErrorCode::corruption && !other.is_nil()) {
-      operations.requeue();
-      operations.delegate(now, {other, partition.head.slot()}, out);
+    if (draft.failure()->code == ErrorCode::corruption) {
+      give_way(now, partition, *draft.failure(), out);
+    } else {
+      operations.refuse_all(refused(*draft.failure()), out);
     }
-    operations.refuse_all(refused(*draft.failure()), out);
   } else if (auto& proposal = execution->proposal()) {
     ++proposal_count_;
     if (!operations.awaits_reply()) ++chores_.proposal_count;
-    operations.note_proposed();
-    begin_round(now, partition,
-                {{},
-                 AskKind::accept,
-                 ballot,
-                 proposal->stamp,
-                 draft.head().effects_id,
-                 proposal->only_removes},
-                std::move(proposal->record), out);
+    const Round round{.kind = AskKind::accept,
+                      .ballot = ballot,
+                      .proposed = proposal->stamp,
+                      .effects_id = draft.head().effects_id,
+                      .only_removes = proposal->only_removes};
+    propose(now, partition, round, std::move(proposal->record), out);
   } else if (operations.awaits_reply() && !canary(StrongCanary::read_is_not_confirmed)) {
     confirm(now, partition, ballot, out);
   } else {
@@ -343,6 +345,29 @@ void Proposer::confirm(Now now, Active& partition, Stamp ballot, Outbox& out) {
   begin_round(now, partition, round, {}, out);
 }
 
+void Proposer::propose(Now now, Active& partition, const Round& round, Bytes record, Outbox& out) {
+  bool has_space = has_space_for_vote(shared_, {partition.head, record.size(), round.only_removes});
+  if (canary(StrongCanary::own_vote_is_deferred)) has_space = true;
+  if (!has_space) {
+    sometimes(StrongSometimes::own_vote_lacked_space);
+    partition.has_garbage = false;
+    return give_way(
+        now, partition,
+        {ErrorCode::disk_full,
+         "the disk of the partition's proposer is full; delete data or free space on it"},
+        out);
+  }
+  partition.operations.note_proposed();
+  begin_round(now, partition, round, std::move(record), out);
+}
+
+void Proposer::give_way(Now now, Active& partition, const Error& error, Outbox& out) {
+  const NodeId other = delegation_.other_proposer(now.steady, partition.described(), false);
+  partition.operations.requeue();
+  if (!other.is_nil()) partition.operations.delegate(now, {other, partition.head.slot()}, out);
+  partition.operations.refuse_all(refused(error), out);
+}
+
 void Proposer::begin_round(Now now, Active& partition, Round round, Bytes record, Outbox& out) {
   DYNAKV_CHECK(!partition.round);
   round.id = ids_.next(shared_.identity.progress());
@@ -351,27 +376,42 @@ void Proposer::begin_round(Now now, Active& partition, Round round, Bytes record
   partition.round = round;
   partition.voters.begin_round();
   rounds_.emplace_hint(rounds_.end(), round.id, &partition);
-  // The base of the next head announces them.
-  if (round.kind == AskKind::accept) partition.unannounced = 0;
-  ask(now, partition, std::move(record), out);
+  StrongAsk ask = ask_of(partition, std::move(record));
+  if (round.kind == AskKind::accept) {
+    const StrongAnswer own = asks_.ask_self(ask);
+    bool is_stored = own.verdict == AskVerdict::granted;
+    if (canary(StrongCanary::own_vote_is_deferred)) is_stored = true;
+    if (!is_stored) {
+      abandon_round(partition, own.stamp);
+      return back_off(now, partition);
+    }
+    // The base of this head announces them.
+    partition.unannounced = 0;
+  }
+  send_ask(now, partition, std::move(ask), out);
 }
 
-void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
-  Round& round = *partition.round;
-  round.resend_at = now.steady + (round.asked == Voters::kAll ? round.resend_after : kWidenAfter);
+StrongAsk Proposer::ask_of(const Active& partition, Bytes record) {
+  const Round& round = *partition.round;
   StrongAsk ask{.id = round.id,
                 .kind = round.kind,
                 .slot = to_number(partition.head.slot()),
                 .stamp = round.ballot,
                 .known = round.proposed,
-                .record = std::move(record)};
+                .record = std::move(record),
+                .only_removes = round.only_removes};
   if (round.kind != AskKind::confirm) {
     ask.keyspace = partition.name.keyspace;
     ask.key = partition.name.key;
   }
-  ask.is_optional =
-      round.kind == AskKind::accept && !round.only_removes && has_space_for_quorum(partition);
-  ask.only_removes = round.only_removes;
+  return ask;
+}
+
+void Proposer::send_ask(Now now, Active& partition, StrongAsk ask, Outbox& out) {
+  Round& round = *partition.round;
+  round.resend_at = now.steady + (round.asked == Voters::kAll ? round.resend_after : kWidenAfter);
+  const bool is_accept = round.kind == AskKind::accept;
+  ask.is_optional = is_accept && has_space_for_quorum(shared_, partition.voters);
   bool asks_self = false;
   for (const Voters::Voter& voter : partition.voters.all()) {
     if (voter.is_complete) continue;
@@ -379,12 +419,9 @@ void Proposer::ask(Now now, Active& partition, Bytes record, Outbox& out) {
     if (voter.node != self() && partition.voters.contains(round.asked, voter))
       asks_.add(voter.node, ask);
   }
-  if (!asks_self || (canary(StrongCanary::own_vote_is_deferred) && round.effects_id != 0 &&
-                     partition.opened == 0)) {
-    return;
-  }
-  ask.is_optional = false;
-  if (const auto answer = asks_.ask_self(ask)) handle_answer(now, self(), *answer, out);
+  if (!asks_self || is_accept) return;
+  const StrongAnswer own = asks_.ask_self(ask);
+  if (ask.kind == AskKind::confirm) handle_answer(now, self(), own, out);
 }
 
 void Proposer::resend(Now now, Active& partition, Outbox& out) {
@@ -395,11 +432,13 @@ void Proposer::resend(Now now, Active& partition, Outbox& out) {
   } else if (!canary(StrongCanary::late_owner_is_awaited)) {
     round.asked = Voters::kAll;
   }
-  if (round.kind != AskKind::accept) return ask(now, partition, {}, out);
+  if (round.kind != AskKind::accept) return send_ask(now, partition, ask_of(partition, {}), out);
+  // Its own requests have timed out, and it only blocks the others. It is now like an adopted one.
+  if (round.effects_id != 0 && !partition.operations.awaits_reply()) round.only_removes = true;
   auto record = shared_.partitions.load(partition.head);
   const Stamp stored = record ? decode_stamp(*record).value_or(0) : 0;
   if (stored != round.proposed) return abandon_round(partition, stored);
-  ask(now, partition, std::move(*record), out);
+  send_ask(now, partition, ask_of(partition, std::move(*record)), out);
 }
 
 void Proposer::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
@@ -445,6 +484,8 @@ void Proposer::handle_answer(Now now, const NodeId& from, const StrongAnswer& an
     if (!answer.record.empty() && !partitions.merge(partition.head, answer.record)) return;
     if (answer.stamp != 0 && !partitions.learn(partition.head, answer.stamp)) return;
   }
+  if (round.is_probe)
+    round.spare_bytes = std::min(round.spare_bytes, decode_spare_bytes(answer.stamp));
   partition.voters.grant(from, !is_open || answer.is_complete);
   if (partition.voters.has_quorum()) return finish_round(now, partition, out);
   if (is_open && partition.voters.lacks_complete_owners(shared_.view, self())) {
@@ -462,6 +503,11 @@ void Proposer::finish_round(Now now, Active& partition, Outbox& out) {
     partition.opened = round.ballot;
     return ballots_.establish(partition.head.slot(), round.ballot, partition.voters.owner_count());
   }
+  if (round.is_probe) {
+    partition.spare_bytes = round.spare_bytes;
+    return;
+  }
+  if (round.kind == AskKind::accept) partition.decided = round.proposed;
   chores_.note_own_round(partition.head.slot());
   if (round.kind == AskKind::confirm)
     ballots_.last_quorum(partition.head.slot()) = partition.voters.granted();

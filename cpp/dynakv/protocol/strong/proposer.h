@@ -11,6 +11,8 @@
 // Invariant 1: a head of the present ballot is decided unless its accept is in progress. So giving
 // up an accept gives up the ballot. Invariant 2: each request gets one reply, or is delegated.
 // Invariant 3: an error says `in_doubt` if the request was part of any accept.
+// Invariant 4: a head is stored here before another owner is asked to accept it. The others could
+// otherwise decide it, and the next operation would run on the head before it.
 #pragma once
 
 #include <cstdint>
@@ -81,6 +83,9 @@ class Proposer final : public Machine {
     Stamp effects_id = 0;
     /// See StrongAsk.
     bool only_removes = false;
+    /// A confirm that precedes an execution, to learn the least spare space in a quorum.
+    bool is_probe = false;
+    std::uint64_t spare_bytes = UINT64_MAX;
     Voters::Subset asked = Voters::kAll;
     Instant resend_at;
     Duration resend_after;
@@ -100,6 +105,10 @@ class Proposer final : public Machine {
     std::optional<Round> round;
     /// The ballot under which an open has ended.
     Stamp opened = 0;
+    /// The last head that an accept has decided.
+    Stamp decided = 0;
+    /// From a probe, for the next execution.
+    std::optional<std::uint64_t> spare_bytes;
     /// Effects that the other owners do not know to be decided.
     Stamp unannounced = 0;
     Instant announce_at;
@@ -126,9 +135,14 @@ class Proposer final : public Machine {
   /// Its operations return to the queue.
   void discard_execution(Active& partition);
   Ballots::Held* take_ballot(const Active& partition);
+  /// Begins an accept, if this node has the disk space for its own vote.
+  void propose(Now now, Active& partition, const Round& round, Bytes record, Outbox& out);
+  /// Delegates the operations if it can, and refuses the rest.
+  void give_way(Now now, Active& partition, const Error& error, Outbox& out);
   void begin_round(Now now, Active& partition, Round round, Bytes record, Outbox& out);
+  static StrongAsk ask_of(const Active& partition, Bytes record);
   /// Asks the owners that have not granted the round.
-  void ask(Now now, Active& partition, Bytes record, Outbox& out);
+  void send_ask(Now now, Active& partition, StrongAsk ask, Outbox& out);
   /// Asks only the owners that formed the last quorum, and the others if those are late.
   void confirm(Now now, Active& partition, Stamp ballot, Outbox& out);
   void resend(Now now, Active& partition, Outbox& out);
@@ -140,8 +154,6 @@ class Proposer final : public Machine {
   void abandon_round(Active& partition, Stamp rival);
   void back_off(Now now, Active& partition);
   void announce(const PartitionName& name, Stamp decided);
-  /// This node has disk space, and so have enough reachable owners.
-  bool has_space_for_quorum(const Active& partition) const;
   void refuse_unavailable(Active& partition, Outbox& out);
   void follow_losses();
   void tick(Now now, Outbox& out);

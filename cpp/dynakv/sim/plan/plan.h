@@ -65,7 +65,8 @@ enum class FaultKind : std::uint8_t {
   split,         // the nodes in the bits of `amount` are cut off from the others for `lasts`
   clog,          // what `a` sends to `b` waits for `lasts`
   reset,         // the connections between `a` and `b` break
-  disk_full,     // for `lasts`
+  disk_full,     // for `lasts`; `amount` 0: to its reserve, 1: to the space for a compaction, 2: to
+                 // that for a flush
   sync_failure,  // the next sync fails: the node ends, started again after `lasts`
   clock_offset,  // the calendar clock of `a` is `amount` ms off from now on
   clone,         // stopped, copied to another place, started there (`amount`: CloneSource)
@@ -245,6 +246,10 @@ struct PlanLimits {
   std::uint32_t single_kind_percent = 11;
   /// Of the plans with faults: how many have disks full to the last byte. 0: as recorded seeds.
   std::uint32_t no_room_percent = 15;
+  /// Of the disks that another program fills: how many beyond their spare space.
+  std::uint32_t deep_fill_percent = 67;
+  /// Of the plans with faults: in how many the disks of all nodes are full at the same time.
+  std::uint32_t full_cluster_percent = 5;
   /// Of all plans without older releases: in how many the nodes' own writes can fill their disks.
   std::uint32_t small_disks_percent = 12;
   /// Of the wipes and the backups that are put back: how many while another node, which may have

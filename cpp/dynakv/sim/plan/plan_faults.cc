@@ -156,6 +156,32 @@ void draw_full_disks(Plan& plan, const PlanLimits& limits, Random random) {
   finish_faults(plan);
 }
 
+/// All disks fill up within moments of each other, so that a quorum needs full owners. Half of the
+/// time only one loses its spare space, so that the others can decide what it cannot store.
+void draw_full_clusters(Plan& plan, const PlanLimits& limits, Random random) {
+  if (plan.faults.empty() || !random.chance(limits.full_cluster_percent, 100)) return;
+  for (std::int64_t i = random.between(1, 2); i > 0; --i) {
+    PlannedFault first = draw_fault(plan, FaultKind::disk_full, random);
+    first.lasts = milliseconds(random.between(2000, 12'000));
+    const bool is_one_fuller = random.chance(1, 2);
+    for (int node = 0; node < plan.simulation.node_count; ++node) {
+      PlannedFault& fault = plan.faults.emplace_back(first);
+      fault.a = node;
+      fault.at = fault.at + milliseconds(random.between(0, 300));
+      fault.amount = random.between(node == first.a ? 1 : 0, 2);
+      if (is_one_fuller && node != first.a) fault.amount = 0;
+    }
+  }
+  finish_faults(plan);
+}
+
+void draw_fill_depths(Plan& plan, const PlanLimits& limits, Random random) {
+  for (PlannedFault& fault : plan.faults) {
+    if (fault.kind != FaultKind::disk_full) continue;
+    if (random.chance(limits.deep_fill_percent, 100)) fault.amount = random.between(1, 2);
+  }
+}
+
 /// From a stream of their own too: a node is wiped again before all others have heard that it came
 /// back from the first time.
 void draw_second_wipes(Plan& plan, const PlanLimits& limits, Random random) {
@@ -330,6 +356,8 @@ void draw_all_faults(Plan& plan, const PlanLimits& limits, const Random& random)
   draw_clones(plan, random.stream("clones"));
   draw_strange_faults(plan, random.stream("strange faults"));
   draw_full_disks(plan, limits, random.stream("full disks"));
+  draw_fill_depths(plan, limits, random.stream("fill depths"));
+  draw_full_clusters(plan, limits, random.stream("full clusters"));
   draw_second_wipes(plan, limits, random.stream("second wipes"));
   draw_absent_witnesses(plan, limits, random.stream("absent witnesses"));
   draw_hasty_stops(plan, limits, random.stream("hasty stops"));

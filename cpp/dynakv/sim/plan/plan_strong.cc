@@ -5,6 +5,11 @@
 #include "dynakv/protocol/messages/strong_messages.h"
 
 namespace dynakv {
+namespace {
+
+constexpr std::uint64_t kSmallHeadBytesMax = 120;
+
+}  // namespace
 
 PlanLimits strong_plan_limits() {
   PlanLimits limits;
@@ -19,6 +24,7 @@ PlanLimits strong_plan_limits() {
   limits.typed_percent = limits.frontends_percent = 0;
   limits.resizes_percent = limits.watchers_percent = 30;
   limits.small_thresholds_percent = 67;
+  limits.full_cluster_percent = 20;
   limits.strong_percent = 100;
   limits.is_strong_only = true;
   return limits;
@@ -43,6 +49,11 @@ void draw_strong_buckets(Plan& plan, const PlanLimits& limits, Random random) {
   if (random.chance(2, 3)) options.page_record_count = 1 + random.below(4);
   if (random.chance(1, 4)) options.batch_size_max = 1 + random.below(3);
   if (random.chance(1, 4)) options.delegate_after = milliseconds(random.between(0, 2000));
+  // The heads of this workload are small, and must still exceed what a full disk always takes.
+  if (Random heads = random.stream("heads"); heads.chance(2, 3)) {
+    options.small_head_bytes = heads.below(kSmallHeadBytesMax);
+    options.removal_bytes_max = heads.below(kSmallHeadBytesMax);
+  }
 }
 
 }  // namespace dynakv

@@ -23,7 +23,7 @@ TEST(OperationQueue, HasNoWorkForAWrittenKeyWhoseWaitersWereRefused) {
     auto& draft = dynamic_cast<Draft&>(keys.records());
     const AlwaysWaiting interpreter;
     OperationRunner runner(&interpreter, 100);
-    Executor executor(draft, runner, false);
+    Executor executor(draft, runner, {});
     Chores chores;
     Replies replies{chores};
     OperationQueue queue(replies);
