@@ -237,6 +237,8 @@ void bind_node(py::module_& module) {
       .def_property_readonly("failure", &failure_of)
       .def_property_readonly("former_cluster",
                              [](const NodeHandle& h) { return h.node->former_cluster(); })
+      .def_property_readonly("is_discardable",
+                             [](const NodeHandle& h) { return h.node->is_discardable(); })
       .def("bootstrap", &bootstrap, py::arg("members"), py::arg("defaults"), py::arg("buckets"))
       .def("wait_ready", &wait_ready, py::arg("timeout"), py::arg("peers"))
       .def("stop", &stop, py::arg("timeout"))

@@ -8,13 +8,11 @@ restarted to rejoin, unless that would discard writes.
 from __future__ import annotations
 
 import json
-import os
 import shutil
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dynakv import _core
 from dynakv._common.exceptions import ConfigError, StorageError
 from dynakv._server.shards import machine_of
 
@@ -63,7 +61,7 @@ def rejoin_former_cluster(nodes: Sequence[Node]) -> bool:
         node.stop()
     own = {node.address for node in affected}
     contacts = [address for address in contacts if address not in own]
-    has_writes = any(map(_has_writes, affected))
+    has_writes = not all(node._known().is_discardable for node in affected)
     if has_writes or not yielded.config.rejoin:
         error = ConfigError(_remedy(yielded, contacts[0], has_writes=has_writes))
         for node in affected:
@@ -105,21 +103,6 @@ def _cluster_of(node: Node) -> str | None:
 
 def _is_on_disk(node: Node) -> bool:
     return node.config.storage != "memory"
-
-
-def _has_writes(node: Node) -> bool:
-    """Whether a stopped node may have acknowledged a write, or a change of buckets or users."""
-    layout, counters = node.layout, node.metrics()
-    if layout is None:
-        return False
-    # The first counter includes refused writes, and the second some reads.
-    has_acknowledged = counters["writes"] and counters["node.write_replies"]
-    if layout.version > 1 or has_acknowledged or counters["replica_puts"]:
-        return True
-    if not _is_on_disk(node):
-        return False
-    stored = _core.StoredCopies(os.fsencode(node.config.data_dir), 0)
-    return bool(stored.next(1) or stored.hint_owners())
 
 
 def _remedy(node: Node, contact: str, *, has_writes: bool) -> str:

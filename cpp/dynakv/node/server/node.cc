@@ -221,6 +221,8 @@ std::vector<std::string> Node::former_cluster() const {
   return parts_->loop.board().read().former_cluster;
 }
 
+bool Node::is_discardable() const { return parts_->loop.board().read().is_discardable; }
+
 NodeSettings Node::settings() const { return reported_settings(parts_->options); }
 
 NodeStatus Node::status() const {

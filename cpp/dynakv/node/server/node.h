@@ -92,6 +92,8 @@ class Node {
   /// If the node has stopped because it formed a second cluster after a disk loss: the addresses of
   /// the first cluster's other members. Otherwise empty.
   std::vector<std::string> former_cluster() const;
+  /// The node has ended, and deleting its store would lose nothing that it has acknowledged.
+  bool is_discardable() const;
   NodeSettings settings() const;
 
   /// As of now, or as of its end.

@@ -36,6 +36,7 @@ struct NodeBoard {
   /// Filled in at the end.
   NodeStatus last_status;
   Bytes last_layout;
+  bool is_discardable = false;
 };
 
 class SharedBoard {

@@ -9,6 +9,7 @@
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/base/spare_blocks.h"
+#include "dynakv/node/disk/discardable_store.h"
 #include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/net/reported_settings.h"
 #include "dynakv/node/observe/activity_report.h"
@@ -547,6 +548,7 @@ void NodeLoop::close(const Status& end_status) {
   Bytes layout = encoded_layout();
   const bool failed = !end_status && end_.load() == End::none;
   const bool has_yielded = finder_->failure().has_value();
+  const bool may_discard = is_discardable(core(), *store_, write_replies_ != 0);
   if (has_yielded) {
     log_.write(LogLevel::warning, "stopping, because this node is a member of another cluster");
   } else if (failed) {
@@ -567,6 +569,7 @@ void NodeLoop::close(const Status& end_status) {
     if (failed) board.failure = end_status.error();
     board.last_status = std::move(last);
     board.last_layout = std::move(layout);
+    board.is_discardable = may_discard;
   });
   runner_->abandon(closed);
   mailbox_.close();

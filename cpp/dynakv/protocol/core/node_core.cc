@@ -551,6 +551,10 @@ Counters NodeCore::Parts::counters() const {
 
 std::map<std::string, std::uint64_t> NodeCore::counters() const { return parts_->counters(); }
 
+bool NodeCore::has_admitted_write() const { return parts_->admission.write_count() != 0; }
+
+bool NodeCore::has_replicated_write() const { return parts_->replica.put_count() != 0; }
+
 std::optional<LiveBytes> NodeCore::live_bytes() const {
   const auto objects = parts_->objects.census().live_records();
   if (!objects || parts_->store.has_scheduled()) return std::nullopt;

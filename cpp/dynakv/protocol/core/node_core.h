@@ -163,6 +163,10 @@ class NodeCore {
   bool is_outdated() const;
   /// Names and values of the node's counters, in the order of their names.
   std::map<std::string, std::uint64_t> counters() const;
+  /// Since the start: whether the node has begun to coordinate a write, and whether it has stored
+  /// one for another coordinator.
+  bool has_admitted_write() const;
+  bool has_replicated_write() const;
   /// Nothing while many objects are uncounted, or cleared ones await their erasure.
   std::optional<LiveBytes> live_bytes() const;
   /// See top_buckets() in protocol/requests/bucket_statistics.h.

@@ -91,6 +91,7 @@ class Admission final : public Machine {
 
   void handle_peer_up(Now now, const Hello& hello, Outbox& out) override;
   void add_to(Counters& counters) const override;
+  std::uint64_t write_count() const { return write_count_; }
 
  private:
   /// Errors: why the request is refused; `admitted` means nothing then.

@@ -39,6 +39,7 @@ class Replica final : public Machine {
   MachineInputs inputs() const override;
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void add_to(Counters& counters) const override;
+  std::uint64_t put_count() const { return put_count_; }
 
   void handle_message(Now now, const Origin& from, const ReplicaGet& get, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaMultiGet& get, Outbox& out);
