@@ -254,8 +254,8 @@ void Identity::note_superseded() {
 
 void Identity::note_left() {
   failure_ = Error{ErrorCode::closed,
-                   "this node has left the cluster and handed over its data; to join again, start "
-                   "it with an empty directory"};
+                   "this node has left the cluster; to join again, start it without the folder db "
+                   "of its data directory"};
 }
 
 void Identity::note_outdated() {

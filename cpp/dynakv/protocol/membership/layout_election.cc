@@ -162,7 +162,7 @@ Status LayoutElection::check_wish(const Layout& next) const {
     if (!has_left(member.id)) continue;
     return fail(ErrorCode::invalid_argument,
                 "'" + printable(member.name) +
-                    "' has left the cluster; to join again, start it with an empty directory");
+                    "' has left the cluster; to join again, start it without its folder db");
   }
   for (const NodeId& dead : missing_members(view_.layout(), next)) {
     if (dead != identity_.id() && !view_.is_usable(dead)) continue;

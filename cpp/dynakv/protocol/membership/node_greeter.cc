@@ -80,7 +80,7 @@ Status NodeGreeter::check_life(const Hello& hello) const {
     return fail(
         ErrorCode::auth,
         "'" + printable(hello.name) +
-            "' was removed from this cluster; to join again, start it with an empty directory");
+            "' was removed from this cluster; to join again, start it without its folder db");
   }
   if (known->directory.is_nil() || hello.directory.is_nil() ||
       known->directory == hello.directory) {
