@@ -1,7 +1,7 @@
-"""Which flow of control a request belongs to: a thread, a task, or an explicit session.
+"""Which flow of control a request belongs to: a thread, greenlet or task, or a session.
 
 The client in C++ remembers per flow what it saw of each key (protocol/client/).
-A flow's memory ends with its thread or task.
+A flow's memory ends with its thread, greenlet or task.
 
 One person's code is one flow, whatever runs it, or two puts in a row would become siblings:
 
@@ -12,7 +12,8 @@ One person's code is one flow, whatever runs it, or two puts in a row would beco
 - So does the task of a prompt. Jupyter's kernel makes a task of each cell, and the prompts of
   IPython and ``python -m asyncio`` one of each input that awaits.
 
-A task that runs a coroutine of the user's is a flow of its own.
+A task that runs a coroutine of the user's is a flow of its own. So is each greenlet, except for the
+main greenlet of a thread, which counts as the thread.
 """
 
 from __future__ import annotations
@@ -21,11 +22,12 @@ import asyncio
 import functools
 import inspect
 import sys
-import threading
 import weakref
 from collections.abc import Callable, Coroutine
 from types import FunctionType
 from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeVar, cast
+
+from dynakv._data.greenlets import GreenletKey, current_greenlet_key, native_thread_local, runs_task
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -74,37 +76,42 @@ class Flow:
         self._forget(self.number)
 
 
-class _PerThread(threading.local):
-    flow: Flow | None = None
-
-
 class ImplicitFlows:
-    """The flow of the running task, or of the thread when none is running, or a prompt's."""
+    """The flows of a client's threads, greenlets and tasks."""
 
     def __init__(self, new_flow: Callable[[], Flow]) -> None:
         self._new_flow = new_flow
-        self._of_thread = _PerThread()
+        self._of_thread = native_thread_local()
+        self._of_greenlet: weakref.WeakKeyDictionary[GreenletKey, Flow] = (
+            weakref.WeakKeyDictionary()
+        )
         self._of_task: weakref.WeakKeyDictionary[asyncio.Task[object], Flow] = (
             weakref.WeakKeyDictionary()
         )
 
     def current(self) -> Flow:
         """Return the current flow."""
-        if _running_loop() is not None:
-            task = asyncio.current_task()
-            if task is not None:
-                flow = self._of_task.get(task)
-                if flow is None:
-                    is_thread = _is_of_thread(task) or _is_of_prompt(task)
-                    flow = self._flow_of_thread() if is_thread else self._new_flow()
-                    self._of_task[task] = flow
-                return flow
-        return self._flow_of_thread()
-
-    def _flow_of_thread(self) -> Flow:
-        flow = self._of_thread.flow
+        task = None if _running_loop() is None else asyncio.current_task()
+        if task is None or not runs_task():
+            return self._flow_outside_tasks()
+        flow = self._of_task.get(task)
         if flow is None:
-            flow = self._of_thread.flow = self._new_flow()
+            is_thread = _is_of_thread(task) or _is_of_prompt(task)
+            flow = self._flow_outside_tasks() if is_thread else self._new_flow()
+            self._of_task[task] = flow
+        return flow
+
+    def _flow_outside_tasks(self) -> Flow:
+        flow: Flow | None
+        key = current_greenlet_key()
+        if key is None:
+            flow = getattr(self._of_thread, "flow", None)
+            if flow is None:
+                flow = self._of_thread.flow = self._new_flow()
+            return flow
+        flow = self._of_greenlet.get(key)
+        if flow is None:
+            flow = self._of_greenlet[key] = self._new_flow()
         return flow
 
 
