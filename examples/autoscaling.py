@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import itertools
 import math
-import shutil
 import socket
 import subprocess
 import sys
@@ -23,14 +22,14 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 
 import dynakv
-from dynakv.scaling import Controller
+from dynakv.scaling import Controller, Platform
 
 MIN_NODES, MAX_NODES = 3, 6
 WRITES_PER_NODE = 20  # per second; low enough for any machine
 LOW_RATE, HIGH_RATE = 20, 200
 
 
-class Processes:
+class Processes(Platform):
     """A platform whose nodes are ``dynakv serve`` processes, and whose volumes are directories."""
 
     prefix = "n"
@@ -75,11 +74,6 @@ class Processes:
 
     def has_marked_volume(self, number: int) -> bool:
         return (self._directory / f"n{number}.leaving").exists()
-
-    def delete_volume(self, number: int) -> None:
-        if (volume := self._directory / f"n{number}").exists():
-            shutil.rmtree(volume)
-        (self._directory / f"n{number}.leaving").unlink()
 
     def close(self) -> None:
         self.set_node_count(0)

@@ -74,6 +74,8 @@ spec:
   serviceName: dynakv
   # No pod of a new cluster is ready until all initial members have connected.
   podManagementPolicy: Parallel
+  # The volume of a stopped node holds its snapshots, and any data that it could not hand over.
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector:
     matchLabels: {app: dynakv}
   template:
@@ -189,7 +191,7 @@ rules:
     resources: [persistentvolumeclaims]
     resourceNames: [data-dynakv-3, data-dynakv-4, data-dynakv-5, data-dynakv-6, data-dynakv-7,
       data-dynakv-8, data-dynakv-9, data-dynakv-10, data-dynakv-11]
-    verbs: [get, delete]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -2,6 +2,9 @@
 
 It keeps no state that matters: each step follows from the cluster and the platform. So it may be
 killed, or given another count, at any time.
+
+It never deletes a volume, because it can see neither the snapshots there nor whether the node has
+handed over its data. The node decides about its store when it next starts.
 """
 
 from __future__ import annotations
@@ -27,7 +30,8 @@ _MEMBERS_MAX = 4096
 # New nodes join together, which moves less data, unless some take longer than this to start.
 _START_TIMEOUT_S = 60.0
 _REQUEST_TIMEOUT_S = 5.0
-_FAILED_AFTER_S = 30.0
+# A controller that was killed may have started the node just before.
+_RESTART_DELAY_S = 10.0
 
 
 class Platform(Protocol):
@@ -49,13 +53,14 @@ class Platform(Protocol):
         """Return whether the node's process has ended."""
 
     def mark_volume(self, number: int, *, marked: bool) -> None:
-        """Record durably whether the node of this volume is handing over its data."""
+        """Record durably whether the node of this volume was asked to leave."""
 
     def has_marked_volume(self, number: int) -> bool:
         """Return whether a marked volume still exists. A new one has no mark."""
 
     def delete_volume(self, number: int) -> None:
-        """Delete the marked volume of a stopped node."""
+        """Do nothing. The controller never calls this, so a subclass need not define it."""
+        return
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +89,7 @@ class Controller:
     """Grows and shrinks a cluster, one change at a time. Run only one for each cluster.
 
     To grow, it starts nodes and joins them. To shrink, it lets the highest-numbered member leave,
-    then stops it, and then deletes its volume. It never stops a member or declares one dead.
+    and then stops it. It never stops a member, declares one dead or deletes a volume.
 
     Parameters
     ----------
@@ -100,6 +105,7 @@ class Controller:
     ) -> None:
         self._admin, self._platform, self._clock = admin, platform, clock
         self._started_at = clock()
+        self._started_nodes: set[int] = set()  # those that have not been members since
 
     def step(self, desired: int) -> Progress:
         """Take the next step towards `desired` members. Call this every second or so.
@@ -126,14 +132,15 @@ class Controller:
             return Progress("moving", "the layout is changing", count)
         if self._platform.node_count() < count:
             self._platform.set_node_count(count)
-        self._review_mark(layout, statuses, desired)
+        self._started_nodes.difference_update(range(count))
         if unsettled := _unsettled(layout, statuses):
             return unsettled
         if self._platform.has_marked_volume(count):
-            return self._discard(count, was_stopped=was_stopped)
+            return self._stop_removed(count, was_stopped=was_stopped)
+        if desired >= count and self._platform.has_marked_volume(count - 1):
+            self._platform.mark_volume(count - 1, marked=False)  # its leave was cancelled
         if self._platform.node_count() != max(count, desired):
-            self._platform.set_node_count(max(count, desired))
-            self._started_at = self._clock()
+            self._set_node_count(max(count, desired))
         if desired > count:
             return self._grow(count, desired, statuses)
         if desired < count:
@@ -153,30 +160,27 @@ class Controller:
             "with dynakv cluster change"
         )
 
-    def _review_mark(self, layout: Layout, statuses: Sequence[NodeStatus], desired: int) -> None:
-        """A member that is declared dead may hold the last replica, so it must have no mark."""
-        number = len(layout.members) - 1
-        last = self._name(number)
-        if layout.stage in ("switched", "leaving"):
-            marked = not layout.slots_owned().get(last)
-        elif _has_failed(last, statuses):
-            marked = False
-        elif any(status.state != "up" for status in statuses):
-            return
-        elif layout.stage == "moving":
-            marked = not any(last in each for each in layout.other_slot_owners())
-        else:
-            marked = desired <= number and self._platform.has_marked_volume(number)
-        if marked != self._platform.has_marked_volume(number):
-            self._platform.mark_volume(number, marked=marked)
+    def _set_node_count(self, count: int) -> None:
+        self._started_nodes.update(range(self._platform.node_count(), count))
+        self._platform.set_node_count(count)
+        self._started_at = self._clock()
 
-    def _discard(self, number: int, *, was_stopped: bool) -> Progress:
-        """A node that has left can join again only with an empty volume."""
+    def _stop_removed(self, number: int, *, was_stopped: bool) -> Progress:
+        """A removed node can join again only after a restart, which gives it a new store."""
         if was_stopped:
-            self._platform.delete_volume(number)
-            return Progress("stopping", f"deleting the volume of {self._name(number)}", number)
+            self._platform.mark_volume(number, marked=False)
+            return Progress("stopping", f"{self._name(number)} has stopped", number)
         self._platform.set_node_count(number)
         return Progress("stopping", f"stopping {self._name(number)}, which has left", number)
+
+    def _needs_restart(self, number: int, statuses: Sequence[NodeStatus]) -> bool:
+        """Whether an absent node has exited after an operator removed it, so without a mark."""
+        name = self._name(number)
+        return (
+            number not in self._started_nodes
+            and self._clock() - self._started_at >= _RESTART_DELAY_S
+            and any(p.name == name and p.state == "left" for s in statuses for p in s.peers)
+        )
 
     def _grow(self, count: int, desired: int, statuses: Sequence[NodeStatus]) -> Progress:
         wanted = [self._name(number) for number in range(count, desired)]
@@ -184,11 +188,15 @@ class Controller:
             *({p.name for p in s.peers if p.connected and p.state == "alive"} for s in statuses)
         )
         if absent := [name for name in wanted if name not in spares]:
+            if absent[0] == wanted[0] and self._needs_restart(count, statuses):
+                self._platform.mark_volume(count, marked=True)
+                self._started_nodes.add(count)
+                return self._stop_removed(count, was_stopped=False)
             if self._clock() - self._started_at < _START_TIMEOUT_S:
                 return Progress("starting", f"starting {listed(absent)}", count)
             wanted = wanted[: wanted.index(absent[0])]
         if not wanted:
-            advice = "check its log; if it was removed from the cluster, delete its volume"
+            advice = "check its log; if it cannot replace its former store, move its folder db away"
             return Progress("waiting", f"{absent[0]} has not reached all members; {advice}", count)
         planned = self._admin.plan(join=wanted, timeout=_REQUEST_TIMEOUT_S)
         if shortage := _shortage(planned):
@@ -209,11 +217,6 @@ class Controller:
         self._platform.mark_volume(count - 1, marked=True)
         self._admin.commit(planned)
         return Progress("moving", f"{last} is leaving", count, is_copying=True)
-
-
-def _has_failed(name: str, statuses: Sequence[NodeStatus]) -> bool:
-    silences = [p.silent_for for status in statuses for p in status.peers if p.name == name]
-    return min(silences, default=0) >= _FAILED_AFTER_S
 
 
 def _shortage(planned: Plan) -> Progress | None:

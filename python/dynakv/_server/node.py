@@ -19,6 +19,7 @@ from dynakv._common.lifecycle import close_at_exit, fill_standard_streams
 from dynakv._core import Member
 from dynakv._server.config import NodeConfig
 from dynakv._server.formation import check_not_second_cluster, rejoin_former_cluster
+from dynakv._server.removed_store import check_for_removal, return_as_spare
 from dynakv._server.shards import check_node_directory, cluster_on_disk, machine_of
 from dynakv._server.status import NodeStatus, node_status
 
@@ -66,13 +67,15 @@ class Node:
         # Stands for config.members where the addresses were not known before the first start.
         self._initial_members: Mapping[str, str] = {}
         self._refusal: DynakvError | None = None
+        self._layout_version_at_start: int | None = None  # None: it cannot return as a spare
 
     def start(self) -> Self:
         """Open the storage, load any existing state, and start listening.
 
         A node without a layout then forms a cluster with ``config.members``, fetches the layout
         from ``config.contact_points``, or waits for `bootstrap`; see `wait_ready`. A node that is
-        restarted after `stop` or `kill` keeps its address.
+        restarted after `stop` or `kill` keeps its address. One with contact points that was removed
+        from its cluster returns as a spare, here or in `wait_ready`.
 
         Raises
         ------
@@ -156,7 +159,7 @@ class Node:
             },
             link_faults=link_faults,
         )
-        self._refusal = None
+        self._refusal = self._layout_version_at_start = None
         if self._link_faults is not link_faults:  # another thread has changed them meanwhile
             self._set_link_faults(self._link_faults)
         self._address = self._native.address
@@ -168,6 +171,8 @@ class Node:
         if directory:
             _directories[directory] = self
         close_at_exit(self)
+        if contacts:
+            check_for_removal(self)
         return self
 
     def _form(self, members: Mapping[str, str]) -> None:
@@ -220,8 +225,9 @@ class Node:
         end = monotonic() + patience
         try:
             self._running().wait_ready(patience, peers)
-        except ConfigError:
-            if machine_of(self.name) != self.name or not rejoin_former_cluster([self]):
+        except (ClosedError, ConfigError):
+            is_shard = machine_of(self.name) != self.name
+            if is_shard or not (return_as_spare(self) or rejoin_former_cluster([self])):
                 raise
             self._running().wait_ready(max(0.001, end - monotonic()), peers)
 

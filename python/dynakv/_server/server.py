@@ -23,6 +23,7 @@ from dynakv._server.allocator import release_large_blocks
 from dynakv._server.config import NodeConfig
 from dynakv._server.formation import rejoin_former_cluster
 from dynakv._server.node import Node
+from dynakv._server.removed_store import return_as_spare
 
 PARENT_CHECK_S = 1.0
 
@@ -95,8 +96,8 @@ def main(answers: int) -> int:
         ports = {"http": node.http_address, "resp": node.resp_address}
         _answer(answers, {"member": node.member.to_fields(), "pid": os.getpid(), **ports})
         for line in lines:
-            if isinstance(node.failure, ClosedError):
-                return 0  # it has left, and others have its data
+            if isinstance(node.failure, ClosedError) and not return_as_spare(node):
+                return 0  # it has left the cluster
             with suppress(DynakvError):  # the next request gets the node's failure
                 rejoin_former_cluster([node])
             if not line:

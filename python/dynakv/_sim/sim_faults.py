@@ -26,6 +26,7 @@ from dynakv._sim.sim_client import AsyncSimClient, SimClient, SimNode
 Host = int | str | SimClient | AsyncSimClient
 
 _LONGEST_FAULT_MIN_S = 0.01
+_REMOVAL_CHECK_S = 0.5
 
 
 def _links(senders: list[int], receivers: list[int]) -> set[Fault]:
@@ -112,9 +113,15 @@ class SimFaults(ABC):
         self._note_down(i)
 
     def restart(self, i: int) -> None:
-        """Restart a node that is down, with the data on its disk."""
+        """Restart a node that is down, with the data on its disk.
+
+        A node that has left the cluster and handed over all its data returns as a spare.
+        """
         self._native.restart(self._node(i))
         self._faults.own.discard(Fault("down", self._node(i)))
+        node = self._node_state(i)
+        if node.counters.get("object_bytes") == node.counters.get("hints_pending") == 0:
+            self._watch_for_removal(i, node.id)
 
     def wipe(self, i: int) -> None:
         """Crash a node and erase its disk, so that it restarts without its identity or data."""
@@ -173,6 +180,19 @@ class SimFaults(ABC):
 
     @abstractmethod
     def _schedule_in(self, seconds: float, fn: Callable[[], object]) -> None: ...
+
+    def _watch_for_removal(self, i: int, node_id: str) -> None:
+        """Give an empty non-member a new disk if the members refuse it, which stops it."""
+        node, down = self._node_state(i), Fault("down", self._node(i))
+        if node.id != node_id or down in self._faults.own:
+            return
+        if any(member.id == node_id for member in self._native.layout.members):
+            return
+        if node.state == "down" and down not in self._faults.random:
+            self._native.wipe(self._node(i))
+            self._native.restart(self._node(i))
+        else:
+            self._schedule_in(_REMOVAL_CHECK_S, lambda: self._watch_for_removal(i, node_id))
 
     def _note_down(self, i: int) -> None:
         self._faults.own.discard(Fault("paused", self._node(i)))

@@ -11,7 +11,7 @@ import urllib3
 from kubernetes import client, config
 
 from dynakv import ConfigError
-from dynakv.scaling import Progress
+from dynakv.scaling import Platform, Progress
 
 API_ERRORS = (client.ApiException, urllib3.exceptions.HTTPError)
 _GROUP, _VERSION, _PLURAL = "scaling.dynakv.internal", "v1", "dynakvclusters"
@@ -36,8 +36,8 @@ def _if_found(method: Callable[..., Any], *arguments: object, **options: object)
         return None
 
 
-class KubernetesPlatform:
-    """A `dynakv.scaling.Platform`. The resource and the StatefulSet have the same name.
+class KubernetesPlatform(Platform):
+    """Runs the nodes as pods. The resource and the StatefulSet have the same name.
 
     A volume's mark is its UID in the resource's status, so a new claim of that name has none.
     """
@@ -94,14 +94,6 @@ class KubernetesPlatform:
     def has_marked_volume(self, number: int) -> bool:
         marked = self._marks().get(self._claim(number))
         return marked is not None and marked == self._claim_uid(number)
-
-    def delete_volume(self, number: int) -> None:
-        claim = self._claim(number)
-        options = client.V1DeleteOptions(
-            preconditions=client.V1Preconditions(uid=self._marks()[claim])
-        )
-        delete = self._core.delete_namespaced_persistent_volume_claim
-        _if_found(delete, claim, self._namespace, body=options)
 
     def _marks(self) -> dict[str, str]:
         return dict(self._status.get("markedVolumes", {}))

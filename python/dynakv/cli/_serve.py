@@ -14,6 +14,7 @@ import typer
 import dynakv
 from dynakv._server.allocator import release_large_blocks
 from dynakv._server.formation import form_cluster, join_other_shards, rejoin_former_cluster
+from dynakv._server.removed_store import kept_stores, removal_notice, return_as_spare
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._node_settings import (
     RESP_CONSISTENCY_HELP,
@@ -313,6 +314,8 @@ def serve(
             if layout := nodes[0].layout:
                 for warning in overridden_settings(explicit, layout):
                     say(warning, stderr=True)
+            for kept in kept_stores(settings):
+                say(f"{kept} holds data that a removed node had not handed over", stderr=True)
             if not as_json:
                 say(f"{settings.name} is ready; press Ctrl-C to stop it")
 
@@ -321,10 +324,7 @@ def serve(
         for node in nodes:
             if isinstance(node.failure, dynakv.ClosedError):
                 with unheard_is_fine():
-                    say(
-                        f"{node.name} has left the cluster after handing over its data",
-                        stderr=as_json,
-                    )
+                    say(removal_notice(node), stderr=as_json)
             elif node.failure is not None:
                 raise node.failure
 
@@ -340,9 +340,11 @@ def _watch(nodes: list[dynakv.Node], stop: threading.Event, announce: Callable[[
     is_announced = False
     while not stop.wait(LOOK_EVERY_S):
         if not go_on():
+            is_announced = False
+            if return_as_spare(nodes[0]):
+                continue
             if not rejoin_former_cluster(nodes):
                 return
-            is_announced = False
             tell_service_manager("STATUS=rejoining the cluster")
             with unheard_is_fine():
                 say("discarded the new, empty cluster; rejoining the former one", stderr=True)

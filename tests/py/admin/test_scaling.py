@@ -13,12 +13,12 @@ class Killed(Exception):
 
 
 class SimPlatform:
-    """Fails the test if a member is stopped, or the volume of a running node is deleted."""
+    """Fails the test if a member is stopped, or a volume is deleted."""
 
     prefix = "n"
 
     def __init__(self, sim):
-        self.sim, self.count, self.marked, self.deleted = sim, len(sim.nodes), set(), []
+        self.sim, self.count, self.marked = sim, len(sim.nodes), set()
         self.kills = lambda: False
 
     def _acted(self):
@@ -51,12 +51,7 @@ class SimPlatform:
         return number in self.marked
 
     def delete_volume(self, number):
-        assert self.is_stopped(number)
-        assert f"n{number}" not in {member.name for member in self.sim.layout.members}
-        self.sim.wipe(number)
-        self.marked.remove(number)
-        self.deleted.append(number)
-        self._acted()
+        pytest.fail(f"the volume of n{number} may hold snapshots")
 
 
 class Scaled:
@@ -105,7 +100,7 @@ def test_it_grows_shrinks_and_grows_again_although_it_is_killed_after_each_actio
     scaled.platform.kills = iter([True, False] * 100).__next__
     for count in (5, 3, 4):
         scaled.check(count)
-    assert (scaled.platform.deleted, scaled.errors) == ([4, 3], [])
+    assert (scaled.platform.marked, scaled.errors) == (set(), [])
 
 
 @pytest.mark.parametrize(
@@ -155,12 +150,14 @@ def test_a_node_that_does_not_start_holds_up_only_the_later_ones():
     )
 
 
-@pytest.mark.parametrize("was_given_up", [False, True])
-def test_it_keeps_the_volume_of_a_member_that_is_declared_dead(was_given_up):
+@pytest.mark.parametrize(("was_given_up", "down_s"), [(False, 10), (False, 40), (True, 10)])
+def test_it_keeps_the_volume_of_a_member_that_is_declared_dead(was_given_up, down_s):
     scaled = Scaled(4)
     admin = scaled.kv.admin
     admin.create_bucket("solo", n=1, r=1, w=1)
     scaled.run(4)
+    key = next(key for key in map(str, range(100)) if scaled.sim.where(key, bucket="solo") == (3,))
+    scaled.kv.bucket("solo").put(key, b"the only replica")
     scaled.platform.kills = lambda: scaled.sim.crash(3)
     scaled.run(3, until="moving")
     scaled.platform.kills = lambda: False
@@ -169,13 +166,37 @@ def test_it_keeps_the_volume_of_a_member_that_is_declared_dead(was_given_up):
         admin.give_up()
         scaled.sim.restart(3)
         scaled.check(4)
+        assert scaled.platform.marked == set()
         scaled.sim.crash(3)
-    scaled.sim.run_for(10 if was_given_up else 40)
+    scaled.sim.run_for(down_s)
     scaled.step(3)
     with pytest.warns(dynakv.DataLossWarning):
         admin.commit(admin.plan(dead=["n3"]))
     scaled.check(3)
-    assert scaled.platform.deleted == []
+    scaled.run(4, until="waiting")
+    assert scaled.sim.replicas(key, bucket="solo")[3].values == [b"the only replica"]
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_it_replaces_the_last_member_if_an_operator_removes_it(is_killed):
+    scaled = Scaled(4)
+    admin = scaled.kv.admin
+    admin.commit(admin.plan(leave=["n3"]))
+    scaled.sim.run_for(60)
+    assert scaled.sim.nodes[3].state == "down"
+    scaled.platform.kills = lambda: is_killed
+    if is_killed:
+        scaled.restart()
+    scaled.check(4)
+
+
+def test_it_does_not_restart_a_node_that_it_has_started_and_that_is_slow():
+    scaled = Scaled(4)
+    scaled.check(3)
+    scaled.sim.partition([3], [0, 1, 2])
+    assert {scaled.step(4).state for _ in range(70)} == {"starting", "waiting"}
+    scaled.sim.heal()
+    scaled.check(4)
 
 
 def test_it_leaves_alone_what_an_operator_has_removed():
@@ -189,7 +210,7 @@ def test_it_leaves_alone_what_an_operator_has_removed():
     assert (
         "include n3 and lack n1" in scaled.run(3, until="waiting").message + scaled.step(3).message
     )
-    assert (scaled.platform.count, scaled.platform.deleted) == (4, [])
+    assert scaled.platform.count == 4
 
 
 @pytest.mark.parametrize(

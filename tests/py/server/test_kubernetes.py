@@ -99,17 +99,23 @@ def test_kubectl_scale_moves_the_data_before_a_pod_stops(deployment):
     assert [
         it["spec"]["replicas"] for it in deployment.plane.get("dynakvcluster,sts")["items"]
     ] == [6, 6]
+    deployment.kv.admin.backup("before")
+    saved = set(deployment.written)
     deployment.scale(3)
     deployment.reach(6, "moving")
     deployment.kill_controller()
     deployment.reach(5, "stopping")
     deployment.kill_controller()
     deployment.reach(3, "stopping")
-    deployment.scale(4)
-    deployment.reach(4)
-    assert deployment.kubelet.events == [
-        event for it in (5, 4, 3) for event in (f"stopped dynakv-{it}", f"deleted data-dynakv-{it}")
-    ]
+    deployment.scale(6)
+    deployment.reach(6)
+    assert deployment.kubelet.events == [f"stopped dynakv-{it}" for it in (5, 4, 3)]
+    deployment.check_data()
+
+    for key in saved:
+        deployment.kv.delete(key)
+    snapshots = list(deployment.directory.glob("volumes/*/data/backups/before"))
+    assert (len(snapshots), deployment.kv.admin.restore(snapshots).restored) == (6, len(saved))
     deployment.check_data()
 
 
@@ -151,7 +157,7 @@ def test_rights_and_keys_are_confined(deployment):
             "spec.replicas"
             in attempt("scale", "dynakvcluster/dynakv", f"--replicas={count}").stderr
         )
-    for action in ("get secrets", "delete pvc/data-dynakv-2", "delete pods", "patch sts/dynakv"):
+    for action in ("get secrets", "delete pvc/data-dynakv-5", "delete pods", "patch sts/dynakv"):
         assert attempt("auth", "can-i", f"--as={CONTROLLER}", *action.split()).stdout == "no\n"
     mounted = {
         it.name: it.read_text() for it in (deployment.kubelet.root("dynakv-1") / "tls").iterdir()
