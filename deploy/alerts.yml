@@ -86,7 +86,7 @@ groups:
         for: 5m
         annotations:
           summary: "The clocks of {{ $labels.instance }} and another member are {{ $value }} s apart"
-          description: TTLs expire early or late, and in `lww` buckets the clock that is ahead wins. Run NTP on all machines.
+          description: TTLs follow the majority of the clocks, but in `lww` buckets the clock that is ahead wins. `dynakv status` names a clock that is far off. Run NTP on all machines.
 
       - alert: DynakvCertificateExpires
         expr: dynakv_certificate_expiry_seconds > 0 and dynakv_certificate_expiry_seconds - time() < 14 * 86400

@@ -10,7 +10,9 @@
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/gossip_messages.h"
 #include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/request_id.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/messages/write_request.h"
 #include "bench/measure.h"
@@ -68,6 +70,15 @@ CorePump::CorePump(int node_count, const ProtocolOptions& protocol) : value_(kCo
       if (peer == node) continue;
       node->core->handle_peer_up(now_, peer->core->hello_for(node->core->id()), out);
     }
+    // Requests would wait for the poll of the clocks.
+    for (const Effect& effect : out.take()) {
+      const auto* send = std::get_if<Send>(&effect);
+      if (send == nullptr || RequestIds::waiter_of(send->message.id) != Waiter::clock_keeper)
+        continue;
+      const GossipHead head{.cluster = layout.cluster, .wall = now_.wall};
+      node->core->handle_message(now_, send->to.front(),
+                                 {send->message.id, GossipDelta{head, {}, {}}}, out);
+    }
     // Reads the trees of an empty store: from here on they follow each write.
     node->core->handle_timer(now_, {TimerKind::anti_entropy, 0}, out);
     node->core->end_step();
@@ -118,6 +129,7 @@ bool CorePump::step(CoreNode& node) {
   node.handled.clear();
   node.handled.swap(node.inbox);
   now_.steady = now_.steady + kStepTime;
+  if (now_.steady.nanoseconds % milliseconds(1).nanoseconds == 0) ++now_.wall.milliseconds;
   for (CoreEnvelope& envelope : node.handled) {
     node.core->handle_message(now_, envelope.from, std::move(envelope.message), node.out);
   }

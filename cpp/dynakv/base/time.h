@@ -52,6 +52,11 @@ struct WallTime {
 struct Now {
   Instant steady;
   WallTime wall;
+  /// What a node has added to its own wall clock to obtain the cluster's time, which is then in
+  /// `wall`. Drivers leave it zero.
+  std::int64_t correction_ms = 0;
+
+  constexpr WallTime own_wall() const { return {wall.milliseconds - correction_ms}; }
 };
 
 }  // namespace dynakv

@@ -146,7 +146,10 @@ class SimFaults(ABC):
         (own.discard if factor == 1 else own.add)(Fault("slow", self._node(i)))
 
     def skew(self, i: int, seconds: float) -> None:
-        """Offset a node's wall clock by `seconds`; 0 removes the skew."""
+        """Offset a node's wall clock by `seconds`; 0 removes the skew.
+
+        TTLs follow the clocks of the majority, so skew most nodes to expire values.
+        """
         self._native.skew(self._node(i), check_real("seconds", seconds, -1e9, 1e9))
 
     def drift(self, i: int, rate: float) -> None:

@@ -11,6 +11,7 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
+from dynakv._admin.clock_health import wrong_clocks
 from dynakv._admin.disk_health import corruption, space_warning
 from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.mismatches import mismatches
@@ -149,9 +150,9 @@ def _copies_left(
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
     """Show the state of each node.
 
-    The output also reports strong databases, pending hints, disk use, corrupt files, membership
-    changes in progress, under-replicated slots, and settings that differ between members or from
-    the cluster's.
+    The output also reports strong databases, pending hints, disk use, corrupt files, wrong clocks,
+    membership changes in progress, under-replicated slots, and settings that differ between
+    members or from the cluster's.
     """
     with connect(at, timeout) as client:
         nodes = sorted(client.admin.status(timeout=timeout), key=lambda node: by_name(node.name))
@@ -164,7 +165,8 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     copies = _copies_left(layout, nodes)
     up = sum(node.state == "up" for node in nodes)
     pending = missing_moves(layout, nodes)
-    differing = [str(each) for each in (*corruption(nodes), *mismatches(layout, nodes))]
+    findings = (*corruption(nodes), *wrong_clocks(nodes), *mismatches(layout, nodes))
+    differing = [str(each) for each in findings]
     if as_json:
         members = [
             asdict(node)

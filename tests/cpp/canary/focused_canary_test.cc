@@ -103,6 +103,11 @@ TEST_F(FocusedCanary, I28ADelayedWriteThatWinsARegister) {
   expect_caught(Canary::late_write_is_applied, "after its deadline");
 }
 
+TEST_F(FocusedCanary, I41ANodeThatTrustsItsWrongClock) {
+  limits.lifetimes_percent = 100;
+  expect_caught(Canary::wrong_clock_is_trusted, "before its TTL ends");
+}
+
 TEST_F(FocusedCanary, I12ASessionThatIsRefusedAfterItsKeyWasReapedAndMoved) {
   limits.slot_moves_percent = 100;
   limits.no_anti_entropy_percent = 0;

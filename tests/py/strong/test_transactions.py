@@ -208,13 +208,13 @@ def test_many_expired_items_are_deleted_in_several_proposals(new_simulation):
     def count_after_expiry(tx):
         found = list(tx.range(page_size=1000))
         if found:
-            sim.skew(first, 2000)
+            for node in range(3):
+                sim.skew(node, 2000)
         tx.put("count", b"%d" % len(found))
 
     def proposals():
         return sum(each["strong_proposals"] for each in sim.metrics.values())
 
-    first = sim.where("k", bucket="single")[0]
     bucket.transact(lambda tx: [tx.put(name, b"", ttl=1000) for name in names])
     before = proposals()
     bucket.transact(count_after_expiry)

@@ -140,8 +140,13 @@ Instant DataService::next_timer() const {
                    paused_.empty() ? Instant::far_future() : paused_.begin()->first});
 }
 
+bool DataService::is_time_in_doubt() const {
+  return core_ != nullptr &&
+         (core_->clock_status().is_being_checked || core_->has_clock_jumped(now_));
+}
+
 void DataService::begin_turn(Now now, const NodeCore& core) {
-  now_ = now;
+  now_ = core.cluster_time(now);
   core_ = &core;
   if (node_ != core.id()) {
     if (!node_.is_nil()) session_.handle_peer_down(now, node_, out_);

@@ -137,8 +137,10 @@ class DataService {
   Status check_right(const ClientProof& proof, const NeededRight& needed);
   /// Null before the node has one. Valid until the caller suspends.
   const Layout* layout() const { return core_ != nullptr ? core_->layout() : nullptr; }
-  /// The time of the node's current turn.
+  /// The cluster's time in the node's current turn.
   Now now() const { return now_; }
+  /// The node is comparing its clock with the members', so now() may be about to change.
+  bool is_time_in_doubt() const;
   Random& random() { return random_; }
   std::size_t value_bytes_max() const { return value_bytes_max_; }
   bool creates_strong_databases() const { return creates_strong_databases_; }

@@ -105,6 +105,10 @@ constexpr MetricRow kRows[] = {
      "1 while data of slots that the node no longer owns may await cleanup."},
     {"clock_skew_ms", "dynakv_clock_skew_seconds",
      "Largest wall clock difference to another member, in seconds."},
+    {"clock_ahead_ms", "dynakv_clock_ahead_seconds",
+     "By how much this node's clock is ahead of the cluster's time; 0 if they agree."},
+    {"clock_behind_ms", "dynakv_clock_behind_seconds",
+     "By how much this node's clock is behind the cluster's time; 0 if they agree."},
     {"node.start_time", "dynakv_start_time_seconds", "Unix time at which the node started."},
     // The disk.
     {"node.last_backup_time", "dynakv_last_backup_time_seconds",

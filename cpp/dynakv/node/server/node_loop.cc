@@ -292,6 +292,7 @@ void NodeLoop::finish_step() {
   access_.follow_users(core().layout());
   if (logins_.follow(core().layout())) links_.close_revoked(logins_);
   disk_watch_.follow(link_now().steady, *runner_);
+  monitor_.follow_clock(core().clock_status());
   monitor_.follow_lag(link_now().steady, core().partitions_behind());
   monitor_.follow_placement(core());
 }

@@ -1,5 +1,6 @@
 #include "dynakv/node/server/node_monitor.h"
 
+#include <cstdlib>
 #include <utility>
 
 #include "dynakv/adapters/system/system_clock.h"
@@ -71,6 +72,27 @@ void NodeMonitor::follow_placement(const NodeCore& core) {
   const std::string warning = self != nullptr ? placement_warning(options_, *self) : "";
   if (std::exchange(placement_warning_, warning) != warning && !warning.empty()) {
     log_.write(LogLevel::warning, warning);
+  }
+}
+
+void NodeMonitor::follow_clock(const ClockStatus& clock) {
+  const bool is_same = (clock.error_ms <=> 0) == (logged_clock_.error_ms <=> 0) &&
+                       (clock.error_ms != 0 || clock.is_disputed == logged_clock_.is_disputed);
+  if (is_same || clock.is_being_checked) return;
+  logged_clock_ = clock;
+  if (clock.error_ms != 0) {
+    const std::string amount = std::to_string((std::abs(clock.error_ms) + 500) / 1000);
+    log_.write(
+        LogLevel::warning,
+        "this node's clock is " + amount + (clock.error_ms > 0 ? " s ahead of" : " s behind") +
+            " the cluster's time, which the node uses for TTLs and locks instead; check NTP");
+  } else if (clock.is_disputed) {
+    log_.write(
+        LogLevel::warning,
+        "no majority of the members' clocks agrees, so TTLs and locks may end early or late; "
+        "check NTP on all machines");
+  } else {
+    log_.write(LogLevel::info, "this node's clock agrees with the cluster's time again");
   }
 }
 

@@ -47,6 +47,8 @@ class NodeMonitor final : public ConnectionProblems {
   void compare_settings(const Hello& hello);
   /// Logs when the layout has another zone or capacity for this node than its configuration.
   void follow_placement(const NodeCore& core);
+  /// Logs when this node's clock leaves the cluster's time, and when it agrees again.
+  void follow_clock(const ClockStatus& clock);
   /// Logs when strong partitions stay behind for a while, and when they have caught up.
   void follow_lag(Instant now, std::size_t partition_count);
 
@@ -70,6 +72,7 @@ class NodeMonitor final : public ConnectionProblems {
   std::string placement_warning_;
   Instant behind_since_ = Instant::far_future();
   bool has_logged_lag_ = false;
+  ClockStatus logged_clock_;
   std::uint64_t handshakes_failed_ = 0;
   std::uint64_t resource_shortages_ = 0;
   std::uint64_t logins_failed_ = 0;

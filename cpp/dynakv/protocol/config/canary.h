@@ -18,6 +18,7 @@ namespace dynakv {
   X(retry_claims_what_it_read,  "B50: a retry answers with what it read, not what it applied")     \
   X(buckets_share_records,      "DESIGN 8: equal keys of two buckets are one record")             \
   X(condition_not_asked,        "DESIGN 6: if_absent and if_context write whatever was read")     \
+  X(wrong_clock_is_trusted,     "I41: a node expires values by its own clock, however wrong")     \
   X(ended_lifetime_is_shown,    "DESIGN 4: a read shows values whose lifetime has ended")         \
   X(foreign_context_accepted,   "DESIGN 4: a context of another key of the slot is taken")        \
   X(actor_outlives_rollback,    "B6: peers' word about a lost past is ignored")                   \

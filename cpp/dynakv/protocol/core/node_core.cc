@@ -168,6 +168,7 @@ Status NodeCore::Parts::take_up_past(const StartEvidence& evidence, Now now) {
 Status NodeCore::start(Now now, const StartEvidence& evidence, Outbox& out) {
   Parts& p = *parts_;
   if (const Status taken = p.take_up_past(evidence, now); !taken) return taken;
+  p.clock.load(evidence);
   p.handoff.arm(now, out);
   for (const auto& machine : p.machines) {
     if (const Status started = machine->start(now, out); !started) return started;
@@ -186,12 +187,14 @@ bool NodeCore::is_settled() const {
 }
 
 void NodeCore::stop(Now now, Outbox& out) {
+  now = parts_->clock.read(now, out);
   for (const auto& machine : parts_->machines) machine->stop(now, out);
   parts_->summaries.stop();
   parts_->identity.stop();
 }
 
 Status NodeCore::adopt_layout(Now now, const Layout& layout, Outbox& out) {
+  now = parts_->clock.read(now, out);
   const bool had_layout = parts_->view.has_layout();
   if (const Status adopted = parts_->layouts.adopt(layout); !adopted) return adopted;
   if (had_layout) parts_->add_contacts(layout.members);
@@ -213,6 +216,7 @@ Status NodeCore::form_cluster(Now now, FirstCluster first, Outbox& out) {
 const Bytes& NodeCore::formation_terms() const { return parts_->formation.terms(); }
 
 void NodeCore::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
+  now = parts_->clock.read(now, out);
   for (const auto& machine : parts_->machines) {
     machine->handle_peer_up(now, hello, out);
     parts_->follow(now, out);
@@ -220,6 +224,7 @@ void NodeCore::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
 }
 
 void NodeCore::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
+  now = parts_->clock.read(now, out);
   for (const auto& machine : parts_->machines) machine->handle_peer_down(now, peer, out);
   parts_->follow(now, out);
 }
@@ -227,11 +232,13 @@ void NodeCore::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
 void NodeCore::handle_client_closed(const NodeId& client, bool is_connected, Outbox& out) {
   parts_->watches.end_all_of(client, is_connected);
   if (is_connected) return;
+  parts_->clock.drop_requests_of(client);
   parts_->proposer.cancel_waits_of(client);
   parts_->forwarder.withdraw_waits_of(client, out);
 }
 
 void NodeCore::handle_refusal(Now now, const Refusal& refusal, Outbox& out) {
+  now = parts_->clock.read(now, out);
   for (const auto& machine : parts_->machines) machine->handle_refusal(now, refusal, out);
   parts_->follow(now, out);
 }
@@ -244,28 +251,45 @@ void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Ou
   Parts& p = *parts_;
   if (p.identity.failure()) return;
   p.gossip.note_heard(now, from);
+  if (!p.clock.is_steady(now) && p.waits_for_time(now, from, message, out)) return;
+  p.route(now, from, std::move(message), out);
+}
+
+bool NodeCore::Parts::waits_for_time(Now& now, const NodeId& from, Message& message, Outbox& out) {
+  now = clock.read(now, out);
+  if (!clock.is_in_doubt()) return false;
+  if (clock.has_released()) release_waiting(now, out);
+  return clock.holds(now, from, message, out);
+}
+
+void NodeCore::Parts::release_waiting(Now now, Outbox& out) {
+  for (auto& [from, message] : clock.take_released()) route(now, from, std::move(message), out);
+}
+
+inline void NodeCore::Parts::route(const Now& now, const NodeId& from, Message&& message,
+                                   Outbox& out) {
   const bool is_request =
       holds_alternative<GetRequest>(message.body) || holds_alternative<WriteRequest>(message.body);
-  if (is_request || is_part_of_request(message.body)) p.foreground.note_request(now.steady);
+  if (is_request || is_part_of_request(message.body)) foreground.note_request(now.steady);
   if (auto* multi_get = get_if<MultiGet>(&message.body)) {
-    p.handle_multi_get(now, from, std::move(*multi_get), out);
-    return p.follow_request(now, out);
+    handle_multi_get(now, from, std::move(*multi_get), out);
+    return follow_request(now, out);
   }
   if (const auto* request = get_if<StatusRequest>(&message.body)) {
-    return p.answer_status(now, {from, message.id}, *request, out);
+    return answer_status(now, {from, message.id}, *request, out);
   }
   if (is_request) {
-    if (p.admission.is_repeated(from, message.id)) return;
-    p.handle_request(now, from, std::move(message), out);
-    return p.follow_request(now, out);
+    if (admission.is_repeated(from, message.id)) return;
+    handle_request(now, from, std::move(message), out);
+    return follow_request(now, out);
   }
-  if (p.relay.takes(from, message.body)) {
-    return p.relay.relay(now, {from, message.id}, std::move(message.body), out);
+  if (relay.takes(from, message.body)) {
+    return relay.relay(now, {from, message.id}, std::move(message.body), out);
   }
   if (auto* range = get_if<ItemRangeRequest>(&message.body)) {
-    return p.handle_range(now, {from, message.id}, std::move(*range), out);
+    return handle_range(now, {from, message.id}, std::move(*range), out);
   }
-  p.receive(now, from, std::move(message), out);
+  receive(now, from, std::move(message), out);
 }
 
 void NodeCore::Parts::handle_range(Now now, const Origin& from, ItemRangeRequest request,
@@ -338,6 +362,7 @@ void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Ou
   }
   Machine* machine = machine_for(message);
   if (machine == nullptr) return;
+  if (machine == &gossip) clock.note_gossip(now, from, message, out);
   const bool may_tell_of_this_node = holds_alternative<GossipDelta>(message.body);
   machine->handle_message(now, from, std::move(message), out);
   if (may_tell_of_this_node) follow_own_state(from);
@@ -378,6 +403,7 @@ void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& mess
 }
 
 void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
+  now = parts_->clock.read(now, out);
   const auto machine = parts_->by_timer.find(timer.kind);
   DYNAKV_CHECK(machine != parts_->by_timer.end());
   machine->second->handle_timer(now, timer, out);
@@ -386,12 +412,15 @@ void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
 }
 
 void NodeCore::end_input(Now now, Outbox& out) {
+  now = parts_->clock.read(now, out);
+  if (parts_->clock.has_released()) parts_->release_waiting(now, out);
   if (parts_->view.has_strong_buckets()) parts_->flush_strong(now, out);
   parts_->watches.flush(out);
 }
 
 void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
-  proposer.flush(now, out);
+  // Chores, and requests from before a reconnection, expire values too.
+  if (!clock.awaits_first_time()) proposer.flush(now, out);
   for (auto& [origin, request, to] : proposer.take_delegated()) {
     forwarder.forward(now, origin, std::move(request), to, true, out);
   }
@@ -459,6 +488,18 @@ bool NodeCore::believes(const NodeId& peer) const { return parts_->greeter().bel
 Refusal NodeCore::refusal_for(const Hello& hello, Error error) const {
   return parts_->greeter().refusal_for(hello, std::move(error));
 }
+
+Now NodeCore::cluster_time(Now now) const { return parts_->clock.clock().correct(now); }
+
+ClockStatus NodeCore::clock_status() const {
+  const ClockKeeper& clock = parts_->clock;
+  return {clock.error_ms(), clock.is_disputed(), clock.is_holding(),
+          clock.clock().agreed_offset().has_value()};
+}
+
+bool NodeCore::has_clock_jumped(Now now) const { return parts_->clock.has_jumped(now); }
+
+void NodeCore::check_clock(Now now, Outbox& out) { parts_->clock.read(now, out); }
 
 const NodeId& NodeCore::id() const { return parts_->identity.id(); }
 

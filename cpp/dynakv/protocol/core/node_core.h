@@ -37,6 +37,18 @@
 
 namespace dynakv {
 
+/// A node's wall clock, compared with those of the members.
+struct ClockStatus {
+  /// By how much it is ahead of the cluster's time; zero if it agrees.
+  std::int64_t error_ms = 0;
+  /// A majority of the members was compared, and their clocks do not agree.
+  bool is_disputed = false;
+  /// A comparison is in progress, so the other fields are provisional.
+  bool is_being_checked = false;
+  /// Otherwise the node has only its own clock.
+  bool has_agreed_time = false;
+};
+
 class NodeCore {
  public:
   /// `random` feeds identities (node id at format, actors): the driver seeds it from the operating
@@ -124,6 +136,13 @@ class NodeCore {
   /// it. Returns false if the batch needs no sync, because it holds only effects that can be
   /// applied again (PartitionStore::is_step_redoable()).
   bool end_step();
+
+  /// `now` with the cluster's time, which the machines get in place of the driver's wall clock.
+  Now cluster_time(Now now) const;
+  ClockStatus clock_status() const;
+  /// The wall clock has jumped since the last input. check_clock() or any other input reacts to it.
+  bool has_clock_jumped(Now now) const;
+  void check_clock(Now now, Outbox& out);
 
   const NodeId& id() const;
   const std::string& name() const;

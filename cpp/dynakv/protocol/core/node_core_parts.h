@@ -17,6 +17,7 @@
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/leftovers.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/membership/clock_keeper.h"
 #include "dynakv/protocol/membership/cluster_formation.h"
 #include "dynakv/protocol/membership/contacts.h"
 #include "dynakv/protocol/membership/gossip.h"
@@ -74,6 +75,14 @@ struct NodeCore::Parts {
   void route_to(Machine& machine);
   /// The machine that a message is for; null when nobody waits for it.
   Machine* machine_for(const Message& message) const;
+  /// Gives any message to the machine that it concerns.
+  [[gnu::always_inline]] inline void route(const Now& now, const NodeId& from, Message&& message,
+                                           Outbox& out);
+  /// Corrects `now`. Returns whether the message waits for a poll of the members' clocks; it has
+  /// then been taken.
+  [[gnu::cold]] bool waits_for_time(Now& now, const NodeId& from, Message& message, Outbox& out);
+  /// Routes the messages that have waited for a poll. REQUIRES: it has ended.
+  [[gnu::cold]] void release_waiting(Now now, Outbox& out);
   /// Gives another node's message to the machine that it concerns.
   void receive(Now now, const NodeId& from, Message&& message, Outbox& out);
   /// Goes on under a layout that was adopted.
@@ -188,6 +197,7 @@ struct NodeCore::Parts {
           .leftovers = leftovers,
       },
       random.stream("gossip"));
+  ClockKeeper& clock = add<ClockKeeper>(identity, view, store);
   PastCheck& past =
       add<PastCheck>(identity, EventSources{actors, hints}, view, options.protocol.past_check);
   Rejoin& rejoin = add<Rejoin>(options, identity, view, formation);
@@ -315,7 +325,7 @@ struct NodeCore::Parts {
       .slots = tombstones,
       .fence = fence,
       .leftovers = leftovers,
-      .clocks = gossip.clocks(),
+      .clocks = clock,
       .accepts_backup = options.accept_backup,
       .options = options.protocol.reaping,
       .partitions = partitions,

@@ -192,6 +192,11 @@ void StepRunner::retry() {
 }
 
 void StepRunner::wake(Now now) {
+  // The front ends read the time without an input to the core.
+  if (core_.has_clock_jumped(now) && !core_.clock_status().is_being_checked) {
+    step_is_open_ = true;
+    core_.check_clock(now, out_);
+  }
   while (const auto timer = timers_.take_due(now.steady)) handle_timer(now, *timer);
   if (now.steady >= retry_at_) retry();
 }

@@ -33,6 +33,15 @@ class EarlyMessages {
     return true;
   }
 
+  bool empty() const { return entries_.empty(); }
+
+  void drop_from(const NodeId& sender) {
+    std::erase_if(entries_, [&](const Entry& entry) {
+      if (entry.first == sender) bytes_ -= message_bytes(entry.second.body);
+      return entry.first == sender;
+    });
+  }
+
   /// In the order in which they came.
   std::vector<Entry> take() {
     bytes_ = 0;

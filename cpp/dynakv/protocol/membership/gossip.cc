@@ -130,7 +130,6 @@ void Gossip::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
 
 void Gossip::handle_peer_down(Now, const NodeId& peer, Outbox&) {
   view_.set_down(peer);
-  clocks_.forget(peer);
   disks_.erase(peer);
   ++peers_revision_;
 }
@@ -142,7 +141,7 @@ void Gossip::note_heard(Now now, const NodeId& from) {
 
 GossipHead Gossip::head(Now now) const {
   if (!view_.has_layout()) return {};
-  return {view_.layout().cluster, view_.version(), view_.digest(), now.wall};
+  return {view_.layout().cluster, view_.version(), view_.digest(), now.own_wall()};
 }
 
 void Gossip::beat() {
@@ -265,10 +264,6 @@ bool Gossip::follow_head(Now now, const NodeId& from, const GossipHead& head, Ou
     ask_for_layout(now, from, out);
   }
   if (!view_.has_layout() || head.cluster != view_.layout().cluster) return false;
-  const bool says_time = head.wall.milliseconds != 0;  // older releases do not
-  if (says_time && view_.has_member(from) && view_.is_up(from)) {
-    clocks_.note(now, from, head.wall);
-  }
   if (head.layout == view_.version() && head.layout_digest != view_.digest()) {
     ++counters_.layout_conflicts;
   }
@@ -375,7 +370,6 @@ bool Gossip::knows_it_left(const NodeId& peer) const {
 }
 
 void Gossip::add_to(Counters& counters) const {
-  counters["clock_skew_ms"] = static_cast<std::uint64_t>(clocks_.skew_ms());
   counters["gossip_rounds"] += counters_.rounds;
   counters["layout_conflicts"] += counters_.layout_conflicts;
   counters["names_refused"] += membership_.refused_count();

@@ -38,7 +38,6 @@
 #include "dynakv/protocol/messages/peer_state.h"
 #include "dynakv/protocol/messages/peer_status.h"
 #include "dynakv/protocol/routing/cluster_view.h"
-#include "dynakv/protocol/routing/member_clocks.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
@@ -104,8 +103,6 @@ class Gossip final : public Machine {
   /// This node has left, and `peer` has the layout without it.
   bool knows_it_left(const NodeId& peer) const;
 
-  const MemberClocks& clocks() const { return clocks_; }
-
   /// Changes when the result of NodeCore::peers() may have.
   std::uint64_t peers_revision() const { return peers_revision_; }
   PeerStatus status_of(const NodeId& id, Instant now) const;
@@ -163,7 +160,6 @@ class Gossip final : public Machine {
   /// Since the last new layout.
   Instant layout_asked_at_ = kNeverAsked;
   std::uint64_t peers_revision_ = 1;
-  MemberClocks clocks_;
   /// Of the connected nodes that were not members when they connected.
   std::map<NodeId, DiskSize> disks_;
   GossipCounters counters_;

@@ -115,7 +115,7 @@ void Reaper::handle_timer(Now now, TimerId timer, Outbox& out) {
   }
   if (slots_.is_empty()) return;
   const bool is_polite = now.steady < busy_until_ && ++waits_in_a_row_ <= kWaitsMax;
-  if (is_polite) return arm_in(now, options_.retry_pause, out);
+  if (is_polite || clocks_.awaits_first_time()) return arm_in(now, options_.retry_pause, out);
   look(now);
   if (found_.size() < options_.key_count && !pass_is_over_) {
     look_ahead(now);
@@ -223,7 +223,7 @@ bool Reaper::drop_expired(Now now, const KeyRef& key, const Object& object) {
   const bool can_be_reaped = traits.is_reaped &&
                              std::ranges::all_of(object.siblings(), has_expired) && can_lead() &&
                              !view_.has_full() && !is_full(store_);
-  auto wall = clocks_.earliest(now, view_.layout().members.size());
+  auto wall = clocks_.members().earliest(now, view_.layout().members.size());
   if (!wall) return false;
   // No round succeeds if another owner has already dropped the value.
   if (can_be_reaped) wall->milliseconds -= (options_.pause_max * kPausesForRound).milliseconds();

@@ -47,11 +47,11 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/leftovers.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/membership/clock_keeper.h"
 #include "dynakv/protocol/messages/reap_messages.h"
 #include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/repair/reap_walk.h"
 #include "dynakv/protocol/routing/cluster_view.h"
-#include "dynakv/protocol/routing/member_clocks.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
@@ -72,7 +72,7 @@ class Reaper final : public Machine {
     TombstoneSlots& slots;
     ReapFence& fence;
     const Leftovers& leftovers;
-    const MemberClocks& clocks;
+    const ClockKeeper& clocks;
     /// See NodeCoreOptions::accept_backup.
     bool accepts_backup = false;
     const ReapOptions& options;
@@ -187,7 +187,7 @@ class Reaper final : public Machine {
   TombstoneSlots& slots_;
   ReapFence& fence_;
   const Leftovers& leftovers_;
-  const MemberClocks& clocks_;
+  const ClockKeeper& clocks_;
   const bool accepts_backup_;
   const ReapOptions& options_;
   strong::PartitionStore& partitions_;

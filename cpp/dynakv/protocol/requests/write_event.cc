@@ -41,8 +41,9 @@ HybridTime stamp_for(Now now, const Object& object) {
     case JoinRule::highest_stamp:
       break;  // The timestamp is only informational.
     case JoinRule::latest_timestamp:
-      if (object.siblings().empty()) break;
-      return stamp_after(now.wall, object.siblings().front().payload.written_at);
+      // Registers are ordered by the coordinator's own clock, not by the cluster's time.
+      if (object.siblings().empty()) return HybridTime::from_wall(now.own_wall());
+      return stamp_after(now.own_wall(), object.siblings().front().payload.written_at);
   }
   return HybridTime::from_wall(now.wall);
 }

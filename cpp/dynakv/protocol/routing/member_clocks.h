@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
+#include "dynakv/protocol/routing/cluster_clock.h"
 
 namespace dynakv {
 
@@ -18,7 +20,7 @@ class MemberClocks {
   void note(Now now, const NodeId& member, WallTime wall) {
     // A faulty clock may show anything, and differences must not overflow.
     const std::int64_t shown = std::clamp<std::int64_t>(wall.milliseconds, 0, INT64_MAX / 2);
-    const std::int64_t own = now.wall.milliseconds;
+    const std::int64_t own = now.own_wall().milliseconds;
     readings_[member] = {now.steady, shown, std::max(own, shown) - std::min(own, shown)};
   }
   void forget(const NodeId& member) { readings_.erase(member); }
@@ -30,11 +32,22 @@ class MemberClocks {
     return skew;
   }
 
+  /// The clock_offset() of each member, too low by the delay of its last message.
+  std::vector<std::int64_t> offsets() const {
+    std::vector<std::int64_t> offsets;
+    offsets.reserve(readings_.size());
+    for (const auto& [member, reading] : readings_) {
+      offsets.push_back(clock_offset(reading.at, {reading.wall_ms}));
+    }
+    return offsets;
+  }
+
   /// The earliest time that this node or a connected member shows. Nothing unless they are a
   /// majority of the `member_count` members.
   std::optional<WallTime> earliest(Now now, std::size_t member_count) const {
     if (2 * (readings_.size() + 1) <= member_count) return std::nullopt;
-    std::int64_t wall = now.wall.milliseconds;
+    // Wrong clocks count too, so that all members arrive at the same result.
+    std::int64_t wall = std::min(now.wall, now.own_wall()).milliseconds;
     for (const auto& [member, reading] : readings_) {
       wall = std::min(wall, reading.wall_ms + (now.steady - reading.at).milliseconds());
     }

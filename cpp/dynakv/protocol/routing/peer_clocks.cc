@@ -18,14 +18,16 @@ constexpr std::int64_t kWallReadingMax = std::int64_t{1} << 60;
 
 bool is_expired(const WriteRequest& request, Now now) {
   if (!request.has_deadline || canary(Canary::late_write_is_applied)) return false;
-  return now.steady - Instant{} >= request.deadline.steady || now.wall > request.deadline.wall;
+  // Unlike the cluster's time, the node's own wall clock shows at once that it was suspended.
+  return now.steady - Instant{} >= request.deadline.steady ||
+         now.own_wall() > request.deadline.wall;
 }
 
 Instant local_deadline(const ClockReading& deadline, Now now) {
   const Duration by_steady = deadline.steady - (now.steady - Instant{});
   // The wall clock counts whole milliseconds, and the deadline includes its last one.
   const std::int64_t wall_ms =
-      std::min(deadline.wall.milliseconds, kWallReadingMax) - now.wall.milliseconds + 1;
+      std::min(deadline.wall.milliseconds, kWallReadingMax) - now.own_wall().milliseconds + 1;
   return now.steady + (wall_ms <= by_steady.milliseconds() ? milliseconds(wall_ms) : by_steady);
 }
 

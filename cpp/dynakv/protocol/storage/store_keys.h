@@ -7,7 +7,7 @@
 //               | "progress"
 //               | "layout"
 //               | "election"
-//               | "hint_clock"
+//               | "hint_clock" | "cluster_time"
 //               | "actor/" place:u16
 //               | "peer/" id:2*u64
 //               | "member/" id:2*u64
@@ -41,6 +41,7 @@ inline constexpr BytesView kProgressKey = "progress";
 inline constexpr BytesView kLayoutKey = "layout";
 inline constexpr BytesView kElectionKey = "election";
 inline constexpr BytesView kHintClockKey = "hint_clock";
+inline constexpr BytesView kClusterTimeKey = "cluster_time";
 inline constexpr BytesView kActorPrefix = "actor/";
 inline constexpr BytesView kPeerPrefix = "peer/";
 inline constexpr BytesView kMemberPrefix = "member/";

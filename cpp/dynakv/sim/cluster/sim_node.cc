@@ -191,6 +191,10 @@ void SimNode::finish_step() {
     if (const auto live = core().live_bytes()) disk_.note_live_bytes(*live);
   }
   disk_.advance(now.steady);
+  const ClockStatus clock = core().clock_status();
+  is_clock_unchecked_ = !clock.has_agreed_time && (is_clock_unchecked_ || !clock.is_being_checked);
+  if (!clock.has_agreed_time) timeless_at_ = world_.events().now();
+  if (is_clock_unchecked_) unchecked_clock_at_ = world_.events().now();
   schedule_retry(now);
   release_effects();
   if (!runner_) return;

@@ -66,6 +66,10 @@ class SimNode {
   const Greeter& greeter() const { return *runner_; }
   /// How far the process has got, or had when it ended; its disk holds no more.
   Progress last_progress() const;
+  /// The last step in which it went by its own clock, for lack of an agreed time.
+  Instant unchecked_clock_at() const { return unchecked_clock_at_; }
+  /// The last step in which it had no agreed time, whether it waited for one or not.
+  Instant timeless_at() const { return timeless_at_; }
   /// Moves the data to another machine, as far as evidence goes.
   void change_place() { ++place_; }
   /// Takes effect at the next start.
@@ -134,6 +138,9 @@ class SimNode {
   std::uint64_t boot_ = 1;
   std::uint64_t place_ = 1;
   std::int64_t slowness_ = 1;
+  Instant unchecked_clock_at_;
+  Instant timeless_at_;
+  bool is_clock_unchecked_ = false;
   bool is_paused_ = false;
   bool step_is_scheduled_ = false;
   bool retry_is_scheduled_ = false;

@@ -14,15 +14,44 @@
 
 namespace dynakv::checks {
 
-WallRange ClusterProbe::walls_at(Instant at) const {
+bool ClusterProbe::is_majority_right() const {
+  // Older releases report no clock.
+  if (!plan_.simulation.wire_versions.empty()) return false;
+  std::set<int> wrong;
+  for (const PlannedFault& fault : plan_.faults) {
+    if (fault.at > simulation_.now()) break;
+    if (fault.kind == FaultKind::clock_offset) wrong.insert(fault.a);
+  }
+  return std::ranges::all_of(simulation_.placements(), [&](const auto& placement) {
+    return 2 * wrong.size() <= placement.layout.members.size();
+  });
+}
+
+std::int64_t ClusterProbe::error_left_by(const PlannedFault& offset) const {
+  // A smaller error may agree with clocks that have drifted.
+  constexpr std::int64_t kFarOffMs = 10'000;
+  // With paused and slow members.
+  constexpr std::int64_t kRoundTripMsMax = 60'000;
+  const SimNode& node = simulation_.node(offset.a);
+  if (std::abs(offset.amount) <= kFarOffMs || node.unchecked_clock_at() >= offset.at) {
+    return offset.amount;
+  }
+  // A time that comes from answers alone is as exact as their round trip.
+  if (node.timeless_at() < offset.at) return 0;
+  return std::clamp(offset.amount, -kRoundTripMsMax, kRoundTripMsMax);
+}
+
+WallRange ClusterProbe::range_at(Instant at, bool excludes_outvoted) const {
+  constexpr std::int64_t kRoundingMs = 3;
   std::int64_t behind = 0;
   std::int64_t ahead = 0;
   std::int64_t drifted = 0;
   for (const PlannedFault& fault : plan_.faults) {
     if (fault.at > simulation_.now()) break;
     if (fault.kind == FaultKind::clock_offset) {
-      behind = std::min(behind, fault.amount);
-      ahead = std::max(ahead, fault.amount);
+      const std::int64_t error = excludes_outvoted ? error_left_by(fault) : fault.amount;
+      behind = std::min(behind, error - kRoundingMs);
+      ahead = std::max(ahead, error + kRoundingMs);
     } else if (fault.kind == FaultKind::clock_drift) {
       drifted += 1 + std::abs(fault.amount) * fault.lasts.milliseconds() / 1'000'000;
     }

@@ -24,7 +24,7 @@ struct Started {
 /// A set of datacenter numbers.
 using Datacenters = std::set<int>;
 
-/// The earliest and the latest time that any node's wall clock may have shown.
+/// The earliest and the latest time that any node may have used.
 struct WallRange {
   WallTime earliest;
   WallTime latest;
@@ -38,7 +38,10 @@ class ClusterProbe {
 
   const Simulation& simulation() const { return simulation_; }
   const Plan& plan() const { return plan_; }
-  WallRange walls_at(Instant at) const;
+  /// The cluster's time, by which values expire. It excludes clocks that the others outvote (I41).
+  WallRange walls_at(Instant at) const { return range_at(at, is_majority_right()); }
+  /// The nodes' own clocks, however wrong.
+  WallRange own_walls_at(Instant at) const { return range_at(at, false); }
 
   // Placement.
   /// The latest layout that changed the owners of a slot.
@@ -90,6 +93,12 @@ class ClusterProbe {
   bool is_behind_damage(int node, const SimKey& key) const;
 
  private:
+  /// At least half of the members of every layout so far have never had their clock set wrong.
+  bool is_majority_right() const;
+  /// How much of a wrong clock's offset may reach the time that its node uses.
+  std::int64_t error_left_by(const PlannedFault& offset) const;
+  WallRange range_at(Instant at, bool excludes_outvoted) const;
+
   /// Null if the node has no such record.
   const Bytes* record_of(int node, Space space, const Bytes& key) const;
 

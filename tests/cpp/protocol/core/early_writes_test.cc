@@ -9,6 +9,7 @@
 #include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/messages/write_request.h"
+#include "tests/cpp/support/clock_answers.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/layout_changes.h"
 
@@ -28,6 +29,13 @@ class EarlyWrites : public ::testing::Test {
       Hello hello = cluster.core(peer).hello_for(cluster.id(0));
       if (witnessed) hello.progress_seen.push_back(*witnessed);
       runner->handle_peer_up(cluster.now, hello);
+    }
+    sync();
+    for (const Message& question : released<GossipDigest>()) {
+      for (const int peer : {1, 2}) {
+        runner->handle_message(cluster.now, cluster.id(peer),
+                               testing::clock_answer(runner->core(), cluster.now, question.id));
+      }
     }
     sync();
     (void)released<ReplicaPut>();

@@ -191,6 +191,7 @@ TEST(Gossip, AJoinerLearnsTheLayoutForwardsAndOwnsNothing) {
   EXPECT_TRUE(status_at(cluster, 1, cluster.id(0)).in_layout);
   EXPECT_EQ(address_in_peers(cluster, 1, cluster.id(joiner)), "n3:1");
   cluster.connect(joiner);
+  cluster.run();
 
   GetRequest get;
   get.head = {"default", "k", cluster.layout.version, seconds(1), false};

@@ -13,6 +13,7 @@
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/cluster_view.h"
+#include "tests/cpp/support/clock_answers.h"
 
 namespace dynakv::testing {
 namespace {
@@ -109,6 +110,7 @@ void Transcript::add_hello(const Member& member) {
   hello.directory = member.id;
   Outbox out;
   core_->handle_peer_up(now_, hello, out);
+  answer_clock_questions(*core_, now_, out);
   step(out);
 }
 

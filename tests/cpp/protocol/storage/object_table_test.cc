@@ -19,7 +19,7 @@ namespace dynakv::testing {
 namespace {
 
 /// Counts the reads, and fails them where a test says so.
-class WatchedStore final : public Store {
+class ObjectTableStore final : public Store {
  public:
   Result<std::optional<Bytes>> get(Space space, BytesView key) override {
     ++reads;
@@ -74,7 +74,7 @@ class Objects : public ::testing::Test {
     return encode_object(object);
   }
 
-  WatchedStore store;
+  ObjectTableStore store;
   ActorTable actors{store, Random(1)};
   IncompleteSlots incomplete{store};
   ClusterView view;

@@ -157,8 +157,13 @@ Task<> role(Call& call) {
 }
 
 Task<> server_time(Call& call) {
+  // Clients derive deadlines from the reply, so it waits for a poll of the clocks as a write does.
+  DataService& service = call.session.caller.service();
+  const Instant end = service.now().steady + seconds(2);
+  while (service.is_time_in_doubt() && service.now().steady < end) {
+    co_await service.pause(milliseconds(2));
+  }
   call.session.server.runtime.time.write(call.wall(), call.reply);
-  co_return;
 }
 
 Task<> wait_for_replicas(Call& call) {

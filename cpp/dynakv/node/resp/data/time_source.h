@@ -11,7 +11,7 @@ namespace dynakv::resp {
 class TimeSource {
  public:
   /// Microseconds since 1970, later than the last result unless the clock was set back by more than
-  /// a second. `wall` is used if there is no finer clock.
+  /// a second. `wall` is the cluster's time; the finer clock is corrected if it is far from that.
   std::int64_t next(WallTime wall);
   /// The same as a reply.
   void write(WallTime wall, RespWriter& reply);
@@ -21,6 +21,8 @@ class TimeSource {
 
  private:
   std::int64_t last_ = 0;
+  WallTime compared_with_;
+  std::int64_t correction_ = 0;
 };
 
 }  // namespace dynakv::resp
