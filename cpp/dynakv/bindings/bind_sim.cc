@@ -106,8 +106,14 @@ py::dict node_state(SimHandle& handle, int index) {
 
 bool run_until_ready(SimHandle& handle, double limit) {
   Simulation& simulation = handle.simulation();
-  return handle.run(simulation.now() + duration_from(limit),
-                    [&simulation] { return simulation.all_ready(); });
+  return handle.run(simulation.now() + duration_from(limit), [&simulation] {
+    if (!simulation.all_ready()) return false;
+    // The first request would otherwise wait for the poll of the clocks.
+    for (int i = 0; i < simulation.node_count(); ++i) {
+      if (simulation.node(i).core().clock_status().is_being_checked) return false;
+    }
+    return true;
+  });
 }
 
 py::list history_from(SimHandle& handle, std::size_t first) {
