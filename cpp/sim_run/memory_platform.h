@@ -34,7 +34,6 @@ class MemoryPlatform final : public RocksDbPlatform {
                                         BackgroundTask::Work work) override;
   std::optional<Disk> disk_of(const std::string& directory) override;
   std::optional<File> file_at(const std::string& path) override;
-  std::uint64_t open_file_limit() const override { return UINT64_MAX; }
   void restrict_file(const std::string&) override {}
   std::unique_ptr<Allocation> allocation_of(const std::string& path) override;
   std::unique_ptr<Allocation> unnamed_allocation(const std::string& directory) override;

@@ -65,7 +65,7 @@ class FullOwners : public ::testing::Test {
 };
 
 TEST_F(FullOwners, RefuseARemovalBeyondTheirSpareSpaceBeforeItIsProposed) {
-  fill_others({800, 800});
+  fill_others({1600, 1600});
   owners.wait(seconds(5));
   owners.write(0, long_name, "");
   EXPECT_TRUE(owners.is_refused_for_space());
@@ -74,22 +74,26 @@ TEST_F(FullOwners, RefuseARemovalBeyondTheirSpareSpaceBeforeItIsProposed) {
 }
 
 TEST_F(FullOwners, StoreARemovalWithinTheirSpareSpace) {
-  fill_others({1200, 1200});
+  fill_others({2400, 2400});
   owners.wait(seconds(5));
   owners.write(0, long_name, "");
   EXPECT_TRUE(owners.is_write_acknowledged());
   EXPECT_EQ(owners.read(0, long_name), "absent");
 }
 
-TEST_F(FullOwners, StoreALargeWriteThatWasProposedBeforeTheyWereKnownToBeFull) {
-  fill_others({0, 5000});
+TEST_F(FullOwners, StoreALargeWriteIfTheyHaveFilledUpSinceItsProbe) {
+  owners.holds = [](int, int, const Body& body) { return holds_alternative<StrongReply>(body); };
   owners.write(0, "c", Bytes(2000, 'v'));
+  fill_others({0, 5000});
+  owners.holds = nullptr;
+  owners.release([](int, int, const Body&) { return true; });
   EXPECT_FALSE(owners.is_write_acknowledged());
   owners.wait(seconds(5));
+  EXPECT_EQ(owners.read(0, "c"), Bytes(2000, 'v'));
   expect_reads_and_small_deletes();
 }
 
-TEST_F(FullOwners, StoreSuchAWriteOfModerateSizeEvenAtTheirFloor) {
+TEST_F(FullOwners, StoreAnUnprobedWriteEvenAtTheirFloorOnceItOnlyBlocks) {
   fill_others({0, 0});
   owners.write(0, "c", Bytes(300, 'v'));
   ASSERT_GT(owners.record_of(0, {}).size(), 300U);
@@ -99,12 +103,26 @@ TEST_F(FullOwners, StoreSuchAWriteOfModerateSizeEvenAtTheirFloor) {
   expect_reads_and_small_deletes();
 }
 
-TEST_F(FullOwners, ThatAreAMinorityKeepTheirLastResort) {
-  owners.fill_disk(2, {0, 5000});
-  owners.wait(seconds(5));
-  owners.write(0, long_name, "");
+TEST_F(FullOwners, ThatAreAMinorityRefuseNoLargeWrite) {
+  owners.fill_disk(1, {0, 0});
+  owners.write(0, "c", Bytes(2000, 'v'));
   EXPECT_TRUE(owners.is_write_acknowledged());
-  EXPECT_NE(owners.record_of(2, {}), owners.record_of(0, {}));
+  EXPECT_NE(owners.record_of(1, {}), owners.record_of(0, {}));
+}
+
+TEST_F(FullOwners, RefuseALargeWriteBeforeTheyAreKnownToBeFull) {
+  fill_others({0, 5000});
+  owners.write(0, "c", Bytes(2000, 'v'));
+  EXPECT_TRUE(owners.is_refused_for_space());
+  EXPECT_EQ(owners.read(0, "c"), "absent");
+  expect_reads_and_small_deletes();
+}
+
+TEST_F(FullOwners, LeaveAWriteInDoubtThatTimesOutDuringItsProbe) {
+  owners.holds = [](int, int, const Body& body) { return holds_alternative<StrongReply>(body); };
+  owners.write(0, "c", Bytes(2000, 'v'));
+  owners.wait(milliseconds(2100));
+  EXPECT_TRUE(owners.is_in_doubt());
 }
 
 }  // namespace

@@ -200,6 +200,10 @@ class StrongOwners {
     return is_write_acknowledged() ? get_as<WriteReply>(reply_).result : "unavailable";
   }
   bool is_write_acknowledged() const { return holds_alternative<WriteReply>(reply_); }
+  bool is_in_doubt() const {
+    const auto* error = get_if<ErrorReply>(&reply_);
+    return error != nullptr && error->in_doubt;
+  }
   bool is_refused_for_space() const {
     const auto* error = get_if<ErrorReply>(&reply_);
     return error != nullptr && error->error.code == ErrorCode::disk_full && !error->in_doubt;

@@ -1,11 +1,13 @@
 """Sessions of greenlets. Each test runs a program of its own, since patching cannot be undone."""
 
 import textwrap
+from importlib.util import find_spec
 
 import pytest
 
-pytest.importorskip("gevent")
-pytest.importorskip("eventlet")
+# Importing eventlet here would make every later fork of this process warn.
+if not (find_spec("gevent") and find_spec("eventlet")):
+    pytest.skip("gevent or eventlet is not installed", allow_module_level=True)
 
 # Each defines patch(), pause(), and together(), which runs functions and returns their greenlets.
 LIBRARIES = {

@@ -97,7 +97,6 @@ def test_a_flipped_bit_in_a_table_is_named_and_stops_no_node(machines, mount, di
         read = {key: got.value for key, got in results.items() if not isinstance(got, Exception)}
         assert read.items() < values.items()
         machines.wait_for_log("n1", f"{table.name} is corrupt")
-        with pytest.raises(dynakv.CorruptionError):
-            kv.admin.reclaim_space()
+        assert isinstance(kv.admin.reclaim_space()["n1"], dynakv.CorruptionError)
         assert kv.admin.status()[0].corrupt_files
     assert machines.processes["n1"].poll() is None

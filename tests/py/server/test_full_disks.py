@@ -389,6 +389,39 @@ def test_a_pop_that_full_owners_cannot_store_is_refused_and_blocks_nothing(
         assert redis.value("DEL", "jobs") == 1
 
 
+def test_pops_do_not_use_up_the_space_that_a_flush_needs(machines, small_disks):
+    small_disks(300, "n1")
+    machines.form("n1", n=1, resp=machines.resp("n1"), resp_consistency="strong")
+    with machines.connect("n1") as kv, RespClient(machines.resp("n1")) as redis:
+        for _ in range(30):
+            redis.value("RPUSH", "jobs", *(os.urandom(100_000) for _ in range(10)))
+        machines.run("n1", "reclaim")
+        occupy(machines.directory / "n1", leaving=10 << 20)
+        machines.wait(lambda: full_nodes(kv))
+        for _ in range(30):
+            kind, reply = redis("LPOP", "jobs", 9)
+            assert kind == "*" or b"less at a time" in reply
+        redis.value("FLUSHDB")
+        machines.wait(lambda: takes_puts(kv))
+
+
+@pytest.mark.parametrize("consistency", ["eventual", "strong"])
+def test_a_write_that_exceeds_the_free_space_is_refused_before_the_disk_is_full(
+    machines, small_disks, consistency
+):
+    small_disks(100, "n1")
+    machines.form("n1", n=1, resp=machines.resp("n1"), resp_consistency=consistency)
+    with machines.connect("n1") as kv, RespClient(machines.resp("n1")) as redis:
+        redis.value("SET", "small", "value")
+        occupy(machines.directory / "n1", leaving=10 << 20)
+        assert not full_nodes(kv)
+        kind, text = redis("SET", "large", os.urandom(8_000_000))
+        assert kind == "-"
+        assert b"nothing was stored" in text or b"is full" in text
+        assert redis.value("GET", "small") == b"value"
+        assert redis.value("SET", "other", "value") == b"OK"
+
+
 def test_a_node_without_inodes_serves_reads_and_deletes_and_resumes(machines, mount):
     mount("n1", "-t", "tmpfs", "-o", "size=300m,nr_inodes=500", "none")
     machines.form("n1", n=1)

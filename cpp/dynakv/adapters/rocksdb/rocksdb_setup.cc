@@ -27,8 +27,6 @@ constexpr std::uint64_t kDebtsPerDisk = 4;
 /// A table overlaps ten of the next level, on average. RocksDB's default is 25.
 constexpr std::uint64_t kTablesPerCompaction = 12;
 constexpr std::uint64_t kBaseLevelTablesMax = 8;
-/// Tables take at most this part of the limit on open files, which connections need too.
-constexpr std::uint64_t kOpenTableShare = 4;
 constexpr std::size_t kMemtableBytesMin = 64 << 10;
 /// Tables reach the disk in pieces of this size, so that syncs of the log come in between: with 1
 /// MiB at a time, one sync in a hundred took 2.5 ms instead of 0.7.
@@ -110,7 +108,8 @@ rocksdb::DBOptions database_options(const RocksDbOptions& options) {
   // No retry of failed background work; "no space" is taken back by RocksDbHealth alone.
   db.max_bgerror_resume_count = 0;
   db.max_background_jobs = 2;
-  db.max_open_files = options.open_table_count_max;
+  // A cache-only read of a table that is not open reports an empty value (RocksDbStore::is_slow).
+  db.max_open_files = -1;
   // More than one needs threads in the middle of opening, and the process ends if it gets none.
   db.max_file_opening_threads = 1;
   // Spaces that are rarely written must not hold back old logs: bounds log and restart.
@@ -193,10 +192,6 @@ void fit_to_disk(RocksDbOptions& options, RocksDbPlatform& platform) {
   options.memtable_bytes = std::min<std::uint64_t>(options.memtable_bytes, part(kMemtablesPerDisk));
   options.table_bytes = std::min(options.table_bytes, part(kTablesPerDisk));
   options.compaction_debt_bytes = std::min(options.compaction_debt_bytes, part(kDebtsPerDisk));
-  const std::uint64_t open_count_max = platform.open_file_limit() / kOpenTableShare;
-  if (size / options.table_bytes > open_count_max) {
-    options.open_table_count_max = static_cast<int>(open_count_max);
-  }
 }
 
 }  // namespace dynakv

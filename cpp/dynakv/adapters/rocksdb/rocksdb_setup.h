@@ -41,7 +41,6 @@ std::uint64_t compaction_bytes_of(const RocksDbOptions& options);
 
 /// Sets the default of `reserve_bytes` for the directory's file system (0 when unknown). On a small
 /// one, it makes memtables and tables smaller, so that compactions need only a small share of it.
-/// It bounds the open tables if a full disk could hold too many for the process.
 void fit_to_disk(RocksDbOptions& options, RocksDbPlatform& platform);
 
 }  // namespace dynakv

@@ -73,9 +73,6 @@ struct RocksDbOptions {
   /// See SpaceDemand. The WAL and the ballast are also allocated in steps of this size.
   std::uint64_t margin_bytes = std::uint64_t{2} << 20;
 
-  /// -1: all tables stay open. fit_to_disk() may set a bound.
-  int open_table_count_max = -1;
-
   /// Where files are; nullptr is the operating system. Must outlive the store. Needs RandomRWFile.
   rocksdb::Env* env = nullptr;
   /// Likewise for time, threads and disk space.

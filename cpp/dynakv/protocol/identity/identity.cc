@@ -254,8 +254,7 @@ void Identity::note_superseded() {
 
 void Identity::note_left() {
   failure_ = Error{ErrorCode::closed,
-                   "this node has left the cluster; to join again, start it without the folder db "
-                   "of its data directory"};
+                   "this node has left the cluster; it needs a new store to join again"};
 }
 
 void Identity::note_outdated() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/base/byte_io.h"
+#include "dynakv/domain/layout/hosts.h"
 #include "dynakv/protocol/messages/clock_reading.h"
 #include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
@@ -54,8 +55,8 @@ void ClockKeeper::save() {
   const auto offset = clock_.agreed_offset();
   const bool is_new = offset && (!stored_offset_ || are_apart(*offset, *stored_offset_));
   if (!is_new || boot_.empty() || store_.condition() != StoreCondition::healthy) return;
-  // A single member follows its own clock.
-  if (is_member() && member_count() == 1) return;
+  // A single machine follows its own clock.
+  if (is_member() && machine_count_ == 1) return;
   Bytes record;
   ByteWriter out(record);
   out.string(boot_);
@@ -64,7 +65,31 @@ void ClockKeeper::save() {
   stored_offset_ = offset;
 }
 
+void ClockKeeper::find_machines() {
+  if (!view_.has_layout()) return;
+  const std::vector<Member>& members = view_.layout().members;
+  const std::vector<std::uint16_t> hosts = hosts_of(members);
+  std::map<std::uint16_t, NodeId> firsts;
+  first_shards_.clear();
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const auto [first, is_new] = firsts.emplace(hosts[i], members[i].id);
+    if (!is_new) first_shards_.emplace(members[i].id, first->second);
+  }
+  machine_count_ = firsts.size();
+}
+
+NodeId ClockKeeper::machine_of(const NodeId& node) const {
+  const auto first = first_shards_.find(node);
+  return first != first_shards_.end() ? first->second : node;
+}
+
+bool ClockKeeper::has_voted(const NodeId& member) const {
+  return machine_of(member) == machine_of(identity_.id()) ||
+         clock_.has_answered(machine_of(member));
+}
+
 Status ClockKeeper::start(Now now, Outbox& out) {
+  find_machines();
   polled_offset_ = own_clock_offset(now);
   is_confirmed_ = stored_offset_ && !are_apart(*stored_offset_, polled_offset_);
   follow_agreed_time(now);
@@ -85,6 +110,7 @@ void ClockKeeper::handle_jump(Now now, Outbox& out) {
 }
 
 void ClockKeeper::handle_new_layout(Now now, const LayoutNews& /*news*/, Outbox& out) {
+  find_machines();
   if (!is_confirmed_ || !is_own_clock_right_) {
     begin_poll(now, clock_.agreed_offset() ? Requests::proceed : Requests::wait, out);
   }
@@ -105,7 +131,7 @@ void ClockKeeper::handle_peer_down(Now /*now*/, const NodeId& peer, Outbox& /*ou
 
 bool ClockKeeper::holds(Now now, const NodeId& from, Message& message, Outbox& out) {
   // A member that was unreachable is back, and may complete a majority.
-  if (!is_confirmed_ && !is_holding_ && !clock_.has_answered(from) && view_.has_member(from) &&
+  if (!is_confirmed_ && !is_holding_ && !has_voted(from) && view_.has_member(from) &&
       view_.is_up(from) && awaited_.insert(from).second) {
     begin_poll(now, Requests::wait, out);
   }
@@ -140,7 +166,7 @@ void ClockKeeper::begin_poll(Now now, Requests requests, Outbox& out) {
 void ClockKeeper::ask_missing(Now now, Outbox& out) {
   std::vector<NodeId> missing;
   for (const Member& member : view_.layout().members) {
-    if (view_.is_up(member.id) && !clock_.has_answered(member.id)) missing.push_back(member.id);
+    if (view_.is_up(member.id) && !has_voted(member.id)) missing.push_back(member.id);
   }
   if (!missing.empty()) ask(now, missing, out);
   out.set_timer(kPollTimer,
@@ -177,7 +203,8 @@ void ClockKeeper::note_gossip(Now now, const NodeId& from, const Message& messag
   if (says_time && view_.is_up(from)) members_.note(now, from, head.wall);
   const auto answer = delta != nullptr ? answer_to(message.id, now, head.wall) : std::nullopt;
   if (answer) {
-    clock_.note_answer(from, *answer);
+    if (machine_of(from) != machine_of(identity_.id()))
+      clock_.note_answer(machine_of(from), *answer);
     return review(now, out);
   }
   // The remaining answers to a poll must not begin the next one.
@@ -192,9 +219,13 @@ bool ClockKeeper::should_poll(Now now, WallTime heard) const {
   const std::int64_t present = clock_.agreed_offset().value_or(own_clock_offset(now));
   const WallTime shown{std::clamp<std::int64_t>(heard.milliseconds, 0, INT64_MAX / 2)};
   if (is_confirmed_ && !are_apart(clock_offset(now.steady, shown), present)) return false;
-  std::vector<std::int64_t> offsets = members_.offsets();
+  std::set<NodeId> machines{machine_of(identity_.id())};
+  std::vector<std::int64_t> offsets;
   if (is_member()) offsets.push_back(own_clock_offset(now));
-  const auto majority = majority_offset(std::move(offsets), member_count());
+  for (const auto& [member, offset] : members_.offsets()) {
+    if (machines.insert(machine_of(member)).second) offsets.push_back(offset);
+  }
+  const auto majority = majority_offset(std::move(offsets), machine_count_);
   if (!majority || (is_confirmed_ && !are_apart(*majority, present))) return false;
   return now.steady >= quiet_until_ || std::abs(*majority - present) > kQuietTime.milliseconds();
 }
@@ -210,18 +241,17 @@ void ClockKeeper::handle_message(Now now, const NodeId& from, Message&& message,
 }
 
 void ClockKeeper::review(Now now, Outbox& out) {
-  if (clock_.decide(now, is_member(), member_count())) {
+  if (clock_.decide(now, is_member(), machine_count_)) {
     is_confirmed_ = true;
     takes_answers_ = false;
     save();
     return end_poll(now, out);
   }
   // Without an agreed time, members that have yet to connect are awaited too.
-  const bool has_majority = 2 * clock_.votes(now, is_member()).size() > member_count();
+  const bool has_majority = 2 * clock_.votes(now, is_member()).size() > machine_count_;
   const bool awaits_all = !clock_.agreed_offset() || !has_majority;
   const auto is_missing = [&](const Member& member) {
-    return member.id != identity_.id() && !clock_.has_answered(member.id) &&
-           (awaits_all || view_.is_usable(member.id));
+    return !has_voted(member.id) && (awaits_all || view_.is_usable(member.id));
   };
   if (std::ranges::none_of(view_.layout().members, is_missing)) end_poll(now, out);
 }
@@ -229,7 +259,7 @@ void ClockKeeper::review(Now now, Outbox& out) {
 void ClockKeeper::end_poll(Now now, Outbox& out) {
   if (std::exchange(poll_ends_at_, std::nullopt)) out.cancel_timer(kPollTimer);
   is_holding_ = false;
-  is_disputed_ = !is_confirmed_ && 2 * clock_.votes(now, is_member()).size() > member_count();
+  is_disputed_ = !is_confirmed_ && 2 * clock_.votes(now, is_member()).size() > machine_count_;
   follow_agreed_time(now);
 }
 

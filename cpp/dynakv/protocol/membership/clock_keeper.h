@@ -112,7 +112,11 @@ class ClockKeeper final : public Machine {
   /// Whether gossip shows a majority whose time this node has not confirmed.
   bool should_poll(Now now, WallTime heard) const;
   bool is_member() const { return view_.has_member(identity_.id()); }
-  std::size_t member_count() const { return view_.layout().members.size(); }
+  /// The shards of a machine share one clock, so they have one vote, under the first one's ID.
+  void find_machines();
+  NodeId machine_of(const NodeId& node) const;
+  /// Its machine has answered, or is this node's.
+  bool has_voted(const NodeId& member) const;
   void save();
 
   const Identity& identity_;
@@ -120,6 +124,9 @@ class ClockKeeper final : public Machine {
   Store& store_;
   ClusterClock clock_;
   MemberClocks members_;
+  /// For each member but the first on its machine: that first one.
+  std::map<NodeId, NodeId> first_shards_;
+  std::size_t machine_count_ = 0;
 
   /// The offset of this node's clock at its start or its last jump.
   std::int64_t polled_offset_ = 0;

@@ -162,7 +162,7 @@ Status LayoutElection::check_wish(const Layout& next) const {
     if (!has_left(member.id)) continue;
     return fail(ErrorCode::invalid_argument,
                 "'" + printable(member.name) +
-                    "' has left the cluster; to join again, start it without its folder db");
+                    "' has left the cluster; it needs a new store to join again");
   }
   for (const NodeId& dead : missing_members(view_.layout(), next)) {
     if (dead != identity_.id() && !view_.is_usable(dead)) continue;

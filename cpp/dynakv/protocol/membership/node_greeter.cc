@@ -77,10 +77,9 @@ Status NodeGreeter::check_life(const Hello& hello) const {
   const MemberState* known = known_.membership.find(hello.sender);
   if (known == nullptr) return {};
   if (known->has_left()) {
-    return fail(
-        ErrorCode::auth,
-        "'" + printable(hello.name) +
-            "' was removed from this cluster; to join again, start it without its folder db");
+    return fail(ErrorCode::auth,
+                "'" + printable(hello.name) +
+                    "' was removed from this cluster; it needs a new store to join again");
   }
   if (known->directory.is_nil() || hello.directory.is_nil() ||
       known->directory == hello.directory) {

@@ -35,10 +35,12 @@ struct StrongAsk {
   /// The ballot, or the ID of decided effects.
   strong::Stamp stamp = 0;
   /// To open: the stamp of the proposer's own head. An answer omits a head that is not newer.
+  /// To confirm: unless zero, the ask is a probe (protocol/strong/vote_space.h).
   strong::Stamp known = 0;
   /// To accept.
   Bytes record;
-  /// The owners that have disk space form a quorum, so a full one may defer its vote.
+  /// The owners that have disk space form a quorum, and the head is no removal. A full owner defers
+  /// it.
   bool is_optional = false;
   /// It brings no new data, or blocks its partition. A full owner stores it unless it is large.
   bool only_removes = false;
@@ -67,7 +69,7 @@ struct StrongAnswer {
   /// The owner has lost nothing of the slot.
   bool is_complete = false;
   /// Of a refusal: the owner's ballot. Of an open: the last effects that it has applied. Of a
-  /// confirmation: its spare disk space (protocol/strong/vote_space.h).
+  /// probe: answer_probe().
   strong::Stamp stamp = 0;
   Bytes record;
 };

@@ -30,7 +30,8 @@ Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
 
 Status LocalWrite::check_space(const Input& input, bool is_adding) const {
   if (!is_adding || !input.are_owners_full) {
-    return dynakv::check_space(needs_->objects.store(), is_adding, 0);
+    return dynakv::check_space(needs_->objects.store(), is_adding,
+                               is_adding ? input.request.value.size() : 0);
   }
   return fail(ErrorCode::disk_full,
               "too many owners of the key have nearly full disks; nothing was stored; delete data "

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "dynakv/base/time.h"
@@ -33,11 +34,11 @@ class MemberClocks {
   }
 
   /// The clock_offset() of each member, too low by the delay of its last message.
-  std::vector<std::int64_t> offsets() const {
-    std::vector<std::int64_t> offsets;
+  std::vector<std::pair<NodeId, std::int64_t>> offsets() const {
+    std::vector<std::pair<NodeId, std::int64_t>> offsets;
     offsets.reserve(readings_.size());
     for (const auto& [member, reading] : readings_) {
-      offsets.push_back(clock_offset(reading.at, {reading.wall_ms}));
+      offsets.emplace_back(member, clock_offset(reading.at, {reading.wall_ms}));
     }
     return offsets;
   }

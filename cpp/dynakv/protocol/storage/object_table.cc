@@ -328,7 +328,7 @@ void ObjectTable::save(Place& place, const NewObject& object) {
 }
 
 Status ObjectTable::check_space(const KeyRef& key, ObjectKind kind, BytesView encoded) {
-  if (!is_full(store_)) return {};
+  if (!is_full(store_) && fits_on_disk(store_, encoded.size())) return {};
   const auto incoming = decode_object(encoded);
   // Not through view(): a refused write must not make the slot incomplete.
   const Bytes own = store_.get(Space::objects, object_key(key)).value_or(std::nullopt).value_or("");

@@ -9,8 +9,6 @@ namespace {
 
 /// Each new byte is in the WAL and in a table for a while.
 constexpr std::uint64_t kCopiesOfNewBytes = 2;
-/// The allocation for a write holds it once more, for the next WAL file.
-constexpr std::uint64_t kCopiesDuringWrite = 3;
 constexpr std::uint64_t kBallastShare = 20;
 
 std::uint64_t excess(std::uint64_t bytes, std::uint64_t over) {
@@ -36,8 +34,8 @@ bool SpaceBudget::is_full(std::uint64_t new_bytes) const {
 
 SpareSpace SpaceBudget::spare_space(std::uint64_t new_bytes) const {
   const std::uint64_t left = excess(free_bytes_, kCopiesOfNewBytes * new_bytes);
-  const std::uint64_t spare = excess(left, needed_bytes_);
-  return {spare, std::max(spare, excess(left, floor_bytes_) / kCopiesDuringWrite)};
+  const std::uint64_t last_resort = excess(left, floor_bytes_) / kCopiesOfNewBytes;
+  return {std::min(excess(left, needed_bytes_), last_resort), last_resort};
 }
 
 std::uint64_t ballast_bytes_for(const SpaceDemand& demand, std::uint64_t table_bytes) {

@@ -31,9 +31,8 @@ bool adds_data(const KeyRef& key, ObjectKind kind, const Object& stored, const O
   });
 }
 
-Status check_space(const Store& store, bool is_adding, std::size_t bytes, std::size_t small_bytes) {
-  if (!is_adding && bytes <= small_bytes) return {};
-  if (!is_full(store) || (!is_adding && bytes <= store.spare_space().bytes)) return {};
+Status check_space(const Store& store, bool is_adding, std::size_t bytes) {
+  if (fits_on_disk(store, bytes) && (!is_adding || !is_full(store))) return {};
   sometimes(Sometimes::disk_full_refused);
   return fail(
       ErrorCode::disk_full,

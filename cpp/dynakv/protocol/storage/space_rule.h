@@ -2,8 +2,8 @@
 // it comes from a client, a coordinator, a repair or a proposer.
 //
 // A write that adds data is refused, also if it replaces as much: the old value keeps its space
-// until a compaction. Other writes use the reserve. A large one, such as a set without one of its
-// members, is refused too if it exceeds the store's spare space.
+// until a compaction. Other writes use the reserve. Any large write, such as a set without one of
+// its members, must also fit in the store's spare space, whether or not the disk counts as full.
 #pragma once
 
 #include <cstddef>
@@ -20,11 +20,14 @@ inline constexpr std::size_t kSmallWriteBytes = 4096;
 
 inline bool is_full(const Store& store) { return store.condition() == StoreCondition::disk_full; }
 
+inline bool fits_on_disk(const Store& store, std::size_t bytes) {
+  return bytes <= kSmallWriteBytes || bytes <= store.spare_space().bytes;
+}
+
 /// Whether joining `incoming` gives a replica of a bucket of `kind` a value that it lacks.
 bool adds_data(const KeyRef& key, ObjectKind kind, const Object& stored, const Object& incoming);
 
 /// Errors: disk_full.
-Status check_space(const Store& store, bool is_adding, std::size_t bytes,
-                   std::size_t small_bytes = kSmallWriteBytes);
+Status check_space(const Store& store, bool is_adding, std::size_t bytes);
 
 }  // namespace dynakv

@@ -97,7 +97,7 @@ class ScanResult {
 /// A full disk takes no new data (protocol/storage/space_rule.h). Reads and deletes continue.
 enum class StoreCondition : std::uint8_t { healthy, disk_full, failed };
 
-/// The largest writes that a full disk still takes if they add no data.
+/// The largest writes that fit on the disk. A full one takes them only if they add no data.
 struct SpareSpace {
   /// It leaves the space for the next flush and compaction.
   std::uint64_t bytes = UINT64_MAX;
@@ -152,7 +152,7 @@ class Store : public Scanner {
     return false;
   }
 
-  /// Matters only while the disk is full.
+  /// The pending batch is deducted.
   virtual SpareSpace spare_space() const { return {}; }
 
   /// Whether get() of this object would wait for the disk.

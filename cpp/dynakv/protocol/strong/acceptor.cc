@@ -23,7 +23,7 @@ StrongAnswer Voting::answer(const StrongAsk& ask) {
     return {.id = ask.id, .verdict = AskVerdict::refused, .stamp = promise.ballot};
   }
   if (ask.kind == AskKind::confirm) {
-    return {.id = ask.id, .stamp = encode_spare_bytes(shared_.partitions.store())};
+    return {.id = ask.id, .stamp = ask.known != 0 ? answer_probe(shared_) : 0};
   }
   const KeyRef head(ask.keyspace, ask.key);
   if (head.slot() != slot || shared_.view.strong_properties_of(head.bucket) == nullptr) {

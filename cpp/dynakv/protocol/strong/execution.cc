@@ -28,10 +28,14 @@ void Execution::run() {
   const bool needs_barrier =
       ballot_of(found) != ballot_ && !canary(StrongCanary::first_read_is_no_barrier);
   if (!draft_.failure() && (draft_.has_changes() || needs_barrier)) {
-    // The barrier of a single key rewrites its value.
-    const bool rewrites_value = !draft_.has_changes() && !draft_.partition().has_items();
-    const bool only_removes = !rewrites_value && !executor.has_added_data();
+    // The barrier of a single key rewrites its value, and that of a collection only its receipts.
+    const bool is_barrier = !draft_.has_changes();
     auto [stamp, record] = draft_.finish();
+    const Head& head = draft_.head();
+    const bool only_removes =
+        is_barrier ? draft_.partition().has_items()
+                   : !executor.has_added_data() &&
+                         is_removal(uses_.options, head.effects.size(), head.receipts.bytes());
     proposal_ = Proposal{stamp, std::move(record), only_removes};
   }
   if (draft_.was_suspended()) draft_.release();

@@ -33,6 +33,7 @@ class Execution {
   bool advance();
 
   Stamp ballot() const { return ballot_; }
+  bool follows_failed_probe() const { return uses_.space.only_removals != nullptr; }
   const Draft& draft() const { return draft_; }
   /// At the end. Nothing if the draft has failed or needs no proposal.
   std::optional<Proposal>& proposal() { return proposal_; }

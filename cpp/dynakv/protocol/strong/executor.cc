@@ -153,13 +153,15 @@ Status Executor::check_space(bool adds_data) {
 }
 
 Status Executor::check_size(const Applied& applied) const {
-  const std::size_t bytes =
-      draft_.operation_effect_bytes() + applied.reply.size() + draft_.head().receipts.bytes();
-  if (bytes <= space_.write_bytes_max) return {};
+  if (space_.only_removals == nullptr ||
+      is_removal(*space_.only_removals, draft_.operation_effect_bytes(),
+                 applied.reply.size() + draft_.head().receipts.bytes())) {
+    return {};
+  }
   sometimes(StrongSometimes::write_exceeded_spare);
   return fail(ErrorCode::disk_full,
               "the partition's owners lack the disk space for a write of this size, including its "
-              "reply; nothing was stored; remove less at a time, or free space on them");
+              "reply; nothing was stored; write or remove less at a time, or free space on them");
 }
 
 WriteOutcome Executor::put_or_delete(const WriteRequest& request, BytesView name) {

@@ -5,11 +5,11 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <vector>
 
 #include "dynakv/domain/strong/lock_request.h"
+#include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/body.h"
 #include "dynakv/protocol/operations/operation_runner.h"
 #include "dynakv/protocol/strong/draft.h"
@@ -34,8 +34,8 @@ class Executor {
   struct Space {
     /// Writes that add data are refused.
     bool is_full = false;
-    /// So is one whose effects and receipts have more.
-    std::uint64_t write_bytes_max = UINT64_MAX;
+    /// Unless null: a probe has failed, so only what passes is_removal() may be written.
+    const StrongOptions* only_removals = nullptr;
   };
 
   Executor(Draft& draft, OperationRunner& runner, Space space)
@@ -75,6 +75,14 @@ class Executor {
   bool has_changed_lock_ = false;
   std::vector<Bytes> awaited_keys_;
 };
+
+/// Whether a write that adds no data is one that every owner stores: it mostly holds tombstones,
+/// unlike a pop, whose receipt holds the popped elements.
+inline bool is_removal(const StrongOptions& options, std::size_t effect_bytes,
+                       std::size_t receipt_bytes) {
+  return effect_bytes <= options.removal_bytes_max &&
+         receipt_bytes <= effect_bytes + options.small_head_bytes;
+}
 
 /// Of the reply to a program that writes, which its receipt holds.
 inline constexpr std::size_t kProgramReplyBytesMax = std::size_t{16} << 20;

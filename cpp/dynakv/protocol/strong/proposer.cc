@@ -245,17 +245,9 @@ void Proposer::refuse_unavailable(Active& partition, Outbox& out) {
 
 std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ballots::Held& held,
                               Outbox& out) {
-  Executor::Space space{.is_full = !has_space_for_quorum(shared_, partition.voters)};
-  const auto spare_bytes = std::exchange(partition.spare_bytes, std::nullopt);
-  if (space.is_full && partition.name.has_items()) {
-    if (!spare_bytes) {
-      begin_round(now, partition,
-                  {.kind = AskKind::confirm, .ballot = held.ballot(), .is_probe = true}, {}, out);
-      return 0;
-    }
-    space.write_bytes_max =
-        std::max<std::uint64_t>(*spare_bytes, shared_.options.removal_bytes_max);
-  }
+  const bool lacks_space = std::exchange(partition.lacks_space, false);
+  const Executor::Space space{lacks_space || !has_space_for_quorum(shared_, partition.voters),
+                              lacks_space ? &shared_.options : nullptr};
   const BucketProperties* bucket = shared_.view.strong_properties_of(partition.name.keyspace);
   const bool has_keys = bucket != nullptr && bucket->is_single_partition;
   std::unique_ptr<Fiber> fiber;
@@ -273,16 +265,19 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   return work;
 }
 
-void Proposer::resume(Now now, Outbox& out) {
+// A draft takes its stamps from the slot's ballot, and the partition is open only under its own.
+bool Proposer::is_still_valid(const Active& partition, Stamp ballot) {
   follow_losses();
+  const Ballots::Held* held = take_ballot(partition);
+  bool has_ballot = held != nullptr && held->ballot() == ballot;
+  if (canary(StrongCanary::draft_outlives_ballot)) has_ballot = true;
+  return has_ballot && !shared_.partitions.is_applying(partition.head);
+}
+
+void Proposer::resume(Now now, Outbox& out) {
   Active& partition = *suspended_.front();
   suspended_.pop_front();
-  // The draft takes its stamps from the slot's ballot, and the partition is open only under its
-  // own.
-  const Ballots::Held* held = take_ballot(partition);
-  const bool has_ballot = held != nullptr && held->ballot() == partition.execution->ballot();
-  if ((has_ballot || canary(StrongCanary::draft_outlives_ballot)) &&
-      !shared_.partitions.is_applying(partition.head)) {
+  if (is_still_valid(partition, partition.execution->ballot())) {
     run_slice(now, partition, out);
   } else {
     discard_execution(partition);
@@ -325,7 +320,12 @@ std::size_t Proposer::run_slice(Now now, Active& partition, Outbox& out) {
                       .proposed = proposal->stamp,
                       .effects_id = draft.head().effects_id,
                       .only_removes = proposal->only_removes};
-    propose(now, partition, round, std::move(proposal->record), out);
+    const ProposedHead head{partition.head, proposal->record.size(), round.only_removes};
+    if (!execution->follows_failed_probe() && needs_probe(shared_, partition.voters, head)) {
+      probe(now, partition, round, std::move(proposal->record), out);
+    } else {
+      propose(now, partition, round, std::move(proposal->record), out);
+    }
   } else if (operations.awaits_reply() && !canary(StrongCanary::read_is_not_confirmed)) {
     confirm(now, partition, ballot, out);
   } else {
@@ -343,6 +343,21 @@ void Proposer::confirm(Now now, Active& partition, Stamp ballot, Outbox& out) {
     round.asked = last;
   }
   begin_round(now, partition, round, {}, out);
+}
+
+void Proposer::probe(Now now, Active& partition, const Round& accept, Bytes record, Outbox& out) {
+  // A request that times out meanwhile is still part of the head.
+  partition.operations.note_proposed();
+  partition.unproposed = std::make_unique<Unproposed>(Unproposed{accept, std::move(record)});
+  begin_round(now, partition, {{}, AskKind::confirm, accept.ballot, accept.proposed}, {}, out);
+}
+
+void Proposer::note_lack_of_space(Active& partition, const NodeId& owner) {
+  Voters::Subset& may_store = partition.unproposed->may_store;
+  may_store &= ~partition.voters.subset_of(owner);
+  if (owner != self() && partition.voters.can_reach_quorum(shared_.view, self(), may_store)) return;
+  partition.lacks_space = true;
+  abandon_round(partition, 0);
 }
 
 void Proposer::propose(Now now, Active& partition, const Round& round, Bytes record, Outbox& out) {
@@ -411,7 +426,8 @@ void Proposer::send_ask(Now now, Active& partition, StrongAsk ask, Outbox& out) 
   Round& round = *partition.round;
   round.resend_at = now.steady + (round.asked == Voters::kAll ? round.resend_after : kWidenAfter);
   const bool is_accept = round.kind == AskKind::accept;
-  ask.is_optional = is_accept && has_space_for_quorum(shared_, partition.voters);
+  ask.is_optional =
+      is_accept && !round.only_removes && has_space_for_quorum(shared_, partition.voters);
   bool asks_self = false;
   for (const Voters::Voter& voter : partition.voters.all()) {
     if (voter.is_complete) continue;
@@ -484,8 +500,9 @@ void Proposer::handle_answer(Now now, const NodeId& from, const StrongAnswer& an
     if (!answer.record.empty() && !partitions.merge(partition.head, answer.record)) return;
     if (answer.stamp != 0 && !partitions.learn(partition.head, answer.stamp)) return;
   }
-  if (round.is_probe)
-    round.spare_bytes = std::min(round.spare_bytes, decode_spare_bytes(answer.stamp));
+  if (partition.unproposed && !passes_probe(answer.stamp, partition.unproposed->record.size())) {
+    return note_lack_of_space(partition, from);
+  }
   partition.voters.grant(from, !is_open || answer.is_complete);
   if (partition.voters.has_quorum()) return finish_round(now, partition, out);
   if (is_open && partition.voters.lacks_complete_owners(shared_.view, self())) {
@@ -503,9 +520,9 @@ void Proposer::finish_round(Now now, Active& partition, Outbox& out) {
     partition.opened = round.ballot;
     return ballots_.establish(partition.head.slot(), round.ballot, partition.voters.owner_count());
   }
-  if (round.is_probe) {
-    partition.spare_bytes = round.spare_bytes;
-    return;
+  if (const auto probed = std::move(partition.unproposed)) {
+    if (!is_still_valid(partition, round.ballot)) return partition.operations.requeue();
+    return propose(now, partition, probed->accept, std::move(probed->record), out);
   }
   if (round.kind == AskKind::accept) partition.decided = round.proposed;
   chores_.note_own_round(partition.head.slot());
@@ -527,6 +544,7 @@ void Proposer::finish_round(Now now, Active& partition, Outbox& out) {
 void Proposer::abandon_round(Active& partition, Stamp rival) {
   const Round round = *std::exchange(partition.round, std::nullopt);
   rounds_.erase(round.id);
+  partition.unproposed.reset();
   if (rival != 0 || round.kind == AskKind::accept) {
     ++lost_ballot_count_;
     ballots_.lose(partition.head.slot(), round.ballot, rival);

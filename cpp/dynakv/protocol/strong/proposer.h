@@ -83,12 +83,15 @@ class Proposer final : public Machine {
     Stamp effects_id = 0;
     /// See StrongAsk.
     bool only_removes = false;
-    /// A confirm that precedes an execution, to learn the least spare space in a quorum.
-    bool is_probe = false;
-    std::uint64_t spare_bytes = UINT64_MAX;
     Voters::Subset asked = Voters::kAll;
     Instant resend_at;
     Duration resend_after;
+  };
+  struct Unproposed {
+    Round accept;
+    Bytes record;
+    /// The owners that have not answered that they lack the space.
+    Voters::Subset may_store = Voters::kAll;
   };
   struct Active {
     Active(PartitionName partition, Replies& replies)
@@ -107,8 +110,10 @@ class Proposer final : public Machine {
     Stamp opened = 0;
     /// The last head that an accept has decided.
     Stamp decided = 0;
-    /// From a probe, for the next execution.
-    std::optional<std::uint64_t> spare_bytes;
+    /// While `round` probes for it (vote_space.h).
+    std::unique_ptr<Unproposed> unproposed;
+    /// A probe has failed, so the next execution refuses large writes.
+    bool lacks_space = false;
     /// Effects that the other owners do not know to be decided.
     Stamp unannounced = 0;
     Instant announce_at;
@@ -135,6 +140,12 @@ class Proposer final : public Machine {
   /// Its operations return to the queue.
   void discard_execution(Active& partition);
   Ballots::Held* take_ballot(const Active& partition);
+  /// Asks the owners whether they would store the head, before it is proposed.
+  void probe(Now now, Active& partition, const Round& accept, Bytes record, Outbox& out);
+  /// An owner has answered a probe that it would not.
+  void note_lack_of_space(Active& partition, const NodeId& owner);
+  /// Whether a draft from an earlier step may still be continued or proposed.
+  bool is_still_valid(const Active& partition, Stamp ballot);
   /// Begins an accept, if this node has the disk space for its own vote.
   void propose(Now now, Active& partition, const Round& round, Bytes record, Outbox& out);
   /// Delegates the operations if it can, and refuses the rest.

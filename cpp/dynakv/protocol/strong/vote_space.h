@@ -1,8 +1,8 @@
-// Which proposals a full owner stores.
+// Which proposals an owner has the disk space for.
 //
 // The effects of a proposal must be decided before anything else happens in its partition. One that
-// no majority stores therefore blocks reads and deletes too. So while a quorum needs full owners,
-// the proposer first asks them for their spare space, and refuses the writes that exceed it.
+// no majority stores therefore blocks reads and deletes too. So the proposer *probes* before a
+// doubtful one: it asks the owners what they would store, and refuses the writes if that is less.
 #pragma once
 
 #include <cstddef>
@@ -25,8 +25,10 @@ bool has_space_for_vote(const Shared& shared, const ProposedHead& proposed);
 /// This node's disk is not full, and nor are those of enough reachable owners.
 bool has_space_for_quorum(const Shared& shared, const Voters& voters);
 
-/// The spare space as the `stamp` of a confirmation. Zero means no limit.
-Stamp encode_spare_bytes(const Store& store);
-inline std::uint64_t decode_spare_bytes(Stamp stamp) { return stamp == 0 ? UINT64_MAX : stamp - 1; }
+bool needs_probe(const Shared& shared, const Voters& voters, const ProposedHead& proposed);
+/// The `stamp` of a confirmation: one more than the largest head that this owner would store. An
+/// older release answers zero, which sets no limit.
+Stamp answer_probe(const Shared& shared);
+inline bool passes_probe(Stamp answer, std::size_t bytes) { return answer == 0 || bytes < answer; }
 
 }  // namespace dynakv::strong

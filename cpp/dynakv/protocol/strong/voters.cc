@@ -57,6 +57,11 @@ Voters::Subset Voters::granted() const {
   return subset;
 }
 
+Voters::Subset Voters::subset_of(const NodeId& node) const {
+  const auto voter = std::ranges::find(voters_, node, &Voter::node);
+  return voter == voters_.end() ? 0 : 1U << (voter - voters_.begin());
+}
+
 bool Voters::can_reach_quorum(const Reachability& peers, const NodeId& self, Subset among) const {
   const auto is_reachable = [&](const Voter& voter) {
     return contains(among, voter) && (voter.node == self || peers.is_usable(voter.node));

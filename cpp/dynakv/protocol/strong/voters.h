@@ -40,6 +40,8 @@ class Voters {
   void grant(const NodeId& node, bool is_complete);
   bool has_quorum() const;
   Subset granted() const;
+  /// Empty for a node that is no voter.
+  Subset subset_of(const NodeId& node) const;
   /// REQUIRES: the voter is an element of all().
   bool contains(Subset subset, const Voter& voter) const {
     return (subset >> (&voter - voters_.data()) & 1U) != 0;

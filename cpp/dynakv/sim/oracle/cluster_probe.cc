@@ -1,4 +1,5 @@
 #include "dynakv/sim/oracle/cluster_probe.h"
+#include "dynakv/domain/layout/hosts.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/object/object_kinds.h"
 
@@ -23,7 +24,9 @@ bool ClusterProbe::is_majority_right() const {
     if (fault.kind == FaultKind::clock_offset) wrong.insert(fault.a);
   }
   return std::ranges::all_of(simulation_.placements(), [&](const auto& placement) {
-    return 2 * wrong.size() <= placement.layout.members.size();
+    // The shards of a machine have one vote.
+    const std::vector<std::uint16_t> machines = hosts_of(placement.layout.members);
+    return 2 * wrong.size() <= std::set(machines.begin(), machines.end()).size();
   });
 }
 

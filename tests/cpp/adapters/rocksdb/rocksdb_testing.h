@@ -152,7 +152,6 @@ class SteppedPlatform final : public SystemPlatform {
     return std::make_unique<Idle>();
   }
   std::optional<Disk> disk_of(const std::string&) override { return Disk{total_bytes, free_bytes}; }
-  std::uint64_t open_file_limit() const override { return file_limit; }
   bool occupy(const std::string& path, std::uint64_t bytes) override {
     return SystemPlatform::occupy(path, is_at_quota ? 0 : bytes) && (bytes == 0 || !is_at_quota);
   }
@@ -160,7 +159,6 @@ class SteppedPlatform final : public SystemPlatform {
   std::uint64_t total_bytes = std::uint64_t{1} << 40;
   std::atomic<std::uint64_t> free_bytes{1 << 30};
   std::atomic<bool> is_at_quota{false};
-  std::uint64_t file_limit = UINT64_MAX;
 
  private:
   struct Idle final : BackgroundTask {

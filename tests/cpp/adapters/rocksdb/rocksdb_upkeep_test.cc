@@ -1,7 +1,6 @@
 // What the upkeep does about snapshots, quotas, unreadable blocks and removed files.
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
@@ -153,24 +152,18 @@ TEST_F(RocksDbUpkeepTest, TheDiskIsFullWhileAQuotaRefusesTheBallast) {
   EXPECT_EQ(store_->condition(), StoreCondition::healthy);
 }
 
-TEST_F(RocksDbUpkeepTest, TablesDoNotExhaustALowLimitOnOpenFiles) {
+TEST_F(RocksDbUpkeepTest, AProbedObjectIsReadWholeFromAnyOfManyTables) {
   platform_.total_bytes = 128 << 20;  // for tables of 1 MiB
-  platform_.file_limit = 80;
   open();
-  for (int i = 0; i < 8 * kCount; ++i) ASSERT_TRUE(put(i));
+  for (int i = 0; i < 4 * kCount; ++i) ASSERT_TRUE(put(i));
   store_->reclaim_space();
   ASSERT_TRUE(ticks_until([&] { return gauge("store_reclaim_requests_ended") == 1; }));
-  ASSERT_GT(find_files(database(), "", ".sst").size(), platform_.file_limit / 2);
-  for (int i = 0; i < 8 * kCount; ++i) {
+  ASSERT_GT(find_files(database(), "", ".sst").size(), 16U);
+  open();
+  for (int i = 0; i < 4 * kCount; ++i) {
+    EXPECT_TRUE(store_->is_slow(key_of(i)));
     ASSERT_EQ(store_->get(Space::objects, key_of(i)).value(), value_of(i));
   }
-  const auto is_table = [](const std::filesystem::directory_entry& descriptor) {
-    std::error_code closed;
-    return std::filesystem::read_symlink(descriptor, closed).extension() == ".sst";
-  };
-  const auto open_count =
-      std::ranges::count_if(std::filesystem::directory_iterator("/proc/self/fd"), is_table);
-  EXPECT_LT(static_cast<std::uint64_t>(open_count), platform_.file_limit / 2);
 }
 
 class RocksDbBadBlock : public RocksDbUpkeepTest, public testing::WithParamInterface<int> {

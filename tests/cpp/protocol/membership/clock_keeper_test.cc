@@ -2,10 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "tests/cpp/support/machine_state.h"
 
@@ -73,6 +75,30 @@ class ClockKeeperTest : public ::testing::Test {
   RequestId question{};
   std::int64_t own_error_ms = 0;
 };
+
+TEST_F(ClockKeeperTest, TheShardsOfAMachineHaveOneVote) {
+  for (const bool is_own_machine : {true, false}) {
+    // Of six members, four are shards of the machine whose clock is ahead.
+    std::vector<Member> members = state.layout_of(6).members;
+    std::vector<int> shards{1, 2, 3, is_own_machine ? 0 : 4};
+    for (Member& member : members) {
+      if (std::ranges::count(shards, member.name.back() - '0') != 0) member.zone = "dc1/r1/big";
+    }
+    Layout layout = first_layout(members, state.view.layout().defaults(), {}).value();
+    layout.version = LayoutVersion{to_number(state.view.version()) + 1};
+    state.view.adopt(layout);
+    for (int i = 1; i < 6; ++i) state.view.set_up(MachineState::other(i));
+    own_error_ms = is_own_machine ? kHourMs : 0;
+    restart(is_own_machine ? "boot-2" : "boot-3");
+    const RequestId asked = last_question();
+    for (int i = 1; i < 6; ++i) {
+      const bool is_shard = std::ranges::count(shards, i) != 0;
+      deliver(i, asked, {state.now.wall.milliseconds + (is_shard ? kHourMs : 0)});
+    }
+    EXPECT_FALSE(keeper->is_in_doubt());
+    EXPECT_LE(error_ms(), 1) << is_own_machine;
+  }
+}
 
 TEST_F(ClockKeeperTest, DoesNothingWhileTheClocksAgree) {
   state.end_step();

@@ -26,11 +26,12 @@ TEST(SpaceBudgetTest, TheReserveHasItsMinimumAndAMissingBallastOnTop) {
 }
 
 TEST(SpaceBudgetTest, SpareSpaceEndsAtTheCompactionAndTheLastResortAtTheFloor) {
-  EXPECT_EQ(with_free(1000).spare_space().bytes, 670U);
-  EXPECT_EQ(with_free(1000).spare_space().last_resort_bytes, 670U);
-  EXPECT_EQ(with_free(1000).spare_space(100).bytes, 470U);
+  EXPECT_EQ(with_free(1030).spare_space().bytes, 500U);
+  EXPECT_EQ(with_free(1030).spare_space(100).bytes, 400U);
+  EXPECT_EQ(with_free(430).spare_space().bytes, 100U);
+  EXPECT_EQ(with_free(430).spare_space().last_resort_bytes, 200U);
   EXPECT_EQ(with_free(330).spare_space().bytes, 0U);
-  EXPECT_EQ(with_free(330).spare_space().last_resort_bytes, 100U);
+  EXPECT_EQ(with_free(330).spare_space().last_resort_bytes, 150U);
   EXPECT_EQ(with_free(30).spare_space().last_resort_bytes, 0U);
   EXPECT_EQ(with_free(0).spare_space(5).last_resort_bytes, 0U);
 }

@@ -60,7 +60,6 @@ class RocksDbPlatform {
   virtual std::optional<Disk> disk_of(const std::string& directory) = 0;
   /// Nothing if it does not exist.
   virtual std::optional<File> file_at(const std::string& path) = 0;
-  virtual std::uint64_t open_file_limit() const = 0;
   /// Gives a file no wider permissions than its directory has. Best effort.
   virtual void restrict_file(const std::string& path) = 0;
 

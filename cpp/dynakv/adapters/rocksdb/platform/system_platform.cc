@@ -1,7 +1,6 @@
 #include "dynakv/adapters/rocksdb/platform/system_platform.h"
 
 #include <fcntl.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -79,11 +78,6 @@ std::optional<RocksDbPlatform::File> SystemPlatform::file_at(const std::string& 
   }
   const bool is_missing = errno == ENOENT || errno == ENOTDIR || errno == ESTALE;
   return is_missing ? std::nullopt : std::optional(File{});
-}
-
-std::uint64_t SystemPlatform::open_file_limit() const {
-  rlimit limit{};
-  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
 }
 
 void SystemPlatform::restrict_file(const std::string& path) {

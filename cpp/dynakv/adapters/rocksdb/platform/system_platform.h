@@ -16,7 +16,6 @@ class SystemPlatform : public RocksDbPlatform {
                                         BackgroundTask::Work work) override;
   std::optional<Disk> disk_of(const std::string& directory) override;
   std::optional<File> file_at(const std::string& path) override;
-  std::uint64_t open_file_limit() const override;
   void restrict_file(const std::string& path) override;
   std::unique_ptr<Allocation> allocation_of(const std::string& path) override;
   std::unique_ptr<Allocation> unnamed_allocation(const std::string& directory) override;

@@ -118,7 +118,7 @@ RocksDbVitalFiles::RocksDbVitalFiles(rocksdb::Env& base, const Dependencies& dep
 
 rocksdb::IOStatus RocksDbVitalFiles::guard_sync(const std::function<rocksdb::IOStatus()>& sync) {
   if (has_sync_failed_) return rocksdb::IOStatus::IOError("an earlier sync has failed");
-  const rocksdb::IOStatus status = sync();
+  rocksdb::IOStatus status = sync();
   if (status.ok()) return status;
   has_sync_failed_ = true;
   uses_.health.note_failure({ErrorCode::storage, "cannot sync: " + status.ToString()});
