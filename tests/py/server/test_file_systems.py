@@ -78,7 +78,7 @@ def test_a_node_serves_or_has_exited_after_other_files_have_taken_all_inodes(mac
 
 
 def test_a_flipped_bit_in_a_table_is_named_and_stops_no_node(machines, mount, disk):
-    values = {f"k{number}": random.Random(number).randbytes(50_000) for number in range(100)}
+    values = {b"k%d" % number: random.Random(number).randbytes(50_000) for number in range(100)}
     machines.form("n1", n=1)
     with machines.connect("n1") as kv:
         kv.put_many(values)

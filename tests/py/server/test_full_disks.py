@@ -405,6 +405,24 @@ def test_pops_do_not_use_up_the_space_that_a_flush_needs(machines, small_disks):
         machines.wait(lambda: takes_puts(kv))
 
 
+def test_erasing_a_large_key_does_not_stop_a_node_that_has_only_its_ballast(machines, small_disks):
+    small_disks(600, "n1")
+    machines.form("n1", n=1, resp=machines.resp("n1"), resp_consistency="strong")
+    with machines.connect("n1") as kv, RespClient(machines.resp("n1")) as redis:
+        for _ in range(20):
+            redis.value("HSET", "large", *(os.urandom(40) for _ in range(10_000)))
+        redis.value("SET", "small", "value")
+        machines.run("n1", "reclaim")
+        occupy(machines.directory / "n1", leaving=0)
+        machines.wait(lambda: full_nodes(kv))
+        assert redis.value("DEL", "large") == 1
+        # Each of these would erase a few hundred elements.
+        for _ in range(1000):
+            assert redis.value("GET", "small") == b"value"
+        (machines.directory / "n1/filler").unlink()
+        machines.wait(lambda: takes_puts(kv))
+
+
 @pytest.mark.parametrize("consistency", ["eventual", "strong"])
 def test_a_write_that_exceeds_the_free_space_is_refused_before_the_disk_is_full(
     machines, small_disks, consistency

@@ -62,6 +62,9 @@ struct RocksDbStore::Parts {
   /// Begins a flush after half a memtable of large objects. With whole ones, compactions are
   /// longer, and slow a node down more after an overload.
   void flush_large_early(std::span<const PendingChange> written);
+  /// Deep in the reserve, begins a flush after half a margin of writes. Deletes would otherwise
+  /// fill the WAL until its flush no longer fits, and nothing but that flush could free the WAL.
+  void flush_early_if_full(std::size_t written_bytes);
   /// Returns the object's size; 0 where none was read.
   std::size_t fetch(BytesView object_key);
   /// After each change of the set of tables, on RocksDB's threads.
@@ -109,6 +112,8 @@ struct RocksDbStore::Parts {
   RocksDbBatch batch;
   /// Written since the last early flush.
   std::size_t large_object_bytes = 0;
+  /// Written since flush_early_if_full() has last looked at the disk.
+  std::size_t unchecked_bytes = 0;
 };
 
 RocksDbStore::Parts::~Parts() {
@@ -358,6 +363,7 @@ Status RocksDbStore::write_step() {
   health.note_step(batch.GetDataSize());
   if (parts_->pace) parts_->pace->note_written(batch.GetDataSize());
   parts_->flush_large_early(objects);
+  parts_->flush_early_if_full(batch.GetDataSize());
   parts_->upkeep->note_written(parts_->pending);
   parts_->pending.clear();
   parts_->pending_bytes = 0;
@@ -376,6 +382,13 @@ void RocksDbStore::Parts::flush_large_early(std::span<const PendingChange> writt
   how.allow_write_stall = true;
   // The step is written. A failure that matters reaches `health`, as that of any other flush does.
   db->Flush(how, &family(Space::objects)).PermitUncheckedError();
+}
+
+void RocksDbStore::Parts::flush_early_if_full(std::size_t written_bytes) {
+  unchecked_bytes += written_bytes;
+  if (unchecked_bytes < options.margin_bytes / 2) return;
+  unchecked_bytes = 0;
+  if (disk_space.budget().is_running_out() && disk_space.can_flush()) (void)flush(false);
 }
 
 Status RocksDbStore::sync() {

@@ -22,7 +22,7 @@ void Execution::run() {
   snapshots.note_draft(draft_.partition(), ballot_, found);
   Executor executor(draft_, uses_.runner, uses_.space);
   uses_.operations.execute(executor, draft_, uses_.options);
-  collect_garbage(draft_);
+  if (uses_.collects_garbage) collect_garbage(draft_);
   // A proposal of an earlier ballot could still be adopted after a read, unless a head displaces
   // it.
   const bool needs_barrier =

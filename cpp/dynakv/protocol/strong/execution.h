@@ -17,6 +17,7 @@ class Execution {
     OperationRunner& runner;
     const StrongOptions& options;
     Executor::Space space;
+    bool collects_garbage = true;
   };
   struct Proposal {
     Stamp stamp = 0;
@@ -34,6 +35,10 @@ class Execution {
 
   Stamp ballot() const { return ballot_; }
   bool follows_failed_probe() const { return uses_.space.only_removals != nullptr; }
+  /// It has left garbage that a further execution would erase.
+  bool has_garbage() const {
+    return uses_.collects_garbage && draft_.head().keys.has_garbage() && !draft_.failure();
+  }
   const Draft& draft() const { return draft_; }
   /// At the end. Nothing if the draft has failed or needs no proposal.
   std::optional<Proposal>& proposal() { return proposal_; }

@@ -257,7 +257,11 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   const Draft::Source source{shared_.partitions, snapshots_,      shared_.options.records,
                              partition.name,     held.last_stamp, has_keys,
                              fiber.get()};
-  const Execution::Dependencies uses{partition.operations, runner_, shared_.options, space};
+  // Erasing garbage takes space until the next flush, so it must leave the space for that flush.
+  const bool collects_garbage =
+      !space.is_full || shared_.partitions.store().spare_space().last_resort_bytes > 0;
+  const Execution::Dependencies uses{partition.operations, runner_, shared_.options, space,
+                                     collects_garbage};
   partition.execution =
       std::make_unique<Execution>(uses, source, std::move(current), now, std::move(fiber));
   const std::size_t work = run_slice(now, partition, out);
@@ -305,7 +309,7 @@ std::size_t Proposer::run_slice(Now now, Active& partition, Outbox& out) {
   const Draft& draft = execution->draft();
   const Stamp ballot = execution->ballot();
   OperationQueue& operations = partition.operations;
-  partition.has_garbage = draft.head().keys.has_garbage() && !draft.failure();
+  partition.has_garbage = execution->has_garbage();
   if (draft.failure()) {
     if (draft.failure()->code == ErrorCode::corruption) {
       give_way(now, partition, *draft.failure(), out);
