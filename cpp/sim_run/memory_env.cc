@@ -11,7 +11,7 @@ namespace {
 
 using DbStatus = rocksdb::Status;
 
-DbStatus not_found(const std::string& path) { return DbStatus::NotFound(path, "no such file"); }
+DbStatus not_found(const std::string& path) { return DbStatus::PathNotFound(path, "no such file"); }
 
 /// `Opened` on the file at `path`.
 template <typename Opened, typename Base>
@@ -176,7 +176,7 @@ DbStatus MemoryEnv::NewDirectory(const std::string& path,
 }
 
 DbStatus MemoryEnv::FileExists(const std::string& path) {
-  return files_.find(path) ? DbStatus::OK() : not_found(path);
+  return files_.find(path) ? DbStatus::OK() : DbStatus::NotFound(path);
 }
 
 DbStatus MemoryEnv::GetChildren(const std::string& path, std::vector<std::string>* names) {

@@ -117,10 +117,11 @@ RocksDbVitalFiles::RocksDbVitalFiles(rocksdb::Env& base, const Dependencies& dep
 }
 
 rocksdb::IOStatus RocksDbVitalFiles::guard_sync(const std::function<rocksdb::IOStatus()>& sync) {
-  if (has_sync_failed_) return rocksdb::IOStatus::IOError("an earlier sync has failed");
+  // The store syncs the manifest too, so the failure need not be one of these calls.
+  if (const auto failure = uses_.health.failure())
+    return rocksdb::IOStatus::IOError(failure->message);
   rocksdb::IOStatus status = sync();
   if (status.ok()) return status;
-  has_sync_failed_ = true;
   uses_.health.note_failure({ErrorCode::storage, "cannot sync: " + status.ToString()});
   // Without the subcode for a lack of space, so that RocksDB stops too.
   return rocksdb::IOStatus::IOError(status.ToString());

@@ -12,7 +12,6 @@
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <mutex>
@@ -53,7 +52,7 @@ class RocksDbVitalFiles final : public rocksdb::EnvWrapper {
   class File;
   class Folder;
 
-  /// Calls `sync` unless one has failed before.
+  /// Calls `sync` unless the store has failed.
   rocksdb::IOStatus guard_sync(const std::function<rocksdb::IOStatus()>& sync);
   std::set<std::string> names() const;
   std::string path_of(const std::string& name) const { return uses_.directory + "/" + name; }
@@ -61,7 +60,6 @@ class RocksDbVitalFiles final : public rocksdb::EnvWrapper {
   const Dependencies uses_;
   /// Identifies the directory. Nothing if the platform does not see it.
   const std::optional<RocksDbPlatform::File> mark_;
-  std::atomic<bool> has_sync_failed_{false};
   mutable std::mutex mutex_;
   /// The WAL files and manifests that RocksDB has created and not deleted.
   std::set<std::string> names_;
