@@ -13,12 +13,17 @@ constexpr std::size_t kDamagedSlotsMax = 1000;
 }  // namespace
 
 void FaultHistory::node_lost_data(int node, FaultKind how) {
-  lossy_nodes_.insert(node);
+  last_losses_[node] = simulation_.now();
   // A corrupt replica returns errors, never wrong data (I20).
   if (how == FaultKind::damage) return;
   // A node is not told when its disk drops the writes of a failed sync.
   const bool is_told = how != FaultKind::sync_failure;
   losses_[node] = {simulation_.node(node).run(), is_told, std::nullopt};
+}
+
+bool FaultHistory::has_lost_data_since(int node, Instant since) const {
+  const auto loss = last_losses_.find(node);
+  return loss != last_losses_.end() && loss->second >= since;
 }
 
 void FaultHistory::process_ended(int node, ProcessEnd how) {

@@ -4,7 +4,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "dynakv/sim/oracle/run_history.h"
@@ -20,8 +19,9 @@ class FaultHistory {
   /// Records which nodes have detected their data loss by now.
   void note_recognised();
 
-  bool has_lost_data(int node) const { return lossy_nodes_.contains(node); }
-  bool has_any_loss() const { return !lossy_nodes_.empty(); }
+  bool has_lost_data(int node) const { return last_losses_.contains(node); }
+  bool has_lost_data_since(int node, Instant since) const;
+  bool has_any_loss() const { return !last_losses_.empty(); }
   /// Whether some node that loses data in this run had not detected that by `at`.
   bool had_unrecognised_loss(Instant at) const;
   /// Whether the read counted a node that had lost data and not detected that. With
@@ -41,8 +41,8 @@ class FaultHistory {
   };
 
   const Simulation& simulation_;
-  /// The nodes in `losses_`, and those with corrupt objects.
-  std::set<int> lossy_nodes_;
+  /// When each node in `losses_`, and each with corrupt objects, last lost data.
+  std::map<int, Instant> last_losses_;
   std::map<int, Loss> losses_;
   std::map<int, std::vector<Instant>> kills_;
 };

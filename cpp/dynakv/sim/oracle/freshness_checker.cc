@@ -55,12 +55,17 @@ class FreshnessChecker final : public Checker {
           shown.in.empty() ? in.empty() && counted >= shown.r : have_common(shown.in, in);
       if (shown.at >= started.at || !must_include) continue;
       if (faults().counted_a_forgetful_copy(started, reply, shown.r > default_r)) continue;
+      if (has_lost_its_only_holder(shown)) continue;
       if (!history().has_reached(started.key, object, shown.reached)) {
         report("I11", "a read of " + started.key.text() + " went back behind an earlier one");
       }
     }
-    shown_[started.key].push_back(
-        {simulation().now(), counted, in, reached_by_read(started.key, object)});
+    Shown shown{simulation().now(), counted, in, reached_by_read(started.key, object), started.at};
+    if (counted == n) {
+      for (const NodeId& owner : reply.answered)
+        shown.only_holder_in.push_back(simulation().host_of(owner));
+    }
+    shown_[started.key].push_back(std::move(shown));
   }
 
   void on_item_listed(const Started& started, const GetReply& reply, const Object& item) override {
@@ -124,7 +129,18 @@ class FreshnessChecker final : public Checker {
     int r = 0;
     Datacenters in;
     Reached reached;
+    Instant begun;
+    /// With R = N, the owners of which a single one had to hold the result. Otherwise empty.
+    std::vector<int> only_holder_in;
   };
+
+  /// Full disks can refuse all other repairs, so a value that was never acknowledged is lost with
+  /// that holder, whatever W is. I10 still covers acknowledged values.
+  bool has_lost_its_only_holder(const Shown& shown) const {
+    return std::ranges::any_of(shown.only_holder_in, [&](int node) {
+      return faults().has_lost_data_since(node, shown.begun);
+    });
+  }
 
   static bool has_removed_any(const Acked& removal, const std::vector<Dot>& values) {
     const std::optional<std::set<Dot>>& left = removal.reached.left;
