@@ -33,7 +33,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {build: release, stages: python-extended install full-disks power-loss lab soak kubernetes}
+          - {build: release, stages: python-extended install full-disks power-loss file-systems lab soak kubernetes}
           - {build: packages, stages: wheels deb}
           - {build: gcc-and-clang, stages: cpp-extended clang}
           - {build: small-ring, stages: strong-seeds strong-injected-bugs}
