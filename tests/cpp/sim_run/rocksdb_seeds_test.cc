@@ -91,7 +91,8 @@ Plan plan_without_room(std::uint64_t seed) {
 TEST(RocksDbSeedsExtended, DisksFullToTheLastByteCostNothing) {
   std::uint64_t ended = 0;
   std::uint64_t refused = 0;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+  // Most steps wait for the allocation of the WAL, so few seeds end a node.
+  for (std::uint64_t seed = 1; seed <= 2 * kSeeds; ++seed) {
     const RunResult result = run_plan(plan_without_room(seed));
     expect_clean(result, seed);
     ended += result.points[place_of(SimSometimes::ended_without_room)];
