@@ -1,5 +1,6 @@
 // I22: a full disk takes no new values, and reads and deletes succeed meanwhile.
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -33,6 +34,17 @@ class SpaceChecker final : public Checker {
     }
   }
 
+  void on_object_sent(const SimKey& key, const Object& object) override {
+    if (!cluster().is_register(key) || object.siblings().empty()) return;
+    const Sibling& sent = object.siblings().front();
+    if (sent.deleted) {
+      deletions_[key].written_at = sent.payload.written_at;
+    } else if (const auto at = deletions_.find(key);
+               at != deletions_.end() && sent.payload.written_at >= at->second.written_at) {
+      at->second.overtaken_at = simulation().now();
+    }
+  }
+
   void on_error(const Started& started, const ErrorReply& reply) override {
     const bool is_read = started.planned.kind == PlannedKind::get;
     if (!is_read && !is_remove(started.planned.kind)) return;
@@ -43,7 +55,8 @@ class SpaceChecker final : public Checker {
     const bool has_met_full_disk =
         std::ranges::count(reply.node_errors, ErrorCode::disk_full, &NodeError::code) != 0;
     // The replicas of a delete that spares a concurrent value would have to store that value.
-    const bool may_spare_values = !is_read && !cluster().is_register(started.key);
+    const bool may_spare_values =
+        !is_read && (!cluster().is_register(started.key) || was_overtaken(started));
     const bool is_refused = reply.error.code == ErrorCode::disk_full ||
                             (has_met_full_disk && !may_spare_values && !must_repair);
     const bool is_unanswered =
@@ -70,6 +83,13 @@ class SpaceChecker final : public Checker {
     (object && object->live_count() == 0 ? tombstones_ : values_).insert(id);
   }
 
+  /// Whether a put replaced a register's deletion while the delete was pending. A coordinator that
+  /// sends the delete again, or to a fallback, then sends that value.
+  bool was_overtaken(const Started& started) const {
+    const auto at = deletions_.find(started.key);
+    return at != deletions_.end() && at->second.overtaken_at > started.at;
+  }
+
   /// Nothing but small disks could make the operation fail.
   bool must_be_answered(const Started& started) const {
     return !plan().disk_capacities.empty() && plan().faults.empty() &&
@@ -83,6 +103,13 @@ class SpaceChecker final : public Checker {
   /// The requests under which such objects were sent. Nodes may use the same ids.
   std::set<RequestId> tombstones_;
   std::set<RequestId> values_;
+
+  /// The last deletion that was sent of a register, and when a newer value was last sent.
+  struct Deletion {
+    HybridTime written_at;
+    Instant overtaken_at;
+  };
+  std::map<SimKey, Deletion> deletions_;
 };
 
 }  // namespace
