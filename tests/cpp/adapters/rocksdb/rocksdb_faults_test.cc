@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 
 #include <future>
+#include <semaphore>
 #include <thread>
 
 #include "dynakv/adapters/rocksdb/rocksdb_status.h"
@@ -111,18 +112,47 @@ TEST_F(RocksDbFaults, AFlushWithoutSpaceStopsWritesUntilThereIsSome) {
   for (int i = 0; i < written; ++i) ASSERT_TRUE(has(i)) << i;
 }
 
-/// Runs the function on the thread for flushes, which wait meanwhile.
-std::future<void> run_among_flushes(std::function<void()> function) {
+/// Runs the function on a thread of that pool of RocksDB, whose jobs wait meanwhile.
+std::future<void> run_among(rocksdb::Env::Priority pool, std::function<void()> function) {
   using Job = std::packaged_task<void()>;
   auto job = std::make_unique<Job>(std::move(function));
   std::future<void> ended = job->get_future();
   rocksdb::Env::Default()->Schedule(
-      [](void* own) { (*std::unique_ptr<Job>(static_cast<Job*>(own)))(); }, job.release(),
-      rocksdb::Env::Priority::HIGH);
+      [](void* own) { (*std::unique_ptr<Job>(static_cast<Job*>(own)))(); }, job.release(), pool);
   return ended;
 }
 
+std::future<void> run_among_flushes(std::function<void()> function) {
+  return run_among(rocksdb::Env::Priority::HIGH, std::move(function));
+}
+
 bool is_main_thread_blocked() { return read_file("/proc/self/stat").find(") S ") != Bytes::npos; }
+
+TEST_F(RocksDbFaults, ABacklogOfCompactionsAtTheStartBlocksNoWrite) {
+  constexpr int kStarts = 45;  // each adds a table to level 0, and RocksDB stops writes at 36
+  open();
+  // Occupies the threads that compact.
+  const int thread_count = env_.GetBackgroundThreads(rocksdb::Env::Priority::LOW);
+  std::counting_semaphore<> turns(0);
+  std::vector<std::future<void>> occupied;
+  for (int i = 0; i < thread_count; ++i) {
+    occupied.push_back(run_among(rocksdb::Env::Priority::LOW, [&] { turns.acquire(); }));
+  }
+  std::atomic<int> written = 0;
+  const std::jthread node([&] {
+    for (int start = 0; start < kStarts; ++start) {
+      put(0);
+      EXPECT_TRUE(store_->write_step() && store_->sync());
+      store_.reset();
+      open();
+      ++written;
+    }
+  });
+  EXPECT_TRUE(wait_until([&] { return written == kStarts; }));
+  EXPECT_GE(find_files(directory_.path(), "", ".sst").size(), static_cast<std::size_t>(kStarts));
+  turns.release(thread_count);
+  for (const std::future<void>& each : occupied) each.wait();
+}
 
 TEST_F(RocksDbFaults, ACompactionThatFailsDuringARecoveryDoesNotHangTheNext) {
   enum Phase : std::uint8_t { kFilling, kCompacting, kRecovering, kRefused };

@@ -18,7 +18,7 @@ void RocksDbCompactionSwitch::follow(rocksdb::DB& db, rocksdb::ColumnFamilyHandl
   const rocksdb::ColumnFamilyOptions usual;
   const auto apply = [&] {
     const auto limit = [this](int usual_count) {
-      return std::to_string(are_limits_lifted_ ? kNoLevel0Limit : usual_count);
+      return std::to_string(usual_count + extra_tables_);
     };
     // They are in effect even if their file or the manifest cannot be written.
     db.SetOptions(&family,
@@ -26,9 +26,10 @@ void RocksDbCompactionSwitch::follow(rocksdb::DB& db, rocksdb::ColumnFamilyHandl
                    {"level0_slowdown_writes_trigger", limit(usual.level0_slowdown_writes_trigger)},
                    {"level0_stop_writes_trigger", limit(usual.level0_stop_writes_trigger)},
                    {"soft_pending_compaction_bytes_limit",
-                    std::to_string(are_limits_lifted_ ? 0 : state.debt_bytes_max)}})
+                    std::to_string(extra_tables_ > 0 ? 0 : state.debt_bytes_max)}})
         .PermitUncheckedError();
   };
+  const bool is_first = !std::exchange(has_begun_, true);
   if (obstacle_ != Obstacle::none) {
     const bool has_space = obstacle_ == Obstacle::no_space && !state.is_disk_full;
     if (state.now - suspended_at_ < (has_space ? kSuspensionMin : kSuspensionMax)) return;
@@ -36,12 +37,16 @@ void RocksDbCompactionSwitch::follow(rocksdb::DB& db, rocksdb::ColumnFamilyHandl
     apply();
   } else if (state.noted != Obstacle::none) {
     obstacle_ = state.noted;
-    are_limits_lifted_ = true;
+    extra_tables_ = kNoLevel0Limit;
     suspended_at_ = state.now;
     apply();
-  } else if (are_limits_lifted_ &&
+  } else if (is_first &&
+             std::cmp_greater_equal(state.level0_count, usual.level0_slowdown_writes_trigger)) {
+    extra_tables_ = static_cast<int>(state.level0_count);
+    apply();
+  } else if (extra_tables_ > 0 &&
              std::cmp_less(state.level0_count, usual.level0_file_num_compaction_trigger)) {
-    are_limits_lifted_ = false;
+    extra_tables_ = 0;
     apply();
   }
 }

@@ -3,7 +3,7 @@
 //
 // RocksDB would repeat that compaction every second, and block writers once level 0 has grown. That
 // would block the node's event loop, so its limits on the backlog are lifted too, until compactions
-// have caught up.
+// have caught up. A store that opens with such a backlog has its limits raised by that much.
 //
 // Threads: one.
 #pragma once
@@ -34,7 +34,9 @@ class RocksDbCompactionSwitch {
 
  private:
   Obstacle obstacle_ = Obstacle::none;
-  bool are_limits_lifted_ = false;
+  bool has_begun_ = false;
+  /// The number of tables that level 0 may have beyond RocksDB's limits.
+  int extra_tables_ = 0;
   Instant suspended_at_;
 };
 
