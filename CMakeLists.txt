@@ -8,50 +8,58 @@ file(STRINGS pyproject.toml dynakv_version REGEX "^version = ")
 string(REGEX REPLACE "^version = \"([0-9.]+).*" "\\1" dynakv_version "${dynakv_version}")
 project(dynakv VERSION ${dynakv_version} LANGUAGES CXX)
 
-option(DYNAKV_PYTHON "build only the Python extension (set by scikit-build-core)" OFF)
+option(DYNAKV_PYTHON "build the Python extension (set by scikit-build-core)" OFF)
 option(DYNAKV_PORTABLE "the Python extension is for machines that lack our libraries" OFF)
 option(DYNAKV_REQUIRE_LICENCES "a portable build fails if it lacks the licence of a library" OFF)
-# Off for users, whose compiler may be newer than ours; the presets turn it on.
+# Only for CI: a user's compiler may be newer than ours.
 option(DYNAKV_WERROR "warnings are errors" OFF)
 option(DYNAKV_ASSERTIONS "check the preconditions of the standard library" OFF)
 option(DYNAKV_LUA "run scripts, which needs Lua 5.1 compiled as C++" ON)
 option(DYNAKV_FUZZ "build the fuzzer, which needs Clang" OFF)
+option(DYNAKV_BENCH "build the benchmarks" OFF)
 option(DYNAKV_CANARIES "contain the injected bugs, which only tests can enable" OFF)
 option(DYNAKV_SMALL_RING "256 slots; only for the simulator" OFF)
 set(DYNAKV_SANITIZE "" CACHE STRING "comma separated sanitizers, e.g. address,undefined")
 if(DYNAKV_PYTHON)
-  set(DYNAKV_TESTS OFF)
+  option(DYNAKV_TESTS "build the C++ tests" OFF)
 else()
   option(DYNAKV_TESTS "build the C++ tests" ON)
 endif()
 
 include(cmake/flags.cmake)
+include(cmake/jobs.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/units.cmake)
 include(cmake/targets.cmake)
 
 # Who may use what. tests/py/project/test_tidy.py holds the same table for includes, because with one
 # include root the compiler would not notice an include that points upwards.
-dynakv_add_layer(base THIRD_PARTY dynakv_abseil dynakv_expected dynakv_xxhash)
-dynakv_wrap_new()
-dynakv_add_layer(domain USES base)
+#
+# Ninja starts the layers in this order. The largest come first, so that none compiles alone at the
+# end.
 dynakv_add_layer(protocol USES base domain)
-dynakv_add_layer(adapters USES base domain protocol
-                 THIRD_PARTY RocksDB::rocksdb-shared dynakv_cereal dynakv_lua Threads::Threads)
-dynakv_add_sockets(USES base domain protocol
-                   THIRD_PARTY dynakv_asio dynakv_beast OpenSSL::SSL Threads::Threads)
-dynakv_add_layer(sim USES base domain protocol adapters)
 dynakv_add_layer(node USES base domain protocol adapters sockets
                  THIRD_PARTY dynakv_asio Threads::Threads)
-dynakv_add_log(${dynakv_spdlog})
-
 if(DYNAKV_PYTHON)
   dynakv_add_python_module()
-else()
-  dynakv_add_mains(node)
+endif()
+dynakv_add_layer(adapters USES base domain protocol
+                 THIRD_PARTY RocksDB::rocksdb-shared dynakv_cereal dynakv_lua Threads::Threads)
+dynakv_add_layer(sim USES base domain protocol adapters)
+dynakv_add_sockets(USES base domain protocol
+                   THIRD_PARTY dynakv_asio dynakv_beast OpenSSL::SSL Threads::Threads)
+dynakv_add_layer(domain USES base)
+dynakv_add_log(${dynakv_spdlog})
+dynakv_add_layer(base THIRD_PARTY dynakv_abseil dynakv_expected dynakv_xxhash)
+dynakv_wrap_new()
+
+if(DYNAKV_TESTS OR NOT DYNAKV_PYTHON)
   dynakv_add_sim_run(USES base domain protocol adapters sim
                      THIRD_PARTY RocksDB::rocksdb-shared Threads::Threads)
   dynakv_add_tools(USES base domain)
+endif()
+
+if(DYNAKV_BENCH AND NOT DYNAKV_PYTHON)
   dynakv_add_bench(USES base domain protocol adapters sim node)
 endif()
 

@@ -7,16 +7,30 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)  # every library may end up in the Pytho
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
+# A static library does not wait for those that it uses, so Ninja keeps the order of the layers.
+set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
+
+# Quick is the build that takes least time: for the demo and the tests. With -O0 there is more code
+# to generate, which takes longer than the few optimisations of -Og.
 if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE RelWithDebInfo)
+  set(CMAKE_BUILD_TYPE Quick)
+endif()
+set(CMAKE_CXX_FLAGS_QUICK "-Og")
+if(CMAKE_BUILD_TYPE STREQUAL Quick AND (DYNAKV_BENCH OR DYNAKV_PORTABLE))
+  message(FATAL_ERROR " Benchmarks and packages need optimisation; set -DCMAKE_BUILD_TYPE=Release")
 endif()
 # Simulations need the optimiser, failures need line numbers; assert() stays on.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 
-add_compile_options(
-  -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wextra-semi -Wcast-align
-  # Designated initialisers are how we name arguments: what is left out has its default.
-  -Wno-missing-field-initializers)
+# Warnings take time, and only developers and CI act on them.
+if(CMAKE_BUILD_TYPE MATCHES "Quick|Release" AND NOT DYNAKV_WERROR)
+  add_compile_options(-w)
+else()
+  add_compile_options(
+    -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wextra-semi -Wcast-align
+    # Designated initialisers are how we name arguments: what is left out has its default.
+    -Wno-missing-field-initializers)
+endif()
 # Nobody replaces our functions as a library is loaded. Unless it is told so, GCC inlines none that
 # other files can call into position-independent code.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)

@@ -1,9 +1,8 @@
 # Where a file lies decides what it becomes. Include root is cpp/.
 #
-#   cpp/dynakv/<layer>/**/*.cc       library dynakv_<layer>, without the *_main.cc
+#   cpp/dynakv/<layer>/**/*.cc       library dynakv_<layer>
 #   cpp/dynakv/adapters/asio/*.cc    library dynakv_sockets, which the simulator does without; also
 #                                    the folders beast and openssl
-#   cpp/dynakv/<layer>/<x>_main.cc   program dynakv_<x>_run (layer node)
 #   cpp/sim_run/*.cc                 program dynakv_sim_run, and library dynakv_sim_store for tests
 #   cpp/sim_run/frontends/*.cc       library dynakv_sim_frontends, for that program and for tests
 #   cpp/tools/<x>.cc                 program dynakv_<x>
@@ -26,7 +25,7 @@ endfunction()
 # dynakv_add_layer(<layer> [USES <layer>...] [THIRD_PARTY <target>...])
 function(dynakv_add_layer layer)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/${layer}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "_main\\.cc$|/adapters/(asio|beast|openssl)/|/log\\.cc$")
+  list(FILTER sources EXCLUDE REGEX "/adapters/(asio|beast|openssl)/|/log\\.cc$")
   if(layer STREQUAL adapters AND NOT DYNAKV_LUA)
     list(FILTER sources EXCLUDE REGEX "/adapters/lua/")
     list(APPEND sources ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/lua/lua_disabled.cc)
@@ -78,18 +77,6 @@ function(dynakv_wrap_new)
     target_compile_definitions(dynakv_base PUBLIC DYNAKV_WRAPS_NEW)
     target_link_options(dynakv_base INTERFACE LINKER:--wrap=_Znwm,--wrap=_ZdlPvm)
   endif()
-endfunction()
-
-function(dynakv_add_mains)
-  foreach(layer IN LISTS ARGN)
-    file(GLOB mains CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/${layer}/*_main.cc)
-    foreach(main IN LISTS mains)
-      get_filename_component(stem ${main} NAME_WE)
-      string(REGEX REPLACE "_main$" "_run" stem ${stem})
-      add_executable(dynakv_${stem} ${main})
-      dynakv_link(dynakv_${stem} ${layer})
-    endforeach()
-  endforeach()
 endfunction()
 
 # dynakv_add_sim_run(USES <layer>... THIRD_PARTY <target>...)
@@ -144,7 +131,7 @@ function(dynakv_add_fuzzer)
 endfunction()
 
 # Tests spend their time in the libraries; their own code is compiled faster than it is optimised.
-set(DYNAKV_TEST_FLAGS -O1 CACHE STRING "compiler flags for the code of the tests")
+set(DYNAKV_TEST_FLAGS $<$<NOT:$<CONFIG:Quick>>:-O1> CACHE STRING "flags for the code of the tests")
 # The first replaces operator new, which no other file may see defined. The second declares
 # dynakv::testing, which would hide GoogleTest's namespace from its neighbours.
 set_source_files_properties(
@@ -154,8 +141,10 @@ set_source_files_properties(
 
 # One program per folder rather than one CTest entry per test: thousands of tests start once.
 # A test reads its files from DYNAKV_TESTDATA_DIR, which is tests/cpp/<folder>/testdata.
-# The target dynakv_ci is what ./dev test builds without --all.
+# The target dynakv_ci has the simulator, and all test programs but that of the injected bugs.
 function(dynakv_add_tests)
+  # Extended suites run only if the variable GTEST_FILTER selects them.
+  set(run [[exec "$0" --gtest_brief=1 --gtest_filter="${GTEST_FILTER:--*Extended.*}"]])
   add_custom_target(dynakv_ci)
   add_dependencies(dynakv_ci dynakv_sim_run)
   file(GLOB folders CONFIGURE_DEPENDS LIST_DIRECTORIES true ${PROJECT_SOURCE_DIR}/tests/cpp/*)
@@ -177,7 +166,7 @@ function(dynakv_add_tests)
                            $<$<BOOL:${DYNAKV_FUZZ}>:-fno-sanitize=fuzzer-no-link>)
     dynakv_link(${target} ${layers})
     target_link_libraries(${target} PRIVATE GTest::gtest_main)
-    add_test(NAME ${target} COMMAND ${target} --gtest_brief=1)
+    add_test(NAME ${target} COMMAND sh -c "${run}" $<TARGET_FILE:${target}>)
     set_tests_properties(${target} PROPERTIES TIMEOUT 1800)
     if(folder STREQUAL canary)
       set_tests_properties(${target} PROPERTIES LABELS extended)
@@ -195,13 +184,21 @@ function(dynakv_add_python_module)
     message(WARNING "cpp/dynakv/bindings is empty: the package gets no native module")
     return()
   endif()
+  # Unlike the module, a library need not wait until Ninja has started the layers that it uses.
+  add_library(dynakv_bindings OBJECT)
+  dynakv_add_units(dynakv_bindings ${sources})
+  target_compile_options(dynakv_bindings PRIVATE -fvisibility=hidden)
+  target_compile_definitions(dynakv_bindings PRIVATE DYNAKV_VERSION="${PROJECT_VERSION}"
+                             DYNAKV_IS_QUICK_BUILD=$<IF:$<CONFIG:Quick>,true,false>)
+  target_link_libraries(dynakv_bindings PRIVATE pybind11::module)
+  dynakv_link(dynakv_bindings ${dynakv_all_layers})
+
   # NO_EXTRAS: no link-time optimisation and no stripping behind our back.
   pybind11_add_module(_core MODULE NO_EXTRAS)
-  dynakv_add_units(_core ${sources})
-  set_target_properties(_core_cold PROPERTIES CXX_VISIBILITY_PRESET hidden)
-  target_link_libraries(_core_cold PRIVATE pybind11::module)
-  target_compile_definitions(_core PRIVATE DYNAKV_VERSION="${PROJECT_VERSION}")
-  dynakv_link(_core ${dynakv_all_layers})
+  dynakv_link(_core bindings)
+  if(TARGET dynakv_bindings_cold)
+    dynakv_link(_core bindings_cold)
+  endif()
   if(NOT APPLE)  # other extensions may bring their own RocksDB, OpenSSL or pybind11
     set(exports ${PROJECT_SOURCE_DIR}/cmake/module_exports.map)
     target_link_options(_core PRIVATE LINKER:--version-script=${exports})

@@ -1,6 +1,10 @@
 # Unity builds: which sources are compiled together. A compiler spends most of its time on headers
-# and on the templates that they instantiate, so a unit holds sources that share them. A change to a
-# message then also rebuilds only the units that use it.
+# and on the templates that they instantiate, so larger units shorten a whole build, and smaller
+# ones the rebuild after a change.
+#
+#   Quick     one unit for each layer
+#   Release   two units for each layer: its HOT sources and its COLD ones
+#   others    the units below, each of which holds sources that share their headers
 
 # dynakv_unit(<name> HOT|COLD <pattern>...): the sources below cpp/dynakv whose paths begin with a
 # pattern, unless an earlier unit has them. COLD: gets and puts do not spend their time there, so a
@@ -38,6 +42,11 @@ set(dynakv_unit_size_max 32)
 
 # dynakv_add_units(<target> <source>...): adds the sources to the target, grouped into units.
 function(dynakv_add_units target)
+  if(CMAKE_BUILD_TYPE STREQUAL Quick)
+    target_sources(${target} PRIVATE ${ARGN})
+    set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+    return()
+  endif()
   set(left ${ARGN})
   set(HOT)
   set(COLD)
@@ -52,7 +61,11 @@ function(dynakv_add_units target)
     foreach(source IN LISTS own)
       math(EXPR part "${index} * ${parts} / ${count}")
       math(EXPR index "${index} + 1")
-      set_property(SOURCE ${source} PROPERTY UNITY_GROUP ${target}_${unit}${part})
+      set(group ${unit}${part})
+      if(CMAKE_BUILD_TYPE STREQUAL Release)
+        set(group all)
+      endif()
+      set_property(SOURCE ${source} PROPERTY UNITY_GROUP ${target}_${group})
     endforeach()
   endforeach()
   target_sources(${target} PRIVATE ${HOT})

@@ -53,7 +53,7 @@ class S3Server:
 
 
 def find_server() -> str | None:
-    """Return MinIO's program, or else moto's, which ``./dev test`` installs without micromamba."""
+    """Return MinIO's program, or else moto's, which ``.ci/run`` installs without micromamba."""
     path = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
     return shutil.which("minio", path=path) or shutil.which("moto_server", path=path)
 
@@ -64,7 +64,7 @@ def running_server(folder: Path) -> Iterator[S3Server]:
     from botocore.exceptions import BotoCoreError, ClientError
 
     program = find_server()
-    assert program is not None, "no S3 server is installed; ./dev test installs one"
+    assert program is not None, "no S3 server is installed; .ci/run installs one"
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port = probe.getsockname()[1]

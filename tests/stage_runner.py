@@ -27,7 +27,7 @@ from pathlib import Path
 
 CANNOT_RUN = 77  # a stage's exit status when this machine lacks something; its last line says what
 TIMEOUT_S = 120 * 60  # a stage that takes longer hangs
-TOTALS = re.compile(r"(\d+) passed, (\d+) failed")
+TOTALS = re.compile(r"(\d+) passed, (\d+) failed(?:, (\d+) skipped)?")
 BATCH = "batch"
 PASSED, FAILED, NOT_RUN = "passed", "failed", "not run"
 
@@ -50,6 +50,7 @@ class Outcome:
     failed: int = 0
     note: str = ""
     cpu_seconds: float = 0.0
+    skipped: int = 0
 
 
 def read_stages(program: Path) -> dict[str, Stage]:
@@ -177,11 +178,11 @@ class Execution:
         if status == CANNOT_RUN:
             return Outcome(NOT_RUN, note=last)
         totals = TOTALS.fullmatch(last)
-        passed, failed = map(int, totals.groups()) if totals else (int(status == 0), 0)
+        passed, failed, skipped = map(int, totals.groups(0)) if totals else (int(status == 0), 0, 0)
         if status == 0 and failed == 0:
-            return Outcome(PASSED, seconds, passed, cpu_seconds=self._cpu_seconds)
+            return Outcome(PASSED, seconds, passed, cpu_seconds=self._cpu_seconds, skipped=skipped)
         note = "timed out; " * (status is None) + f"see {self._log}"
-        return Outcome(FAILED, seconds, passed, max(failed, 1), note, self._cpu_seconds)
+        return Outcome(FAILED, seconds, passed, max(failed, 1), note, self._cpu_seconds, skipped)
 
 
 class Run:
@@ -259,7 +260,9 @@ def report(outcomes: dict[str, Outcome], seconds: float) -> int:
     passed = sum(each.passed for each in outcomes.values())
     failed = sum(each.failed for each in outcomes.values())
     not_run = sum(each.result == NOT_RUN for each in outcomes.values())
-    print(f"{passed} passed, {failed} failed" + f", {not_run} not run" * bool(not_run))
+    skipped = sum(each.skipped for each in outcomes.values())
+    others = f", {skipped} skipped" * bool(skipped) + f", {not_run} not run" * bool(not_run)
+    print(f"{passed} passed, {failed} failed{others}")
     return int(bool(failed or not_run))
 
 

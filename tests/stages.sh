@@ -66,6 +66,7 @@ wheels-build | nightly batch | package | build a wheel for each Python | $SHIPPE
 wheels | nightly timed | wheels-build | run each wheel in a clean Debian root | $ROOTS
 deb-build | nightly batch | package | build the Debian package | $SHIPPED
 deb | nightly timed | deb-build | install, upgrade and remove it | $ROOTS
+first-commands | nightly timed | setup | ./dev demo and ./dev test in clean Debian roots | .
 asan-seeds | nightly batch | asan-build | more simulated clusters under ASan and UBSan |
 asan-build-module | nightly batch | asan-build | build the extension with them | $PACKAGE
 asan-protocols | nightly timed | asan-build-module | Redis and HTTP tests on sanitized nodes | .
@@ -92,10 +93,8 @@ cannot_run() {
 
 # finish <failed step>...: prints the totals of this stage, and fails unless all passed.
 finish() {
-  local totals
-  totals=$(print_totals "$RESULTS" "$@")
-  printf '%s\n' "$totals"
-  [[ $totals == *", 0 failed" && $totals != "0 passed"* ]]
+  print_totals "$RESULTS" "$@" | tee "$RESULTS/totals.txt" &&
+    ! grep -q '^0 passed' "$RESULTS/totals.txt"
 }
 
 # cpp_tests <preset> <GoogleTest filter> [ctest option...]
@@ -119,31 +118,23 @@ sharded_tests() {
   finish "${failed[@]}"
 }
 
-# run_pytest <python> [pytest argument...]: adds to FAILED what no test is to blame for.
-FAILED=()
-run_pytest() {
-  local status=0
-  "$1" -m pytest -q --junitxml="$RESULTS/pytest.xml" "${@:2}" || status=$?
-  ((status <= 1)) && [[ -e $RESULTS/pytest.xml ]] || FAILED+=("pytest (exit status $status)")
-}
-
-install_test_tools() {
-  add_test_packages
+install_all_tools() {
   add_example_packages
   add_clang_packages
-  cmd_setup
-  exclusively setup install_promtool
-  exclusively setup install_s3_server
+  install_test_tools
 }
 
+# pytest_step <python> [pytest argument...]
+pytest_step() { step pytest run_pytest "$RESULTS" "$@"; }
+
 python_tests() {
-  install_test_tools
+  install_all_tools
   install_python_package
-  run_pytest "$PYTHON" "$@"
+  pytest_step "$PYTHON" "$@"
   finish "${FAILED[@]}"
 }
 
-stage_setup() { install_test_tools; }
+stage_setup() { install_all_tools; }
 stage_package() { install_python_package; }
 stage_build() { configure_and_build dev; }
 stage_lint() { cmd_lint; }
@@ -154,7 +145,7 @@ stage_injected_bugs() { stage_build; sharded_tests build/dev/bin/dynakv_canary_t
 stage_instructions() { stage_build; count_instructions; }
 stage_clang() { cmd_clang; }
 
-stage_seeds() { stage_build; begin_simulation dev "$SEEDS"; end_simulation dev; }
+stage_seeds() { stage_build; simulate dev "$SEEDS"; }
 stage_strong_seeds_short() { ./dev sim --strong --jobs "$JOBS" --seeds "$STRONG_SEEDS_SHORT"; }
 stage_small_ring_build() { configure_and_build small-ring dynakv_sim_run; }
 simulate_strong() { ./dev sim --small-ring --strong --jobs "$JOBS" --seeds "$STRONG_SEEDS" "$@"; }
@@ -218,13 +209,13 @@ stage_file_systems() { image_tests "$FILE_SYSTEM_TESTS" e2fsprogs xfsprogs btrfs
 
 need_micromamba() { command -v micromamba >/dev/null || cannot_run "this stage needs micromamba"; }
 
-# clean_root_tests <file>
+# clean_root_tests <file> [pytest argument...]
 clean_root_tests() {
   ((EUID == 0)) || cannot_run "this stage needs root, for debootstrap and chroot"
   unshare --mount --net --pid --fork true || cannot_run "this stage must create namespaces"
   PACKAGES+=(debootstrap iproute2)
   cmd_setup
-  run_pytest "$PYTHON" "$1"
+  pytest_step "$PYTHON" "$@"
   finish "${FAILED[@]}"
 }
 
@@ -253,6 +244,10 @@ stage_deb_build() {
 stage_deb() {
   ! is_stale dist/*.deb || stage_deb_build
   clean_root_tests tests/packages/test_deb.py
+}
+
+stage_first_commands() {
+  clean_root_tests tests/packages/test_first_commands.py --capture=no -o faulthandler_timeout=0
 }
 
 stage_chaos() { ./dev chaos; ./dev chaos --calm; }
@@ -295,7 +290,7 @@ stage_asan_sim() {
 # LD_PRELOAD, this reaches node processes but not the clients that tests start, such as Chromium.
 SANITIZED=build/asan-python/venv
 stage_asan_build_module() {
-  pybind11_DIR=$("$PYTHON" -m pybind11 --cmakedir) configure_and_build asan-python _core
+  configure_and_build asan-python _core
   "$PYTHON" -m venv --clear --copies --without-pip "$SANITIZED"
   local library packages
   for library in libstdc++.so.6 "$("$CLANG" -print-file-name="libclang_rt.asan-$(uname -m).so")"; do
@@ -309,12 +304,12 @@ stage_asan_build_module() {
 
 # sanitized_protocol_tests <marker expression>: a report of any process fails the stage.
 sanitized_protocol_tests() {
-  install_test_tools
+  install_all_tools
   stage_asan_build_module
   # Python never frees all its memory.
   export ASAN_OPTIONS="detect_leaks=0:handle_abort=1:log_path='$RESULTS/sanitizer'"
   export UBSAN_OPTIONS="print_stacktrace=1:abort_on_error=1:log_path='$RESULTS/sanitizer'"
-  PATH=$PATH:$PWD/$VENV/bin run_pytest "$SANITIZED/bin/python" --capture=sys -m "$1" \
+  PATH=$PATH:$PWD/$VENV/bin pytest_step "$SANITIZED/bin/python" --capture=sys -m "$1" \
     tests/py/protocols tests/py/server/test_http*.py
   local report
   for report in "$RESULTS"/sanitizer.*; do

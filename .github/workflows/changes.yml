@@ -19,10 +19,10 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/prepare
         with:
-          cache: dev
-      - run: ./dev test
+          cache: quick
+      - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: results
-          path: build/dev/results
+          path: build/quick/results

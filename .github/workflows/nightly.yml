@@ -5,6 +5,8 @@ on:
   workflow_dispatch:
 permissions:
   contents: read
+env:
+  DYNAKV_WERROR: "ON"
 jobs:
   all:
     runs-on: ubuntu-24.04
@@ -34,7 +36,7 @@ jobs:
       matrix:
         include:
           - {build: release, stages: python-extended install full-disks power-loss file-systems lab soak kubernetes}
-          - {build: packages, stages: wheels deb}
+          - {build: packages, stages: wheels deb first-commands}
           - {build: gcc-and-clang, stages: cpp-extended clang}
           - {build: small-ring, stages: strong-seeds strong-injected-bugs}
           - {build: asan, stages: asan asan-sim asan-seeds fuzz}

@@ -4,6 +4,8 @@ on:
     tags: ["v*"]
 permissions:
   contents: read
+env:
+  DYNAKV_WERROR: "ON"
 jobs:
   packages:
     runs-on: ubuntu-24.04

@@ -4,9 +4,9 @@ Usage: instructions.py dynakv_bench [--keep | --goals]
 
 Valgrind counts the same on a busy machine as on an idle one. Each workload runs twice, with few
 operations and with many, so that what it needs to begin falls out. Figures depend on the compiler
-and its options: keep those of the dev preset on Debian 12, which `./dev test` compares with. That
-build checks each index into a list. The goals are for the build that users get, which does not:
-`--goals` compares with them instead.
+and its options: keep those of the dev preset on Debian 12, which `./dev test --all` compares with.
+That build checks each index into a list. The goals are for the build that users get, which does
+not: `--goals` compares with them instead.
 """
 
 from __future__ import annotations

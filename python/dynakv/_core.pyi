@@ -8,6 +8,7 @@ from dynakv._common.explain import CopyKind, EventKind
 from dynakv._common.options import ReadRepair
 
 version: str
+is_quick_build: bool
 replicas_max: int
 
 SiblingFields = tuple[bytes, tuple[int, int], Context, int, bytes, int, int]

@@ -29,13 +29,15 @@ exec chroot "$1" env -i PATH=/usr/sbin:/usr/bin LANG=C.UTF-8 DEBIAN_FRONTEND=non
 class CleanRoot:
     path: Path
 
-    def run(self, script: str, *, online: bool = False, python: Path | None = None) -> str:
+    def run(
+        self, script: str, *, online: bool = False, python: Path | None = None, timeout_s: int = 900
+    ) -> str:
         """Run a bash script and return its output. `python` is mounted at /opt/python."""
         command = ["unshare", "--mount", "--pid", "--kill-child", *([] if online else ["--net"])]
         command += ["sh", "-ec", _ENTER, "sh", str(self.path), str(python or "")]
         command += ["online" if online else "offline", script]
         done = subprocess.run(
-            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900
+            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout_s
         )
         assert done.returncode == 0, f"{script}\n{done.stdout[-4000:]}{done.stderr[-4000:]}"
         return done.stdout

@@ -10,17 +10,22 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from pathlib import Path
 
 import dynakv
 import pytest
 from hypothesis import settings
+
+from tests import selection
 
 # The same examples on every machine: a failure is repeatable, and a slow machine is no failure.
 settings.register_profile("dynakv", derandomize=True, deadline=None, database=None)
 settings.load_profile("dynakv")
 
 WaitUntil = Callable[..., None]
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    selection.configure(config)
 
 
 @pytest.fixture
@@ -117,11 +122,10 @@ def run_cli(cluster: dynakv.LocalCluster):
 @pytest.fixture(scope="session")
 def s3_server(tmp_path_factory):
     """Yield an S3-compatible server on the loopback interface; see tests/s3_server.py."""
-    pytest.importorskip("boto3", reason="boto3 is not installed; ./dev test installs it")
-    sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+    pytest.importorskip("boto3", reason="boto3 is not installed; .ci/run installs it")
     from tests.s3_server import find_server, running_server
 
     if find_server() is None:
-        pytest.skip("no S3 server is installed; ./dev test installs one")
+        pytest.skip("no S3 server is installed; .ci/run installs one")
     with running_server(tmp_path_factory.mktemp("s3")) as server:
         yield server

@@ -1,6 +1,10 @@
 # shellcheck shell=bash
 # Builds the C++ presets and the Python package.
 
+# Shortens Ninja's lines to the parts that it has compiled.
+PROGRESS='s|^\[.*\] Building .*/(dynakv_)?([a-z_]+)\.dir/.*|   compiled \2|'
+PROGRESS+='; /^(\[.*\] |ninja: no)/d'
+
 # configure_and_build <preset> [target...]
 configure_and_build() { exclusively "$1" build_preset "$@"; }
 
@@ -8,20 +12,26 @@ build_preset() {
   local preset=$1 started=$SECONDS
   shift
   grep -q "\"name\": \"$preset\", \"configurePreset\"" CMakePresets.json ||
-    die "no preset '$preset'; there are: dev release asan tsan small-ring"
+    die "no preset '$preset'; there are: quick dev release asan tsan small-ring"
   if [[ $preset == asan* ]]; then add_clang_packages && cmd_setup; fi
+  if [[ $preset == quick || $preset == asan-python ]]; then
+    local -x pybind11_DIR
+    pybind11_DIR=$("$PYTHON" -m pybind11 --cmakedir)
+  fi
   say "building $preset"
   local configure=(cmake --preset "$preset" --log-level=NOTICE)
-  "${configure[@]}" >/dev/null </dev/null
+  [[ $preset != asan* ]] || configure+=("-DCMAKE_CXX_COMPILER=$CLANG")
+  "${configure[@]}" >/dev/null </dev/null || return
   # With another compiler, CMake has begun anew, and without the preset's variables.
   [[ $preset != asan* ]] || "${configure[@]}" >/dev/null </dev/null
   # -k 0: one broken file does not hide the errors of the others.
-  cmake --build --preset "$preset" ${1:+--target "$@"} -- --quiet -k 0 </dev/null
+  cmake --build --preset "$preset" ${1:+--target "$@"} -- -k 0 </dev/null |
+    sed -uE "$PROGRESS" || return
   say "built $preset in $((SECONDS - started)) s"
 }
 
 cmd_build() {
-  ## [preset]  build dev (default), release, asan or tsan
+  ## [preset]  build dev (default), quick, release, asan or tsan
   cmd_setup
   configure_and_build "${1:-dev}"
 }
@@ -52,46 +62,52 @@ has_package_changed_since() {
 
 # For pip: the flags of the dev preset and the pybind11 of .venv, so ccache compiles nothing twice.
 AS_DEV_PRESET=(--no-build-isolation --config-settings=cmake.build-type=RelWithDebInfo
-  --config-settings=cmake.define.DYNAKV_{ASSERTIONS,CANARIES,WERROR}=ON)
+  --config-settings=cmake.define.DYNAKV_{ASSERTIONS,CANARIES}=ON)
 
 python_version() { "$1" -c 'import sys; print("%d.%d" % sys.version_info[:2])'; }
 
-# Into .venv, from the wheel in build/wheel. With DYNAKV_WHEEL=release it is that of ./dev wheel;
-# otherwise it shares its objects, and so its assertions, with the dev preset.
+# install_python_package [quick|dev|release]: into .venv; the default is $DYNAKV_WHEEL, or dev.
+#   quick    the module of the quick preset
+#   dev      a wheel in build/wheel that shares its objects, and so its assertions, with that preset
+#   release  the wheel of ./dev wheel, copied to build/wheel
 install_python_package() {
-  local stamp=$VENV/.installed kind=${DYNAKV_WHEEL:-dev} started=$SECONDS version
+  local stamp=$VENV/.installed kind=${1:-${DYNAKV_WHEEL:-dev}} started=$SECONDS
   has_package_changed_since "$stamp" || [[ $(<"$stamp") != "$kind" ]] || return 0
+  rm -f "$stamp"
   echo "$kind" >"$stamp.new" # before the build: what changes meanwhile is newer
-  if [[ $kind == release ]]; then
-    version=$(python_version "$PYTHON")
-    packaging/wheels.sh "$version" || return
-    rm -rf build/wheel && mkdir -p build/wheel
-    cp dist/dynakv-*-"cp${version/./}"-*.whl dist/dynakv-*.tar.gz build/wheel || return
-  else
-    make_wheel "$PYTHON" build/wheel "${AS_DEV_PRESET[@]}" || return
-  fi
-  "$PYTHON" -m pip install -q --disable-pip-version-check --no-deps --force-reinstall \
-    build/wheel/*.whl </dev/null || return
+  "install_${kind}_build" || return
   mv "$stamp.new" "$stamp"
   say "installed the Python package in $((SECONDS - started)) s"
 }
 
-# Straight from the tree, without the source package and the portable wheel that the tests need.
-# Warnings are not errors here.
+reinstall() {
+  "$PYTHON" -m pip install -q --disable-pip-version-check --no-deps --force-reinstall "$@" \
+    </dev/null
+}
+
+install_quick_build() {
+  [[ -d build/quick ]] || say "the first build takes about three minutes on two cores"
+  configure_and_build quick _core &&
+    reinstall --no-build-isolation --config-settings=wheel.cmake=false . &&
+    cmake --install build/quick --prefix "$(echo "$VENV"/lib/python*/site-packages)" >/dev/null
+}
+
+install_dev_build() {
+  make_wheel "$PYTHON" build/wheel "${AS_DEV_PRESET[@]}" && reinstall build/wheel/*.whl
+}
+
+install_release_build() {
+  local version
+  version=$(python_version "$PYTHON")
+  packaging/wheels.sh "$version" || return
+  rm -rf build/wheel && mkdir -p build/wheel
+  cp dist/dynakv-*-"cp${version/./}"-*.whl dist/dynakv-*.tar.gz build/wheel &&
+    reinstall build/wheel/*.whl
+}
+
+# Any build of the current sources will do.
 install_for_demo() {
-  local stamp=$VENV/.installed-demo log=build/demo-install.log started=$SECONDS
-  has_package_changed_since "$VENV/.installed" && has_package_changed_since "$stamp" || return 0
-  say "compiling the Python package; the first time, this takes about nine minutes on two cores"
-  mkdir -p build
-  touch "$stamp.new"
-  "$PYTHON" -m pip install -v --disable-pip-version-check --no-deps --no-build-isolation \
-    --force-reinstall --config-settings=cmake.build-type=RelWithDebInfo \
-    --config-settings=cmake.define.DYNAKV_{ASSERTIONS,CANARIES}=ON \
-    --config-settings=build-dir=build/demo . </dev/null 2>&1 | tee "$log" |
-    sed -un 's|^ *\[\([0-9]*\)/\([0-9]*\)\] .*|   step \1 of \2|p' ||
-    die "the build failed; see $log"
-  mv "$stamp.new" "$stamp"
-  say "installed the Python package in $((SECONDS - started)) s"
+  ! has_package_changed_since "$VENV/.installed" || install_python_package quick
 }
 
 cmd_wheel() {

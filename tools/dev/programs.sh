@@ -12,7 +12,7 @@ run_program() {
 
 cmd_demo() {
   ## a cluster in this terminal, from the first put to a conflict
-  PACKAGES=("${DEMO_PACKAGES[@]}") EXTRAS=("${DEMO_EXTRAS[@]}") SETUP_STAMP=$VENV/.setup-demo
+  need_only demo cli
   cmd_setup >&2
   install_for_demo >&2
   exec "$PYTHON" -m dynakv.demo "$@"
@@ -22,6 +22,7 @@ cmd_sim() {
   ## [argument...]  the simulator, e.g. --first 1 --seeds 100
   local preset=dev # a release build optimises the simulator less
   [[ " $* " != *" --small-ring "* ]] || preset=small-ring
+  need_only sim
   cmd_setup
   configure_and_build "$preset" dynakv_sim_run >&2
   exec "build/$preset/bin/dynakv_sim_run" "$@"
@@ -58,7 +59,7 @@ cmd_notebooks() {
 
 cmd_lab() {
   ## [argument...]  the notebooks in JupyterLab, on 127.0.0.1
-  PACKAGES=("${DEMO_PACKAGES[@]}") EXTRAS=("${DEMO_EXTRAS[@]}" lab) SETUP_STAMP=$VENV/.setup-lab
+  need_only lab cli lab
   cmd_setup >&2
   install_for_demo >&2
   # JupyterLab shows stored SVG only in notebooks that are signed.

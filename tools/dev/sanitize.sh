@@ -8,8 +8,7 @@ THREADED_TESTS=(dynakv_{base,adapters,node}_tests)
 simulate_in_asan() {
   configure_and_build asan dynakv_sim_run
   export UBSAN_OPTIONS=print_stacktrace=1
-  begin_simulation asan "$SEEDS_IN_ASAN"
-  end_simulation asan
+  simulate asan "$SEEDS_IN_ASAN"
 }
 
 # prepare_sanitizer <preset>
@@ -26,23 +25,18 @@ prepare_sanitizer() {
 
 cmd_sanitize() {
   ## [asan|tsan]  the C++ tests under a sanitizer; with tsan, those that use threads
-  local preset=${1:-asan} targets=() totals
+  local preset=${1:-asan} targets=()
   [[ $preset == asan || $preset == tsan ]] || die "sanitize: asan or tsan"
   if [[ $preset == tsan ]]; then
     targets=("${THREADED_TESTS[@]}")
-    CTEST_OPTIONS=(--tests-regex "$(IFS='|' && echo "${targets[*]}")")
+    select_programs "${targets[@]}"
   fi
   cmd_setup
   configure_and_build "$preset" "${targets[@]}"
   prepare_sanitizer "$preset"
-  run_ctest "$preset" || true
-  local failed=()
-  if [[ $preset == asan ]]; then
-    simulate_in_asan || failed+=("simulation (build/asan/results/sim.txt)")
-  fi
-  totals=$(print_totals "build/$preset/results" "${failed[@]}")
-  printf '%s\n' "$totals"
-  [[ $totals == *", 0 failed" ]]
+  GTEST_FILTER=${GTEST_FILTER:-*} run_ctest "$preset" || true
+  [[ $preset != asan ]] || step simulation simulate_in_asan
+  print_totals "build/$preset/results" "${FAILED[@]}"
 }
 
 cmd_clang() {

@@ -1,17 +1,31 @@
 # shellcheck shell=bash
 # Installs what the commands of ./dev need: Debian packages, and tools in .venv.
 
-# What the Python package and its demo need; the rest is for developers.
-DEMO_EXTRAS=(cli)
-DEMO_PACKAGES=(g++ cmake ninja-build ccache python3 python3-dev python3-venv
+# What the demo and ./dev test need; the rest is for developers.
+BUILD_PACKAGES=(g++ cmake ninja-build ccache python3 python3-dev python3-venv
   librocksdb-dev libssl-dev libboost-dev libabsl-dev libasio-dev libcereal-dev libxxhash-dev
-  libexpected-dev libspdlog-dev nlohmann-json3-dev liblua5.1-0-dev lua-bitop-dev)
-EXTRAS=("${DEMO_EXTRAS[@]}" s3 kubernetes viz playground notebooks test examples docs dev)
-PACKAGES=("${DEMO_PACKAGES[@]}" clang-format libgtest-dev valgrind)
-CLANG_TIDY=clang-tidy-16 # version 14 cannot parse libstdc++'s ranges
-CLANG_PACKAGE=clang-16
-CLANG=clang++-16
+  libexpected-dev libspdlog-dev nlohmann-json3-dev liblua5.1-0-dev lua-bitop-dev libgtest-dev)
+EXTRAS=(cli s3 kubernetes viz playground notebooks test examples docs dev)
+PACKAGES=("${BUILD_PACKAGES[@]}" clang-format valgrind)
 SETUP_STAMP=$VENV/.setup
+
+# need_only <name> <extra...>: for a command that needs no tool beyond the build and these extras.
+need_only() { PACKAGES=("${BUILD_PACKAGES[@]}") EXTRAS=("${@:2}") SETUP_STAMP=$VENV/.setup-$1; }
+
+# has_libc <version>: whether this is a Debian, or a relative, with at least this C library. That
+# tells the age of its other packages, without package lists and under any name of the system.
+has_libc() {
+  local version
+  # shellcheck disable=SC2016  # dpkg's variable, not ours
+  version=$(dpkg-query -W -f '${Version}\n' libc6 2>/dev/null) &&
+    dpkg --compare-versions "${version%%$'\n'*}" ge "$1"
+}
+has_usable_apt() { command -v apt-get >/dev/null && has_libc 2.36; }
+
+# Debian 12 has Clang 14 by default, which lacks a part of C++20. Debian 13 has no Clang 16.
+if has_libc 2.41; then CLANG_VERSION=19; else CLANG_VERSION=16; fi
+CLANG=clang++-$CLANG_VERSION
+CLANG_TIDY=clang-tidy-$CLANG_VERSION
 
 # as_root <command...>: sudo asks for a password only where someone can type it.
 as_root() {
@@ -24,10 +38,40 @@ as_root() {
   fi
 }
 
+# apt_get <argument...>: prints only errors, and waits while another process has one of apt's locks,
+# as unattended-upgrades does on a new machine. DPkg::Lock::Timeout would cover only dpkg's lock.
+apt_get() {
+  local output deadline=$((SECONDS + 1200)) holder=""
+  until output=$(as_root env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get -qq "$@" \
+    2>&1 </dev/null); do
+    if [[ $output != *"Could not get lock"* ]] || ((SECONDS > deadline)); then
+      printf '%s\n' "$output" >&2
+      return 1
+    fi
+    [[ -n $holder ]] || say "waiting for apt: ${holder:=$(grep -m1 -o '/var/.*' <<<"$output")}"
+    sleep 2
+  done
+}
+
+# Where apt cannot supply the build's tools and libraries, they must be there already.
+check_own_packages() {
+  local folder found status=0
+  [[ $(uname) == Linux ]] || die "DynaKV runs only on Linux"
+  folder=$(mktemp -d)
+  found=$(cmake -S . -B "$folder" -G Ninja 2>&1 >/dev/null </dev/null) || status=1
+  rm -rf "$folder"
+  ((status == 0)) || die "this system has no apt, or is older than Debian 12 and Ubuntu 24.04.
+Use one of those, or install these yourself, the libraries with their headers:
+  GCC 12, CMake 3.23, Ninja, Python 3.11, RocksDB 7.8 and OpenSSL 3, or newer versions;
+  Boost, Abseil, Asio, cereal, xxHash, tl-expected, spdlog, nlohmann-json and GoogleTest;
+  Lua 5.1 compiled as C++, and LuaBitOp.
+The check said:
+$found"
+}
+
 install_debian_packages() {
   local missing=() package
-  # Not a Debian: CMake will say what is missing.
-  command -v dpkg-query >/dev/null || return 0
+  has_usable_apt || { check_own_packages && return; }
   # shellcheck disable=SC2016  # dpkg's variables, not ours
   local installed format='${Package} ${db:Status-Status}\n'
   installed=$(dpkg-query -W -f "$format" "${PACKAGES[@]}" 2>/dev/null) || true
@@ -38,26 +82,24 @@ install_debian_packages() {
 
   ((EUID == 0)) || command -v sudo >/dev/null || die "run as root: apt-get install ${missing[*]}"
   say "installing ${missing[*]}"
-  local apt=(as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq)
-  local install=("${apt[@]}" install -y --no-install-recommends "${missing[@]}")
+  local install=(apt_get install -y --no-install-recommends "${missing[@]}")
   # The package lists may be there already; only a failure makes them worth fetching.
-  "${install[@]}" >/dev/null 2>&1 </dev/null || {
-    "${apt[@]}" update </dev/null && "${install[@]}" >/dev/null </dev/null
-  } || die "could not install packages; by hand: apt-get update && apt-get install ${missing[*]}"
+  "${install[@]}" 2>/dev/null || { apt_get update && "${install[@]}"; } ||
+    die "could not install packages; by hand: apt-get update && apt-get install ${missing[*]}"
 }
 
 # The tests of the alerts need promtool. Debian 12 has it only in the package of the Prometheus
 # server, whose installation would start a service, so the one file is extracted into the venv.
 install_promtool() {
   [[ ! -x $VENV/bin/promtool ]] && ! command -v promtool >/dev/null || return 0
-  command -v apt-get >/dev/null || return 0 # those tests are skipped then
+  has_usable_apt || return 0 # those tests are skipped then
   local folder=build/promtool package=prometheus
-  apt-cache show prometheus >/dev/null 2>&1 || as_root apt-get -qq update </dev/null
+  apt-cache show prometheus >/dev/null 2>&1 || apt_get update
   if [[ -n $(apt-cache show promtool 2>/dev/null) ]]; then package=promtool; fi
   say "extracting promtool"
   rm -rf "$folder" && mkdir -p "$folder"
   local download=(env -C "$folder" apt-get -qq download "$package")
-  "${download[@]}" 2>/dev/null || { as_root apt-get -qq update && "${download[@]}"; }
+  "${download[@]}" 2>/dev/null || { apt_get update && "${download[@]}"; }
   dpkg-deb --fsys-tarfile "$folder"/*.deb | tar -x -C "$folder" ./usr/bin/promtool
   mv "$folder/usr/bin/promtool" "$VENV/bin"
   rm -r "$folder"
@@ -85,7 +127,7 @@ install_s3_server() {
 # A node's page is looked at in a browser, its health with curl; openssl makes test certificates.
 # Redis is the reference for the replies of its protocol.
 add_test_packages() {
-  PACKAGES+=(chromium curl libfaketime openssl redis-server redis-tools "$CLANG_TIDY")
+  PACKAGES+=(chromium curl libfaketime openssl redis-server redis-tools strace "$CLANG_TIDY")
 }
 
 # For the examples of the guides to the protocols, and the job queues of other languages.
@@ -95,8 +137,14 @@ add_example_packages() {
   command -v go >/dev/null || PACKAGES+=(golang-go)
 }
 
-# Older versions lack a part of C++20.
-add_clang_packages() { PACKAGES+=("$CLANG_PACKAGE" "lib${CLANG_PACKAGE/-/-rt-}-dev"); }
+add_clang_packages() { PACKAGES+=("clang-$CLANG_VERSION" "libclang-rt-$CLANG_VERSION-dev"); }
+
+install_test_tools() {
+  add_test_packages
+  cmd_setup
+  exclusively setup install_promtool
+  exclusively setup install_s3_server
+}
 
 find_python() {
   local candidate
@@ -135,7 +183,8 @@ print("\n".join(wanted))
 PY
 )
   mapfile -t requirements <<<"$requirements"
-  "$PYTHON" -m pip install -q --disable-pip-version-check "${requirements[@]}" </dev/null ||
-    die "pip could not install the Python tools; is a package index reachable?"
+  # --no-compile: most of these modules are never imported.
+  "$PYTHON" -m pip install -q --disable-pip-version-check --no-compile "${requirements[@]}" \
+    </dev/null || die "pip could not install the Python tools; is a package index reachable?"
   printf '%s\n' "$stamp" >"$SETUP_STAMP"
 }

@@ -43,6 +43,7 @@ void take_protocol_2_at_least(py::module_& module) {
 PYBIND11_MODULE(_core, module) {
   module.doc() = "The native module. Not part of the public API, except Context, Layout, Member.";
   module.attr("version") = DYNAKV_VERSION;
+  module.attr("is_quick_build") = DYNAKV_IS_QUICK_BUILD;
   module.attr("replicas_max") = dynakv::kReplicasMax;
   dynakv::bind_results(module);
   dynakv::bind_errors(module);

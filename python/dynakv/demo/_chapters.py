@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import asdict
 
+from dynakv import _core
 from dynakv.demo._figures import Latency, latency
 from dynakv.demo._run import NODE_COUNT, R, Run, W
 from dynakv.demo._traffic import Reading
@@ -48,12 +49,15 @@ def introduce(run: Run) -> None:
     screen.say(f"Durability {DURABILITY[run.durability]}.")
     screen.say(f"Dataset: {len(data.base):,} records, {data.record_bytes / 1e6:.1f} MB,")
     screen.say(f"from {data.source}.")
+    if _core.is_quick_build:
+        screen.say("The rates below are those of a quick build, which is barely optimised.")
     run.summary.figures |= {
         "source": data.source,
         "records": len(data.base),
         "record_bytes": data.record_bytes,
         "seed": run.seed,
         "durability": run.durability,
+        "quick_build": _core.is_quick_build,
         "n": NODE_COUNT,
         "r": R,
         "w": W,

@@ -13,6 +13,8 @@ typer_testing = pytest.importorskip("typer.testing")
 
 from dynakv.cli._app import app  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 Invoke = Callable[..., str]
 
 

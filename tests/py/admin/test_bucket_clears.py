@@ -14,6 +14,8 @@ import pytest
 from dynakv.cli._app import app
 from typer.testing import CliRunner
 
+pytestmark = pytest.mark.slow
+
 
 def contents(bucket) -> dict[bytes, bytes]:
     return {found.key: found.value for found in bucket.scan(r="all")}

@@ -8,8 +8,11 @@ import re
 import urllib.request
 
 import dynakv
+import pytest
 from dynakv.cli._app import app
 from typer.testing import CliRunner
+
+pytestmark = pytest.mark.slow
 
 
 def fill(cluster: dynakv.LocalCluster, name: str) -> None:

@@ -13,6 +13,8 @@ from pathlib import Path
 import dynakv
 import pytest
 
+pytestmark = pytest.mark.slow
+
 KEYS = [f"k{i}" for i in range(300)]
 
 

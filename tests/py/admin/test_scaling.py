@@ -7,6 +7,8 @@ import dynakv
 import pytest
 from dynakv.scaling import Controller
 
+pytestmark = pytest.mark.slow
+
 
 class Killed(Exception):
     pass

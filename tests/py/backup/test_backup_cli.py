@@ -51,6 +51,7 @@ def test_a_damaged_backup_fails_unless_partial_is_given(run_cli, tmp_path):
     run_cli("restore", tmp_path / "nothing", exits=2)
 
 
+@pytest.mark.slow
 def test_the_endpoint_is_an_option(run_cli, s3, s3_server, monkeypatch, free_ports):
     for name in ("AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"):
         monkeypatch.setenv(name, f"http://127.0.0.1:{free_ports(1)[0]}")

@@ -1,7 +1,6 @@
 """The keys of strong Redis databases in backups, snapshots and exports."""
 
 import json
-import sys
 import tracemalloc
 from contextlib import ExitStack
 from pathlib import Path
@@ -12,10 +11,10 @@ from dynakv._backup import containers
 from dynakv._backup.container_loader import ContainerLoader, Loaded
 from dynakv._backup.requests import Requests
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
-
 from tests.redis_data import add_elements, dump, fill
 from tests.resp_client import RespClient
+
+pytestmark = pytest.mark.slow
 
 DATABASE = {"db0": {"conflict": "strong", "single_partition": True}}
 
@@ -156,7 +155,6 @@ def test_tombstones_do_not_end_a_key(new_database, run_cli):
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_killed", [False, True])
 def test_an_interrupted_write_leaves_nothing(new_database, monkeypatch, wait_until, is_killed):
     _, kv, redis = new_database()

@@ -3,6 +3,8 @@
 import dynakv
 import pytest
 
+pytestmark = pytest.mark.slow
+
 ACCOUNTS = [b"%04d" % number for number in range(2500)]
 
 

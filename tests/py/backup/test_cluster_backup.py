@@ -63,6 +63,7 @@ def test_without_a_quorum_it_stays_incomplete_and_resumes(new_cluster, tmp_path)
     assert recorded == pytest.approx(info.started_at.timestamp(), abs=10)
 
 
+@pytest.mark.slow
 def test_a_bucket_with_weak_quorums_needs_a_majority(new_cluster, tmp_path):
     cluster, kv = new_cluster(3, r=1, w=1)
     kv.put("k", b"v", w="all")
@@ -155,6 +156,7 @@ def test_two_backups_to_one_place_do_not_mix(filled, store):
     assert [(each.state, each.keys) for each in checked] == [("complete", 710)] * 2
 
 
+@pytest.mark.slow
 def test_the_lease_of_another_machine_expires(filled, s3, s3_server, interrupt, monkeypatch):
     store = dynakv.BackupStore(s3, s3_client=s3_server.client())
     interrupt(filled, store, "b")
@@ -208,6 +210,7 @@ def test_only_the_owner_can_read_a_backup(filled, tmp_path):
     assert {stat.S_IMODE(each.stat().st_mode) for each in tmp_path.rglob("*")} == {0o700, 0o600}
 
 
+@pytest.mark.slow
 def test_a_missing_bucket_and_wrong_credentials(filled, s3, s3_server, monkeypatch):
     with pytest.raises(dynakv.ConfigError, match="NoSuchBucket"):
         filled.admin.backup_to("s3://no-such-bucket/x")

@@ -155,6 +155,7 @@ def test_large_siblings_exceed_the_limit_of_a_put(new_cluster, tmp_path, content
     assert content(new) == content(kv)
 
 
+@pytest.mark.slow
 @KINDS
 def test_a_value_of_the_largest_size(new_cluster, tmp_path, content, monkeypatch, conflict):
     _, kv = new_cluster(value_bytes_max=16 << 20, conflict=conflict)

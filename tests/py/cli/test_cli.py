@@ -375,6 +375,7 @@ def test_help_and_version(capsys: pytest.CaptureFixture[str]) -> None:
     assert "Exit codes" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("redirection", [">&-", ">/dev/full"])
 @pytest.mark.parametrize(
     "arguments", [["get", "k"], ["get", "k", "--json"], ["status"], ["--help"]]
@@ -409,6 +410,7 @@ def in_shell(words: list[str], redirection: str, at: str) -> subprocess.Complete
 # ------------------------------------------------------------------ serve and up
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("redirection", [">&-", ">/dev/full", ">&- 2>&- <&-"])
 def test_serve_goes_on_when_nobody_can_read_it(
     redirection: str, tmp_path: Path, wait_until: WaitUntil

@@ -8,6 +8,8 @@ import dynakv
 import pytest
 from dynakv._server.certificates import certify
 
+pytestmark = pytest.mark.slow
+
 BUCKETS = {"typed": {"conflict": "crdt"}, "votes": {"conflict": "lww"}}
 # More than one batch, in a bucket that is written first.
 GOOD = [{"bucket": "a", "key": f"k{number}", "value": "v"} for number in range(600)]

@@ -10,8 +10,6 @@ from pathlib import Path
 import dynakv
 import pytest
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
-
 from tests.redis_data import add_elements, dump, fill
 from tests.resp_client import RespClient, redis_server
 

@@ -60,6 +60,7 @@ def test_events_keep_their_json_values_and_have_labels_in_text(run_cli, monkeypa
     assert lines == ["n1 is down", "layout 3: rebalancing is complete"]
 
 
+@pytest.mark.slow
 def test_commands_watch_as_long_as_they_are_told(
     own: dynakv.LocalCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -52,6 +52,7 @@ def test_what_would_harm_data_is_refused(cluster: dynakv.LocalCluster) -> None:
         kv.admin.set_bucket("carts", r=1)
 
 
+@pytest.mark.slow
 def test_a_bucket_with_keys_gets_another_n() -> None:
     keys = [f"k{i}" for i in range(100)]
     with dynakv.LocalCluster(nodes=5, storage="memory") as cluster, cluster.client() as kv:
@@ -71,6 +72,7 @@ def test_a_bucket_with_keys_gets_another_n() -> None:
             kv.admin.set_bucket("carts", n=4)
 
 
+@pytest.mark.slow
 def test_the_defaults_change_too() -> None:
     with dynakv.LocalCluster(nodes=5, storage="memory") as cluster, cluster.client() as kv:
         kv.bucket("a").put("k", b"1")
@@ -165,6 +167,7 @@ def test_a_layout_that_never_arrives_is_not_waited_for_without_end(
         steps.send(Answers())
 
 
+@pytest.mark.slow
 def test_a_majority_must_agree(cluster: dynakv.LocalCluster) -> None:
     with cluster.client() as kv:
         cluster.kill(1)

@@ -5,6 +5,8 @@ from importlib.util import find_spec
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 # Importing eventlet here would make every later fork of this process warn.
 if not (find_spec("gevent") and find_spec("eventlet")):
     pytest.skip("gevent or eventlet is not installed", allow_module_level=True)

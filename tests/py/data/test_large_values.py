@@ -2,14 +2,11 @@
 
 import base64
 import os
-import sys
 from pathlib import Path
 
 import dynakv
 import pytest
 from dynakv import _core
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
 from tests.resp_client import RespClient, encode, plain
 
@@ -37,6 +34,7 @@ def large():
         yield cluster
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUCKETS)
 def test_python_and_http(large, name):
     httpx = pytest.importorskip("httpx")
@@ -174,6 +172,7 @@ def test_a_replica_that_missed_large_values_gets_them(loss):
         assert len(kv.get("k", r=1).values) == 4
 
 
+@pytest.mark.slow
 def test_a_node_returns_the_memory_of_large_values_that_were_deleted():
     def resident():
         status = Path(f"/proc/{cluster.nodes[0].pid}/status").read_text()

@@ -235,6 +235,7 @@ def test_a_stale_owner_notifies_when_the_partition_heals(follow, own_cluster, wa
     wait_until(lambda: follower.sees(b"1"), timeout_s=30)
 
 
+@pytest.mark.slow
 def test_watches_follow_their_keys_to_a_joined_node(follow, own_cluster, wait_until):
     cluster = own_cluster(1, storage="memory")
     reader, writer = cluster.client(), cluster.client()

@@ -192,6 +192,7 @@ def test_demo_on_the_sample_holds_all_its_claims() -> None:
     assert done.returncode == 0, done.stdout + done.stderr
     data = json.loads(done.stdout)
     assert data["ok"]
+    assert data["quick_build"] is dynakv._core.is_quick_build
     assert all(claim["ok"] for claim in data["claims"])
     assert data["load"]["acknowledged"] == data["records"] == len(load_dataset(SAMPLE).base)
     assert data["load"]["reads_while_dead"] > 0
@@ -213,6 +214,7 @@ def test_demo_for_readers_has_no_bars_in_a_pipe() -> None:
     assert "\x1b" not in done.stdout
     assert "kill -9" in done.stdout
     assert "fsync" in done.stdout
+    assert ("quick build" in done.stdout) == dynakv._core.is_quick_build
     assert max(map(len, done.stdout.splitlines())) <= 120
     quiet = run_demo("--records", "200", "--quiet")
     assert quiet.returncode == 0

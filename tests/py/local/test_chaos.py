@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-import sys
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from types import SimpleNamespace
 
 import dynakv
 import pytest
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT))
-
-from tests.chaos.__main__ import storm  # noqa: E402
-from tests.chaos.nemesis import Nemesis  # noqa: E402
-from tests.chaos.report import GOALS, Report  # noqa: E402
-from tests.chaos.schedule import NODES, SHAPES, Fault, make_schedule  # noqa: E402
-from tests.chaos.workload import (  # noqa: E402
+from tests.chaos.__main__ import storm
+from tests.chaos.nemesis import Nemesis
+from tests.chaos.report import GOALS, Report
+from tests.chaos.schedule import NODES, SHAPES, Fault, make_schedule
+from tests.chaos.workload import (
     BATCH,
     DELETED,
     HELD,

@@ -9,7 +9,7 @@ from pathlib import Path
 import dynakv
 import pytest
 
-MODES = ["thread", pytest.param("process", marks=pytest.mark.slow)]
+MODES = ["thread", "process"]
 
 
 @pytest.mark.parametrize("mode", MODES)

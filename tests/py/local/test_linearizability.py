@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-import sys
-from pathlib import Path
-
 import pytest
 from dynakv import _core
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
 from tests.chaos.calm import Calm
 

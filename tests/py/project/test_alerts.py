@@ -12,6 +12,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+pytestmark = pytest.mark.slow
+
 DEPLOY = Path(__file__).resolve().parents[3] / "deploy"
 
 
@@ -32,7 +34,7 @@ def test_the_rules_pass_their_unit_tests() -> None:
     path = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
     promtool = shutil.which("promtool", path=path)
     if promtool is None:
-        pytest.skip("promtool is not installed; ./dev test installs it")
+        pytest.skip("promtool is not installed; .ci/run installs it")
     command = [promtool, "test", "rules", DEPLOY / "alerts_test.yml"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -19,6 +19,8 @@ import pytest
 import yaml
 from dynakv._server.certificates import certify, make_authority
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).resolve().parents[3]
 DEPLOY = ROOT / "deploy"
 
@@ -145,7 +147,7 @@ def test_the_pods_of_the_manifest_form_a_cluster(
     tmp_path: Path, wait_until: Callable[..., None], free_ports: Callable[[int], list[int]]
 ) -> None:
     if shutil.which("curl") is None:
-        pytest.skip("curl is not installed; ./dev test installs it")
+        pytest.skip("curl is not installed; .ci/run installs it")
     certs = make_authority(tmp_path)
     ports = free_ports(9)
     pods: list[_Pod] = []

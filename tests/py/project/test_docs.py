@@ -95,10 +95,21 @@ def test_readme_example_runs(number: int, tmp_path: Path, monkeypatch: pytest.Mo
     assert not list(tmp_path.iterdir()), "an example leaves files behind"
 
 
+def test_the_readme_test_passes_under_pytest(tmp_path: Path) -> None:
+    (example,) = [code for code in README_EXAMPLES if "def test_" in code]
+    (tmp_path / "test_readme.py").write_text(example)
+    command = [sys.executable, "-m", "pytest", "-q"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0, done.stdout
+    assert "1 passed" in done.stdout
+
+
 @pytest.mark.parametrize("page", [page for page in PAGES if blocks(page, "python")])
 def test_the_examples_of_a_page_run_one_after_the_other(
     page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    if any("viz.playground" in code for code in blocks(page, "python")):
+        pytest.importorskip("ipywidgets")
     monkeypatch.chdir(tmp_path)
     names = {"__name__": "page"}
     for number, code in enumerate(blocks(page, "python")):

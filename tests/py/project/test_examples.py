@@ -34,6 +34,7 @@ def nodes() -> Iterator[dynakv.LocalCluster]:
         yield cluster
 
 
+@pytest.mark.slow
 def test_two_services_change_a_cart_at_the_same_time(nodes: dynakv.LocalCluster) -> None:
     client_of = pytest.importorskip("fastapi.testclient").TestClient
     make_app = load("cart_service").make_app
@@ -46,6 +47,7 @@ def test_two_services_change_a_cart_at_the_same_time(nodes: dynakv.LocalCluster)
         assert two.get("/carts/nobody").json() == []
 
 
+@pytest.mark.slow
 def test_servers_share_sessions(nodes: dynakv.LocalCluster) -> None:
     client_of = pytest.importorskip("fastapi.testclient").TestClient
     from starlette.applications import Starlette

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import json
 import pickle
-import sys
 import tarfile
 from collections import Counter
 from pathlib import Path
 
 import dynakv
 import pytest
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
 from tests.releases import DATA_FILE, FOLDER, data, features, recorded, strong
 from tests.resp_client import RespClient
@@ -90,6 +87,7 @@ def test_tombstones_of_each_release_are_reaped(stored):
         assert_whole(cluster.client(options=PATIENT))
 
 
+@pytest.mark.slow
 def test_offline_tools_read_each_release_without_changing_it(stored):
     files = [path for path in sorted((stored / "cluster").rglob("*")) if path.is_file()]
     before = [path.read_bytes() for path in files]
@@ -103,6 +101,7 @@ def test_offline_tools_read_each_release_without_changing_it(stored):
     assert [path.read_bytes() for path in files] == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", ["in place", "features", "backups"])
 @pytest.mark.parametrize("release", sorted(set(recorded()) - {"8691680", "f8612e8"}))
 def test_collections_data_types_and_redis_keys_of_each_release_open(release, source, tmp_path):
@@ -173,6 +172,7 @@ def test_pending_garbage_of_each_release_stays_hidden_and_is_collected(release, 
             assert redis.value("LRANGE", "garbage", 0, -1) == [b"new"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", ["strong", "strong-backups"])
 @pytest.mark.parametrize("release", WITH_STRONG_BUCKETS)
 def test_strong_buckets_of_each_release_are_restored(release, source, tmp_path):

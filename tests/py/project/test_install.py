@@ -8,7 +8,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pybind11
 import pytest
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -27,13 +26,14 @@ def requirement(kind):
         return f"git+{ROOT.as_uri()}@{commit}"
     found = sorted(BUILT.glob("*.whl" if kind == "wheel" else "*.tar.gz"))
     if not found:
-        pytest.skip("./dev test builds the wheel and the sdist first")
+        pytest.skip("./dev test --stage package builds the wheel and the sdist")
     return found[0]
 
 
 @pytest.mark.extended
 @pytest.mark.parametrize("kind", ["wheel", "sdist", "git"])
 def test_the_readme_examples_run_after_pip_install(kind, tmp_path):
+    pybind11 = pytest.importorskip("pybind11")
     python = tmp_path / "venv" / "bin" / "python"
     run(sys.executable, "-m", "venv", tmp_path / "venv")
     # pip puts pybind11 in a new temporary folder for each build. With these headers instead,
@@ -51,11 +51,36 @@ def test_the_readme_examples_run_after_pip_install(kind, tmp_path):
         run(python, "-I", "-c", example, cwd=tmp_path, timeout=120)
 
 
-def test_warnings_are_no_errors_in_a_users_build(tmp_path):
-    run("cmake", "-S", ROOT, "-B", tmp_path, "-G", "Ninja", "-DDYNAKV_TESTS=OFF")
+def configure(folder, *options):
+    command = ["cmake", "-S", ROOT, "-B", folder, "-G", "Ninja", "-DDYNAKV_TESTS=OFF", *options]
+    return subprocess.run(command, capture_output=True, text=True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("variable", "is_fatal"), [("", False), ("ON", True)])
+def test_warnings_are_errors_only_where_ci_asks_for_it(variable, is_fatal, tmp_path, monkeypatch):
+    monkeypatch.setenv("DYNAKV_WERROR", variable)
+    assert configure(tmp_path, "--preset", "dev").returncode == 0
     flags = (tmp_path / "compile_commands.json").read_text().split()
     assert "-Wall" in flags
-    assert "-Werror" not in flags
+    assert ("-Werror" in flags) == is_fatal
+
+
+@pytest.mark.slow
+def test_a_plain_build_has_no_benchmarks_and_no_fatal_warnings(tmp_path):
+    assert configure(tmp_path).returncode == 0
+    commands = (tmp_path / "compile_commands.json").read_text()
+    assert "dynakv_sim_run" in commands
+    assert "dynakv_bench" not in commands
+    assert "-Werror" not in commands.split()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("option", ["BENCH", "PORTABLE"])
+def test_benchmarks_and_packages_refuse_a_quick_build(option, tmp_path):
+    done = configure(tmp_path, "-DCMAKE_BUILD_TYPE=Quick", f"-DDYNAKV_{option}=ON")
+    assert done.returncode != 0
+    assert "need optimisation" in done.stderr
 
 
 @pytest.mark.parametrize(

@@ -5,13 +5,9 @@ from __future__ import annotations
 import asyncio
 import inspect
 import json
-import sys
-from pathlib import Path
 
 import dynakv
 import pytest
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
 from tests.releases import FOLDER, INTERFACE_FILE, interface, python_interface, recorded
 

@@ -62,11 +62,11 @@ def tree(tmp_path: Path) -> Tree:
 
 
 def test_stages_run_in_order_after_those_that_they_need(tree: Tree) -> None:
-    tree.script("unit", "echo 7 passed, 0 failed")
+    tree.script("unit", "echo 7 passed, 0 failed, 2 skipped")
     assert tree.run("last", "unit") == ["build", "unit", "last"]
     assert tree.run() == ["lint"]
     assert tree.results == dict.fromkeys(ALL, "passed")
-    assert tree.output.endswith("\n10 passed, 0 failed\n")
+    assert tree.output.endswith("\n10 passed, 0 failed, 2 skipped\n")
     assert tree.run("unit", "--again") == ["unit"]
     assert tree.run("nuit", exits=2) == []
 

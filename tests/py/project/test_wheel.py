@@ -1,4 +1,4 @@
-"""The wheel that ./dev test has built: what is in it, and that it runs where nothing else is."""
+"""The wheel in build/wheel: what is in it, and that it runs where nothing else is."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ import pytest
 
 ROOT = Path(__file__).parents[3]
 WHEELS = sorted((ROOT / "build" / "wheel").glob("*.whl"))
-pytestmark = pytest.mark.skipif(not WHEELS, reason="./dev test builds the wheel first")
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.skipif(not WHEELS, reason="./dev test --stage package builds the wheel"),
+]
 
 # Parts of Python that need libraries of their own, which dynakv must do without.
 LEFT_OUT = (

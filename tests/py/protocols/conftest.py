@@ -1,14 +1,10 @@
 """A cluster that serves the Redis protocol and the HTTP API."""
 
 import shutil
-import sys
 from contextlib import ExitStack
-from pathlib import Path
 
 import dynakv
 import pytest
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
 from tests.resp_client import RespClient
 

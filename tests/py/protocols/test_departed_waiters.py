@@ -13,6 +13,8 @@ import pytest
 
 from tests.resp_client import RespClient, encode, host_and_port, plain
 
+pytestmark = pytest.mark.slow
+
 BUCKETS = {"locks": {"conflict": "strong"}}
 OPTIONS = {"buckets": BUCKETS, "resp": True, "resp_consistency": "strong", "http_api": True}
 POPS = [
@@ -67,7 +69,6 @@ def plain_http(cluster, node):
     return http.client.HTTPConnection(*host_and_port(cluster.http_addresses[node]), timeout=30)
 
 
-@pytest.mark.slow
 def test_no_element_is_popped_for_a_client_that_left_while_the_proposer_hung(wait_until):
     with dynakv.LocalCluster(3, mode="process", **OPTIONS) as cluster, ExitStack() as stack:
         clients = [stack.enter_context(RespClient(each)) for each in cluster.resp_addresses]

@@ -36,6 +36,7 @@ def run(served, redis_url, tmp_path):
     return run_command
 
 
+@pytest.mark.slow
 def test_curl(run, program):
     program("curl")
     script = example("http-api.md", "sh")

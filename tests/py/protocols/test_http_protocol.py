@@ -71,6 +71,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", REFUSED)
 def test_a_write_that_cannot_be_honoured_is_refused(served, key, case):
     fields, body, status, words = REFUSED[case]
@@ -81,6 +82,7 @@ def test_a_write_that_cannot_be_honoured_is_refused(served, key, case):
     assert ask(served, "GET", path)[0] == 404
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "status"),
     [

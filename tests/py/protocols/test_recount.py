@@ -11,6 +11,8 @@ import pytest
 from tests.releases import miscounted
 from tests.resp_client import RespClient
 
+pytestmark = pytest.mark.slow
+
 LENGTHS = {"hash": "HLEN", "list": "LLEN", "set": "SCARD", "stream": "XLEN", "zset": "ZCARD"}
 READS = {
     "hash": ("HKEYS",),

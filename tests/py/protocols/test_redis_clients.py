@@ -39,6 +39,7 @@ def test_redis_py_with_asyncio(redis_url, protocol):
     assert sorted(asyncio.run(count())) == list(range(1, 21))
 
 
+@pytest.mark.slow
 def test_redis_cli_and_redis_benchmark(served, resp, program):
     def run(name, *words, stdin=b""):
         command = [program(name), "-p", str(host_and_port(served.resp_addresses[0])[1]), *words]
@@ -53,6 +54,7 @@ def test_redis_cli_and_redis_benchmark(served, resp, program):
     assert (len(report.stdout.splitlines()), report.stderr) == (10, b"")
 
 
+@pytest.mark.slow
 def test_django_caches_and_keeps_sessions(redis_url, run_python):
     pytest.importorskip("django")
     done = run_python(f"""

@@ -26,6 +26,7 @@ def urls(kind, request):
     return [f"redis://{address}" for address in request.getfixturevalue(cluster).resp_addresses]
 
 
+@pytest.mark.slow
 def test_django_redis_loses_no_increment(urls, run_python):
     pytest.importorskip("django_redis")
     done = run_python(f"""
@@ -121,6 +122,7 @@ def test_no_lock_has_two_holders_while_the_proposer_is_killed(failover, wait_unt
     assert {len(each) for each in turns} == {1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["fixed-window", "moving-window", "sliding-window-counter"])
 def test_limits_admits_exactly_the_limit(kind, urls, strategy):
     limits = pytest.importorskip("limits")

@@ -86,13 +86,12 @@ def start(library, program, tmp_path):
         yield lambda *addresses: Application(library, tmp_path, stack, *addresses)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "library",
     [
         "celery",
         "rq",
-        "huey",
+        pytest.param("huey", marks=pytest.mark.slow),
         pytest.param("bullmq", marks=pytest.mark.extended),
         pytest.param("sidekiq", marks=pytest.mark.extended),
     ],

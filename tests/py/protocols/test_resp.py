@@ -207,7 +207,7 @@ def test_the_connection_beyond_the_limit_is_told_so():
 
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     if hard < 12_000:
-        pytest.skip("needs 12,000 file descriptors")
+        pytest.skip("not permitted: 12,000 file descriptors")
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with dynakv.LocalCluster(1, mode="process", resp=True) as cluster, ExitStack() as stack:
         for _ in range(10_000):
@@ -216,6 +216,7 @@ def test_the_connection_beyond_the_limit_is_told_so():
             assert late.read() == ("-", b"ERR max number of clients reached")
 
 
+@pytest.mark.slow
 def test_without_a_majority_only_what_writes_nothing_is_answered():
     buckets = {"db0": {"conflict": "crdt", "n": 2, "r": 1, "w": 1}}
     with (

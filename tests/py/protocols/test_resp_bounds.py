@@ -42,6 +42,7 @@ LONG_COMMANDS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LONG_COMMANDS)
 def test_other_clients_are_served_during_a_long_command(connect, name):
     busy, other = connect(), connect()

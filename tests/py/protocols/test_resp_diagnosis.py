@@ -9,6 +9,8 @@ import pytest
 
 from tests.resp_client import RespClient, encode
 
+pytestmark = pytest.mark.slow
+
 SLOW_SCRIPT = "for i = 1, 5000000 do end"
 
 

@@ -314,6 +314,7 @@ def test_replies_equal_those_of_redis_at_real_sizes(request, program, tmp_path, 
             assert nodes[0]("flushdb") == redis("flushdb")
 
 
+@pytest.mark.slow
 def test_flags_and_key_positions_equal_those_of_redis(resp, program, tmp_path):
     program("redis-server")
     reported = {b"write", b"readonly", b"noscript", b"no_auth", b"movablekeys"}

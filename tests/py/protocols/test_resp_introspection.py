@@ -59,6 +59,7 @@ def argument_lists(name):
             yield [*names[:at], number, *names[at + 1 :]]
 
 
+@pytest.mark.slow
 def test_getkeys_answers_as_redis_does_for_every_command(strong, program, tmp_path):
     program("redis-server")
     names = [each.decode() for each in strong.value("COMMAND", "LIST")]

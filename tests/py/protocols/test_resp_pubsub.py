@@ -33,6 +33,7 @@ def converse(addresses, protocol):
         return heard[0], sorted(heard[1], key=repr), heard[2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_a_conversation_across_nodes_equals_one_with_redis(
     served, resp, program, tmp_path, protocol
@@ -87,6 +88,7 @@ def test_members_that_are_down_or_have_no_redis_port_do_not_stop_a_message():
             assert two.value("PUBLISH", "c", "m") == 1
 
 
+@pytest.mark.slow
 def test_a_message_reaches_a_node_that_is_suspect_but_still_connected(wait_until):
     with (
         dynakv.LocalCluster(2, n=2, storage="memory", resp=True) as cluster,

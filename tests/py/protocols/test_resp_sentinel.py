@@ -71,7 +71,6 @@ def test_unusable_settings_are_refused(setting):
         dynakv.NodeConfig(storage="memory", **setting)
 
 
-@pytest.mark.slow
 def test_a_cut_off_node_answers_then_closes_and_retries_nothing_later(wait_until):
     with three_nodes(db0=STRONG) as cluster, ExitStack() as stack:
         own, *others = cluster.resp_addresses

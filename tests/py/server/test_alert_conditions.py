@@ -22,10 +22,9 @@ import dynakv
 import pytest
 import yaml
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT))
+from tests.resp_client import RespClient, host_and_port
 
-from tests.resp_client import RespClient, host_and_port  # noqa: E402
+ROOT = Path(__file__).resolve().parents[3]
 
 pytestmark = pytest.mark.extended
 (GROUP,) = yaml.safe_load((ROOT / "deploy/alerts.yml").read_text())["groups"]

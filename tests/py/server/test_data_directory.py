@@ -63,9 +63,12 @@ def test_group_access_that_an_operator_gave_stays(tmp_path):
     assert stat.S_IMODE((store / "CURRENT").stat().st_mode) == 0o640
 
 
+@pytest.mark.slow
 def test_each_new_directory_is_synced_into_its_parent(tmp_path):
-    if not shutil.which("strace") or subprocess.run(["strace", "-o/dev/null", "true"]).returncode:
-        pytest.skip("strace cannot be used here")
+    if not shutil.which("strace"):
+        pytest.skip("strace is not installed")
+    if subprocess.run(["strace", "-o/dev/null", "true"]).returncode:
+        pytest.skip("not permitted: tracing a process")
     data = tmp_path.resolve() / "a/b/data"
     script = f"import dynakv; dynakv.Node(dynakv.NodeConfig(data_dir={str(data)!r})).start().stop()"
     command = ["strace", "-y", "-e", "trace=/^(mkdir|mkdirat|fsync)$", "-o", tmp_path / "trace"]

@@ -11,6 +11,8 @@ import urllib.request
 import dynakv
 import pytest
 
+pytestmark = pytest.mark.slow
+
 VALUE_BYTES = 20_000
 
 

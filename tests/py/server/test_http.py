@@ -219,10 +219,11 @@ def test_the_status_lists_a_bounded_number_of_buckets() -> None:
         assert (len(sizes), sizes["locks"], status["more_buckets"]) == (26, None, True)
 
 
+@pytest.mark.slow
 def test_the_page_shows_the_cluster_in_a_browser(tmp_path: Path) -> None:
     browser = shutil.which("chromium")
     if browser is None:
-        pytest.skip("chromium is not installed; ./dev test installs it")
+        pytest.skip("chromium is not installed; .ci/run installs it")
     with dynakv.LocalCluster(3, http="127.0.0.1:0", resp=True) as running:
         with running.client(via=0) as kv:
             for number in range(20):

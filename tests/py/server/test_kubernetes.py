@@ -10,11 +10,10 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT))
+from tests.kube.control_plane import ControlPlane
+from tests.kube.kubelet import Kubelet
 
-from tests.kube.control_plane import ControlPlane  # noqa: E402
-from tests.kube.kubelet import Kubelet  # noqa: E402
+ROOT = Path(__file__).resolve().parents[3]
 
 pytestmark = pytest.mark.extended
 CONTROLLER = "system:serviceaccount:dynakv:dynakv-controller"

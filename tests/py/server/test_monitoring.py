@@ -41,11 +41,12 @@ def run(script, *arguments, launcher=()):
     return done
 
 
+@pytest.mark.slow
 def test_health_metrics_status_and_log_follow_the_disk(tmp_path):
     mount = 'mount -t tmpfs -o size=400m none "$0" && exec "$@"'
     launcher = ["unshare", "--mount", "--map-root-user", "sh", "-c", mount, str(tmp_path)]
     if not shutil.which("unshare") or subprocess.run([*launcher, "true"]).returncode:
-        pytest.skip("no private file system can be mounted here")
+        pytest.skip("not permitted: mounting a private file system")
     done = run(
         """
         import shutil

@@ -10,6 +10,8 @@ import pytest
 from dynakv._server import removed_store
 from dynakv.scaling import Controller
 
+pytestmark = pytest.mark.slow
+
 DATA = {b"k%d" % number: b"value %d" % number for number in range(300)}
 
 
@@ -102,7 +104,6 @@ def test_snapshots_survive_shrinking_and_growing(scaled):
     assert [contents(bucket) for bucket in buckets] == [DATA, DATA]
 
 
-@pytest.mark.slow
 def test_a_member_that_is_declared_dead_while_leaving_keeps_its_data(scaled):
     machines, admin, solo = scaled.machines, scaled.kv.admin, scaled.kv.bucket("solo")
     scaled.reach(4)
@@ -242,7 +243,6 @@ def test_a_store_behind_a_symbolic_link_is_left_to_the_operator(pair):
     assert (pair.directory / "db/CURRENT").exists()
 
 
-@pytest.mark.slow
 def test_a_dead_member_that_exits_does_not_claim_a_handover(machines):
     machines.form("a", "b", "c", n=1)
     with machines.connect("a") as kv:

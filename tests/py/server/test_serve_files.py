@@ -8,6 +8,7 @@ import shutil
 import pytest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", ["removed", "moved"])
 def test_a_server_exits_when_its_directory_is_gone(machines, loss):
     machines.form("n1", n=1)

@@ -9,6 +9,8 @@ from contextlib import ExitStack
 import dynakv
 import pytest
 
+pytestmark = pytest.mark.slow
+
 KEYS = [f"k{i}" for i in range(60)]
 VALUE = b"v" * 2000
 

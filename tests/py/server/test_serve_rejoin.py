@@ -8,6 +8,8 @@ import signal
 import dynakv
 import pytest
 
+pytestmark = pytest.mark.slow
+
 KEYS = [f"k{i}" for i in range(40)]
 VALUE = b"v" * 2000
 extended = pytest.mark.extended

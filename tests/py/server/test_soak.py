@@ -12,11 +12,10 @@ from urllib.parse import urlencode
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT))
+from tests.soak.loads import Archive, Carts, Jobs, Leaderboard, Sessions
+from tests.soak.timeline import Timeline
 
-from tests.soak.loads import Archive, Carts, Jobs, Leaderboard, Sessions  # noqa: E402
-from tests.soak.timeline import Timeline  # noqa: E402
+ROOT = Path(__file__).resolve().parents[3]
 
 SCALE = float(os.environ.get("DYNAKV_SOAK_SCALE", "1"))
 MEMBERS = ("a", "b", "c")

@@ -3,6 +3,8 @@
 import dynakv
 import pytest
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_name_outside_the_members_needs_the_setting():
     with pytest.raises(dynakv.ConfigError, match="or set allow_spares"):

@@ -1,12 +1,9 @@
 """A served node whose wall clock is set wrong, by libfaketime."""
 
-import sys
 import time
 from pathlib import Path
 
 import pytest
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
 from tests.resp_client import RespClient
 

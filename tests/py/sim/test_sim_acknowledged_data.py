@@ -164,6 +164,7 @@ def write_that_two_owners_miss(seed, **bucket):
     return sim, writer.admin, lacking, owners[2:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_shrinking_n_twice_keeps_acknowledged_writes_readable(seed):
     sim, admin, lacking, holders = write_that_two_owners_miss(seed, n=5, r="quorum", w="quorum")

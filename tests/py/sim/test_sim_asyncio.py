@@ -313,6 +313,7 @@ async def nested(sim):
     sim.run(divide())
 
 
+@pytest.mark.slow
 def test_fastapi_runs_without_threads():
     fastapi, httpx = pytest.importorskip("fastapi"), pytest.importorskip("httpx")
     app = fastapi.FastAPI()

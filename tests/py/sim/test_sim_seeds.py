@@ -17,6 +17,8 @@ pytest.importorskip("rich")
 
 from dynakv.cli._app import app  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 SMALL = ["--operations", "100", "--length", "20"]
 FAILED, USAGE = 1, 2
 RunPython = Callable[..., subprocess.CompletedProcess[str]]

@@ -172,6 +172,7 @@ def test_each_disk_can_be_lost_in_turn(new_cluster, wait_until):
     assert counts(kv) == [50] * 4
 
 
+@pytest.mark.slow
 def test_the_loss_of_a_majority_must_be_accepted(new_cluster, run_cli, wait_until):
     cluster, kv = new_cluster(5)
     bucket = kv.bucket("strong")

@@ -128,7 +128,9 @@ def test_a_failed_assertion_or_a_local_path_fails(source: str, tmp_path: Path) -
     assert "wrong: failed" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_name_that_is_no_notebook_is_said() -> None:
+    pytest.importorskip("nbclient")
     done = build("nonsense")
     assert done.returncode == 2
     assert "no notebook name begins with nonsense" in done.stdout

@@ -19,6 +19,8 @@ from dynakv.sim import SimEvent
 from dynakv.viz._request_axis import RequestAxis
 from dynakv.viz._request_record import exchanges_of
 
+pytestmark = pytest.mark.slow
+
 SVG = "{http://www.w3.org/2000/svg}"
 
 
