@@ -1,9 +1,15 @@
 # Limits Ninja to as many compilers as fit in the available memory. Other generators ignore this.
-set(dynakv_compiler_mib 1800)  # the peak for the largest unit
+set(dynakv_compiler_mib 1850)  # the mean of the peaks for the two largest units
 
 cmake_host_system_information(RESULT dynakv_memory_mib QUERY AVAILABLE_PHYSICAL_MEMORY)
-# In a container, that is the memory of the host. These files have the limit in cgroup v2 and v1.
-foreach(file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
+# In a container, that is the memory of the host. The limit is that of cgroup v1 or v2.
+set(dynakv_limit_files /sys/fs/cgroup/memory/memory.limit_in_bytes /sys/fs/cgroup/memory.max)
+if(EXISTS /proc/self/cgroup)
+  file(STRINGS /proc/self/cgroup dynakv_cgroup REGEX "^0::")
+  string(REPLACE "0::" "/sys/fs/cgroup" dynakv_cgroup "${dynakv_cgroup}")
+  list(APPEND dynakv_limit_files ${dynakv_cgroup}/memory.max)
+endif()
+foreach(file IN LISTS dynakv_limit_files)
   if(EXISTS ${file})
     file(STRINGS ${file} dynakv_limit REGEX "^[0-9]+$")
     if(dynakv_limit)

@@ -56,7 +56,6 @@ apt_get() {
 # Where apt cannot supply the build's tools and libraries, they must be there already.
 check_own_packages() {
   local folder found status=0
-  [[ $(uname) == Linux ]] || die "DynaKV runs only on Linux"
   folder=$(mktemp -d)
   found=$(cmake -S . -B "$folder" -G Ninja 2>&1 >/dev/null </dev/null) || status=1
   rm -rf "$folder"
