@@ -67,8 +67,10 @@ def main(name: str, *, is_quick: bool) -> int:
     UNITS.mkdir(parents=True, exist_ok=True)
     missing = sorted(path for path in exempt_files() if not path.exists())
     findings = [f"{EXEMPT}: {path} does not exist\n" for path in missing]
+    # The largest first, so that none is checked alone at the end.
+    layers = sorted(files_by_layer().items(), key=lambda layer: -len(layer[1]))
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        findings += pool.map(lambda layer: check(program, *layer), files_by_layer().items())
+        findings += pool.map(lambda layer: check(program, *layer), layers)
     sys.stderr.write("".join(findings))
     return int(any(findings))
 

@@ -40,10 +40,9 @@ simulate() {
 }
 
 # The C++ tests and seeds of ./dev test: those that check most for their time to compile and run.
-# .ci/run adds further ones.
-MAIN_PROGRAMS=(dynakv_{base,domain,protocol}_tests)
-MAIN_SEEDS=8
-# The suites of those programs that it leaves to .ci/run.
+# .ci/run adds further programs. The costly suites are left to the stage cpp.
+MAIN_PROGRAMS=(dynakv_{base,domain}_tests)
+MAIN_SEEDS=10
 COSTLY_SUITES='*Slow.*:Causality*:Ring.B32*:Planner.*:Placement.*:DeadMembers.*:SlotMovesTest.*'
 
 # select_programs <program...>: for run_ctest.

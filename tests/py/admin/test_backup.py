@@ -13,7 +13,7 @@ typer_testing = pytest.importorskip("typer.testing")
 
 from dynakv.cli._app import app  # noqa: E402
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 Invoke = Callable[..., str]
 

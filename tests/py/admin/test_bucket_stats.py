@@ -12,7 +12,7 @@ import pytest
 from dynakv.cli._app import app
 from typer.testing import CliRunner
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 
 def fill(cluster: dynakv.LocalCluster, name: str) -> None:

@@ -7,7 +7,7 @@ import dynakv
 import pytest
 from dynakv.scaling import Controller
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 
 class Killed(Exception):

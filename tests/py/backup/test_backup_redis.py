@@ -14,7 +14,7 @@ from dynakv._backup.requests import Requests
 from tests.redis_data import add_elements, dump, fill
 from tests.resp_client import RespClient
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 DATABASE = {"db0": {"conflict": "strong", "single_partition": True}}
 

@@ -23,7 +23,7 @@ CliRunner = pytest.importorskip("typer.testing").CliRunner
 
 from dynakv.cli._app import app  # noqa: E402
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 ROOT = Path(__file__).resolve().parents[3]
 RUNBOOK, GUIDE = (ROOT / "docs/operations" / name for name in ("runbook.md", "backups.md"))

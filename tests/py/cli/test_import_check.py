@@ -8,7 +8,7 @@ import dynakv
 import pytest
 from dynakv._server.certificates import certify
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 BUCKETS = {"typed": {"conflict": "crdt"}, "votes": {"conflict": "lww"}}
 # More than one batch, in a bucket that is written first.

@@ -19,7 +19,7 @@ import pytest
 import yaml
 from dynakv._server.certificates import certify, make_authority
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 ROOT = Path(__file__).resolve().parents[3]
 DEPLOY = ROOT / "deploy"

@@ -13,7 +13,7 @@ import pytest
 
 from tests.resp_client import RespClient, encode, host_and_port, plain
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 BUCKETS = {"locks": {"conflict": "strong"}}
 OPTIONS = {"buckets": BUCKETS, "resp": True, "resp_consistency": "strong", "http_api": True}

@@ -11,7 +11,7 @@ import urllib.request
 import dynakv
 import pytest
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 VALUE_BYTES = 20_000
 

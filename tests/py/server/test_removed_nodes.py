@@ -10,7 +10,7 @@ import pytest
 from dynakv._server import removed_store
 from dynakv.scaling import Controller
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 DATA = {b"k%d" % number: b"value %d" % number for number in range(300)}
 
@@ -80,7 +80,6 @@ def scaled(machines):
         yield Scaled(machines, kv, platform)
 
 
-@pytest.mark.thorough
 def test_snapshots_survive_shrinking_and_growing(scaled):
     kv, admin = scaled.kv, scaled.kv.admin
     scaled.reach(6)
@@ -257,7 +256,6 @@ def test_a_dead_member_that_exits_does_not_claim_a_handover(machines):
     assert (machines.directory / "c/db").is_dir()
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("mode", ["thread", "process"])
 def test_a_local_cluster_restarts_a_dead_member_as_a_spare(tmp_path, mode, wait_until):
     with dynakv.LocalCluster(2, n=2, data_dir=tmp_path, mode=mode) as cluster:

@@ -8,7 +8,7 @@ import signal
 import dynakv
 import pytest
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 KEYS = [f"k{i}" for i in range(40)]
 VALUE = b"v" * 2000

@@ -3,7 +3,7 @@
 import dynakv
 import pytest
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 
 def test_a_name_outside_the_members_needs_the_setting():
@@ -29,7 +29,6 @@ def test_a_spare_waits_and_joins_and_restarts_as_a_member(machines, shards):
         assert len(list(kv.scan())) == 50
 
 
-@pytest.mark.thorough
 def test_only_a_node_certificate_of_the_cluster_makes_a_spare(machines):
     for words in ("init ca", "init other", "node ca a good", "client ca app", "node other foreign"):
         machines.run("a", "certs", *words.split())

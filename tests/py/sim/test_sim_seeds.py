@@ -17,7 +17,7 @@ pytest.importorskip("rich")
 
 from dynakv.cli._app import app  # noqa: E402
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 SMALL = ["--operations", "100", "--length", "20"]
 FAILED, USAGE = 1, 2

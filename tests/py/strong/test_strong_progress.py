@@ -3,7 +3,7 @@
 import dynakv
 import pytest
 
-pytestmark = [pytest.mark.slow, pytest.mark.parametrize("seed", [1, 2, 3])]
+pytestmark = [pytest.mark.thorough, pytest.mark.parametrize("seed", [1, 2, 3])]
 
 
 def simulation(seed, nodes, **bucket):
