@@ -29,7 +29,7 @@ void expect_equal(const Flat& map, const Model& model) {
 TEST(FlatMap, AnswersAsAnOrderedMapDoes) {
   for (std::uint64_t seed = 1; seed <= 2'000; ++seed) {
     Random random(test::seed_from_environment().value_or(seed));
-    SCOPED_TRACE(test::replay_command(seed, "build/dev/bin/dynakv_base_tests"));
+    SCOPED_TRACE(test::replay_command(seed));
     Flat map;
     Model model;
     for (int i = 0; i < 60; ++i) {

@@ -12,7 +12,7 @@ namespace {
 TEST(HostClock, WhenIsTheFirstTimeAtWhichTheClockSaysSo) {
   for (std::uint64_t seed = 1; seed <= 2'000; ++seed) {
     Random random(test::seed_from_environment().value_or(seed));
-    SCOPED_TRACE(test::replay_command(seed, "build/dev/bin/dynakv_sim_tests"));
+    SCOPED_TRACE(test::replay_command(seed));
     HostClock clock;
     Instant now;
     Instant steady;

@@ -17,8 +17,6 @@
 namespace dynakv {
 namespace {
 
-constexpr char kProgram[] = "build/dev/bin/dynakv_sim_tests";
-
 using State = std::map<std::pair<Space, Bytes>, Bytes>;
 
 State state_of(const MemoryStore& store) {
@@ -365,7 +363,7 @@ class JudgedDisk {
 void expect_promises_kept(bool has_store) {
   for (std::uint64_t i = 1; i <= 500; ++i) {
     const std::uint64_t seed = test::seed_from_environment().value_or(i);
-    SCOPED_TRACE(test::replay_command(seed, kProgram));
+    SCOPED_TRACE(test::replay_command(seed));
     JudgedDisk disk(Random(seed), has_store);
     for (int act = 0; act < 60; ++act) {
       disk.act();

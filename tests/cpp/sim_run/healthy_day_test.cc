@@ -153,7 +153,7 @@ class HealthyCluster {
 
 void expect_no_error(Duration length, Duration pause_max) {
   const std::uint64_t seed = test::seed_from_environment().value_or(1);
-  SCOPED_TRACE(test::replay_command(seed, "dynakv_sim_run_tests"));
+  SCOPED_TRACE(test::replay_command(seed));
   HealthyCluster(seed).run(length, pause_max);
 }
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
@@ -17,9 +18,9 @@ inline std::optional<std::uint64_t> seed_from_environment() {
 }
 
 /// The command that runs the current test again with this one seed.
-inline std::string replay_command(std::uint64_t seed, const std::string& program) {
+inline std::string replay_command(std::uint64_t seed) {
   const ::testing::TestInfo* info = ::testing::UnitTest::GetInstance()->current_test_info();
-  return "DYNAKV_SEED=" + std::to_string(seed) + " " + program +
+  return "DYNAKV_SEED=" + std::to_string(seed) + " " + program_invocation_name +
          " --gtest_filter=" + info->test_suite_name() + "." + info->name();
 }
 

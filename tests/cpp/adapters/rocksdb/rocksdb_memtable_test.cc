@@ -105,7 +105,7 @@ TEST(SlotMemtable, AnswersAsThatOfRocksDbDoes) {
     const std::size_t bytes = kUsualEntryBytes << 6 * (round - 1);
     ASSERT_TRUE(answers_of(MemtableDb(true, bytes), Random(seed)) ==
                 answers_of(MemtableDb(false), Random(seed)))
-        << test::replay_command(seed, "dynakv_adapters_tests");
+        << test::replay_command(seed);
   }
 }
 

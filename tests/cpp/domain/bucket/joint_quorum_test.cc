@@ -112,7 +112,7 @@ TEST(JointCount, AGroupThatCannotBeMetFailsTheWhole) {
 // Against the definition: each group counted by itself.
 TEST(JointCount, AgreesWithGroupsCountedOneByOne) {
   const std::uint64_t seed = test::seed_from_environment().value_or(31);
-  SCOPED_TRACE(test::replay_command(seed, "dynakv_domain_tests"));
+  SCOPED_TRACE(test::replay_command(seed));
   Random random(seed);
   for (int round = 0; round < 2000; ++round) {
     const std::size_t groups = 1 + random.below(kQuorumGroupsMax);

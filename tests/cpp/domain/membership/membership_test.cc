@@ -61,8 +61,7 @@ TEST(Membership, I16MergesInAnyOrderAndNumberGiveTheSame) {
     for (std::size_t i = 0; i < repeated; ++i) said.push_back(said[i]);
     Membership second;
     for (const MemberState& state : said) second.merge({state});
-    ASSERT_EQ(first.states(), second.states())
-        << test::replay_command(seed, "build/dev/bin/dynakv_domain_tests");
+    ASSERT_EQ(first.states(), second.states()) << test::replay_command(seed);
     ASSERT_EQ(first.refused_count(), second.refused_count()) << "seed " << seed;
     for (int name = 0; name < 4; ++name) {
       const Bytes text = "n" + std::to_string(name);
@@ -90,7 +89,7 @@ TEST(Membership, AnExchangeOfDigestsAndDeltasMakesBothSidesEqual) {
     const MembershipDelta for_b = a.answer_to(b.wanted_from(digest));
     a.merge(for_a);
     b.merge(for_b);
-    const std::string replay = test::replay_command(seed, "build/dev/bin/dynakv_domain_tests");
+    const std::string replay = test::replay_command(seed);
     ASSERT_EQ(a.states(), both.states()) << replay;
     ASSERT_EQ(b.states(), both.states()) << replay;
     EXPECT_TRUE(a.delta_for(b.digest()).states.empty());

@@ -100,7 +100,7 @@ std::string describe(const Schedule& schedule, std::uint64_t seed) {
   const Schedule shortest = shrink<Rules>(shrink<Rules>(schedule));
   std::string text = run_schedule<Rules>(shortest).failure + ", after shrinking:\n";
   for (const Step& step : shortest.steps) text += "  " + to_string(step) + "\n";
-  return text + replay_command(seed, "dynakv_domain_tests");
+  return text + replay_command(seed);
 }
 
 constexpr std::uint64_t kSeeds[] = {1, 2, 3, 4, 679, 1643};

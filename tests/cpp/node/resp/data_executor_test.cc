@@ -90,7 +90,7 @@ TEST(DataExecutor, OlderOwnersGiveTheSameReplies) {
       "sadd K V V",      "srem K V",        "spop K",
       "smembers K",      "smove K K V",     "sscan K 0 match V"};
   const std::uint64_t seed = test::seed_from_environment().value_or(1);
-  SCOPED_TRACE(test::replay_command(seed, "dynakv_node_tests"));
+  SCOPED_TRACE(test::replay_command(seed));
   Random random(seed);
   ExecutorRig newer(&command_interpreter());
   ExecutorRig older(nullptr);

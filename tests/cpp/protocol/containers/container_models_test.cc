@@ -236,7 +236,7 @@ void run_drawn_command(KeyTable& keys, Model& model, Random& random) {
 
 template <typename Model>
 void check_against_model(std::uint64_t seed) {
-  SCOPED_TRACE(test::replay_command(seed, "dynakv_protocol_tests"));
+  SCOPED_TRACE(test::replay_command(seed));
   Random random(seed);
   testing::StrongTable table(testing::drawn_strong_options(random));
   Model model;

@@ -37,7 +37,7 @@ TEST(Deadlines, TheTimerIsSetOnceForAll) {
 // Against the plain definition: a sorted set.
 TEST(Deadlines, AgreeWithASortedSet) {
   const std::uint64_t seed = seed_from_environment().value_or(18);
-  SCOPED_TRACE(replay_command(seed, "dynakv_protocol_tests"));
+  SCOPED_TRACE(replay_command(seed));
   Random random(seed);
   Deadlines deadlines(TimerKind::get_deadline);
   std::set<std::pair<Instant, RequestId>> twin;

@@ -182,7 +182,7 @@ Object random_typed_object(Random& random) {
 
 TEST(EncodedPartition, ShowsWhatTheWholeObjectShows) {
   const std::uint64_t seed = test::seed_from_environment().value_or(1);
-  SCOPED_TRACE(test::replay_command(seed, "dynakv_protocol_tests"));
+  SCOPED_TRACE(test::replay_command(seed));
   Random random(seed);
   int found_count = 0;
   for (int round = 0; round < 2000; ++round) {

@@ -61,7 +61,7 @@ TEST(RecentObjects, I23MoveWithoutHarmAndStayWithinTheirBound) {
   const std::uint64_t seed = test::seed_from_environment().value_or(1);
   for (const std::size_t bytes_max : {0u, 150u, 700u, 4000u, 30'000u, 1'000'000u}) {
     ASSERT_NO_FATAL_FAILURE(churn_recent_objects(bytes_max, Random(seed)))
-        << bytes_max << " bytes; " << test::replay_command(seed, "dynakv_protocol_tests");
+        << bytes_max << " bytes; " << test::replay_command(seed);
   }
 }
 

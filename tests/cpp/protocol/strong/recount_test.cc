@@ -96,7 +96,7 @@ TEST(AListWithAGap, FailsWhereItNeedsAMissingElementAndChangesNothing) {
 }
 
 void check_recount(std::uint64_t seed) {
-  SCOPED_TRACE(test::replay_command(seed, "dynakv_protocol_tests"));
+  SCOPED_TRACE(test::replay_command(seed));
   Random random(seed);
   Miscounted data(testing::drawn_strong_options(random));
   std::size_t added = 0;
