@@ -77,11 +77,13 @@ def plain_attributes(thing: object) -> dict[str, str]:
     """Return the public attributes that have the same repr in every release."""
     found = {}
     for name in dir(thing):
+        if name.startswith("_"):
+            continue
         try:
             value = getattr(thing, name)
         except dynakv.DynakvError:
             continue
-        if not name.startswith("_") and isinstance(value, (bool, int, float, str, bytes)):
+        if isinstance(value, (bool, int, float, str, bytes)):
             found[name] = repr(value)
     return found
 

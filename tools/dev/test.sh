@@ -34,8 +34,11 @@ run_pytest() {
 # never met.
 simulate() {
   local output
-  output=$("build/$1/bin/dynakv_sim_run" --seeds "$2" --jobs "$JOBS" "${@:3}" </dev/null) ||
-    { printf '%s\n' "$output" && return 1; }
+  if ! output=$("build/$1/bin/dynakv_sim_run" --seeds "$2" --jobs "$JOBS" "${@:3}" </dev/null); then
+    printf '%s\n' "$output"
+    grep -E 'violated|^replay:' <<<"$output" || true # what is printed last is read first
+    return 1
+  fi
   grep ' seeds/s' <<<"$output"
 }
 

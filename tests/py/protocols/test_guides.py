@@ -59,6 +59,7 @@ def test_first_application_with_redis_cli_and_curl(run, program):
     assert printed.splitlines() == re.findall(r"^# => (.*)", script, re.M)
 
 
+@pytest.mark.thorough
 def test_http_from_node(run, program, tmp_path):
     (tmp_path / "main.mjs").write_text(example("http-api.md", "javascript"))
     assert [run(program("node"), "main.mjs") for _ in range(2)] == ["milk\n", "milk\n"]
