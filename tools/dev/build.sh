@@ -86,7 +86,7 @@ reinstall() {
 }
 
 install_quick_build() {
-  [[ -d build/quick ]] || say "the first build takes a few minutes; its first two steps are the longest"
+  [[ -d build/quick ]] || say "the first build takes about five minutes on two cores"
   configure_and_build quick _core &&
     reinstall --no-build-isolation --config-settings=wheel.cmake=false . &&
     cmake --install build/quick --prefix "$(echo "$VENV"/lib/python*/site-packages)" >/dev/null

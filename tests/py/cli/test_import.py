@@ -126,7 +126,7 @@ GOOD = '{"key": "k", "value": "v"}\n'
         (GOOD + '{"key": "k", "value": 1\n' + GOOD, "line 2: invalid JSON"),
         (GOOD + "{'key': 'k'}", "line 2: invalid JSON"),
         (GOOD + "42", "line 2: expected a JSON object"),
-        (GOOD + '{"value": ' + "[" * 5000, "line 2: the JSON is nested too deeply"),
+        (GOOD + '{"value": ' + "[" * 200_000, "line 2: the JSON is nested too deeply"),
         (GOOD + '{"key": "' + "k" * 4097 + '", "value": 1}', "line 2: the key or prefix has 4097"),
         (GOOD + '{"key": "k", "value": 1, "expires_at": "2040-01-01"}', "line 2: 'expires_at'"),
         (GOOD + '{"key": "k", "value": 1, "ttl": -5}', "line 2: ttl is -5"),

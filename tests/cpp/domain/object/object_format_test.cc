@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include <chrono>
+#include <ctime>
 
 #include "tests/cpp/support/check_guard.h"
 #include "tests/cpp/support/hex.h"
@@ -220,10 +220,10 @@ TEST(ObjectFormat, AHostileContextCostsNoMoreThanItsLengthI26) {
   const Bytes honest = context_bytes({}, isolated);
   for (std::uint64_t i = 0; i < 100'000; ++i) isolated.push_back(dot(10 + i, 1));
   const Bytes hostile = context_bytes({}, isolated);
-  const auto start = std::chrono::steady_clock::now();
+  const std::clock_t start = std::clock();  // CPU time, which other processes do not lengthen
   EXPECT_TRUE(accepts(honest));
   EXPECT_FALSE(accepts(hostile));
-  EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::seconds(2));
+  EXPECT_LT(std::clock() - start, 2 * CLOCKS_PER_SEC);
 }
 
 }  // namespace
