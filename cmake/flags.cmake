@@ -91,8 +91,8 @@ if(NOT APPLE)
 endif()
 
 # NOHASHDIR and BASEDIR: neither the build folder nor the place of the checkout is part of the key,
-# or the two builds, and two checkouts, would share nothing. Nor is -Werror, which users' builds
-# lack: an object that one of them has cached repeats its warnings, but does not fail.
+# or the two builds, and two checkouts, would share nothing. Nor is -Werror, which developers'
+# builds lack: an object that one of them has cached repeats its warnings, but does not fail.
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_NOHASHDIR=1

@@ -92,18 +92,13 @@ cannot_run() {
 }
 
 # finish <failed step>...: prints the totals of this stage, and fails unless all passed.
-finish() {
-  print_totals "$RESULTS" "$@" | tee "$RESULTS/totals.txt" &&
-    ! grep -q '^0 passed' "$RESULTS/totals.txt"
-}
+finish() { print_totals "$RESULTS" "$@"; }
 
 # cpp_tests <preset> <GoogleTest filter> [ctest option...]
 cpp_tests() {
-  local failed=()
   CTEST_OPTIONS=("${@:3}")
-  GTEST_FILTER=$2 run_ctest "$1" "$RESULTS" || grep -qs '<failure' "$RESULTS/ctest.xml" ||
-    failed=(ctest)
-  finish "${failed[@]}"
+  GTEST_FILTER=$2 step ctest run_ctest "$1" "$RESULTS"
+  finish "${FAILED[@]}"
 }
 
 # sharded_tests <program>...: their tests in so many processes that all cores stay busy to the end.

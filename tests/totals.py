@@ -1,7 +1,7 @@
 """Prints the last line of a test run: ``python -m tests.totals FOLDER [FAILED STEP]...``.
 
 The folder and its subfolders have the JUnit reports. A step that failed without a test to blame,
-such as the build, counts as one failure. The exit status is 1 if anything failed.
+such as the build, counts as one failure. The exit status is 1 if anything failed or no test ran.
 """
 
 import sys
@@ -43,8 +43,10 @@ def main(folder: str, *steps: str) -> int:
         counts += count_programs(report)
     if steps:
         print("failed steps:", ", ".join(steps))
+    elif not counts["passed"] and not counts["failed"]:
+        print("no test ran")
     print(", ".join(f"{counts[word]} {word}" for word in ("passed", "failed", "skipped")))
-    return int(counts["failed"] > 0)
+    return int(counts["failed"] > 0 or not counts["passed"])
 
 
 if __name__ == "__main__":

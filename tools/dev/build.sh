@@ -56,7 +56,8 @@ build(sys.argv[1])' "$folder" >/dev/null
 
 # has_package_changed_since <file> [further source...]
 has_package_changed_since() {
-  local sources=(cpp/dynakv cmake python CMakeLists.txt pyproject.toml packaging/wheels.sh "${@:2}")
+  local sources=(cpp/dynakv cmake python CMakeLists.txt CMakePresets.json pyproject.toml
+    packaging/wheels.sh "${@:2}")
   [[ ! -f $1 ]] || [[ -n $(find "${sources[@]}" -newer "$1" -print -quit) ]]
 }
 
@@ -86,7 +87,7 @@ reinstall() {
 }
 
 install_quick_build() {
-  [[ -d build/quick ]] || say "the first build takes about five minutes on two cores"
+  [[ -d build/quick ]] || say "the first build takes three to five minutes on two cores"
   configure_and_build quick _core &&
     reinstall --no-build-isolation --config-settings=wheel.cmake=false . &&
     cmake --install build/quick --prefix "$(echo "$VENV"/lib/python*/site-packages)" >/dev/null

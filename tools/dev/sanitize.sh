@@ -34,7 +34,7 @@ cmd_sanitize() {
   cmd_setup
   configure_and_build "$preset" "${targets[@]}"
   prepare_sanitizer "$preset"
-  GTEST_FILTER=${GTEST_FILTER:-*} run_ctest "$preset" || true
+  GTEST_FILTER=${GTEST_FILTER:-*} step ctest run_ctest "$preset"
   [[ $preset != asan ]] || step simulation simulate_in_asan
   print_totals "build/$preset/results" "${FAILED[@]}"
 }

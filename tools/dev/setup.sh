@@ -84,7 +84,8 @@ install_debian_packages() {
   local install=(apt_get install -y --no-install-recommends "${missing[@]}")
   # The package lists may be there already; only a failure makes them worth fetching.
   "${install[@]}" 2>/dev/null || { apt_get update && "${install[@]}"; } ||
-    die "could not install packages; by hand: apt-get update && apt-get install ${missing[*]}"
+    die "could not install packages; run as root:
+  dpkg --configure -a && apt-get update && apt-get install ${missing[*]}"
 }
 
 # The tests of the alerts need promtool. Debian 12 has it only in the package of the Prometheus

@@ -7,6 +7,7 @@ declare -gA BACKGROUND=()
 # step <name> <command...>: the subshell keeps "set -e" alive inside.
 step() {
   local status=0
+  trap 'exit 130' INT # pip and pytest catch Ctrl-C, and Bash would then continue
   set +e
   (set -e; "${@:2}")
   status=$?
@@ -34,9 +35,9 @@ end_step() {
   cat "build/steps/$1.txt"
 }
 
-# Nothing can run without the set-up, and there may be no Python to count with.
+# Nothing can run without the set-up and the package, and there may be no Python to count with.
 end_if_setup_failed() {
   ((${#FAILED[@]})) || return 0
-  printf 'failed steps: setup\n0 passed, 1 failed, 0 skipped\n'
+  printf 'failed steps: %s\n0 passed, 1 failed, 0 skipped\n' "${FAILED[*]}"
   exit 1
 }

@@ -8,13 +8,14 @@ CTEST_OPTIONS=()
 PYTEST_WORKERS=(--numprocesses $((JOBS < 4 ? JOBS : 4)) --dist loadfile)
 
 # run_ctest <preset> [folder]: leaves one GoogleTest report per program in the folder, by default
-# build/<preset>/results.
+# build/<preset>/results. Like run_pytest, it fails only for what no test is to blame for.
 run_ctest() {
   local results=${2:-$PWD/build/$1/results}
   mkdir -p "$results"
   rm -f "$results"/{dynakv_*,ctest}.xml
-  GTEST_OUTPUT="xml:$results/" "${RUNNER[@]}" ctest --preset "$1" -j "$JOBS" --no-tests=ignore \
-    "${CTEST_OPTIONS[@]}" --output-junit "$results/ctest.xml" </dev/null
+  GTEST_OUTPUT="xml:$results/" "${RUNNER[@]}" ctest --preset "$1" -j "$JOBS" --no-tests=error \
+    "${CTEST_OPTIONS[@]}" --output-junit "$results/ctest.xml" </dev/null ||
+    grep -qs '<failure' "$results/ctest.xml"
 }
 
 # print_totals <results folder> <failed step>...
@@ -64,6 +65,7 @@ cmd_test() {
     --all | --nightly | "--all --again" | "--nightly --again")
       run_stages --suite "${1#--}" "${@:2}"
       ;;
+    -h | --help) cmd_help && return ;;
     --stages) run_stages --list ;;
     --stage | "--stage --again") die "test: --stage needs a name; see ./dev test --stages" ;;
     "--stage "*) run_stages "${@:2}" ;;
@@ -80,6 +82,7 @@ cmd_test() {
     shift
   done
   ((!fast || !all)) || die "test: --fast and --all exclude each other"
+  ((!all)) || [[ $preset != dev || -n $word ]] || die "test: --all and --dev need -k"
 
   # A C++ suite is extended if its name ends in that word; Python tests have markers.
   local filter="-*Extended.*:$COSTLY_SUITES" markers="not slow and not thorough and not extended"
@@ -105,9 +108,10 @@ cmd_test() {
   local results=$PWD/build/$preset/results
   rm -rf "$results"
   step install install_python_package "$preset"
+  end_if_setup_failed
 
   # The Python tests often wait, so what only computes runs beside them.
-  run_cpp_tests() { GTEST_FILTER=$filter run_ctest "$preset" || true; } # see the reports
+  run_cpp_tests() { GTEST_FILTER=$filter run_ctest "$preset"; }
   compute() {
     configure_and_build "$preset" "${targets[@]}"
     [[ -n $word ]] || run_cpp_tests
@@ -119,6 +123,6 @@ cmd_test() {
   step pytest run_pytest "$results" "$PYTHON" "${PYTEST_WORKERS[@]}" -m "$markers" -k "$word"
   say "C++ tests and simulated clusters"
   end_step cpp-and-seeds
-  [[ -z $word ]] || run_cpp_tests # some of these depend on real clocks
+  [[ -z $word ]] || step ctest run_cpp_tests # some of these depend on real clocks
   print_totals "$results" "${FAILED[@]}"
 }
