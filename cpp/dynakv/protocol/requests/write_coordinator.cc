@@ -1,7 +1,6 @@
 #include "dynakv/protocol/requests/write_coordinator.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "dynakv/base/spare_blocks.h"
@@ -48,12 +47,10 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
   const RequestId flight_id = ids_.next(identity_.progress());
   // With its list node. A larger flight would cost each put a call of malloc, 7 % of its work.
   static_assert(sizeof(Flight) + 32 <= SpareBlocks::kBlockBytesMax);
-  const auto at = in_flight_.add(flight_id, routed.origin(), flight_id, std::move(request),
+  const auto at = in_flight_.add(flight_id, now, routed.origin(), flight_id, std::move(request),
                                  std::move(routed.route), std::move(local), shared_);
   Flight& flight = at->second;
   PendingWrite& write = flight.write;
-  flight.deadline = now.steady + write.request.head.time_left;
-  flight.wake_at = std::min(flight.deadline, now.steady + options_.hint_timeout);
   flight.w = plan.w;
   if (write.request.head.explain) write.explain = begin_explain(now, self, write.route, plan.need);
   write.explain.set_request(flight_id);
@@ -65,15 +62,15 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
     store(now, at, write.request.context, out);
   }
   // The write of a single owner has ended by now. Any other is still the newest.
-  const bool goes_on = !in_flight_.empty() && std::prev(in_flight_.end())->first == flight_id;
-  if (goes_on) deadlines_.add(flight.wake_at, flight_id, out);
+  if (!in_flight_.is_newest(flight_id)) return;
+  in_flight_.wake(at, std::min(flight.deadline(), now.steady + options_.hint_timeout), out);
 }
 
 void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
   const WriteRequest& request = flight.write.request;
-  set_bytes(flight,
-            request.value.size() + request.observation.size() + flight.reading->answers().bytes());
+  in_flight_.set_bytes(flight, request.value.size() + request.observation.size() +
+                                   flight.reading->answers().bytes());
   switch (flight.reading->state()) {
     case QuorumState::waiting:
       return;
@@ -81,7 +78,7 @@ void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox
       return store_after_read(now, at, out);
     case QuorumState::failed:
       reply(now, flight, flight.reading->failure(false), out);
-      return forget(at);
+      return in_flight_.erase(at);
   }
 }
 
@@ -90,10 +87,10 @@ void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& o
   // This process may have been paused during the read, and its answers may be newer than the
   // request's end.
   if (is_expired(flight.write.request, now)) {
-    out.answer(flight.client, ClockReading::of(now));
-    return forget(at);
+    in_flight_.reply(flight, ClockReading::of(now), out);
+    return in_flight_.erase(at);
   }
-  if (flight.deadline <= now.steady) return end(now, at, out);
+  if (flight.deadline() <= now.steady) return end(now, at, out);
   PendingWrite& write = flight.write;
   const ReadPhase& read = flight.reading->answers();
   if (is_typed_write(write.request, write.kind())) {
@@ -112,7 +109,7 @@ void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& o
     ErrorReply error = refused(seen.error());
     error.object = read.encoded(now.wall);
     reply(now, flight, std::move(error), out);
-    return forget(at);
+    return in_flight_.erase(at);
   }
   write.local.set_base(std::move(found));
   flight.reading.reset();
@@ -130,16 +127,17 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
     ErrorReply error = refused(encoded.error());
     if (error.error.code == ErrorCode::condition_failed) error.object = write.local.take_base();
     reply(now, flight, std::move(error), out);
-    return forget(at);
+    return in_flight_.erase(at);
   }
   if (encoded->empty()) {
     flight.reply.is_strict = write.local.is_owner() && !flight.has_read_too_few;
     flight.reply.explain = note_replied(now, flight);
-    out.answer(flight.client, std::move(flight.reply));
-    return forget(at);
+    in_flight_.reply(flight, std::move(flight.reply), out);
+    return in_flight_.erase(at);
   }
   // From here on the value is in the messages that carry it. A fallback keeps what it wrote.
-  set_bytes(flight, (write.local.is_owner() ? 0 : encoded->size()) + flight.reply.result.size());
+  in_flight_.set_bytes(flight,
+                       (write.local.is_owner() ? 0 : encoded->size()) + flight.reply.result.size());
   release(write.request.value);
   release(write.request.observation);
   flight.stored_step = identity_.current_step().step;
@@ -190,52 +188,43 @@ void WriteCoordinator::handle_message(Now now, const Origin& from, const Replica
 
 void WriteCoordinator::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
   owners_.forget(peer);
-  std::vector<RequestId> ids;
-  ids.reserve(in_flight_.size());
-  for (const auto& [id, flight] : in_flight_) ids.push_back(id);
   const ReplicaError error{Error{ErrorCode::no_nodes_available, "the connection was lost"}};
-  for (const RequestId id : ids) handle_message(now, Origin{peer, id}, error, out);
+  in_flight_.for_each([&](Flights::iterator at) {
+    handle_message(now, Origin{peer, at->first}, error, out);
+  });
 }
 
 void WriteCoordinator::handle_new_layout(Now now, const LayoutNews& news, Outbox& out) {
-  std::vector<RequestId> ids;
-  for (const auto& [id, flight] : in_flight_) ids.push_back(id);
-  for (const RequestId id : ids) {
-    const auto at = in_flight_.find(id);
-    if (at == in_flight_.end()) continue;
+  in_flight_.for_each([&](Flights::iterator at) {
     Flight& flight = at->second;
     if (news.cleared.contains(BytesView(flight.write.request.head.bucket))) {
       // Whatever it has stored is erased everywhere, so the client may send it again.
-      if (!flight.is_replied) reply(now, flight, moved_away(), out);
-      forget(at);
-      continue;
+      if (!flight.is_replied()) reply(now, flight, moved_away(), out);
+      return in_flight_.erase(at);
     }
-    const bool is_over = flight.deadline <= now.steady;
+    const bool is_over = flight.deadline() <= now.steady;
     if (!flight.reading) {
       const bool goes_on = !is_over && send_copies_again(now, at, news.view, out);
       // What it still owes to those who owned the key is settled before hints for them are looked
       // for (Handover).
       if (!goes_on && news.has_new_places) end(now, at, out);
-      continue;
+      return;
     }
     if (!is_over) begin_again(now, at, news.view, out);
-  }
+  });
 }
 
 void WriteCoordinator::begin_again(Now now, Flights::iterator at, const ClusterView& view,
                                    Outbox& out) {
   Flight& flight = at->second;
-  Message message{flight.client.request, std::move(flight.write.request)};
-  RequestHead& head = get_as<WriteRequest>(message.body).head;
-  head.time_left = flight.deadline - now.steady;
+  WriteRequest request = std::move(flight.write.request);
+  RequestHead& head = request.head;
+  head.time_left = flight.deadline() - now.steady;
   Route route = view.route_to(flight.write.route.key_in(head.bucket, head.key), head.mode);
-  RoutedRequest again{flight.client.node, message, route};
-  forget(at);
-  if (view.coordinates(identity_.id(), again.route)) {
-    handle_request(now, std::move(again), out);
-  } else {
-    out.answer(again.origin(), moved_away());
-  }
+  const Origin client = in_flight_.withdraw(at);
+  if (!view.coordinates(identity_.id(), route)) return out.answer(client, moved_away());
+  Message message{client.request, std::move(request)};
+  handle_request(now, {client.node, message, route}, out);
 }
 
 bool WriteCoordinator::send_copies_again(Now now, Flights::iterator at, const ClusterView& view,
@@ -246,11 +235,9 @@ bool WriteCoordinator::send_copies_again(Now now, Flights::iterator at, const Cl
   sometimes(Sometimes::write_was_sent_again);
   // Under a new id: acknowledgements of the old layout do not count.
   const RequestId id = ids_.next(identity_.progress());
-  deadlines_.remove(at->second.wake_at, at->first);
-  in_flight_.erase(std::exchange(at, in_flight_.add(id, std::move(at->second))));
+  at = in_flight_.renumber(at, id, out);
   Flight& flight = at->second;
   PendingWrite& write = flight.write;
-  deadlines_.add(flight.wake_at, id, out);
   write.id = id;
   write.explain.set_request(id);
   write.route = view.route_to(write.key(), write.request.head.mode);
@@ -272,29 +259,27 @@ void WriteCoordinator::handle_timer(Now now, TimerId timer, Outbox& out) {
   if (timer.kind == TimerKind::progress_notice) {
     return shared_.notifier.handle_timer(now, identity_.progress(), out);
   }
-  for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
-    const auto at = in_flight_.find(id);
-    if (at != in_flight_.end() && !canary(Canary::deadline_ignored)) look_after(now, at, out);
-  }
+  in_flight_.for_each_due(now.steady, out, [&](Flights::iterator at) {
+    if (!canary(Canary::deadline_ignored)) look_after(now, at, out);
+  });
 }
 
 void WriteCoordinator::look_after(Now now, Flights::iterator at, Outbox& out) {
   auto& [id, flight] = *at;
-  const bool is_over = flight.deadline <= now.steady;
-  if (is_over && !flight.is_replied) {
+  const bool is_over = flight.deadline() <= now.steady;
+  if (is_over && !flight.is_replied()) {
     sometimes(Sometimes::write_timed_out, !flight.reading);
     if (flight.reading) return end(now, at, out);
     reply(now, flight, flight.copies.failure(flight.write.route, true), out);
   }
   if (flight.reading && flight.reading->is_best_effort()) {
     // The write gets a hint timeout of its own.
-    flight.wake_at = std::min(flight.deadline, now.steady + options_.hint_timeout);
-    deadlines_.add(flight.wake_at, id, out);
+    in_flight_.wake(at, std::min(flight.deadline(), now.steady + options_.hint_timeout), out);
     return store_after_read(now, at, out);
   }
   // Only a client that waits needs a stand-in for an owner that is slow.
   const bool is_pressing =
-      !flight.is_replied && flight.copies.has_fallbacks_left(flight.write.route);
+      !flight.is_replied() && flight.copies.has_fallbacks_left(flight.write.route);
   const auto may_wait_for = [&, id = id](const NodeId& owner) {
     return !is_pressing && owners_.is_behind(now.steady, owner, id);
   };
@@ -305,9 +290,8 @@ void WriteCoordinator::look_after(Now now, Flights::iterator at, Outbox& out) {
   std::vector<NodeId> waiting = flight.copies.progress().waiting_owners();
   const bool is_patient = is_over || std::any_of(waiting.begin(), waiting.end(), may_wait_for);
   sometimes(Sometimes::owner_was_behind, is_patient);
-  flight.wake_at = is_patient ? now.steady + options_.hint_timeout : flight.deadline;
-  if (!flight.is_replied) flight.wake_at = std::min(flight.wake_at, flight.deadline);
-  deadlines_.add(flight.wake_at, id, out);
+  const Instant next = is_patient ? now.steady + options_.hint_timeout : flight.deadline();
+  in_flight_.wake(at, flight.is_replied() ? next : std::min(next, flight.deadline()), out);
   if (flight.reading) return;
   std::erase_if(waiting, may_wait_for);
   flight.copies.add_silent(now, flight.write, waiting, out);
@@ -318,9 +302,10 @@ void WriteCoordinator::end(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
   if (flight.reading) {
     reply(now, flight, flight.reading->failure(true), out);
-    return forget(at);
+    return in_flight_.erase(at);
   }
-  if (!flight.is_replied) reply(now, flight, flight.copies.failure(flight.write.route, true), out);
+  if (!flight.is_replied())
+    reply(now, flight, flight.copies.failure(flight.write.route, true), out);
   settle_here(now, at);
 }
 
@@ -333,7 +318,7 @@ void WriteCoordinator::stop(Now now, Outbox& out) {
 
 void WriteCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
-  if (!flight.is_replied) {
+  if (!flight.is_replied()) {
     switch (flight.copies.progress().state()) {
       case QuorumState::waiting:
         return;
@@ -346,19 +331,14 @@ void WriteCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
         break;
     }
   }
-  if (flight.copies.progress().is_settled()) return forget(at);
-  settle_oldest_replied(now);
+  if (flight.copies.progress().is_settled()) return in_flight_.erase(at);
+  const auto oldest = in_flight_.oldest_replied_beyond(options_.settling_max);
+  if (oldest != in_flight_.end()) settle_here(now, oldest);
 }
 
 void WriteCoordinator::settle_here(Now now, Flights::iterator at) {
   at->second.copies.settle_here(now, at->second.write);
-  forget(at);
-}
-
-void WriteCoordinator::settle_oldest_replied(Now now) {
-  if (replied_count_ <= options_.settling_max) return;
-  settle_here(now, std::find_if(in_flight_.begin(), in_flight_.end(),
-                                [](const auto& entry) { return entry.second.is_replied; }));
+  in_flight_.erase(at);
 }
 
 void WriteCoordinator::reply_success(Now now, Flight& flight, Outbox& out) {
@@ -370,27 +350,18 @@ void WriteCoordinator::reply_success(Now now, Flight& flight, Outbox& out) {
   reply.explain = note_replied(now, flight);
   // Otherwise it may count a hint that this node has stored since.
   const bool counts_only_owners = reply.is_strict;
-  out.answer(flight.client, std::move(reply));
+  in_flight_.reply(flight, std::move(reply), out);
   if (counts_only_owners) out.allow_early(flight.stored_step);
 }
 
 void WriteCoordinator::reply(Now now, Flight& flight, ErrorReply&& error, Outbox& out) {
   error.explain = note_replied(now, flight);
-  out.answer(flight.client, std::move(error));
+  in_flight_.reply(flight, std::move(error), out);
 }
 
 ExplainRecord WriteCoordinator::note_replied(Now now, Flight& flight) {
-  flight.is_replied = true;
-  ++replied_count_;
   flight.write.explain.note(now.steady, ExplainKind::replied, identity_.id());
   return flight.write.explain.record();
-}
-
-void WriteCoordinator::forget(Flights::iterator at) {
-  if (at->second.is_replied) --replied_count_;
-  set_bytes(at->second, 0);
-  deadlines_.remove(at->second.wake_at, at->first);
-  in_flight_.erase(at);
 }
 
 }  // namespace dynakv

@@ -18,13 +18,12 @@
 #include <memory>
 #include <utility>
 
-#include "dynakv/base/id_map.h"
-#include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/requests/owner_progress.h"
 #include "dynakv/protocol/requests/pending_write.h"
 #include "dynakv/protocol/requests/prior_read.h"
+#include "dynakv/protocol/requests/request_table.h"
 #include "dynakv/protocol/requests/write_copies.h"
 
 namespace dynakv {
@@ -61,7 +60,7 @@ class WriteCoordinator final : public Machine {
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   void stop(Now now, Outbox& out) override;
-  MachineLoad in_flight() const override { return {in_flight_.size() - replied_count_, bytes_}; }
+  MachineLoad in_flight() const override { return in_flight_.load(); }
   bool is_settled() const override { return in_flight_.empty(); }
   void add_keys_in_flight(KeySet& keys) const override;
   void add_to(Counters& counters) const override;
@@ -72,33 +71,25 @@ class WriteCoordinator final : public Machine {
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
 
  private:
-  struct Flight {
-    Flight(const Origin& from, RequestId id, WriteRequest&& request, Route&& route,
+  struct Flight : TrackedRequest {
+    Flight(Now now, const Origin& from, RequestId id, WriteRequest&& request, Route&& route,
            LocalWrite&& local, WriteCopies::Shared& shared)
-        : client(from),
+        : TrackedRequest(from, now.steady + request.head.time_left),
           write(id, std::move(request), std::move(route), std::move(local)),
           copies(shared) {}
 
-    Origin client;
     PendingWrite write;
-    Instant deadline;
-    /// When the flight is looked after next: at the hint timeout, at the deadline, and then as long
-    /// as an owner is behind.
-    Instant wake_at;
     QuorumSize w = QuorumSize::bucket_default();
     /// The step that stored this node's replica.
     std::uint64_t stored_step = 0;
-    bool is_replied = false;
     /// A typed operation was applied after fewer than R owners had answered.
     bool has_read_too_few = false;
     /// Null once the write is stored.
     std::unique_ptr<PriorRead> reading;
     WriteCopies copies;
     WriteReply reply;
-    /// Its part of in_flight().bytes.
-    std::size_t bytes = 0;
   };
-  using Flights = IdMap<RequestId, Flight>;
+  using Flights = RequestTable<Flight>;
 
   /// Goes from reading to storing when the read is decided; ends the flight when it cannot.
   void continue_after_read(Now now, Flights::iterator flight, Outbox& out);
@@ -120,13 +111,9 @@ class WriteCoordinator final : public Machine {
   void end(Now now, Flights::iterator flight, Outbox& out);
   /// Keeps hints for all owners that do not have the write yet, and forgets it.
   void settle_here(Now now, Flights::iterator flight);
-  void settle_oldest_replied(Now now);
-  /// At the flight's wake_at: finds stand-ins for silent owners, or ends it.
+  /// Finds fallbacks for unresponsive owners, or ends the write. Runs at the hint timeout, at the
+  /// deadline, and then as long as an owner is behind.
   void look_after(Now now, Flights::iterator flight, Outbox& out);
-  void forget(Flights::iterator flight);
-  void set_bytes(Flight& flight, std::size_t bytes) {
-    bytes_ += bytes - std::exchange(flight.bytes, bytes);
-  }
 
   Identity& identity_;
   const Reachability& peers_;
@@ -137,10 +124,7 @@ class WriteCoordinator final : public Machine {
   WriteCopies::Shared shared_;
   OwnerProgress owners_;
   RequestIds ids_{Waiter::write_coordinator};
-  Flights in_flight_;
-  Deadlines deadlines_{TimerKind::write_deadline};
-  std::size_t replied_count_ = 0;
-  std::size_t bytes_ = 0;
+  Flights in_flight_{TimerKind::write_deadline};
 };
 
 }  // namespace dynakv
