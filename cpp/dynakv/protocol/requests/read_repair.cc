@@ -1,18 +1,42 @@
 #include "dynakv/protocol/requests/read_repair.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "dynakv/base/check.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/replica_messages.h"
 
 namespace dynakv {
 
-void ReadRepairTracker::begin_blocking(Bytes object) {
-  shown_ = std::move(object);
+void ReadRepairer::begin_blocking(const PendingRead& read) {
+  DYNAKV_CHECK(stage_ == Stage::idle);
+  stage_ = Stage::blocking;
+  shown_ = read.answers.joined_encoded();
   shown_digest_ = digest_of_object(shown_);
 }
 
-std::vector<NodeId> ReadRepairTracker::plan_blocking(const ReadPhase& phase) {
+QuorumState ReadRepairer::continue_blocking(Now now, PendingRead& read, Outbox& out) {
+  DYNAKV_CHECK(stage_ == Stage::blocking);
+  std::vector<NodeId> lacking = plan_blocking(read.answers);
+  if (!lacking.empty()) send(now, read, std::move(lacking), shown_, out);
+  const QuorumGroups groups = read.route.groups_that_meet(read.r, shared_->identity.id());
+  // A session repeats a stale read with all owners, and expects the guarantee of its own R.
+  const bool needs_all = read.r == QuorumSize::all();
+  if (needs_all ? !full_.empty() : lacks_space(groups)) return QuorumState::failed;
+  const auto holds = [this](const NodeId& owner) { return is_holder(owner); };
+  bool is_held = is_held_by(groups) &&
+                 (!needs_all || std::ranges::all_of(read.answers.owners_answered(), holds));
+  if (canary(Canary::blocking_repair_skipped)) is_held = true;
+  if (!is_held) return QuorumState::waiting;
+  sometimes(Sometimes::read_waited_for_repair, !sent_.empty());
+  stage_ = Stage::idle;
+  return QuorumState::met;
+}
+
+std::vector<NodeId> ReadRepairer::plan_blocking(const ReadPhase& phase) {
   // No owner can be behind an empty result: a later answer with an object is ahead of it.
   std::vector<NodeId> behind =
       shown_.empty() ? std::vector<NodeId>{} : phase.owners_behind(shown_digest_);
@@ -28,7 +52,7 @@ std::vector<NodeId> ReadRepairTracker::plan_blocking(const ReadPhase& phase) {
   return behind;
 }
 
-bool ReadRepairTracker::is_held_by(const QuorumGroups& groups) const {
+bool ReadRepairer::is_held_by(const QuorumGroups& groups) const {
   JointCount held(groups);
   for (const auto& [owner, in] : groups.members()) {
     if (is_holder(owner)) held.add_yes(in);
@@ -36,7 +60,7 @@ bool ReadRepairTracker::is_held_by(const QuorumGroups& groups) const {
   return held.state() == QuorumState::met;
 }
 
-bool ReadRepairTracker::lacks_space(const QuorumGroups& groups) const {
+bool ReadRepairer::lacks_space(const QuorumGroups& groups) const {
   JointCount possible(groups);
   for (const auto& [owner, in] : groups.members()) {
     if (std::ranges::count(full_, owner) == 0) possible.add_yes(in);
@@ -44,8 +68,24 @@ bool ReadRepairTracker::lacks_space(const QuorumGroups& groups) const {
   return !full_.empty() && possible.state() != QuorumState::met;
 }
 
-std::vector<NodeId> ReadRepairTracker::plan_background(const ReadPhase& phase,
-                                                       BytesView joined) const {
+void ReadRepairer::explain_plan(Now now, PendingRead& read) {
+  if (!read.explain.is_on() || read.answers.is_unanimous()) return;
+  const Hash128 digest = digest_of_object(read.answers.joined_encoded());
+  for (const NodeId& owner : read.answers.owners_behind(digest)) {
+    read.explain.note(now.steady, ExplainKind::repair_planned, owner);
+  }
+}
+
+void ReadRepairer::send_final(Now now, PendingRead& read, Outbox& out) {
+  DYNAKV_CHECK(stage_ == Stage::idle && read.repair != ReadRepair::off);
+  stage_ = Stage::final;
+  // Hints that were read are in the join too, so agreement among owners alone is not enough.
+  if (read.answers.is_unanimous()) return;
+  const Bytes object = read.answers.joined_encoded();
+  send(now, read, plan_final(read.answers, object), object, out);
+}
+
+std::vector<NodeId> ReadRepairer::plan_final(const ReadPhase& phase, BytesView joined) const {
   const Hash128 digest = digest_of_object(joined);
   std::vector<NodeId> behind = phase.owners_behind(digest);
   // The read no longer waits for slow owners whose digest differed. Sending the join is harmless.
@@ -59,17 +99,72 @@ std::vector<NodeId> ReadRepairTracker::plan_background(const ReadPhase& phase,
   return behind;
 }
 
-void ReadRepairTracker::note_sent(const NodeId& owner) {
-  sent_.push_back(owner);
-  unacknowledged_.push_back(owner);
+void ReadRepairer::send(Now now, PendingRead& read, std::vector<NodeId> owners, const Bytes& object,
+                        Outbox& out) {
+  shared_->repaired_count += owners.size();
+  sometimes(Sometimes::read_repaired, !owners.empty());
+  sent_.insert(sent_.end(), owners.begin(), owners.end());
+  const NodeId& self = shared_->identity.id();
+  if (std::erase(owners, self) > 0) {
+    // A replica that cannot be read or written stays as it is, and does not count as a holder.
+    if (const auto merged = shared_->objects.merge(read.key(), read.route.bucket.kind, object)) {
+      note_holder(self);
+    } else {
+      add_error(self, merged.error().code);
+    }
+  }
+  for (const NodeId& owner : owners) {
+    read.explain.note(now.steady, ExplainKind::repair_sent, owner);
+    unacknowledged_.push_back(owner);
+  }
+  out.send(owners, read.id, put_of(read, object));
 }
 
-void ReadRepairTracker::note_local_repair(const NodeId& self, bool is_stored) {
-  sent_.push_back(self);
-  if (is_stored) note_holder(self);
+ReplicaPut ReadRepairer::put_of(const PendingRead& read, Bytes object) const {
+  return {read.envelope(), std::move(object), {}, shared_->identity.progress()};
 }
 
-void ReadRepairTracker::note_holder(const NodeId& owner) {
+bool ReadRepairer::add_acknowledgement(Now now, PendingRead& read, const NodeId& from,
+                                       const ReplicaPutReply& reply) {
+  if (!was_sent_to(from)) return false;
+  shared_->identity.peers().hear(from, reply.progress);
+  std::erase(unacknowledged_, from);
+  if (stage_ == Stage::blocking) {
+    read.explain.note(now.steady, ExplainKind::repaired, from);
+    note_holder(from);
+  }
+  return true;
+}
+
+void ReadRepairer::add_error(const NodeId& from, ErrorCode code) {
+  std::erase(unacknowledged_, from);
+  if (code == ErrorCode::disk_full) full_.push_back(from);
+}
+
+void ReadRepairer::send_again(PendingRead& read, const NodeId& owner, std::uint64_t reap_epoch,
+                              Outbox& out) {
+  if (!was_sent_to(owner)) return;
+  sometimes(Sometimes::read_repair_passed_fence_again);
+  // No round takes a key that is being read here, so none forgot it under the owner's epoch.
+  shared_->fence.follow(reap_epoch);
+  read.route.layout.reap_epoch = shared_->fence.epoch();
+  out.send(owner, read.id,
+           put_of(read, stage_ == Stage::blocking ? shown_ : read.answers.joined_encoded()));
+}
+
+void ReadRepairer::send_unacknowledged(const PendingRead& read, Outbox& out) const {
+  out.send(unacknowledged_, read.id, put_of(read, read.answers.joined_encoded()));
+}
+
+bool ReadRepairer::was_sent_to(const NodeId& owner) const {
+  return std::ranges::find(sent_, owner) != sent_.end();
+}
+
+bool ReadRepairer::is_holder(const NodeId& owner) const {
+  return std::ranges::find(holders_, owner) != holders_.end();
+}
+
+void ReadRepairer::note_holder(const NodeId& owner) {
   if (!is_holder(owner)) holders_.push_back(owner);
 }
 

@@ -1,68 +1,94 @@
-// The read repair of one get (Dynamo §5): decides which owners need the joined object, and tracks
-// which of them have it. It performs no I/O; GetCoordinator sends the repairs.
+// The read repair of one get (Dynamo §5): sends the joined object to the owners that lack it.
 //
-// A blocking repair fixes the object that the reply shows and delays the reply until enough owners
-// hold it (I11). A background repair sends the final join after the reply.
+// A blocking repair fixes the object that the reply shows, and delays the reply until enough owners
+// hold it. The final repair follows the reply, and includes the answers that came late.
+//
+// Invariant 1: a blocking repair is met when N-R+1 owners hold its object durably, so later quorum
+// reads do not go back in time (I11). While the slot moves, N-R+1 of each group of owners must,
+// because nodes that are one layout apart read different groups.
+// Invariant 2: owners that agree are sent nothing (I19).
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <vector>
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/hash.h"
-#include "dynakv/base/types.h"
 #include "dynakv/domain/bucket/joint_quorum.h"
-#include "dynakv/protocol/requests/read_phase.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/requests/pending_read.h"
+#include "dynakv/protocol/storage/object_table.h"
+#include "dynakv/protocol/storage/reap_fence.h"
 
 namespace dynakv {
 
-class ReadRepairTracker {
+class ReadRepairer {
  public:
-  /// Starts a blocking repair of the object that the reply shows, including its expired values.
-  void begin_blocking(Bytes object);
-  /// That object; empty before begin_blocking().
-  const Bytes& shown() const { return shown_; }
+  /// Shared by all reads of one coordinator.
+  struct Shared {
+    Identity& identity;
+    ObjectTable& objects;
+    ReapFence& fence;
+    /// Owners that were sent what they lacked.
+    std::uint64_t repaired_count = 0;
+  };
+
+  /// REQUIRES: `shared` outlives this object.
+  explicit ReadRepairer(Shared& shared) : shared_(&shared) {}
+
+  /// Starts a blocking repair of the present join, including its expired values.
+  void begin_blocking(const PendingRead& read);
+  /// Sends that object to the owners that are now known to lack it. The repair fails if too many of
+  /// their disks are full.
+  QuorumState continue_blocking(Now now, PendingRead& read, Outbox& out);
   /// Records the digest of an owner that is not read because the slot is moving.
   void note_other_owner(const NodeId& owner, const Hash128& digest) {
     other_digests_[owner] = digest;
   }
-  /// Counts the owners that answered with shown() as holders. Returns the owners that lack it and
-  /// have not been sent it.
-  std::vector<NodeId> plan_blocking(const ReadPhase& phase);
-  /// Whether enough owners of each group hold shown().
-  bool is_held_by(const QuorumGroups& groups) const;
-  bool is_held_by_all(const ShortList<NodeId>& owners) const {
-    return std::ranges::all_of(owners, [this](const NodeId& owner) { return is_holder(owner); });
-  }
-  bool has_met_full_disk() const { return !full_.empty(); }
-  /// Whether too many owners have refused it for lack of disk space.
-  bool lacks_space(const QuorumGroups& groups) const;
 
-  /// The owners that need `joined`, the final join of the phase.
-  std::vector<NodeId> plan_background(const ReadPhase& phase, BytesView joined) const;
+  /// Adds the owners that are known to need the final repair to the decision record.
+  static void explain_plan(Now now, PendingRead& read);
+  /// Sends the join to every owner that answered with less.
+  void send_final(Now now, PendingRead& read, Outbox& out);
+  bool has_sent_final() const { return stage_ == Stage::final; }
+  bool is_finished() const { return has_sent_final() && unacknowledged_.empty(); }
 
-  /// A repair was sent to another node.
-  void note_sent(const NodeId& owner);
-  /// The coordinator repaired its own replica, or failed to.
-  void note_local_repair(const NodeId& self, bool is_stored);
-  void note_holder(const NodeId& owner);
-  void note_full(const NodeId& owner) { full_.push_back(owner); }
-  /// The owner acknowledged its repair, or never will.
-  void note_finished(const NodeId& owner) { std::erase(unacknowledged_, owner); }
+  /// Returns false if the node was sent no repair.
+  bool add_acknowledgement(Now now, PendingRead& read, const NodeId& from,
+                           const ReplicaPutReply& reply);
+  void add_error(const NodeId& from, ErrorCode code);
+  /// Repeats the repair of an owner whose reap epoch was newer.
+  void send_again(PendingRead& read, const NodeId& owner, std::uint64_t reap_epoch, Outbox& out);
+  /// Repeats the repairs that owners may have refused for their old layout.
+  void send_unacknowledged(const PendingRead& read, Outbox& out) const;
 
-  bool was_sent_to(const NodeId& owner) const {
-    return std::ranges::find(sent_, owner) != sent_.end();
-  }
-  bool has_sent_any() const { return !sent_.empty(); }
-  const std::vector<NodeId>& unacknowledged() const { return unacknowledged_; }
+  std::size_t bytes() const { return shown_.size(); }
 
  private:
-  bool is_holder(const NodeId& owner) const {
-    return std::ranges::find(holders_, owner) != holders_.end();
-  }
+  enum class Stage : std::uint8_t { idle, blocking, final };
 
+  /// Counts the owners that answered with `shown_` as holders. Returns the owners that lack it and
+  /// have not been sent it.
+  std::vector<NodeId> plan_blocking(const ReadPhase& phase);
+  /// The owners that need `joined`, the final join of the phase.
+  std::vector<NodeId> plan_final(const ReadPhase& phase, BytesView joined) const;
+  void send(Now now, PendingRead& read, std::vector<NodeId> owners, const Bytes& object,
+            Outbox& out);
+  ReplicaPut put_of(const PendingRead& read, Bytes object) const;
+  /// Whether enough owners of each group hold `shown_`.
+  bool is_held_by(const QuorumGroups& groups) const;
+  /// Whether too many owners have refused it for lack of disk space.
+  bool lacks_space(const QuorumGroups& groups) const;
+  bool was_sent_to(const NodeId& owner) const;
+  bool is_holder(const NodeId& owner) const;
+  void note_holder(const NodeId& owner);
+
+  Shared* shared_;
+  Stage stage_ = Stage::idle;
+  /// The object of a blocking repair.
   Bytes shown_;
   Hash128 shown_digest_;
   std::vector<NodeId> holders_;

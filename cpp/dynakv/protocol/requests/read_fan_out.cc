@@ -1,0 +1,125 @@
+#include "dynakv/protocol/requests/read_fan_out.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/messages/replica_messages.h"
+
+namespace dynakv {
+
+RecentObject* ReadFanOut::Shared::plain_replica(const KeyRef& key, const Route& route) const {
+  RecentObject* own = objects.recent(key);
+  if (!own || !own->is_plain(route.bucket.kind) || !identity.copy_counts(key.slot())) {
+    return nullptr;
+  }
+  own->note_use();
+  return own;
+}
+
+void ReadFanOut::prepare(Now now, PendingRead& read) {
+  wants_digests_ = read_local(now, read);
+  // With several datacenters, the first owners may be the farthest from this node.
+  if (read.repair == ReadRepair::off && read.route.datacenters.empty()) choose_reserve(read);
+}
+
+bool ReadFanOut::read_local(Now now, PendingRead& read) {
+  const Route& route = read.route;
+  if (read.answers.is_asked(self())) {
+    RecentObject* own = read.explain.is_on() ? nullptr : shared_->plain_replica(read.key(), route);
+    if (own != nullptr) {
+      read.answers.add_plain_local(self(), own->encoded(), own->digest());
+      return true;
+    }
+    auto local = shared_->objects.load_encoded(read.key());
+    if (local && !shared_->identity.copy_counts(route.slot())) read.answers.set_incomplete(self());
+    return read.answers.add_local(now, self(), std::move(local), read.explain);
+  }
+  read.answers.ask_fallback(self());
+  const auto kept = shared_->hints.find(route.owners, read.key(), route.bucket.kind);
+  Result<Bytes> encoded = kept ? Result<Bytes>(kept->is_absent() ? Bytes() : encode_object(*kept))
+                               : Result<Bytes>(fail(kept.error()));
+  read.answers.add_local(now, self(), std::move(encoded), read.explain);
+  return false;
+}
+
+void ReadFanOut::choose_reserve(const PendingRead& read) {
+  const QuorumTally& tally = read.answers.tally();
+  int needed = tally.required() - tally.success_count();
+  for (const NodeId& owner : read.route.owners) {
+    if (owner == self() || !shared_->peers.is_usable(owner)) continue;
+    if (needed-- <= 0) reserve_.push_back(owner);
+  }
+}
+
+void ReadFanOut::ask_owners(Now now, PendingRead& read, Outbox& out) {
+  ShortList<NodeId> asked;
+  ShortList<NodeId> down;
+  for (const NodeId& owner : read.route.owners) {
+    if (owner == self() || std::ranges::find(reserve_, owner) != reserve_.end()) continue;
+    const bool is_usable = shared_->peers.is_usable(owner);
+    (is_usable ? asked : down).push_back(owner);
+    read.explain.note(now.steady, is_usable ? ExplainKind::sent : ExplainKind::skipped, owner);
+  }
+  if (!asked.empty()) out.send(asked, read.id, ReplicaGet{read.envelope(), wants_digests_});
+  for (const NodeId& owner : down) {
+    ask_fallback(now, read, out);
+    read.answers.add_failure(owner, ErrorCode::no_nodes_available);
+  }
+  if (read.repair == ReadRepair::blocking) ask_other_group(read, out);
+}
+
+void ReadFanOut::ask_other_group(const PendingRead& read, Outbox& out) {
+  ShortList<NodeId> asked;
+  for (const NodeId& owner : read.route.others) {
+    if (!read.route.is_owner(owner) && shared_->peers.is_usable(owner)) asked.push_back(owner);
+  }
+  if (!asked.empty()) out.send(asked, read.id, ReplicaGet{read.envelope(), true});
+}
+
+void ReadFanOut::add_reply(Now now, PendingRead& read, const NodeId& from, ReplicaGetReply&& reply,
+                           Outbox& out) {
+  if (reply.is_incomplete && !read.answers.is_incomplete(from)) ask_fallback(now, read, out);
+  if (read.answers.add_reply(now, from, std::move(reply), read.explain)) {
+    sometimes(Sometimes::digest_differed);
+    out.answer({from, read.id}, ReplicaGet{read.envelope(), false});
+  }
+}
+
+void ReadFanOut::ask_reserve(Now now, PendingRead& read, Outbox& out) {
+  ShortList<NodeId> asked;
+  for (const NodeId& owner : reserve_) {
+    if (shared_->peers.is_usable(owner)) {
+      asked.push_back(owner);
+      read.explain.note(now.steady, ExplainKind::sent, owner);
+    } else {
+      read.answers.add_failure(owner, ErrorCode::no_nodes_available);
+    }
+  }
+  reserve_.clear();
+  sometimes(Sometimes::read_asked_spared_owner);
+  if (!asked.empty()) out.send(asked, read.id, ReplicaGet{read.envelope(), true});
+}
+
+void ReadFanOut::ask_fallback(Now now, PendingRead& read, Outbox& out) {
+  const Route& route = read.route;
+  if (!route.is_sloppy || has_quorum_) return;
+  while (fallbacks_used_ < route.fallbacks.size()) {
+    const NodeId& node = route.fallbacks[fallbacks_used_++];
+    if (!shared_->peers.is_usable(node) || read.answers.is_asked(node)) continue;
+    read.answers.ask_fallback(node);
+    sometimes(Sometimes::read_asked_fallback);
+    read.explain.note(now.steady, ExplainKind::sent, node);
+    return out.send(node, read.id, HintGet{read.envelope(), route.owners});
+  }
+}
+
+void ReadFanOut::replace_pending_owners(Now now, PendingRead& read, Outbox& out) {
+  for (const NodeId& owner : read.answers.owners_pending()) {
+    read.explain.note(now.steady, ExplainKind::silent, owner);
+    ask_fallback(now, read, out);
+  }
+}
+
+}  // namespace dynakv
