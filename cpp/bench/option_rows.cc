@@ -1,19 +1,10 @@
 // Puts on two clusters that differ in one protocol option.
-#include <sys/syscall.h>
-#include <unistd.h>
-
-#include <atomic>
-#include <chrono>
-#include <thread>
-
 #include "bench/rows.h"
 #include "bench/store_load.h"
 #include "bench/temp_directory.h"
 
 namespace dynakv::bench {
 namespace {
-
-std::atomic<bool> has_slow_syncs = false;
 
 constexpr std::uint64_t kOptionKeys = 100'000;
 constexpr int kOptionInFlight = 192;
@@ -34,11 +25,6 @@ class FilledCluster {
       return run_store_load(cluster_, {client_.get()}, load);
     };
   }
-  std::function<Sample(int)> lone_puts(std::uint64_t count) const {
-    return [this, count](int round) {
-      return run_store_serial(cluster_, *client_, puts(count, round));
-    };
-  }
 
  private:
   static StoreLoad puts(std::uint64_t count, int round) {
@@ -55,36 +41,6 @@ class FilledCluster {
   std::unique_ptr<Client> client_;
 };
 
-void run_overlap_rows(Report& report) {
-  if (!report.wants_any({"overlap_rate", "overlap_latency", "overlap_slow_disk"})) return;
-  NodeOptions options;
-  const FilledCluster with(options);
-  options.protocol.coordinators.overlaps_syncs = false;
-  const FilledCluster without(options);
-  const std::uint64_t puts = report.options().count(20'000);
-  report.run({.name = "overlap_rate",
-              .what = "puts, 192 in flight; the owners' syncs overlap, against one after the other",
-              .floor_name = "serial syncs",
-              .floor = without.concurrent_puts(puts),
-              .store = with.concurrent_puts(puts),
-              .round_factor = 3});
-  RowPlan lone{.name = "overlap_latency",
-               .what = "the same, one put at a time",
-               .compare = Compare::latency,
-               .floor_name = "serial syncs",
-               .floor = without.lone_puts(puts / 20),
-               .store = with.lone_puts(puts / 20)};
-  report.run(lone);
-  lone.name = "overlap_slow_disk";
-  lone.what = "the same, with 2 ms added to every sync";
-  lone.goal = 0.6;
-  lone.floor = without.lone_puts(puts / 100);
-  lone.store = with.lone_puts(puts / 100);
-  has_slow_syncs = true;
-  report.run(lone);
-  has_slow_syncs = false;
-}
-
 /// `plan` names the row.
 void run_rate_row(Report& report, RowPlan plan, const NodeOptions& with,
                   const NodeOptions& without) {
@@ -100,7 +56,6 @@ void run_rate_row(Report& report, RowPlan plan, const NodeOptions& with,
 }  // namespace
 
 void run_option_rows(Report& report) {
-  run_overlap_rows(report);
   NodeOptions singly;
   singly.protocol.coordinators.batch_size_max = 1;
   run_rate_row(report,
@@ -118,10 +73,3 @@ void run_option_rows(Report& report) {
 }
 
 }  // namespace dynakv::bench
-
-/// Takes the place of the C library's function in this program, RocksDB included.
-// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
-extern "C" int fdatasync(int descriptor) {
-  if (dynakv::bench::has_slow_syncs) std::this_thread::sleep_for(std::chrono::milliseconds(2));
-  return static_cast<int>(::syscall(SYS_fdatasync, descriptor));
-}

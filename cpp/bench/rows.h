@@ -8,7 +8,7 @@ namespace dynakv::bench {
 /// Three real nodes on RocksDB and sockets, with different loads and options.
 void run_cluster_rows(Report& report);
 
-/// Overlapped syncs, batched writes and saved Merkle trees, each against a cluster without them.
+/// Batched writes and saved Merkle trees, each against a cluster without them.
 void run_option_rows(Report& report);
 
 /// Two nodes that share a machine, beside one.

@@ -217,12 +217,9 @@ TEST_F(DirectedCanary, B51NoClockMakesARegisterUnwritable) {
 /// Whether a node that forgot its last event gives its dot out again, although the client's context
 /// tells of that event. Its peers, who could say so too, are out of reach.
 bool a_forgotten_dot_is_given_out_again() {
-  // With overlapped syncs, the crash itself would retire the actor.
-  ProtocolOptions protocol;
-  protocol.coordinators.overlaps_syncs = false;
-  CoreCluster cluster(1, one_copy(), {}, protocol);
+  CoreCluster cluster(1, one_copy());
   cluster.put(0, "k", "1");
-  const MemoryStore backup = *cluster.node(0).store;
+  const MemoryStore backup = cluster.restart_cleanly(0);
   cluster.put(0, "k", "2");
   const Object lost = CoreCluster::object_of(cluster.get(0, "k"));
   cluster.crash(0);

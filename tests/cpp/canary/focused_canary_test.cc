@@ -49,7 +49,7 @@ class FocusedCanary : public ::testing::Test {
   void repeat_fault(FaultKind kind) {
     adjust = [kind](Plan& plan) {
       SimulationOptions& options = plan.simulation;
-      options.sync_before_effects = options.protocol.coordinators.overlaps_syncs = true;
+      options.sync_before_effects = true;
       options.sync_delay_mean = milliseconds(60);
       plan.perturbations.clear();
       plan.faults.clear();

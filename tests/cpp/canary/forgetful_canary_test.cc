@@ -51,18 +51,19 @@ bool a_dot_names_two_events(bool is_restored) {
   BucketProperties one_copy;
   one_copy.n = 1;
   one_copy.r = one_copy.w = QuorumSize::count(1);
-  // With overlapped syncs, every crash retires the actors, which would hide both bugs.
-  ProtocolOptions protocol;
-  protocol.coordinators.overlaps_syncs = false;
-  CoreCluster cluster(3, one_copy, {}, protocol);
+  CoreCluster cluster(3, one_copy);
   const std::vector<Bytes> keys = keys_of_a_slot();
   event_of(cluster, keys[0]);
   int owner = 0;
   while (!testing::has_record(cluster, owner, keys[0])) ++owner;
-  const MemoryStore before = *cluster.node(owner).store;
+  const MemoryStore before = cluster.restart_cleanly(owner);
   const Dot lost = event_of(cluster, keys[1]);
   cluster.connect(owner);  // the others hear how far it got
-  come_back(cluster, owner, is_restored ? before : MemoryStore(*cluster.node(owner).store));
+  if (is_restored) {
+    come_back(cluster, owner, before);
+  } else {
+    cluster.restart_cleanly(owner);
+  }
   return event_of(cluster, keys[2]) == lost;
 }
 

@@ -83,7 +83,6 @@ TEST(Sometimes, AClonedNodeGoesOnUnderNewActors) {
     EXPECT_EQ(result.acked_writes, 2u);
     EXPECT_EQ(count_of(result, Sometimes::past_lost_by_move), 1u);
     EXPECT_EQ(count_of(result, Sometimes::clean_stop_kept_actors), 0u);
-    EXPECT_EQ(count_of(result, Sometimes::kill_kept_actors), 0u);
   }
 }
 

@@ -108,6 +108,18 @@ class CoreCluster {
   }
 
   /// Ends a node's process; what it wrote stays in its store. Its peers notice.
+  /// Unlike a crash, a clean stop lets the node keep its actors. Returns its disk in between.
+  MemoryStore restart_cleanly(int i) {
+    Outbox out;
+    core(i).stop(now, out);
+    end_step(i, out);
+    crash(i);
+    MemoryStore stopped = *node(i).store;
+    start(i, 77);
+    connect(i);
+    return stopped;
+  }
+
   void crash(int i) {
     const NodeId gone = id(i);
     node(i).core.reset();

@@ -79,9 +79,6 @@ struct CoordinatorOptions {
   /// A read that repairs nothing asks only as many owners as it needs, and the others after this.
   /// Well above a read of a disk.
   Duration hedge_after = milliseconds(20);
-  /// A write goes to the other owners before the coordinator has synced it, so that their syncs
-  /// overlap. Off: as in older releases, for comparisons.
-  bool overlaps_syncs = true;
   /// Writes of one step to the same owners that share a message, up to kMultiPutMax.
   std::size_t batch_size_max = 128;
 };

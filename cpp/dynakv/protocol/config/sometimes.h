@@ -90,7 +90,6 @@ namespace dynakv {
   X(past_lost_unsynced,           "a start found effects that may not be on disk: new actors")    \
   X(past_lost_by_move,            "a start found its directory moved or copied: new actors")      \
   X(clean_stop_kept_actors,       "a start after a clean stop kept the actors")                   \
-  X(kill_kept_actors,             "a start after a kill kept the actors")                         \
   X(identity_check_timed_out,     "not all members answered in time: new actors")                 \
   X(node_rejoined,                "a wiped node took its old name and id over")                   \
   X(amnesic_copy_not_counted,     "a read joined an amnesic copy and did not count it")           \

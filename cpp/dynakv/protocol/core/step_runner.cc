@@ -14,7 +14,6 @@ namespace dynakv {
 StepRunner::StepRunner(NodeCoreOptions options, DurableStore& store, Random random)
     : store_(store),
       effects_wait_for_sync_(options.effects_wait_for_sync),
-      overlaps_syncs_(options.protocol.coordinators.overlaps_syncs),
       core_(std::move(options), store, random) {}
 
 Status StepRunner::start(Now now, const StartEvidence& evidence) {
@@ -117,8 +116,8 @@ Status StepRunner::end_step(Now now) {
 
 bool StepRunner::may_send_early() const {
   // A crash must not take back the layout, reap epoch or incarnation that a message names.
-  return overlaps_syncs_ && !batch_is_held_ && durable() < written_ &&
-         core_.stamp() == durable_stamp_ && core_.progress().is_of_run(durable_progress_);
+  return !batch_is_held_ && durable() < written_ && core_.stamp() == durable_stamp_ &&
+         core_.progress().is_of_run(durable_progress_);
 }
 
 void StepRunner::release_early(std::vector<Effect>& effects) {

@@ -164,7 +164,6 @@ class StepRunner final : public Greeter {
 
   DurableStore& store_;
   const bool effects_wait_for_sync_;
-  const bool overlaps_syncs_;
   NodeCore core_;
   ReadScheduler reads_{core_, store_};
   Outbox out_;

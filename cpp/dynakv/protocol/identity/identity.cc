@@ -76,7 +76,6 @@ Result<PastLoss> Identity::start(const NodeCoreOptions& options, const StartEvid
     sometimes(Sometimes::past_lost_by_reboot, loss == PastLoss::unclean_reboot);
     sometimes(Sometimes::past_lost_unsynced, loss == PastLoss::unsynced_effects);
     sometimes(Sometimes::clean_stop_kept_actors, loss == PastLoss::none && stopped_cleanly_);
-    sometimes(Sometimes::kill_kept_actors, loss == PastLoss::none && !stopped_cleanly_);
     remember_run(progress());
   } else {
     is_new_ = true;
@@ -99,9 +98,7 @@ Result<PastLoss> Identity::start(const NodeCoreOptions& options, const StartEvid
 
 Identity::Unsynced Identity::unsynced_of(const NodeCoreOptions& options) {
   if (!options.effects_wait_for_sync) return Unsynced::everything;
-  const bool is_early = options.protocol.coordinators.overlaps_syncs;
-  return is_early && !canary(Canary::actor_outlives_early_write) ? Unsynced::writes
-                                                                 : Unsynced::nothing;
+  return canary(Canary::actor_outlives_early_write) ? Unsynced::nothing : Unsynced::writes;
 }
 
 Status Identity::load(const std::string& name, BytesView record) {

@@ -39,7 +39,7 @@ void WriteCopies::send(Now now, PendingWrite& write, QuorumSize w, Bytes&& objec
   }
   if (!others.empty()) {
     send_to(others, write, std::move(object), out);
-    if (shared_->options.overlaps_syncs) shared_->notifier.note_write(now, others, out);
+    shared_->notifier.note_write(now, others, out);
   }
   if (!node_errors_.empty()) stand_in(now, write, out);
 }

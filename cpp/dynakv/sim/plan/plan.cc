@@ -287,7 +287,6 @@ void draw_hostile_client(Plan& plan, const PlanLimits& limits, Random random) {
 }
 
 void draw_write_path(CoordinatorOptions& options, const Random& random) {
-  options.overlaps_syncs = !random.stream("overlap").chance(1, 8);
   Random batches = random.stream("batches");
   if (batches.chance(1, 4)) options.batch_size_max = 1 + batches.below(3);
 }
@@ -506,7 +505,6 @@ std::string describe_setup(const Plan& plan) {
               : "") +
          " " + bucket_text(options.defaults) + buckets + (hostile ? " hostile" : " stream") +
          (options.sync_before_effects ? " group" : " os") + (options.store ? " rocksdb" : "") +
-         (options.protocol.coordinators.overlaps_syncs ? "" : " serial syncs") +
          (options.protocol.summaries.object_count_min < 100 ? " saved trees" : "") +
          (plan.has_small_thresholds ? " small thresholds" : "") +
          " clients=" + std::to_string(plan.client_count) +

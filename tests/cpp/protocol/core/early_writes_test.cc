@@ -116,15 +116,6 @@ TEST_F(EarlyWrites, TheReplyDoesNotWaitForTheSyncOfALaterWrite) {
   EXPECT_EQ(released<WriteReply>().at(0).id, RequestId{2});
 }
 
-TEST_F(EarlyWrites, WaitForTheSyncWhenOverlapIsOff) {
-  protocol.coordinators.overlaps_syncs = false;
-  start();
-  put();
-  EXPECT_TRUE(released<ReplicaPut>().empty());
-  sync();
-  EXPECT_EQ(released<ReplicaPut>().size(), 1u);
-}
-
 TEST_F(EarlyWrites, WaitForTheSyncOfANewLayout) {
   start();
   const Layout next = testing::with_own_properties(cluster.layout, "other");

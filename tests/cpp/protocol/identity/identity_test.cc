@@ -41,12 +41,16 @@ TEST(Identity, I4AKilledNodeMintsNewActorsOnceItHasHeardTheMembers) {
 }
 
 TEST(Identity, AKilledNodeThatSentNothingUnsyncedGoesOnUnderItsActors) {
-  ProtocolOptions serial;
-  serial.coordinators.overlaps_syncs = false;
-  CoreCluster cluster(3, {}, {}, serial);
+  CoreCluster cluster(3);
   const int i = coordinator_of(cluster, "k");
   const Dot first = dot_of(cluster.put(0, "k", "1"));
   cluster.crash(i);
+  // The record of an earlier release. Its flag follows the run, and that of a clean stop.
+  Bytes record = cluster.node(i).store->written(Space::node_state).at(Bytes(kIdentityKey));
+  const Bytes& place = cluster.node(i).evidence.place;
+  char& unsynced = record.at(record.find(place) + place.size() + 2 * sizeof(std::uint64_t) + 1);
+  ASSERT_EQ(std::exchange(unsynced, 1), 2);
+  cluster.node(i).store->put(Space::node_state, kIdentityKey, record);
   cluster.start(i, 1);
   EXPECT_FALSE(cluster.core(i).is_ready());
   cluster.connect(i);
