@@ -148,6 +148,21 @@ const Acked& RunHistory::note_acknowledged(const Started& started, const WriteRe
   return acked;
 }
 
+DuplicateCounts RunHistory::duplicates() const {
+  DuplicateCounts counts;
+  for (const auto& [key, history] : keys_) {
+    if (cluster_.is_register(key)) continue;
+    for (const Acked& acked : history.acked) {
+      if (acked.reached.dot.counter == 0) continue;
+      const std::vector<Dot>& dots = writes_.at(history.events.at(acked.reached.dot).value).dots;
+      const auto is_known = [&](const Dot& dot) { return acked.reached.covered.covers(dot); };
+      if (dots.size() > 1) ++counts.all;
+      if (!std::ranges::all_of(dots, is_known)) ++counts.unknown;
+    }
+  }
+  return counts;
+}
+
 void RunHistory::note_read(const Started& started, const Object& shown) {
   if (started.flow == FlowId{}) return;
   const SessionKey session{started.flow, started.key};

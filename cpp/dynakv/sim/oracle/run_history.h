@@ -93,6 +93,13 @@ struct KeyHistory {
   bool has_conditions = false;
 };
 
+/// Acknowledged puts of siblings that were applied more than once.
+struct DuplicateCounts {
+  std::uint64_t all = 0;
+  /// Those with a dot that the writer does not know, so that its next write cannot replace it.
+  std::uint64_t unknown = 0;
+};
+
 /// A session and a key.
 using SessionKey = std::pair<FlowId, SimKey>;
 
@@ -138,6 +145,7 @@ class RunHistory {
   std::uint64_t failed_operations() const { return failed_operations_; }
 
   // Conclusions.
+  DuplicateCounts duplicates() const;
   /// The writes whose context covers the dot.
   static std::vector<const Write*> superseders_of(const KeyHistory& history, const Dot& dot);
   /// Whether the event has expired by the clock of some node.
