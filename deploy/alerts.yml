@@ -81,6 +81,13 @@ groups:
           summary: "{{ $labels.instance }} restarted without some writes that it had acknowledged"
           description: It recovers from the other nodes. Check for a restored backup, or a disk that loses synced data.
 
+      - alert: DynakvNodeSick
+        expr: max by (job, name, symptom) (dynakv_sick_node) == 1
+        for: 2m
+        annotations:
+          summary: "Node {{ $labels.name }} is sick: {{ $labels.symptom }}"
+          description: Requests avoid the node, so a second fault can make keys unavailable. `dynakv status` names the remedy.
+
       - alert: DynakvClocksApart
         expr: dynakv_clock_skew_seconds > 0.4
         for: 5m

@@ -143,6 +143,21 @@ tests:
         expr: count by (instance) (ALERTS{alertname="DynakvDiskFull", alertstate="firing"})
         exp_samples: []
 
+  - name: DynakvNodeSick
+    interval: 15s
+    input_series:
+      - {series: 'dynakv_sick_node{instance="a", name="bad", symptom="slow disk"}', values: 1x20}
+      - {series: 'dynakv_sick_node{instance="b", name="bad", symptom="slow disk"}', values: 1x20}
+      - {series: 'dynakv_sick_node{instance="a", name="ok-brief", symptom="slow"}', values: _x9 1x4 stale}
+    promql_expr_test:
+      - eval_time: 3m
+        expr: count by (name, symptom) (ALERTS{alertname="DynakvNodeSick", alertstate="firing"})
+        exp_samples:
+          - {labels: '{name="bad", symptom="slow disk"}', value: 1}
+      - eval_time: 15s
+        expr: count by (name, symptom) (ALERTS{alertname="DynakvNodeSick", alertstate="firing"})
+        exp_samples: []
+
   - name: DynakvCorruptFile
     interval: 1m
     input_series:

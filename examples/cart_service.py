@@ -36,7 +36,9 @@ def make_app(contact_points: str | list[str]) -> FastAPI:
 
     @app.put("/carts/{user}/{item}")
     async def add(user: str, item: str) -> list[str]:
-        return sorted((await carts.update(user, lambda cart: Items(cart).add(item))).value)
+        # An item can be added to any version of a cart, so this needs none of the cart's owners.
+        found = await carts.update(user, lambda cart: Items(cart).add(item), allow_stale=True)
+        return sorted(found.value)
 
     @app.delete("/carts/{user}/{item}")
     async def remove(user: str, item: str) -> list[str]:

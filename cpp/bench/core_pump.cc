@@ -110,6 +110,8 @@ void CorePump::begin(bool put) {
   write.context_scope = key.scope;
   write.value = value_;
   write.write_id = number + 1;
+  write.head.may_move = write.has_deadline = true;
+  write.deadline = {now_.steady + seconds(1) - Instant{}, {now_.wall.milliseconds + 1000}};
 }
 
 void CorePump::gather(CoreNode& node, std::uint64_t number) {

@@ -24,6 +24,7 @@
 #include "dynakv/sim/run/report.h"
 #include "dynakv/sim/run/run.h"
 #include "dynakv/sim/run/shrink.h"
+#include "dynakv/sim/run/sick_node.h"
 #include "sim_run/frontends/frontend_clients.h"
 #include "sim_run/rocksdb_sim_store.h"
 
@@ -112,6 +113,8 @@ struct SeedRun {
   RunResult result;
 };
 
+constexpr std::uint64_t kSickNodeEvery = 4;
+
 SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
   PlanLimits limits{.watchers_percent = 25, .strong_percent = 15};
   if (arguments.strong) limits = dynakv::strong_plan_limits();
@@ -141,6 +144,10 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
       dynakv::run_plan(run.plan).trace_hash != run.result.trace_hash) {
     run.result.kind = RunKind::nondeterminism;
     run.result.violations.push_back({"determinism", "the same seed gave another trace", {}});
+  }
+  if (run.result.kind == RunKind::clean && !arguments.strong && seed % kSickNodeEvery == 0) {
+    run.result.violations = dynakv::check_sick_node(seed);
+    if (!run.result.violations.empty()) run.result.kind = RunKind::liveness;
   }
   return run;
 }

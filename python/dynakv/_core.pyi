@@ -13,7 +13,10 @@ replicas_max: int
 
 SiblingFields = tuple[bytes, tuple[int, int], Context, int, bytes, int, int]
 
+_Symptom = Literal["", "unresponsive", "slow", "slow disk", "hung disk", "isolated"]
+
 class PeerFields(TypedDict):
+    symptom: _Symptom
     id: str
     name: str
     address: str
@@ -43,6 +46,7 @@ class ReportFields(TypedDict):
     slots_unerasable: int
 
 class StatusFields(TypedDict):
+    symptom: _Symptom
     ready: bool
     recovering: bool
     layout_version: int
@@ -65,7 +69,7 @@ class RangeFields(TypedDict):
     cut: bool
 
 _ExplainedEvent = tuple[int, str, EventKind, str | None, CopyKind | None]
-_Choices = tuple[int, int, int, bool, int]
+_Choices = tuple[int, int, int, bool, int, bool]
 
 class _ExplainFields(TypedDict):
     operation: Literal["get", "put", "delete"]
@@ -95,6 +99,7 @@ def error_table() -> list[tuple[str, int, str, bool]]: ...
 def check_properties(
     defaults: dict[str, str], buckets: dict[bytes, dict[str, str]], member_count: int
 ) -> None: ...
+def empty_context(bucket: bytes, key: bytes) -> Context: ...
 def place_behind(bucket: bytes, key: bytes) -> bytes: ...
 def certificate_expiry(directory: bytes) -> int: ...
 def certificate_hosts(certificate: bytes) -> list[str]: ...
@@ -564,6 +569,7 @@ class Simulation:
     def wipe(self, node: int) -> None: ...
     def pause(self, node: int) -> None: ...
     def resume(self, node: int) -> None: ...
+    def delay_disk(self, node: int, seconds: float | None) -> None: ...
     def slow(self, node: int, factor: int) -> None: ...
     def skew(self, node: int, offset: float) -> None: ...
     def drift(self, node: int, ppm: int) -> None: ...

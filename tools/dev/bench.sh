@@ -57,13 +57,15 @@ cmd_bench() {
       PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
         "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
-    leaderless)
-      PACKAGES+=(maven openjdk-17-jre-headless)
+    leaderless | sick_node)
+      local isolated=()
+      [[ $1 == leaderless ]] || isolated=(unshare --net --mount --map-root-user)
+      PACKAGES+=(iproute2 maven openjdk-17-jre-headless)
       cmd_setup
       install_release_package >&2
       install_cassandra >&2
       PYTHONPATH=$PWD/build/bench/site:$PWD/build/bench/cassandra/driver \
-        "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
+        "${isolated[@]}" "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
     large_database)
       PACKAGES+=(redis-server)

@@ -39,13 +39,17 @@ OperationOptions options_from(double timeout) {
   return options;
 }
 
-/// What a data request is asked with: (quorum, mode, read_repair, explain, prior_quorum), as
-/// numbers.
-using Choices = std::tuple<int, int, int, bool, int>;
+/// What a data request is asked with: (quorum, mode, read_repair, explain, prior_quorum,
+/// accepts_one_owner), as numbers.
+using Choices = std::tuple<int, int, int, bool, int, bool>;
+
+/// Follows the values of Precondition: `if_context` with WriteOperation::is_condition_optional.
+constexpr int kOptionalIfContext = 4;
 
 OperationOptions options_from(const Choices& choices, double timeout, std::uint64_t flow) {
-  const auto& [quorum, mode, read_repair, explain, prior_quorum] = choices;
+  const auto& [quorum, mode, read_repair, explain, prior_quorum, accepts_one_owner] = choices;
   OperationOptions options = options_from(timeout);
+  options.accepts_one_owner = accepts_one_owner;
   options.quorum = QuorumSize::from_number(static_cast<std::int16_t>(quorum));
   options.mode = static_cast<QuorumMode>(mode);
   options.read_repair = static_cast<ReadRepair>(read_repair);
@@ -101,7 +105,9 @@ SharedBatch put(const SharedClient& client, const py::bytes& bucket, const py::s
   WriteOperation form;
   form.bucket = Bytes(view_of(bucket));
   form.options = options_from(choices, timeout, flow);
-  form.precondition = static_cast<Precondition>(condition);
+  form.is_condition_optional = condition == kOptionalIfContext;
+  form.precondition =
+      form.is_condition_optional ? Precondition::if_context : static_cast<Precondition>(condition);
   form.content_type = content_type;
   form.ttl = duration_from(ttl);
   form.expires_at_ms = expires_at_ms;

@@ -200,6 +200,7 @@ py::dict status_of(const NodeHandle& handle) {
   py::dict fields = status_fields(now.ready, now.layout, now.incarnation, now.peers,
                                   view ? &view->layout() : nullptr);
   fields["counters"] = now.counters;
+  fields["symptom"] = name_of(now.symptom);
   py::dict settings;
   for (const auto& [name, value] : handle.node->settings()) {
     settings[py::bytes(name)] = py::bytes(value);

@@ -174,6 +174,9 @@ bool related(const ContextToken& a, const ContextToken& b) {
 }
 
 void bind_context(py::module_& module) {
+  module.def("empty_context", [](BytesView bucket, BytesView key) {
+    return ContextToken{.scope = context_scope(bucket, key)};
+  });
   py::class_<ContextToken>(module, "Context", py::is_final(), kContextDoc)
       .def("__bytes__", [](const ContextToken& token) { return py::bytes(encode_token(token)); })
       .def_static(

@@ -203,6 +203,11 @@ void bind_faults(Class& simulation) {
            [](SimHandle& h, int i, std::int64_t factor) {
              change(h, [i, factor](Simulation& s) { s.set_slowness(i, factor); });
            })
+      .def("delay_disk",
+           [](SimHandle& h, int i, std::optional<double> seconds) {
+             const Duration delay = seconds ? duration_from(*seconds) : kHungDisk;
+             change(h, [i, delay](Simulation& s) { s.set_disk_delay(i, delay); });
+           })
       .def("skew",
            [](SimHandle& h, int i, double offset) {
              const std::int64_t offset_ms = duration_from(offset).milliseconds();

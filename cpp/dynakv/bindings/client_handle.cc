@@ -56,6 +56,7 @@ py::dict status_fields(bool ready, LayoutVersion version, std::uint64_t incarnat
     row["equal_ago"] = py::none();
     if (peer.was_equal) row["equal_ago"] = seconds_of(peer.equal_ago);
     row["silent_for"] = seconds_of(peer.silent_for);
+    row["symptom"] = name_of(peer.symptom);
     row["disk_full"] = peer.disk_full;
     row["disk_total_bytes"] = peer.disk.total_bytes;
     row["disk_free_bytes"] = peer.disk.free_bytes;
@@ -138,6 +139,7 @@ py::object to_object(StatusReply& reply, const Layout* layout) {
   py::dict counters;
   for (const auto& [name, value] : reply.counters) counters[py::str(name)] = value;
   fields["counters"] = counters;
+  fields["symptom"] = name_of(reply.symptom);
   py::dict settings;
   for (const auto& [name, value] : reply.settings) settings[py::bytes(name)] = py::bytes(value);
   fields["settings"] = settings;

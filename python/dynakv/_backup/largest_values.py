@@ -62,7 +62,7 @@ def put_largest(requests: Requests, merges: list[Record], context: _core.Context
             bucket,
             [(key, value.raw)],
             value.content_type,
-            RequestOptions().write_choices,
+            RequestOptions()._of_owners.write_choices,
             requests.timeout,
             0,
             0,

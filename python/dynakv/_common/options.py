@@ -79,6 +79,7 @@ class RequestOptions:
     timeout: Seconds | None = None
     read_repair: ReadRepair | None = None
     explain: bool = False
+    _accepts_one_owner = True
 
     def __post_init__(self) -> None:
         quorum_number("r", self.r)
@@ -97,16 +98,20 @@ class RequestOptions:
         return quorum_number("r", self.r)
 
     @cached_property
-    def read_choices(self) -> tuple[int, int, int, bool, int]:
-        """The options of a get in native form: R, quorum mode, read repair, explain, 0."""
-        repair = _REPAIRS[self.read_repair]
-        return self._r_number, _MODES[self.sloppy], repair, bool(self.explain), 0
+    def read_choices(self) -> tuple[int, int, int, bool, int, bool]:
+        """The options of a get in native form."""
+        mode, repair = _MODES[self.sloppy], _REPAIRS[self.read_repair]
+        return self._r_number, mode, repair, bool(self.explain), 0, self._accepts_one_owner
 
     @cached_property
-    def write_choices(self) -> tuple[int, int, int, bool, int]:
-        """The options of a put or delete in native form: W, quorum mode, 0, explain, R."""
-        w = quorum_number("w", self.w)
-        return w, _MODES[self.sloppy], 0, bool(self.explain), self._r_number
+    def write_choices(self) -> tuple[int, int, int, bool, int, bool]:
+        """The options of a put or delete in native form."""
+        w, mode = quorum_number("w", self.w), _MODES[self.sloppy]
+        return w, mode, 0, bool(self.explain), self._r_number, self._accepts_one_owner
+
+    @cached_property
+    def _of_owners(self) -> RequestOptions:
+        return _OwnerOptions(**{name: getattr(self, name) for name in self.__dataclass_fields__})
 
     def merged(self, changes: OptionArguments) -> RequestOptions:
         """Return a copy of these options with `changes` applied.
@@ -127,6 +132,12 @@ class RequestOptions:
         return replace(self, **changes)
 
 
+class _OwnerOptions(RequestOptions):
+    """For reads that must not miss a key: a fallback without it never counts towards R."""
+
+    _accepts_one_owner = False
+
+
 @dataclass(frozen=True)
 class RetryPolicy:
     """How a client retries requests that are safe to repeat.
@@ -135,7 +146,7 @@ class RetryPolicy:
     ----------
     attempts : int
         The maximum number of attempts, including the first. Retries go to a different owner where
-        possible.
+        possible. With 1, a write never moves away from a node that hangs.
     pause : float, seconds, or timedelta
         The initial backoff before retrying a node that has just failed. It doubles with each
         attempt.

@@ -14,6 +14,7 @@ from collections.abc import (
 )
 from contextlib import closing
 from datetime import datetime
+from functools import partial
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from dynakv import _core
@@ -163,22 +164,39 @@ class AsyncKeyOperations(BucketBase[V]):
         resolver: Resolver[V] | None = None,
         attempts: int = ATTEMPTS,
         ttl: UpdateTtl = "keep",
+        allow_stale: bool = False,
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
         """Read a key, apply `fn`, which may be async, and write the result; see `Bucket.update`."""
-        update = Update(self, resolver, attempts, ttl)
+        update = Update(
+            self,
+            key,
+            options,
+            resolver=resolver,
+            attempts=attempts,
+            ttl=ttl,
+            allow_stale=allow_stale,
+        )
+        tag = self._wakeup.next_tag
+
+        async def finished(batch: _core.Batch) -> _core.Batch:
+            await self._wakeup.finished(batch)
+            return batch
+
         while True:
-            terms = await update.apply_async(fn, await self.get(key, **options))
+            if not update.take(partial(update.got, await finished(update.start_read(tag())))):
+                continue
+            await update.apply_async(fn)
             try:
-                wrote = await self.put(key, update.value, if_context=True, **terms, **options)
+                return update.result(update.wrote(await finished(update.start_write(tag()))))
             except DynakvError as error:
                 if (pause := update.pause_after(error)) is not None:
                     await asyncio.sleep(pause)
-                    continue
-                if not update.may_add_sibling(error):
+                elif update.may_add_sibling(error):
+                    write = await finished(update.start_write(tag(), as_sibling=True))
+                    return update.result(update.wrote(write))
+                else:
                     raise
-                wrote = await self.put(key, update.value, **terms, **options)
-            return update.result(wrote)
 
     def counter(self, key: Key) -> AsyncCounter:
         """Return a handle on the counter under a key; see `Bucket.counter`."""
@@ -306,7 +324,7 @@ class AsyncKeyOperations(BucketBase[V]):
             yield page
             keys, place = page.take_scan()
             if keys:
-                values = self._start_peek(keys, scan.options, self._wakeup.next_tag())
+                values = self._start_peek(keys, scan.options._of_owners, self._wakeup.next_tag())
                 yield values
                 yield from self._existing(scan, keys, values)
             if not place:

@@ -185,7 +185,7 @@ class BucketMany(BucketBase[V]):
             page.wait()
             keys, place = page.take_scan()
             if keys:
-                values = self._start_peek(keys, scan.options, 0)
+                values = self._start_peek(keys, scan.options._of_owners, 0)
                 values.wait()
                 yield from self._existing(scan, keys, values)
             if not place:

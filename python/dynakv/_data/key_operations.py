@@ -10,7 +10,7 @@ from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
 from dynakv._common.exceptions import DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
-from dynakv._core import Context
+from dynakv._core import Batch, Context
 from dynakv._data.bucket_many import BucketMany
 from dynakv._data.requests import (
     ATTEMPTS,
@@ -24,6 +24,11 @@ from dynakv._values.results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
 D = TypeVar("D")
+
+
+def _finished(batch: Batch) -> Batch:
+    batch.wait()
+    return batch
 
 
 class KeyOperations(BucketMany[V]):
@@ -213,15 +218,19 @@ class KeyOperations(BucketMany[V]):
         resolver: Resolver[V] | None = None,
         attempts: int = ATTEMPTS,
         ttl: UpdateTtl = "keep",
+        allow_stale: bool = False,
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
         """Read a key, resolve its siblings, apply `fn`, and write the result with the read context.
 
         If a concurrent write or delete is detected, the whole cycle is retried, so `fn` may be
         called several times. With a resolver, in a bucket that keeps siblings, the last attempt
-        stores its value beside a concurrent write, so no write is lost. It also writes without a
-        condition if too few owners answer to check one. In a ``strong`` bucket the update is
-        atomic, and is applied exactly once.
+        stores its value beside a concurrent write, so no write is lost. In a ``strong`` bucket the
+        update is atomic, and is applied exactly once.
+
+        If fewer than R owners answer, the value may be stale. The update then continues
+        only if the resolver loses nothing: `union` of lists or sets, or `merge_items`. A write
+        whose outcome is unknown is sent again without another call of `fn`.
 
         Parameters
         ----------
@@ -233,6 +242,11 @@ class KeyOperations(BucketMany[V]):
             A new TTL, counted from this write; None makes the value permanent. By default the value
             keeps its expiry time. If there are siblings, it gets their latest expiry time. It is
             permanent if any sibling is, or if the key had no value.
+        allow_stale : bool
+            State that `fn` is safe on a stale or absent value, as adding an item to a cart is. The
+            update then continues with any resolver. If the read has no result within half of
+            the timeout, `fn` receives None. Values that it has not seen stay as siblings, so the
+            bucket must keep siblings.
 
         Returns
         -------
@@ -252,19 +266,39 @@ class KeyOperations(BucketMany[V]):
         >>> kv.update("visits", lambda old: b"%d" % (int(old or 0) + 1)).value
         b'1'
         """
-        update = Update(self, resolver, attempts, ttl)
+        update = Update(
+            self,
+            key,
+            options,
+            resolver=resolver,
+            attempts=attempts,
+            ttl=ttl,
+            allow_stale=allow_stale,
+        )
         while True:
-            terms = update.apply(fn, self.get(key, **options))
+            if not update.take(lambda: self._update_get(key, update=update)):
+                continue
+            update.apply(fn)
             try:
-                wrote = self.put(key, update.value, if_context=True, **terms, **options)
+                return update.result(self._update_put(key, update.value, update))
             except DynakvError as error:
                 if (pause := update.pause_after(error)) is not None:
                     self._connection.pause(pause)
-                    continue
-                if not update.may_add_sibling(error):
+                elif update.may_add_sibling(error):
+                    return update.result(
+                        self._update_put(key, update.value, update, as_sibling=True)
+                    )
+                else:
                     raise
-                wrote = self.put(key, update.value, **terms, **options)
-            return update.result(wrote)
+
+    # `viz.Recorder` wraps these two, and takes the key and the value from their arguments.
+    def _update_get(self, _key: Key, update: Update[V]) -> GetResult[V]:
+        return update.got(_finished(update.start_read(0)))
+
+    def _update_put(
+        self, _key: Key, _value: V, update: Update[V], *, as_sibling: bool = False
+    ) -> PutResult:
+        return update.wrote(_finished(update.start_write(0, as_sibling=as_sibling)))
 
     def watch(
         self, key: Key, *, every: Seconds = 0.5, **options: Unpack[OptionArguments]

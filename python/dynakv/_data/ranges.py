@@ -276,7 +276,7 @@ def partition_keys(
             asked = [key for name, key in samples.items() if key != item_key(name)]
             found: dict[bytes, _core.Got | DynakvError] = {}
             if asked:
-                choices, timeout = options.read_choices, bucket._time(options)
+                choices, timeout = options._of_owners.read_choices, bucket._time(options)
                 batch = native.get(keyspace, asked, choices, timeout, 0, next_tag())
                 yield batch
                 found = dict(zip(asked, batch.take_gets(), strict=True))

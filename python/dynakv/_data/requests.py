@@ -39,6 +39,7 @@ E = TypeVar("E", bound=DynakvError)
 PART = 256
 
 PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # see protocol/messages/write_kind.h
+OPTIONAL_IF_CONTEXT = 4  # see bindings/bind_client.cc
 
 
 class _Default(int):

@@ -1,37 +1,51 @@
-"""The decisions of `update`, for the blocking and the asyncio client; they make the requests."""
+"""The decisions of `update`, for the blocking and the asyncio client; they await its requests."""
 
 from __future__ import annotations
 
 import inspect
 from collections.abc import Awaitable, Callable
-from datetime import datetime
-from typing import Generic, Literal, TypedDict, TypeVar, cast
+from dataclasses import replace
+from typing import Generic, Literal, TypeVar, cast
 
-from dynakv._common.arguments import Seconds, check_number
+from dynakv import _core
+from dynakv._common.arguments import Key, Seconds, check_number, encode_key
 from dynakv._common.exceptions import (
     ArgumentTypeError,
     ConditionFailed,
+    ConfigError,
     DynakvError,
     QuorumTimeout,
     QuorumUnavailable,
+    RequestTimeout,
+    StaleError,
 )
 from dynakv._common.expiry import NEVER, expiry_of
+from dynakv._common.options import OptionArguments
 from dynakv._common.portable import PortableGot
 from dynakv._common.sources import using
-from dynakv._core import Context
-from dynakv._data.requests import ATTEMPTS, STRONG_ATTEMPTS, BucketBase
+from dynakv._data.requests import (
+    ATTEMPTS,
+    IF_CONTEXT,
+    OPTIONAL_IF_CONTEXT,
+    PLAIN,
+    STRONG_ATTEMPTS,
+    BucketBase,
+)
+from dynakv._values.items import merge_items
 from dynakv._values.results import GetResult, PutResult, Resolver
+from dynakv.resolvers import union
 
 V = TypeVar("V")
 UpdateTtl = Seconds | Literal["keep"] | None
 
+# With `allow_stale`, the read waits for owners during this share of the timeout.
+_STALE_READ_SHARE = 0.5
 
-class PutArguments(TypedDict, total=False):
-    """The keywords with which an update writes over what it found."""
 
-    context: Context
-    ttl: float | None
-    expires_at: datetime | None
+def _without_replicas(read_at_ms: int, *, strict: bool = False) -> PortableGot:
+    return PortableGot(
+        [], [], all_answered=False, strict=strict, explain=None, read_at_ms=read_at_ms
+    )
 
 
 class Update(Generic[V]):
@@ -39,44 +53,115 @@ class Update(Generic[V]):
 
     value: V
     _found: GetResult[V]
+    _may_skip_condition: bool
 
     def __init__(
-        self, bucket: BucketBase[V], resolver: Resolver[V] | None, attempts: int, ttl: UpdateTtl
+        self,
+        bucket: BucketBase[V],
+        key: Key,
+        options: OptionArguments,
+        *,
+        resolver: Resolver[V] | None,
+        attempts: int,
+        ttl: UpdateTtl,
+        allow_stale: bool,
     ) -> None:
         check_number("attempts", attempts, 1, 1_000_000)
         if isinstance(ttl, str) and ttl != "keep":
             raise ArgumentTypeError(f'ttl is {ttl!r}; use seconds, a timedelta, None or "keep"')
+        if not isinstance(allow_stale, bool):
+            raise ArgumentTypeError(f"allow_stale is {allow_stale!r}; use True or False")
         self._expiry = None if isinstance(ttl, str) else expiry_of(ttl, None)
         self._bucket = bucket
-        self._resolver = resolver
+        self._options = bucket._merged(options)
+        self._key = encode_key(key)
+        self._resolver = resolver or bucket._resolver
+        self._allows_stale = allow_stale
+        self._reads_one_owner = allow_stale or self._resolver in (union, merge_items)
         self._attempts = attempts
         self._attempt = 0
+        self._leaves_session = False
 
-    def apply(self, fn: Callable[[V | None], V], found: GetResult[V]) -> PutArguments:
-        """Begin an attempt, which writes `value`."""
+    def start_read(self, tag: int) -> _core.Batch:
+        options = self._options if self._reads_one_owner else self._options._of_owners
+        if self._allows_stale:
+            options = replace(options, timeout=self._bucket._time(options) * _STALE_READ_SHARE)
+        if self._leaves_session:
+            bucket = self._bucket
+            keys, timeout = (bucket._stored_key(self._key),), bucket._time(options)
+            return bucket._connection.native.get(
+                bucket._name, keys, options.read_choices, timeout, 0, tag
+            )
+        return self._bucket._start_get((self._key,), options, tag)
+
+    def got(self, read: _core.Batch) -> GetResult[V]:
+        return self._bucket._got(self._key, read.take_get())
+
+    def take(self, read: Callable[[], GetResult[V]]) -> bool:
+        """Keep the result of a read. Return False if another read is needed."""
+        try:
+            self._found = read()
+        except (QuorumUnavailable, QuorumTimeout, RequestTimeout, StaleError) as error:
+            if not self._allows_stale:
+                raise
+            # Otherwise each update would add a sibling to the hints of the previous ones.
+            if isinstance(error, StaleError) and not self._leaves_session:
+                self._leaves_session = True
+                return False
+            self._found = self._absent()
+        if self._allows_stale and not self._keeps_siblings():
+            raise ConfigError(
+                'allow_stale needs a bucket with conflict="siblings"; elsewhere the write would '
+                "replace the value that it has not read"
+            )
+        return True
+
+    def apply(self, fn: Callable[[V | None], V]) -> None:
+        """Begin an attempt."""
         with using(self._bucket._connection.sources):
-            value = fn(self._value_of(found))
+            value = fn(self._old_value())
         if inspect.iscoroutine(value):
             value.close()
             raise ArgumentTypeError("an async function needs the update of connect_async()")
-        return self._begin(found, value)
+        self._begin(value)
 
-    async def apply_async(
-        self, fn: Callable[[V | None], V | Awaitable[V]], found: GetResult[V]
-    ) -> PutArguments:
+    async def apply_async(self, fn: Callable[[V | None], V | Awaitable[V]]) -> None:
         """The same for a function that may be async."""
-        value = fn(self._value_of(found))
-        return self._begin(found, cast(V, await value if inspect.isawaitable(value) else value))
+        value = fn(self._old_value())
+        self._begin(cast(V, await value if inspect.isawaitable(value) else value))
 
-    def _value_of(self, found: GetResult[V]) -> V | None:
-        return found.resolve(self._resolver).value if found.exists else None
+    def _old_value(self) -> V | None:
+        return self._found.resolve(self._resolver).value if self._found.exists else None
 
-    def _begin(self, found: GetResult[V], value: V) -> PutArguments:
+    def _absent(self) -> GetResult[V]:
+        bucket = self._bucket
+        now_ms = round(bucket._connection.wall_clock() * 1000)
+        absent = GetResult(self._key, _without_replicas(now_ms), bucket._codec, bucket._resolver)
+        absent._context = _core.empty_context(bucket._name, bucket._stored_key(self._key))
+        return absent
+
+    def _begin(self, value: V) -> None:
         self._attempt += 1
-        self._found, self.value = found, value
-        if self._expiry is None:
-            return {"context": found.context, "expires_at": found.expires_at}
-        return {"context": found.context, "ttl": self._expiry.ttl or None}
+        self.value = value
+        is_safe = self._allows_stale or self._loses_nothing()
+        self._may_skip_condition = is_safe and self._keeps_siblings()
+
+    def _loses_nothing(self) -> bool:
+        """Whether the resolver will keep all of a value that the read has missed."""
+        if not self._found.answered:
+            return False
+        if self._resolver is union:  # of two dicts, it keeps only one value for each key
+            return isinstance(self.value, (list, tuple, set, frozenset))
+        return self._resolver is merge_items
+
+    def start_write(self, tag: int, *, as_sibling: bool = False) -> _core.Batch:
+        found = self._found
+        condition = OPTIONAL_IF_CONTEXT if self._may_skip_condition else IF_CONTEXT
+        if as_sibling or isinstance(found._got, PortableGot):
+            condition = PLAIN
+        expiry = expiry_of(None, found.expires_at) if self._expiry is None else self._expiry
+        items = (self._bucket._item(self._key, self.value),)
+        return self._bucket._start_put(items, self._options, tag, found.context, condition, expiry)
 
     def pause_after(self, error: DynakvError) -> float | None:
         """Return the seconds before the next attempt; None if none follows this error."""
@@ -84,13 +169,10 @@ class Update(Generic[V]):
         return self._bucket._connection.backoff(self._attempt) if is_repeated else None
 
     def may_add_sibling(self, error: DynakvError) -> bool:
-        """Whether the last attempt may write without the condition that has failed."""
-        has_resolver = (self._resolver or self._bucket._resolver) is not None
-        if (
-            not self._is_last()
-            or not has_resolver
-            or self._bucket.properties.conflict != "siblings"
-        ):
+        """Whether the value may be written without the condition that has failed."""
+        may_be_stale = self._reads_one_owner and not self._found.strict
+        is_last_resort = self._is_last() and self._resolver is not None and not may_be_stale
+        if not self._may_skip_condition and not (is_last_resort and self._keeps_siblings()):
             return False
         if isinstance(error, (QuorumUnavailable, QuorumTimeout)):
             return not error.in_doubt  # a sloppy write needs no owners
@@ -100,6 +182,9 @@ class Update(Generic[V]):
         read = {each.dot for each in self._found.siblings}
         return any(each.dot not in read for each in error.result.siblings)
 
+    def wrote(self, write: _core.Batch) -> PutResult:
+        return self._bucket._wrote(self._key, write)
+
     def result(self, wrote: PutResult) -> GetResult[V]:
         found, expiry = self._found, self._expiry
         if expiry is None:
@@ -107,10 +192,11 @@ class Update(Generic[V]):
         else:  # an estimate: the coordinator's clock sets the stored time
             at_ms = found._read_at_ms + round(expiry.ttl * 1000) if expiry.ttl else NEVER
         raw = self._bucket._codec.dump(self.value, found.key)
-        when = PortableGot(
-            [], [], all_answered=False, strict=False, explain=None, read_at_ms=found._read_at_ms
-        )
+        when = _without_replicas(found._read_at_ms, strict=found.strict and wrote.strict)
         return GetResult._made(found, self.value, raw, wrote.context, when, at_ms)
+
+    def _keeps_siblings(self) -> bool:
+        return self._bucket.properties.conflict == "siblings"
 
     def _is_last(self) -> bool:
         # The bucket's kind is known only after a reply has brought the layout.

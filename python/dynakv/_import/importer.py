@@ -136,7 +136,8 @@ class Importer:
                         batch = handle._start_operate(key, steps, handle._options, 0, condition)
                     started.append(([values], batch, handle._wrote_many([(key, value)], batch)))
                 continue
-            batch = handle._start_put(items, handle._options, 0, None, self._condition, expiry)
+            options = handle._options._of_owners
+            batch = handle._start_put(items, options, 0, None, self._condition, expiry)
             started.append((group, batch, handle._wrote_many(items, batch)))
         failure: DynakvError | None = None
         for group, batch, outcomes in started:

@@ -14,6 +14,8 @@ from dynakv._common.exceptions import DynakvError
 from dynakv._common.reading import readable
 from dynakv._core import Layout
 
+Symptom = Literal["", "unresponsive", "slow", "slow disk", "hung disk", "isolated"]
+
 
 @dataclass(frozen=True)
 class PeerStatus:
@@ -44,6 +46,8 @@ class PeerStatus:
         Whether the peer's disk was full when it last reported.
     disk_total_bytes, disk_free_bytes : int
         The disk of a non-member when it connected; otherwise 0. Members report theirs as counters.
+    symptom : "unresponsive", "slow", "slow disk", "hung disk", "isolated" or ""
+        Why the node's requests avoid this connected peer; empty if they do not.
 
     Notes
     -----
@@ -65,6 +69,7 @@ class PeerStatus:
     disk_full: bool = False
     disk_total_bytes: int = 0
     disk_free_bytes: int = 0
+    symptom: Symptom = ""
 
     def __post_init__(self) -> None:
         seventh: object = self.zone
@@ -104,6 +109,8 @@ class NodeStatus:
     settings : mapping of str to str, or None
         Its configured zone and capacity, and the settings that should be equal on all nodes. None
         if the node has not reported them.
+    symptom : "slow disk", "hung disk", "isolated" or ""
+        The node's own diagnosis. An isolated node reaches no other member.
     """
 
     name: str
@@ -121,6 +128,7 @@ class NodeStatus:
     counters: Mapping[str, int]
     incomplete_slots: frozenset[int] = frozenset()
     settings: Mapping[str, str] | None = None
+    symptom: Symptom = ""
 
     @property
     def hints_pending(self) -> int:
@@ -180,6 +188,7 @@ def node_status(member: _core.Member, outcome: _core.StatusFields | DynakvError)
         counters=dict(fields["counters"]) if fields else {},
         incomplete_slots=_slots_in(fields.get("incomplete_slots", b"")) if fields else frozenset(),
         settings={readable(name): readable(value) for name, value in settings.items()} or None,
+        symptom=fields["symptom"] if fields else "",
     )
 
 

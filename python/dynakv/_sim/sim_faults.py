@@ -145,6 +145,17 @@ class SimFaults(ABC):
         own = self._faults.own
         (own.discard if factor == 1 else own.add)(Fault("slow", self._node(i)))
 
+    def slow_disk(self, i: int, seconds: Seconds) -> None:
+        """Add `seconds` to each sync and uncached read of a node's disk; 0 restores its speed."""
+        self._native.delay_disk(self._node(i), as_seconds("seconds", seconds, or_zero=True))
+
+    def hang_disk(self, i: int, *, on: bool = True) -> None:
+        """Let no sync or uncached read of a node's disk finish; ``on=False`` restores its speed.
+
+        Unlike a paused node, this one still sends the messages that do not wait for its disk.
+        """
+        self._native.delay_disk(self._node(i), None if on else 0)
+
     def skew(self, i: int, seconds: float) -> None:
         """Offset a node's wall clock by `seconds`; 0 removes the skew.
 

@@ -76,7 +76,7 @@ class GetResult(Generic[V]):
     answered : tuple of str
         The names of the owners whose responses are included.
     fallbacks : tuple of str
-        The names of the fallback nodes whose hints are included.
+        The names of the fallback nodes that counted towards R. Their hints are included.
     strict : bool
         Whether owners alone met R. If so, and R + W > N, the result includes every strict write
         acknowledged before the read began, or a newer version. Otherwise it may miss such a write.
@@ -356,7 +356,8 @@ class PutResult:
         that it is for.
     strict : bool
         Whether owners alone met W. If False, the write is stored on W nodes and will reach its
-        owners through hinted handoff, but reads may miss it until then.
+        owners through hinted handoff, but reads may miss it until then. Also False if owners alone
+        did not meet R in the read before an overwrite or a delete, so an older value may remain.
     explain : Explain or None
         The request's trace, if it was made with ``explain=True``.
     """

@@ -16,6 +16,7 @@ from dynakv._admin.disk_health import corruption, space_warning
 from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.mismatches import mismatches
 from dynakv._admin.ownership import Ownership, fair_shares, ownership
+from dynakv._admin.sick_nodes import sick_nodes, symptom_of
 from dynakv._common.reading import by_name, counted, readable_size
 from dynakv.cli._connecting import certificate_in_use, connect
 from dynakv.cli._doctor import examine
@@ -33,6 +34,9 @@ _ROLE_LABELS = {"coming": "pending owner", "going": "previous owner"}
 
 def _health(node: dynakv.NodeStatus, nodes: Sequence[dynakv.NodeStatus] = ()) -> str:
     """Say how a node is; the others know for how long it is silent."""
+    symptom = symptom_of(node, nodes)
+    if symptom and (node.state == "up" or symptom != "unresponsive"):
+        return f"sick ({symptom})"
     if node.state == "down":
         peers = (peer for other in nodes for peer in other.peers if peer.id == node.id)
         seconds = max((peer.silent_for for peer in peers), default=0.0)
@@ -150,9 +154,9 @@ def _copies_left(
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
     """Show the state of each node.
 
-    The output also reports strong databases, pending hints, disk use, corrupt files, wrong clocks,
-    membership changes in progress, under-replicated slots, and settings that differ between
-    members or from the cluster's.
+    The output also reports sick nodes, strong databases, pending hints, disk use, corrupt files,
+    wrong clocks, membership changes in progress, under-replicated slots, and settings that differ
+    between members or from the cluster's.
     """
     with connect(at, timeout) as client:
         nodes = sorted(client.admin.status(timeout=timeout), key=lambda node: by_name(node.name))
@@ -165,7 +169,12 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     copies = _copies_left(layout, nodes)
     up = sum(node.state == "up" for node in nodes)
     pending = missing_moves(layout, nodes)
-    findings = (*corruption(nodes), *wrong_clocks(nodes), *mismatches(layout, nodes))
+    findings = [
+        *sick_nodes(nodes),
+        *corruption(nodes),
+        *wrong_clocks(nodes),
+        *mismatches(layout, nodes),
+    ]
     differing = [str(each) for each in findings]
     if as_json:
         members = [

@@ -256,6 +256,7 @@ def check_settings(at: str | None, listen: str) -> Iterator[Finding]:
     from dynakv import DynakvError
     from dynakv._admin.disk_health import corruption, space_warning
     from dynakv._admin.mismatches import mismatches
+    from dynakv._admin.sick_nodes import sick_nodes
     from dynakv.cli._connecting import connect
 
     if at is None and next(check_port(listen)).state != "warn":
@@ -271,6 +272,8 @@ def check_settings(at: str | None, listen: str) -> Iterator[Finding]:
         return
     for corrupt in corruption(statuses):
         yield Finding("data", "fail", corrupt.problem, corrupt.remedy)
+    for sick in sick_nodes(statuses):
+        yield Finding("nodes", "warn", sick.problem, sick.remedy)
     for warning in filter(None, map(space_warning, statuses)):
         yield Finding("data", "warn", warning, "delete data, free space on the disk, or add nodes")
     for mismatch in found:

@@ -56,6 +56,7 @@ def resolve(
         raise typer.BadParameter("--pick and --value are mutually exclusive")
     with connect(at, timeout) as client:
         entries = keys_in(client.bucket(bucket, timeout=timeout), collection)
+        entries._options = entries._options._of_owners  # one owner may lack a sibling
         found = entries.get(text_as_bytes(key))
         if value is not None:
             chosen, expires_at = text_as_bytes(value), found.expires_at

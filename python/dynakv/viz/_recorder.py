@@ -116,6 +116,8 @@ class Recorder:
         for verb in ("get", "put", "delete"):
             setattr(client, verb, self._recording(getattr(client, verb), verb, name))
         for verb in ("get", "put"):
+            step = f"_update_{verb}"
+            setattr(client, step, self._recording(getattr(client, step), verb, name))
             if hasattr(client, f"start_{verb}"):
                 start = getattr(client, f"start_{verb}")
                 setattr(client, f"start_{verb}", self._starting(start, verb, name))

@@ -140,6 +140,7 @@ const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(Canary::forgotten_votes_count),
     &row_of(Canary::moved_copies_are_dropped),
     &row_of(Canary::late_write_is_applied),
+    &row_of(Canary::write_moves_before_deadline),
     &row_of(Canary::wrong_clock_is_trusted),
     &row_of(Canary::reaped_keys_do_not_move),
     &row_of(Canary::other_kind_is_refused),

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/typed_operation.h"
@@ -31,10 +32,10 @@ class CounterClients {
   }
 
   /// Starts overlapping operations, and waits for their ends.
-  void run(int count, int read_percent) {
+  void run(int count, int read_percent, std::int64_t pause_us_max = 3000) {
     for (int i = 0; i < count; ++i) {
       start(i % kClientCount, random_.between(1, 100) <= read_percent ? 0 : 1);
-      simulation.run_for(microseconds(random_.between(0, 3000)));
+      simulation.run_for(microseconds(random_.between(0, pause_us_max)));
     }
     simulation.run_for(seconds(10));
   }
@@ -103,6 +104,27 @@ TEST_P(LinearizableCounters, IncrementsAreOnAHealthyCluster) {
   CounterClients clients(GetParam(), ReadRepair::background);
   clients.run(200, 0);
   expect_linearizable(clients, 200);
+}
+
+TEST_P(LinearizableCounters, IncrementsAreWhenOneNodeIsSomewhatSlower) {
+  for (int slow = 0; slow < 5; ++slow) {
+    CounterClients clients(GetParam(), ReadRepair::background);
+    clients.simulation.set_slowness(slow, 5);
+    clients.run(400, 0, 30'000);
+    expect_linearizable(clients, 400);
+  }
+}
+
+// So many overlap that the checker's search is too long. Distinct results show one order.
+TEST_P(LinearizableCounters, IncrementsAreOrderedUnderOverload) {
+  CounterClients clients(GetParam(), ReadRepair::background);
+  for (int node = 0; node < 5; ++node) clients.simulation.set_slowness(node, 40 + 10 * node);
+  clients.run(20'000, 0, 400);
+  std::set<std::int64_t> results;
+  for (const auto& operation : clients.history()) {
+    ASSERT_TRUE(!operation.returned || results.insert(operation.output).second);
+  }
+  EXPECT_GT(results.size(), 1000U);
 }
 
 TEST_P(LinearizableCounters, ReadsAreTooWithBlockingReadRepair) {

@@ -107,7 +107,6 @@ class CoreCluster {
     end_step(i, out);
   }
 
-  /// Ends a node's process; what it wrote stays in its store. Its peers notice.
   /// Unlike a crash, a clean stop lets the node keep its actors. Returns its disk in between.
   MemoryStore restart_cleanly(int i) {
     Outbox out;
@@ -120,6 +119,7 @@ class CoreCluster {
     return stopped;
   }
 
+  /// Ends a node's process; what it wrote stays in its store. Its peers notice.
   void crash(int i) {
     const NodeId gone = id(i);
     node(i).core.reset();

@@ -26,6 +26,7 @@ inline void ask_plainly(PlanLimits& limits) {
   limits.frontends_percent = 0;
   limits.small_thresholds_percent = 0;
   limits.small_disks_percent = 0;
+  limits.sick_disks_percent = 0;
   limits.deep_fill_percent = 0;
   limits.full_cluster_percent = 0;
 }

@@ -126,7 +126,8 @@ def test_client_via_one_node_asks_that_node() -> None:
             if "n2" in cluster.layout().owners(b"k%d" % i):
                 assert wrote.acked[0] == "n2"
             assert kv.get(f"k{i}").value == b"v"
-        assert coordinated(cluster, 2) == 60
+        # The first write that it forwards to each owner is repeated with that owner's clock.
+        assert 60 <= coordinated(cluster, 2) <= 60 + 4
         assert cluster.nodes[2].metrics()["forwarded"] > 0
         cluster.kill(2)  # the others answer while it is away
         kv.put("k0", b"w", timeout=20)

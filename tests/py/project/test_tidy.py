@@ -393,6 +393,8 @@ def check_words(root: Path) -> list[str]:
         text = path.read_text()
         if path.name in SIMULATED_TESTS:
             text = text.replace("asyncio.sleep", "")
+        if path.name == "sick_hosts.py":  # the delay is the injected fault
+            text = text.replace("usleep", "")
         lines = text.splitlines()
         found += [finding(root, path, *each) for each in matching(banned, lines)]
     return found

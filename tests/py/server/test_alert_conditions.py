@@ -23,6 +23,7 @@ import pytest
 import yaml
 
 from tests.resp_client import RespClient, host_and_port
+from tests.sick_hosts import slow_disk_library
 
 ROOT = Path(__file__).resolve().parents[3]
 
@@ -184,6 +185,14 @@ def test_a_slow_and_a_broken_network(fires):
         with fires(cluster.http_addresses[0], "ProposersCompete"):
             for client in clients * 3:
                 client.put_many({str(key): b"v" for key in range(500)})
+
+
+def test_a_disk_that_hangs(machines, fires):
+    machines.launcher = ["env", f"LD_PRELOAD={slow_disk_library(machines.directory)}"]
+    with fires(form(machines, ["n1"]), "NodeSick"), machines.connect("n1") as kv:
+        (machines.directory / "hung").touch()
+        with pytest.raises(dynakv.DynakvError):
+            kv.put("k", b"v", timeout=1)
 
 
 def test_a_disk_that_fills_up(machines, fires):

@@ -225,6 +225,10 @@ std::uint8_t first_version_of(const Body& body) {
   return visit_message(
       [](const auto& message) -> std::uint8_t {
         using M = std::decay_t<decltype(message)>;
+        if (std::is_same_v<M, HealthReport> || std::is_same_v<M, TransferNotice> ||
+            std::is_same_v<M, WriteNotice>) {
+          return kHealthSince;
+        }
         if (needs_strong_buckets(message)) return kStrongBucketsSince;
         if (std::is_same_v<M, PeerCall> || std::is_same_v<M, PeerAnswer>) return kPeerCallsSince;
         if (std::is_same_v<M, WatchRequest> || std::is_same_v<M, WatchNotice>) return kWatchesSince;

@@ -67,6 +67,10 @@ struct WireEnum<CopyState> {
   static bool is_known(CopyState v) { return v <= CopyState::damaged; }
 };
 template <>
+struct WireEnum<Symptom> {
+  static bool is_known(Symptom v) { return v <= Symptom::isolated; }
+};
+template <>
 struct WireEnum<PeerState> {
   static bool is_known(PeerState v) { return v <= PeerState::left; }
 };

@@ -113,9 +113,9 @@ AnyOperation operation_in_batch(const Json& given, const StoredName& name, const
   const Json verb = given.value("op", Json());
   if (verb == "get") {
     check_members(given, {"op", "bucket", "collection", "key"});
-    return GetOperation{name.first, name.second, query.options("r")};
+    return GetOperation{name.first, name.second, query.key_options("r")};
   }
-  WriteOperation write{.bucket = name.first, .key = name.second, .options = query.options("w")};
+  WriteOperation write{.bucket = name.first, .key = name.second, .options = query.key_options("w")};
   if (verb == "put") {
     check_members(given, {"op", "bucket", "collection", "key", "value", "content_type", "ttl",
                           "context", "overwrite", "if_absent", "if_unchanged"});
@@ -234,7 +234,7 @@ std::size_t bytes_read(const std::vector<Outcome>& outcomes) {
 }  // namespace
 
 Task<HttpAnswer> get_key(RoutedCall& call) {
-  GetOperation get{call.keyspace, call.key, call.query.options("r")};
+  GetOperation get{call.keyspace, call.key, call.query.key_options("r")};
   Outcome outcome = co_await call.caller.run(std::move(get));
   const Object object = object_or_throw(outcome);
   HttpAnswer answer = content_answer(object, call.caller.wall());
@@ -248,7 +248,7 @@ Task<HttpAnswer> get_key(RoutedCall& call) {
 Task<HttpAnswer> write_key(RoutedCall& call) {
   HttpRequest& request = call.request;
   WriteOperation write{
-      .bucket = call.keyspace, .key = call.key, .options = call.query.options("w")};
+      .bucket = call.keyspace, .key = call.key, .options = call.query.key_options("w")};
   if (request.method == "DELETE") {
     write.kind = WriteKind::remove;
   } else {

@@ -101,6 +101,12 @@ OperationOptions Query::options(const char* quorum) const {
   return options;
 }
 
+OperationOptions Query::key_options(const char* quorum) const {
+  OperationOptions of_key = options(quorum);
+  of_key.accepts_one_owner = true;
+  return of_key;
+}
+
 std::string Query::with(const char* name, BytesView value) const {
   auto changed = values_;
   changed[name] = value;

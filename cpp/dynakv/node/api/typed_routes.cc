@@ -121,7 +121,7 @@ Json typed_content(DataType wanted, const Object& object, WallTime wall) {
 }  // namespace
 
 Task<HttpAnswer> get_typed(RoutedCall& call) {
-  GetOperation get{call.keyspace, call.key, call.query.options("r")};
+  GetOperation get{call.keyspace, call.key, call.query.key_options("r")};
   Outcome outcome = co_await call.caller.run(std::move(get));
   Object object = object_or_throw(outcome);
   if (object.kind() != ObjectKind::strong) object = as_kind(ObjectKind::crdt, std::move(object));
@@ -139,7 +139,7 @@ Task<HttpAnswer> get_typed(RoutedCall& call) {
 Task<HttpAnswer> operate(RoutedCall& call) {
   const PostedOperation posted(call.resource, parse_object(call.request.body));
   WriteOperation write = typed_write(call.keyspace, call.key, posted.operation());
-  write.options = call.query.options("w");
+  write.options = call.query.key_options("w");
   Outcome outcome = co_await call.caller.run(std::move(write));
   co_return json_answer(posted.response(reply_or_throw<WriteReply>(outcome).results));
 }

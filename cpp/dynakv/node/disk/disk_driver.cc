@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "dynakv/adapters/system/system_clock.h"
+
 namespace dynakv {
 
 DiskDriver::DiskDriver(const NodeOptions& options, DurableStore& store, StepRunner& runner,
@@ -9,8 +11,13 @@ DiskDriver::DiskDriver(const NodeOptions& options, DurableStore& store, StepRunn
     : runner_(runner), clock_(clock) {
   if (options.storage != StorageKind::rocksdb) return;
   if (options.durability == Durability::group) {
-    syncer_ = std::make_unique<Helper>(
-        "dynakv sync", [&store] { return store.sync(); }, wake);
+    const auto sync = [this, &store] {
+      const Instant begun = system_now().steady;
+      Status synced = store.sync();
+      sync_time_ = system_now().steady - begun;
+      return synced;
+    };
+    syncer_ = std::make_unique<Helper>("dynakv sync", sync, wake);
   }
   const auto read = [&store] {
     store.finish_reads();
@@ -46,7 +53,8 @@ Status DiskDriver::advance_sync() {
   if (syncer_ == nullptr)
     return runner_.begin_sync() ? runner_.end_sync(clock_.now(), {}) : Status();
   if (const auto result = syncer_->take_result()) {
-    if (Status ended = runner_.end_sync(clock_.now(), *result); !ended) return ended;
+    Status ended = runner_.end_sync(clock_.now(), *result, sync_time_);
+    if (!ended) return ended;
   }
   if (syncer_->is_busy() || !runner_.begin_sync()) return {};
   ++sync_count_;

@@ -35,6 +35,8 @@ class DiskDriver {
   StepRunner& runner_;
   TurnClock& clock_;
   std::uint64_t sync_count_ = 0;
+  /// Of the last sync. The helper's thread writes it before it reports the result.
+  Duration sync_time_;
   /// Null where nothing waits for a sync.
   std::unique_ptr<Helper> syncer_;
   /// Both are null for a store in memory.

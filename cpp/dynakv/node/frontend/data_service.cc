@@ -152,6 +152,7 @@ void DataService::begin_turn(Now now, const NodeCore& core) {
     if (!node_.is_nil()) session_.handle_peer_down(now, node_, out_);
     node_ = core.id();
     session_.handle_peer_up(now, core.hello_for({}), out_);
+    session_.set_local(node_);
   }
   // Before the session retries them under the new layout.
   if (layout() != nullptr && checked_layout_ != layout()->version) {

@@ -71,6 +71,7 @@ PageJson status_json(const NodeStatus& status, const Layout* layout) {
                 {"address", as_ascii(status.address)},
                 {"ready", accepts_writes(status)},
                 {"disk_full", is_disk_full(status)},
+                {"symptom", name_of(status.symptom)},
                 {"recovering", status.recovering},
                 {"moving", layout != nullptr && layout->move.stage != MoveStage::settled},
                 {"layout_version", to_number(status.layout)},
@@ -85,6 +86,7 @@ PageJson status_json(const NodeStatus& status, const Layout* layout) {
                              {"address", as_ascii(peer.address)},
                              {"state", name_of(peer.state)},
                              {"connected", peer.connected},
+                             {"symptom", name_of(peer.symptom)},
                              {"in_layout", peer.in_layout},
                              {"slots", slots_of(status, peer.node)}});
   }
@@ -96,6 +98,7 @@ HttpAnswer readiness(const NodeStatus& status) {
   if (is_disk_full(status)) {
     return {503, "not ready: the disk is full; puts are refused until space is freed\n"};
   }
+  if (status.symptom == Symptom::hung_disk) return {503, "not ready: the disk does not respond\n"};
   if (status.ready && status.is_cut_off) {
     return {503, "not ready: the node reaches too few members for the quorums of any bucket\n"};
   }

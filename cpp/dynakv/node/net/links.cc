@@ -10,6 +10,7 @@
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/protocol/messages/strong_messages.h"
 
 namespace dynakv {
@@ -194,6 +195,19 @@ void Links::end_input(Link& link) {
   for (const RequestId id : link.reader.take_refused()) {
     handler_.handle_message_skipped(link.peer(), id);
   }
+  link.input_bytes == 0 ? link.notice_at.reset() : announce_transfer(link);
+}
+
+void Links::announce_transfer(Link& link) {
+  const Instant now = handler_.link_now().steady;
+  if (!link.notice_at) link.notice_at = now + TransferNotice::kFirstAfter;
+  if (now < *link.notice_at || !link.handshake.is_ready() || faults_.hides(link.peer())) return;
+  link.notice_at = now + TransferNotice::kInterval;
+  const NodeId peer = link.peer();
+  Message notice{RequestId{}, TransferNotice{}};
+  // Other output that waits says as much, and a peer that does not read must not cause more.
+  if (knows(peer, notice.body) && output_bytes(peer) < kPartBytes) (void)send({&peer, 1}, notice);
+  handler_.handle_peer_message(peer, std::move(notice));
 }
 
 Status Links::check_peer(Link& link, const Hello& hello) {

@@ -202,6 +202,8 @@ class Links final : private TransportHandler {
     ClientProof proof;
     /// Its part of all unfinished messages.
     std::size_t input_bytes = 0;
+    /// While its reads keep ending inside a message: when the next TransferNotice is due.
+    std::optional<Instant> notice_at;
   };
   struct Peer {
     /// Empty when it is not a target.
@@ -238,6 +240,7 @@ class Links final : private TransportHandler {
   Result<bool> read_ahead(Link& link);
   /// Its input was read to the end.
   void end_input(Link& link);
+  void announce_transfer(Link& link);
   void count_input(Link& link, std::size_t bytes) {
     input_bytes_ += bytes - std::exchange(link.input_bytes, bytes);
   }

@@ -286,6 +286,18 @@ void add_buckets(std::string& text, const std::vector<CountedBucket>& buckets) {
       &BucketCounts::keys_with_siblings);
 }
 
+void add_sick_nodes(std::string& text, const NodeStatus& status) {
+  describe(text, "dynakv_sick_node", "gauge",
+           "1 for each node that this node finds sick, including itself, with the symptom.");
+  const auto add = [&text](BytesView name, Symptom symptom) {
+    if (symptom == Symptom::none) return;
+    text += "dynakv_sick_node{name=\"" + label_value(name) + "\",symptom=\"" + name_of(symptom) +
+            "\"} 1\n";
+  };
+  add(status.name, status.symptom);
+  for (const PeerStatus& peer : status.peers) add(peer.name, peer.symptom);
+}
+
 void add_corrupt_files(std::string& text, const NodeStatus& status) {
   describe(text, "dynakv_corrupt_file", "gauge",
            "1 for each of the first eight corrupt SST files.");
@@ -358,6 +370,7 @@ std::string metrics_text(const NodeStatus& status, const RequestMeter& requests)
     text += std::string("dynakv_members{state=\"") + name_of(state) + "\"} " +
             std::to_string(members[state]) + "\n";
   }
+  add_sick_nodes(text, status);
   add_requests(text, requests);
   add_buckets(text, status.buckets);
   add_corrupt_files(text, status);

@@ -33,6 +33,8 @@ struct NodeStatus {
   bool catching_up = false;
   /// It reaches too few members to serve any bucket.
   bool is_cut_off = false;
+  /// By its own diagnosis.
+  Symptom symptom = Symptom::none;
   /// False once the node was stopped or has failed.
   bool running = false;
   /// The other members, and other nodes that were heard of, in the order of their ids.

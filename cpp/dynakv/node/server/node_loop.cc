@@ -293,6 +293,7 @@ void NodeLoop::finish_step() {
   if (logins_.follow(core().layout())) links_.close_revoked(logins_);
   disk_watch_.follow(link_now().steady, *runner_);
   monitor_.follow_clock(core().clock_status());
+  monitor_.follow_health(link_now(), core());
   monitor_.follow_lag(link_now().steady, core().partitions_behind());
   monitor_.follow_placement(core());
 }
@@ -507,6 +508,7 @@ NodeStatus NodeLoop::status() const {
     status.layout = layout->version;
     status.is_cut_off = !core().availability().serves_any(options_.resp_uses_local_quorum);
   }
+  status.symptom = core().symptoms(system_now())[core().id()];
   status.peers = core().peer_statuses(system_now());
   status.counters.merge(own_counters());
   return status;
@@ -559,6 +561,7 @@ void NodeLoop::close(const Status& end_status) {
   links_.transport().close_all();
   finder_->close();
   frontends_.close();
+  log_.flush();
   board_.edit([&](NodeBoard& board) {
     board.ready = false;
     board.ended = true;

@@ -96,6 +96,24 @@ void NodeMonitor::follow_clock(const ClockStatus& clock) {
   }
 }
 
+void NodeMonitor::follow_health(Now now, const NodeCore& core) {
+  if (now.steady - health_followed_at_ < milliseconds(100)) return;
+  health_followed_at_ = now.steady;
+  std::map<NodeId, Symptom> symptoms = core.symptoms(now);
+  // Every node is isolated when it starts, and lost connections have log lines of their own.
+  const auto own = symptoms.find(core.id());
+  if (own != symptoms.end() && own->second == Symptom::isolated) symptoms.erase(own);
+  for (const auto& [node, symptom] : symptoms) {
+    if (std::exchange(logged_symptoms_[node], symptom) == symptom) continue;
+    log_.write(LogLevel::warning, "node " + name_in(core.layout(), node) + " is sick (" +
+                                      name_of(symptom) + "), so requests avoid it");
+  }
+  for (const auto& [node, symptom] : std::exchange(logged_symptoms_, symptoms)) {
+    if (symptoms.contains(node)) continue;
+    log_.write(LogLevel::info, "node " + name_in(core.layout(), node) + " is no longer sick");
+  }
+}
+
 void NodeMonitor::follow_lag(Instant now, std::size_t partition_count) {
   if (partition_count == 0) {
     behind_since_ = Instant::far_future();

@@ -49,6 +49,8 @@ class NodeMonitor final : public ConnectionProblems {
   void follow_placement(const NodeCore& core);
   /// Logs when this node's clock leaves the cluster's time, and when it agrees again.
   void follow_clock(const ClockStatus& clock);
+  /// Logs when this node or a peer falls sick, and when it recovers.
+  void follow_health(Now now, const NodeCore& core);
   /// Logs when strong partitions stay behind for a while, and when they have caught up.
   void follow_lag(Instant now, std::size_t partition_count);
 
@@ -73,6 +75,8 @@ class NodeMonitor final : public ConnectionProblems {
   Instant behind_since_ = Instant::far_future();
   bool has_logged_lag_ = false;
   ClockStatus logged_clock_;
+  std::map<NodeId, Symptom> logged_symptoms_;
+  Instant health_followed_at_;
   std::uint64_t handshakes_failed_ = 0;
   std::uint64_t resource_shortages_ = 0;
   std::uint64_t logins_failed_ = 0;

@@ -1,9 +1,13 @@
 #include "dynakv/node/support/log.h"
 
 #include <spdlog/logger.h>
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/base_sink.h>
+#include <unistd.h>
+
+#include <mutex>
 
 #include "dynakv/node/support/json_text.h"
+#include "dynakv/node/support/log_writer.h"
 
 namespace dynakv {
 namespace {
@@ -13,12 +17,39 @@ constexpr char kTextLine[] = "%Y-%m-%dT%H:%M:%S.%e %L [%n] %v";
 constexpr char kJsonLine[] =
     R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l","node":%n,"message":%v})";
 
+class QueuedSink final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  explicit QueuedSink(LogFormat format) : format_(format) {}
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    if (dropped_count_ != 0) {
+      std::string text = std::to_string(dropped_count_) +
+                         " log lines were dropped, because the log was not being read";
+      if (format_ == LogFormat::json) text = json_text(text);
+      if (add({message.logger_name, spdlog::level::warn, text})) dropped_count_ = 0;
+    }
+    if (dropped_count_ != 0 || !add(message)) ++dropped_count_;
+  }
+  void flush_() override { writer_.flush(); }
+
+  bool add(const spdlog::details::log_msg& message) {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    return writer_.add({line.data(), line.size()});
+  }
+
+  LogFormat format_;
+  LogWriter writer_{STDERR_FILENO};
+  std::size_t dropped_count_ = 0;
+};
+
 }  // namespace
 
 struct Log::Sink {
   Sink(LogFormat format, const std::string& name)
       : logger(format == LogFormat::json ? json_text(name) : name,
-               std::make_shared<spdlog::sinks::stderr_sink_mt>()) {
+               std::make_shared<QueuedSink>(format)) {
     logger.set_pattern(format == LogFormat::json ? kJsonLine : kTextLine);
   }
   spdlog::logger logger;
@@ -32,6 +63,10 @@ Log::Log(LogLevel level, LogFormat format, const std::string& name)
 }
 
 Log::~Log() = default;
+
+void Log::flush() const {
+  if (sink_ != nullptr) sink_->logger.flush();
+}
 
 void Log::write(LogLevel level, const std::string& text) const {
   if (!is_on(level)) return;

@@ -18,7 +18,10 @@ class Log {
 
   /// Ask before building an expensive text.
   bool is_on(LogLevel level) const { return level >= level_ && level_ != LogLevel::off; }
+  /// Never blocks. If too many lines wait for their reader, it drops them, and says so later.
   void write(LogLevel level, const std::string& text) const;
+  /// See LogWriter::flush().
+  void flush() const;
 
  private:
   struct Sink;

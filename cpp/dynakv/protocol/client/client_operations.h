@@ -36,6 +36,8 @@ struct OperationOptions {
   bool is_provisional = false;
   /// R of the read that precedes a write; see prior_r_of().
   QuorumSize prior_quorum = QuorumSize::bucket_default();
+  /// Of a get, an overwrite or a delete: a sloppy read may succeed with one complete owner.
+  bool accepts_one_owner = false;
 };
 
 /// The result of a provisional get, when the application has received it.
@@ -77,6 +79,11 @@ struct WriteOperation {
   /// See WriteRequest for these two.
   bool runs_scripts = false;
   strong::KeyWait wait;
+  /// Of the kind `execute`: running it twice leaves the same data as running it once.
+  bool is_idempotent = false;
+  /// Of `if_context` in a bucket with siblings: where the condition cannot be decided, the value
+  /// is stored anyway, and may become a sibling.
+  bool is_condition_optional = false;
 };
 
 /// Asks one member, or any member (nil), for its status, and what it has of a key (empty: of none).

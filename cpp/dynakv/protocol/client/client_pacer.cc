@@ -45,6 +45,19 @@ bool ClientPacer::is_busy(const NodeId& node) const {
   return lane != nullptr && payload_bytes(*lane) >= kBusyBytes;
 }
 
+std::size_t ClientPacer::written_bytes(const NodeId& node) const {
+  const Lane* lane = find(node);
+  return lane == nullptr ? 0 : lane->written_bytes;
+}
+
+void ClientPacer::report_waits(Instant now, NodeHealth& health) const {
+  for (const auto& [node, lane] : lanes_) {
+    if (lane.out.empty()) continue;
+    const Times& oldest = lane.out.begin()->second.times;
+    if (now < oldest.deadline) health.note_waiting(now, node, oldest.sent_at);
+  }
+}
+
 NodeId ClientPacer::idlest_of(std::span<const NodeId> nodes, Kind kind) const {
   NodeId idlest = nodes.front();
   const Lane* first = find(idlest);

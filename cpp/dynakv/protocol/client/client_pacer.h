@@ -32,6 +32,7 @@
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
 #include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/membership/node_health.h"
 
 namespace dynakv {
 
@@ -70,6 +71,10 @@ class ClientPacer {
   bool has_room(const NodeId& node) const;
   /// Recent objects had a few KiB at the most.
   bool expects_small_answers() const { return expected_answer_bytes_ <= kSmallAnswerBytes; }
+  /// Of the values that the node has not acknowledged.
+  std::size_t written_bytes(const NodeId& node) const;
+  /// Reports the oldest request that each node owes, also if its operation has ended.
+  void report_waits(Instant now, NodeHealth& health) const;
   /// What is out there explains that its answers take long.
   bool is_busy(const NodeId& node) const;
   /// Of these, in the order in which they are preferred: the first one, or if it owes more than a

@@ -22,7 +22,7 @@ namespace {
 
 constexpr std::uint64_t kClientDeadlineTimer = 0;
 constexpr std::uint64_t kClientRetryTimer = 1;
-constexpr std::uint64_t kClientSilenceTimer = 2;
+constexpr std::uint64_t kClientHealthTimer = 2;
 constexpr std::uint64_t kClientLayoutTimer = 3;
 
 /// No answer comes sooner. Who allows less time gets the same error each time, and not now and then
@@ -173,6 +173,9 @@ void ClientSession::fail_all(const Error& cause, Outbox& out) {
 
 void ClientSession::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
   layouts_.handle_peer_up(hello, out);
+  attempts_.handle_peer_up(hello);
+  health_.note_connected(hello.sender);
+  arm_health_timer(now, out);
   // Operations that found nobody to talk to go on at once.
   for (auto& [id, pending] : operations_) {
     if (pending.attempts > 0 || !pending.retry_at) continue;
@@ -183,8 +186,7 @@ void ClientSession::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
 
 void ClientSession::handle_peer_down(Now now, const NodeId& node, Outbox& out) {
   layouts_.handle_peer_down(now, node, out);
-  silence_.forget(node);
-  clocks_.forget(node);
+  attempts_.handle_peer_down(node);
   const std::vector<OperationId> line = pacer_.forget(node);
   for (const RequestId request : direct_reads_.requests()) {
     if (!direct_reads_.contains(request)) continue;
@@ -199,7 +201,7 @@ void ClientSession::handle_peer_down(Now now, const NodeId& node, Outbox& out) {
 }
 
 void ClientSession::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
-  silence_.note_heard(from);
+  health_.note_reply(now.steady, from);
   if (auto* replies = get_if<MultiGetReply>(&message.body)) {
     expect_answers<SingleGetReply>(replies->replies);
     for (auto& single : replies->replies) handle_single_reply(now, from, std::move(single), out);
@@ -207,6 +209,11 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message&& messag
   }
   if (const auto* reply = get_if<LayoutReply>(&message.body)) {
     if (layouts_.handle_reply(now, from, *reply, out)) retry_under_layout(now, out);
+    if (message.id == RequestId{}) return;
+  }
+  if (message.id == RequestId{} || holds_alternative<HealthReport>(message.body)) {
+    handle_notice(now, from, message.body);
+    arm_health_timer(now, out);
     if (message.id == RequestId{}) return;
   }
   const auto* error = get_if<ErrorReply>(&message.body);
@@ -225,9 +232,29 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message&& messag
   send_waiting(now, from, out);
 }
 
+void ClientSession::handle_notice(Now now, const NodeId& from, const Body& body) {
+  if (const auto* report = get_if<HealthReport>(&body)) {
+    health_.note_report(now.steady, from, *report);
+    attempts_.note_report(now.steady, from, *report);
+    if (operations_.empty() || health_.is_sick(from)) return;
+    for (const NodeId& node : report->unresponsive) health_.doubt(now.steady, node);
+  } else if (holds_alternative<StatusReply>(body)) {
+    health_.note_status(now.steady, from);
+  } else if (holds_alternative<TransferNotice>(body)) {
+    health_.note_transfer(now.steady, from);
+  } else if (const auto* notice = get_if<WriteNotice>(&body)) {
+    const OperationId* operation = requests_.get(notice->request);
+    if (operation == nullptr) return;
+    PendingOperation& pending = operations_.at(*operation);
+    pending.stored_dot = notice->dot;
+    // The node applies an attempt only once.
+    pending.attempt_deadline = std::min(pending.attempt_deadline, now.steady);
+  }
+}
+
 void ClientSession::handle_timer(Now now, TimerId timer, Outbox& out) {
   if (timer.id == kClientLayoutTimer) return layouts_.poll(now, out);
-  if (timer.id == kClientSilenceTimer) return look_for_silence(now, out);
+  if (timer.id == kClientHealthTimer) return check_health(now, out);
   if (timer.id == kClientRetryTimer) {
     for (const RequestId id : retries_.take_expired(now.steady, out)) {
       const auto at = operations_.find(as_operation(id));
@@ -275,7 +302,7 @@ void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {
   deadlines_.add(pending.deadline, as_request(pending.operation), out);
   retry_policy_.note_request();
   selector_.note_started(operations_.size());
-  arm_silence_timer(now, out);
+  arm_health_timer(now, out);
   attempt(now, pending, out);
 }
 
@@ -313,28 +340,38 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   pending.sent_at = now.steady;
   pending.layout = view_.version();
   const bool may_wait = pending.is_strong && StrongRequests::may_wait(pending);
-  // This node probably waits for the same proposer as the last, and should not seem silent for
-  // that.
-  if (pending.superseded_count != 0 && !silence_.is_awaited(pending.target)) {
-    out.send(pending.target, RequestId{}, StatusRequest{});
-  }
-  if (!may_wait) silence_.note_asked(now.steady, pending.target);
+  pending.attempt_deadline = pending.deadline;
+  pending.asks_clock = false;
+  pending.stored_dot = {};
+  pending.may_move = !pending.is_strong && pending.has_key() &&
+                     retry_policy_.may_try_again(pending) && view_.layout().members.size() > 1;
+  // Another owner may still reach a full quorum.
+  pending.accepts_one_owner =
+      pending.may_read_one_owner() && !pending.is_strong &&
+      (!pending.may_move || !selector_.has_other_owner(now.steady, pending));
   sometimes(Sometimes::client_tried_second_owner, !pending.failed_targets.empty());
   pending.request = request_ids_.next();
   requests_.add(pending.request, pending.operation);
   if (const auto* write = std::get_if<WriteOperation>(&pending.what);
       write != nullptr && !may_wait) {
+    if (pending.may_move) {
+      attempts_.prepare(now, pending, pacer_.written_bytes(pending.target), out);
+    }
     pacer_.note_write_sent(pending.target, pending.request, {now.steady, pending.deadline},
-                           write->value.size(),
+                           pending.asks_clock ? 0 : write->value.size(),
                            pending.is_interpreted() && write->dependence == Dependence::majority);
   } else if (std::holds_alternative<GetOperation>(pending.what)) {
     pacer_.note_read_sent(pending.target, pending.request, {now.steady, pending.deadline});
   }
+  if (pending.asks_clock) {
+    return out.send(pending.target, pending.request, NodeHealth::make_probe(now.steady));
+  }
   if (pending.is_strong && !std::holds_alternative<GetOperation>(pending.what)) {
     return out.send(pending.target, pending.request,
-                    strong_.make_request(now.steady, view_, clocks_, pending));
+                    strong_.make_request(now.steady, view_, attempts_.clocks(), pending));
   }
-  out.send(pending.target, pending.request, pending.make_request(now.steady, view_, clocks_));
+  out.send(pending.target, pending.request,
+           pending.make_request(now.steady, view_, attempts_.clocks()));
 }
 
 void ClientSession::send_waiting(Now now, const NodeId& node, Outbox& out) {
@@ -377,11 +414,12 @@ void ClientSession::fall_back_to_coordinator(Now now, PendingOperation& pending,
   attempt(now, pending, out);
 }
 
-void ClientSession::arm_silence_timer(Now now, Outbox& out) {
-  if (silence_timer_is_armed_ || operations_.empty()) return;
-  silence_timer_is_armed_ = true;
-  const Duration quarter{options_.silent_after.nanoseconds / 4};
-  out.set_timer({TimerKind::client_deadline, kClientSilenceTimer}, now.steady + quarter);
+void ClientSession::arm_health_timer(Now now, Outbox& out) {
+  if (operations_.empty() && !health_.is_active()) return;
+  const Duration interval = operations_.empty() ? health_.interval() : NodeHealth::kInterval;
+  if (health_timer_at_ <= now.steady + interval) return;
+  health_timer_at_ = now.steady + interval;
+  out.set_timer({TimerKind::client_deadline, kClientHealthTimer}, health_timer_at_);
 }
 
 std::vector<OperationId> ClientSession::operations_out() const {
@@ -392,53 +430,31 @@ std::vector<OperationId> ClientSession::operations_out() const {
   return operations;
 }
 
-void ClientSession::look_for_silence(Now now, Outbox& out) {
-  silence_timer_is_armed_ = false;
+void ClientSession::check_health(Now now, Outbox& out) {
+  health_timer_at_ = Instant::far_future();
   pacer_.expire(now.steady);
-  for (const NodeId& node : silence_.to_be_probed(now.steady)) {
-    if (view_.is_up(node)) out.send(node, RequestId{}, StatusRequest{});
-  }
-  const auto is_overdue = [&](Instant since) {
-    return now.steady - since >= options_.silent_after;
-  };
   direct_reads_.expire_answered(now.steady, options_.silent_after);
+  const bool has_choice = view_.up().size() > 1;
+  if (has_choice) pacer_.report_waits(now.steady, health_);
+  health_.advance(now.steady, RequestId{}, out);
   for (const OperationId operation : operations_out()) {
     PendingOperation& pending = operations_.at(operation);
-    const DirectReads::Read* read = direct_reads_.find_open(pending.request);
-    if (read != nullptr && is_overdue(read->asked_at)) fall_back_to_coordinator(now, pending, out);
-    if (pending.target.is_nil() || !is_overdue(pending.sent_at)) continue;
-    if (pending.is_strong) watch_strong(now, pending, out);
-    if (!pending.is_read() || pending.is_strong) continue;
-    if (!retry_policy_.may_try_again(pending) || view_.up().size() < 2) continue;
-    // A node that speaks, and owes much, is busy with this client's own burst (B48).
-    if (pacer_.is_busy(pending.target) && !silence_.is_silent(now.steady, pending.target)) continue;
-    sometimes(Sometimes::slow_read_tried_elsewhere);
-    requests_.erase(pending.request);
-    pending.node_errors.push_back({pending.target, ErrorCode::timeout});
-    pending.failed_targets.push_back(std::exchange(pending.target, NodeId{}));
-    attempt(now, pending, out);
+    if (const DirectReads::Read* read = direct_reads_.find_open(pending.request)) {
+      const bool is_overdue = now.steady - read->asked_at >= options_.silent_after;
+      if (is_overdue) fall_back_to_coordinator(now, pending, out);
+    } else if (has_choice && overdue_.is_given_up(now, pending)) {
+      requests_.erase(pending.request);
+      if (pending.is_strong) strong_.supersede(pending);
+      follow(now, pending, retry_policy_.after_silence(now.steady, pending), out);
+    } else if (has_choice && !std::holds_alternative<StatusOperation>(pending.what)) {
+      health_.note_waiting(now.steady, pending.target, pending.sent_at);
+    }
   }
   for (const NodeId& node : view_.up()) {
-    if (silence_.is_silent(now.steady, node)) place_again(now, pacer_.take_line(node), out);
+    if (health_.is_sick(node)) place_again(now, pacer_.take_line(node), out);
     send_waiting(now, node, out);
   }
-  arm_silence_timer(now, out);
-}
-
-// A node that answers keeps the request: another would only forward it to the same proposer.
-void ClientSession::watch_strong(Now now, PendingOperation& pending, Outbox& out) {
-  if (view_.up().size() < 2) return;
-  if (!silence_.is_awaited(pending.target)) {
-    silence_.note_asked(now.steady, pending.target);
-    return out.send(pending.target, RequestId{}, StatusRequest{});
-  }
-  if (!silence_.is_silent(now.steady, pending.target) ||
-      now.steady - pending.sent_at < StrongRequests::reply_time(pending, options_.silent_after)) {
-    return;
-  }
-  requests_.erase(pending.request);
-  strong_.supersede(pending);
-  wait_and_retry(now, pending, retry_policy_.after_silence(pending), out);
+  arm_health_timer(now, out);
 }
 
 PendingOperation* ClientSession::take_asker(Now now, const Origin& answer) {
@@ -459,7 +475,7 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
   if (pending == nullptr) {
     if (const auto* clock = get_if<ClockReading>(&body);
         clock != nullptr && view_.has_strong_buckets()) {
-      clocks_.note(from, *clock, now.steady);
+      attempts_.note_clock(now.steady, from, *clock);
     }
     const auto operation = strong_.concluded_by({from, message.id}, body);
     if (!operation) return;
@@ -473,6 +489,8 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
     handle_get_reply(now, *pending, std::move(*got), out);
   } else if (auto* written = get_if<WriteReply>(&body);
              written != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
+    written->is_strict = written->is_strict && !pending->has_read_sloppily;
+    attempts_.note_acknowledged(now.steady, *pending);
     sessions_.note_write(*pending, *written);
     finish(*pending, std::move(*written), out);
   } else if (written != nullptr && pending->is_strong &&
@@ -481,6 +499,9 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
   } else if (const auto* clock = get_if<ClockReading>(&body);
              clock != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
     handle_expired(now, *pending, *clock, out);
+  } else if (const auto* report = get_if<HealthReport>(&body);
+             report != nullptr && pending->asks_clock) {
+    handle_expired(now, *pending, report->clock, out);
   } else if (auto* status = get_if<StatusReply>(&body);
              status != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     if (status->layout > view_.version()) layouts_.request_from(now, from, out);
@@ -537,6 +558,7 @@ void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetRepl
     pending.target = {};
     const auto read = SeenVersion::of_object(reply.object);
     if (!read) return finish(pending, refused(read.error()), out);
+    pending.has_read_sloppily = !reply.is_strict;
     pending.resume_overwrite(read->context);
     return attempt(now, pending, out);
   }
@@ -557,7 +579,10 @@ void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetRepl
 
 void ClientSession::handle_expired(Now now, PendingOperation& pending, const ClockReading& clock,
                                    Outbox& out) {
-  clocks_.note(std::exchange(pending.target, NodeId{}), clock, now.steady);
+  if (selector_.is_cut_off(now.steady, pending)) pending.failed_targets.push_back(pending.target);
+  pending.answered_by = std::exchange(pending.target, NodeId{});
+  pending.answered_in = pending.asks_clock ? Duration{} : now.steady - pending.sent_at;
+  attempts_.note_clock(now.steady, pending.answered_by, clock);
   // It costs no try: the reading may have been missing or old.
   --pending.attempts;
   if (now.steady < pending.deadline) return attempt(now, pending, out);
@@ -570,13 +595,16 @@ void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorRepl
                                    Outbox& out) {
   // One of the two is behind: the answer shows which, also to operations that come later.
   if (error.error.code == ErrorCode::stale_layout) layouts_.request_from(now, pending.target, out);
-  selector_.note_refusal(now.steady, pending, error.error.code);
-  follow(now, pending, retry_policy_.after_error(pending, std::move(error)), out);
+  if (RecentRefusals::is_reason(error.error.code) && view_.up().size() > 1) {
+    if (pending.is_strong) health_.note_refusal(now.steady, pending.target);
+    health_.doubt(now.steady, pending.target);
+  }
+  follow(now, pending, retry_policy_.after_error(now.steady, pending, std::move(error)), out);
 }
 
 void ClientSession::handle_lost_target(Now now, PendingOperation& pending, Outbox& out) {
   requests_.erase(pending.request);
-  follow(now, pending, retry_policy_.after_lost_connection(pending), out);
+  follow(now, pending, retry_policy_.after_lost_connection(now.steady, pending), out);
 }
 
 void ClientSession::follow(Now now, PendingOperation& pending, RetryPolicy::Verdict verdict,

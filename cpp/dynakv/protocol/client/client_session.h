@@ -13,7 +13,8 @@
 // context; other writes that depend on the stored state carry a deadline in their receiver's clock.
 //
 // This class schedules attempts. RetryPolicy, LayoutTracker, ReplicaSelector, ClientPacer,
-// DirectReads, SessionGuarantees and StrongRequests make the other decisions.
+// NodeHealth, AttemptDeadlines, OverdueAttempts, DirectReads, SessionGuarantees and StrongRequests
+// make the other decisions.
 //
 // Threads: one strand. The driver's contract is NodeCore's, without a store.
 #pragma once
@@ -27,11 +28,12 @@
 #include "dynakv/base/result.h"
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/client/attempt_deadlines.h"
 #include "dynakv/protocol/client/client_operations.h"
 #include "dynakv/protocol/client/client_pacer.h"
 #include "dynakv/protocol/client/direct_reads.h"
 #include "dynakv/protocol/client/layout_tracker.h"
-#include "dynakv/protocol/client/node_silence.h"
+#include "dynakv/protocol/client/overdue_attempts.h"
 #include "dynakv/protocol/client/pending_operation.h"
 #include "dynakv/protocol/client/replica_selector.h"
 #include "dynakv/protocol/client/retry_policy.h"
@@ -40,8 +42,8 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/handshake.h"
-#include "dynakv/protocol/routing/peer_clocks.h"
 
 namespace dynakv {
 
@@ -102,6 +104,8 @@ class ClientSession final : public Greeter {
   void fail_all(const Error& cause, Outbox& out);
 
   void handle_peer_up(Now now, const Hello& hello, Outbox& out);
+  /// That node runs in this process.
+  void set_local(const NodeId& node) { attempts_.set_local(node); }
   void handle_peer_down(Now now, const NodeId& node, Outbox& out);
   /// As expect() above, for messages that will be handled next.
   void expect(std::span<const Message> messages) const;
@@ -124,9 +128,9 @@ class ClientSession final : public Greeter {
   void retry_under_layout(Now now, Outbox& out);
   void fall_back_to_coordinator(Now now, PendingOperation& pending, Outbox& out);
 
-  void arm_silence_timer(Now now, Outbox& out);
-  /// Retries overdue reads at other nodes, and probes unresponsive nodes.
-  void look_for_silence(Now now, Outbox& out);
+  void arm_health_timer(Now now, Outbox& out);
+  /// Probes the nodes at which attempts wait, and moves overdue attempts to other nodes.
+  void check_health(Now now, Outbox& out);
   /// The operations that wait for an answer, in order. Under overload far more are queued.
   std::vector<OperationId> operations_out() const;
 
@@ -139,11 +143,11 @@ class ClientSession final : public Greeter {
   void handle_single_reply(Now now, const NodeId& from, SingleGetReply&& single, Outbox& out);
   void handle_direct_answer(Now now, const NodeId& from, Message&& message, Outbox& out);
   void handle_get_reply(Now now, PendingOperation& pending, GetReply&& reply, Outbox& out);
-  /// The node did not apply a write because its deadline had passed by the node's clock.
+  /// The node has not applied a write, and has answered with its clock.
   void handle_expired(Now now, PendingOperation& pending, const ClockReading& clock, Outbox& out);
   void handle_failure(Now now, PendingOperation& pending, ErrorReply error, Outbox& out);
-  /// An attempt in a strong bucket is overdue.
-  void watch_strong(Now now, PendingOperation& pending, Outbox& out);
+  /// A message that answers no attempt.
+  void handle_notice(Now now, const NodeId& from, const Body& body);
   void handle_lost_target(Now now, PendingOperation& pending, Outbox& out);
   void follow(Now now, PendingOperation& pending, RetryPolicy::Verdict verdict, Outbox& out);
   void finish(PendingOperation& pending, Reply::Outcome&& outcome, Outbox& out);
@@ -155,20 +159,21 @@ class ClientSession final : public Greeter {
   LayoutTracker layouts_;
   const ClusterView& view_ = layouts_.view();
   SessionGuarantees sessions_{view_, options_.session_context_count_max};
-  NodeSilence silence_{options_.silent_after};
+  NodeHealth health_{view_, options_.silent_after};
   ClientPacer pacer_{options_.window_bytes};
   RetryPolicy retry_policy_{options_, view_};
-  PeerClocks clocks_;
+  AttemptDeadlines attempts_{options_.silent_after};
   StrongRequests strong_{random_.stream("tickets").next()};
-  ReplicaSelector selector_{layouts_, silence_, pacer_};
+  ReplicaSelector selector_{layouts_, health_, pacer_};
+  OverdueAttempts overdue_{health_, pacer_, selector_, retry_policy_, options_.silent_after};
   ClientRequestIds request_ids_;
-  DirectReads direct_reads_{{view_, selector_, silence_, pacer_, request_ids_}};
+  DirectReads direct_reads_{{view_, selector_, pacer_, request_ids_}};
   IdMap<OperationId, PendingOperation> operations_;
   /// Requests to coordinators that are in flight.
   IdMap<RequestId, OperationId> requests_;
   Deadlines deadlines_;
   Deadlines retries_;
-  bool silence_timer_is_armed_ = false;
+  Instant health_timer_at_ = Instant::far_future();
 };
 
 }  // namespace dynakv

@@ -41,7 +41,6 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   pending.layout = view_.version();
   pending.request = ids_.next();
   for (const NodeId& owner : route.owners) {
-    silence_.note_asked(now.steady, owner);
     pacer_.note_read_sent(owner, pending.request, {now.steady, pending.deadline});
   }
   Read& read = reads_[pending.request];

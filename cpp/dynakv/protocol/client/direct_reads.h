@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "dynakv/protocol/client/client_pacer.h"
-#include "dynakv/protocol/client/node_silence.h"
 #include "dynakv/protocol/client/pending_operation.h"
 #include "dynakv/protocol/client/replica_selector.h"
 #include "dynakv/protocol/messages/get_reply.h"
@@ -37,7 +36,6 @@ class DirectReads {
   struct Needs {
     const ClusterView& view;
     const ReplicaSelector& selector;
-    NodeSilence& silence;
     ClientPacer& pacer;
     ClientRequestIds& ids;
   };
@@ -63,11 +61,7 @@ class DirectReads {
   };
 
   explicit DirectReads(const Needs& needs)
-      : view_(needs.view),
-        selector_(needs.selector),
-        silence_(needs.silence),
-        pacer_(needs.pacer),
-        ids_(needs.ids) {}
+      : view_(needs.view), selector_(needs.selector), pacer_(needs.pacer), ids_(needs.ids) {}
 
   /// Sends a get to all its owners. False, with nothing sent, if it needs a coordinator.
   bool try_start(Now now, PendingOperation& pending, Outbox& out);
@@ -91,7 +85,6 @@ class DirectReads {
  private:
   const ClusterView& view_;
   const ReplicaSelector& selector_;
-  NodeSilence& silence_;
   ClientPacer& pacer_;
   ClientRequestIds& ids_;
   std::map<RequestId, Read> reads_;

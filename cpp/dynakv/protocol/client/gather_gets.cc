@@ -26,7 +26,8 @@ const GetRequest* get_in(const Effect& effect) {
 bool has_same_terms(const GetRequest& a, const GetRequest& b) {
   return a.r == b.r && a.read_repair == b.read_repair && a.head.mode == b.head.mode &&
          a.head.layout == b.head.layout && a.head.time_left == b.head.time_left &&
-         a.head.bucket == b.head.bucket && a.context_only == b.context_only;
+         a.head.bucket == b.head.bucket && a.context_only == b.context_only &&
+         a.accepts_one_owner == b.accepts_one_owner && a.head.may_move == b.head.may_move;
 }
 
 SingleGet single_of(Send& send) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/item_range_messages.h"
@@ -18,8 +19,8 @@ namespace dynakv {
 namespace {
 
 template <typename Operation>
-RequestHead request_head_for(const Operation& operation, LayoutVersion version,
-                             Duration time_left) {
+RequestHead request_head_for(const Operation& operation, LayoutVersion version, Duration time_left,
+                             bool may_move = false) {
   RequestHead head;
   head.layout = version;
   head.time_left = time_left;
@@ -27,6 +28,7 @@ RequestHead request_head_for(const Operation& operation, LayoutVersion version,
   head.key.assign(operation.key);
   head.mode = operation.options.mode;
   head.explain = operation.options.explain;
+  head.may_move = may_move;
   return head;
 }
 
@@ -49,6 +51,24 @@ bool PendingOperation::is_typed_write(const ClusterView& view) const {
          traits_of(view.layout().properties_of(write->bucket).kind).has_entries;
 }
 
+bool PendingOperation::is_repeatable() const {
+  const auto& write = std::get<WriteOperation>(what);
+  if (!is_operation(write.kind) || canary(Canary::increment_is_retried)) return true;
+  if (write.kind == WriteKind::execute) return write.is_idempotent;
+  const auto typed = decode_operation(write.value);
+  const auto increments = [](const TypedStep& step) {
+    return step.kind == StepKind::increment || step.kind == StepKind::increment_field;
+  };
+  return typed && std::ranges::none_of(typed->steps, increments);
+}
+
+bool PendingOperation::may_read_one_owner() const {
+  if (const auto* get = std::get_if<GetOperation>(&what)) return get->options.accepts_one_owner;
+  const auto* write = std::get_if<WriteOperation>(&what);
+  return write != nullptr && write->precondition == Precondition::overwrite &&
+         write->options.accepts_one_owner;
+}
+
 KeyRef PendingOperation::key() const {
   if (const auto* get = std::get_if<GetOperation>(&what)) {
     return {get->bucket, get->key, hashes};
@@ -62,9 +82,14 @@ KeyRef PendingOperation::key() const {
 
 GetRequest PendingOperation::make_get_request(Instant now, LayoutVersion version) const {
   const auto& get = std::get<GetOperation>(what);
-  return {request_head_for(get, version, deadline - now),
-          ask_all ? QuorumSize::all() : get.options.quorum, get.options.read_repair,
-          deferred_write != nullptr, get.operation};
+  GetRequest asked{request_head_for(get, version, deadline - now, may_move),
+                   ask_all ? QuorumSize::all() : get.options.quorum,
+                   get.options.read_repair,
+                   deferred_write != nullptr,
+                   get.operation,
+                   accepts_one_owner};
+  if (deferred_write && accepts_one_owner) asked.head.mode = deferred_write->options.mode;
+  return asked;
 }
 
 Body PendingOperation::make_request(Instant now, const ClusterView& view,
@@ -73,15 +98,16 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
   const Duration time_left = deadline - now;
   if (const auto* write = std::get_if<WriteOperation>(&what)) {
     // The effect of these writes depends on the coordinator's state or clock.
-    const bool needs_deadline =
+    const bool depends_on_time =
         write->precondition != Precondition::none || is_operation(write->kind) ||
         (write->kind != WriteKind::merge &&
          !traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context);
+    const bool needs_deadline = depends_on_time || may_move;
     const ClockReading node_deadline =
-        needs_deadline ? clocks.deadline_at(target, deadline) : ClockReading{};
+        needs_deadline ? clocks.deadline_at(target, attempt_deadline) : ClockReading{};
     const bool uses_observation = write->precondition == Precondition::if_context ||
-                                  (needs_deadline && write->kind == WriteKind::remove);
-    return WriteRequest{request_head_for(*write, view.version(), time_left),
+                                  (depends_on_time && write->kind == WriteKind::remove);
+    return WriteRequest{request_head_for(*write, view.version(), time_left, may_move),
                         write->kind,
                         write->precondition,
                         write->options.quorum,
@@ -102,6 +128,7 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         uses_observation ? write->observation : Bytes(),
                         write->runs_scripts,
                         write->options.prior_quorum,
+                        accepts_one_owner || write->is_condition_optional,
                         write->wait};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {
@@ -134,13 +161,15 @@ void PendingOperation::defer_overwrite(const ClusterView& view) {
   const bool has_contexts = traits_of(bucket.kind).writes_by_context;
   if (!has_contexts || maybe_applied || canary(Canary::late_write_is_applied)) return;
   // Only owners can prove that a value is absent (B34). The write repairs them.
-  GetOperation get{
-      write->bucket,
-      write->key,
-      {.quorum = prior_r_of(write->options.prior_quorum, write->options.quorum, bucket),
-       .mode = QuorumMode::strict,
-       .read_repair = ReadRepair::off,
-       .explain = write->options.explain}};
+  const QuorumSize r = prior_r_of(write->options.prior_quorum, write->options.quorum, bucket);
+  GetOperation get{write->bucket,
+                   write->key,
+                   {.quorum = r,
+                    .mode = QuorumMode::strict,
+                    .read_repair = ReadRepair::off,
+                    .explain = write->options.explain,
+                    .accepts_one_owner = write->options.accepts_one_owner &&
+                                         !needs_owners(r.is_default() ? bucket.r : r)}};
   deferred_write = std::make_unique<WriteOperation>(std::move(*write));
   what = std::move(get);
 }
@@ -160,7 +189,7 @@ void PendingOperation::admit_doubt(ErrorReply& error) const {
   if (!maybe_applied || error.in_doubt || error.is_decided) return;
   const std::string reason(error_name(error.error.code));
   error.error = {ErrorCode::quorum_timeout,
-                 "an earlier attempt lost its connection, so the write may have been applied; the "
+                 "an earlier attempt got no reply, so the write may have been applied; the "
                  "last attempt was refused (" +
                      reason + ")"};
   error.in_doubt = true;
@@ -183,7 +212,7 @@ ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_o
   } else {
     error = refused(ErrorCode::timeout, "no reply before the deadline");
   }
-  error.in_doubt = changes_data() && (error.in_doubt || is_out || maybe_applied);
+  error.in_doubt = changes_data() && (error.in_doubt || is_in_doubt());
   if (error.in_doubt && error.error.code == ErrorCode::timeout) {
     error.error.message += "; the write may have been applied";
   }

@@ -37,6 +37,20 @@ struct PendingOperation {
   RequestId request{};
   NodeId target;
   Instant sent_at;
+  /// The node applies the attempt only before then (AttemptDeadlines).
+  Instant attempt_deadline;
+  /// See RequestHead::may_move and GetRequest::accepts_one_owner.
+  bool may_move = false;
+  bool accepts_one_owner = false;
+  /// The attempt is only a probe, whose answer brings the node's clock. The write follows it.
+  bool asks_clock = false;
+  /// Its value and those queued before it; zero if they are small.
+  std::uint32_t queued_kib = 0;
+  /// The last node that answered with its clock, and how long the expired attempt took there.
+  NodeId answered_by;
+  Duration answered_in;
+  /// The dot under which the attempt's coordinator has stored the write, if it has said so.
+  Dot stored_dot;
   /// The layout under which the last attempt was sent.
   LayoutVersion layout{};
   std::vector<NodeId> failed_targets;
@@ -51,6 +65,8 @@ struct PendingOperation {
   std::unique_ptr<WriteOperation> deferred_write;
   /// A direct read was tried; further attempts go to a coordinator.
   bool has_asked_owners = false;
+  /// The read before an overwrite counted fallbacks.
+  bool has_read_sloppily = false;
   /// An earlier attempt may have applied the write.
   bool maybe_applied = false;
   /// The read returned less than its session has seen, and now asks all owners.
@@ -73,7 +89,13 @@ struct PendingOperation {
     return write != nullptr && !write->is_read_only;
   }
   /// The operation is a write that may be applied although it has no reply.
-  bool is_in_doubt() const { return changes_data() && (maybe_applied || !target.is_nil()); }
+  bool is_in_doubt() const {
+    return changes_data() && (maybe_applied || (!target.is_nil() && !asks_clock));
+  }
+  /// Applying it twice leaves the same data as applying it once. REQUIRES: it is a write.
+  bool is_repeatable() const;
+  /// It is a get or an overwrite whose options allow a read with one owner.
+  bool may_read_one_owner() const;
   /// It changes nothing, and any node may be asked.
   bool is_read() const { return !changes_data() && !std::holds_alternative<StatusOperation>(what); }
   /// The operation is a get or a write.

@@ -11,6 +11,54 @@ constexpr std::size_t kBurstConcurrencyMin = 16;
 
 }  // namespace
 
+bool ReplicaSelector::is_worth_trying(Instant now, const PendingOperation& pending,
+                                      const NodeId& node) const {
+  if (!view_.is_up(node) || layouts_.is_behind(now, node) ||
+      std::ranges::count(pending.failed_targets, node) != 0) {
+    return false;
+  }
+  const bool has_expired_there =
+      pending.answered_by == node && pending.answered_in >= NodeHealth::kOverdueAfter;
+  return !health_.is_stalled(node) ||
+         (health_.sick().at(node).symptom == Symptom::isolated && !has_expired_there);
+}
+
+std::vector<NodeId> ReplicaSelector::owners_of(const PendingOperation& pending) const {
+  const KeyRef key = pending.key();
+  const Slot slot = pending.is_strong ? pending.slot : key.slot();
+  return view_.owners(slot, view_.layout().copies_of(key.bucket));
+}
+
+bool ReplicaSelector::is_cut_off(Instant now, const PendingOperation& pending) const {
+  return pending.has_key() && health_.is_cut_off(now, pending.target, owners_of(pending));
+}
+
+NodeId ReplicaSelector::last_owner(Instant now, const PendingOperation& pending) const {
+  NodeId last;
+  for (const NodeId& owner : owners_of(pending)) {
+    if (is_answering(now, owner)) return {};
+    if (last.is_nil() && is_worth_trying(now, pending, owner)) last = owner;
+  }
+  return last;
+}
+
+bool ReplicaSelector::is_alternative(Instant now, const PendingOperation& pending,
+                                     const NodeId& node) const {
+  return node != pending.target && is_answering(now, node) && !health_.is_late(now, node) &&
+         std::ranges::count(pending.failed_targets, node) == 0;
+}
+
+bool ReplicaSelector::has_alternative(Instant now, const PendingOperation& pending) const {
+  return std::ranges::any_of(
+      view_.up(), [&](const NodeId& node) { return is_alternative(now, pending, node); });
+}
+
+bool ReplicaSelector::has_other_owner(Instant now, const PendingOperation& pending) const {
+  return std::ranges::any_of(view_.near_owners(pending.key()), [&](const NodeId& node) {
+    return is_alternative(now, pending, node);
+  });
+}
+
 NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
   const NodeId& preferred = layouts_.preferred();
   if (const auto* status = std::get_if<StatusOperation>(&pending.what)) {
@@ -32,14 +80,19 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
     return at == nodes.end() ? NodeId{} : *at;
   };
   const auto is_good = [&](const NodeId& node) {
-    return !has_failed(node) && is_answering(now.steady, node);
+    // A fault that has cost one attempt may affect further nodes.
+    return !has_failed(node) && is_answering(now.steady, node) &&
+           (pending.failed_targets.empty() || !health_.is_late(now.steady, node));
   };
-  if (is_good(preferred)) return preferred;
+  if (is_worth_trying(now.steady, pending, preferred)) return preferred;
+  if (!health_.sick().empty() && !std::holds_alternative<ScanOperation>(pending.what)) {
+    if (const NodeId owner = last_owner(now.steady, pending); !owner.is_nil()) return owner;
+  }
   if (pending.is_strong) {
     // Any other node would forward the request to the first owner that it can reach.
     for (const std::uint16_t member : view_.ring().walk(pending.slot)) {
       const NodeId& node = view_.ring().node(member);
-      if (is_good(node) && !avoided_.contains(now.steady, node)) return node;
+      if (is_good(node) && !health_.is_poor_proposer(now.steady, node)) return node;
     }
   } else if (!std::holds_alternative<ScanOperation>(pending.what)) {
     const ShortList<NodeId> near = view_.near_owners(pending.key());
@@ -67,6 +120,14 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
     return is_good(node) && (!needs_member || view_.has_member(node));
   };
   if (const NodeId node = first_of(view_.up(), can_serve); !node.is_nil()) return node;
+  const auto is_working = [&](const NodeId& node) {
+    return view_.is_up(node) && !health_.is_stalled(node) && !has_failed(node);
+  };
+  if (const NodeId node = first_of(walk, is_working); !node.is_nil()) return node;
+  const auto is_healthy = [&](const NodeId& node) {
+    return is_answering(now.steady, node) && !health_.is_late(now.steady, node);
+  };
+  if (const NodeId node = first_of(walk, is_healthy); !node.is_nil()) return node;
   const auto is_untried = [&](const NodeId& node) {
     return view_.is_up(node) && !has_failed(node);
   };

@@ -5,9 +5,11 @@
 #include <memory>
 #include <utility>
 
+#include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/routing/avoided_owners.h"
+#include "dynakv/protocol/routing/recent_refusals.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
@@ -24,18 +26,47 @@ ErrorReply behind_its_flow() {
                  "more owners are up");
 }
 
-/// The owner to which the last attempt was forwarded in vain; nil if it failed otherwise.
+/// The owner to which a request was forwarded in vain; nil if it failed otherwise.
+NodeId abandoned_owner(const ErrorReply& reply) {
+  const bool is_abandoned = reply.error.code == ErrorCode::quorum_timeout &&
+                            reply.node_errors.size() == 1 &&
+                            reply.node_errors.front().code == ErrorCode::no_nodes_available;
+  return is_abandoned ? reply.node_errors.front().node : NodeId{};
+}
+
 NodeId abandoned_owner(const PendingOperation& pending) {
-  const ErrorReply* reply = pending.target.is_nil() ? pending.last_error.get() : nullptr;
-  const bool is_abandoned = reply != nullptr && reply->error.code == ErrorCode::quorum_timeout &&
-                            reply->node_errors.size() == 1 &&
-                            reply->node_errors.front().code == ErrorCode::no_nodes_available;
-  return is_abandoned ? reply->node_errors.front().node : NodeId{};
+  return pending.target.is_nil() && pending.last_error ? abandoned_owner(*pending.last_error)
+                                                       : NodeId{};
+}
+
+/// Records that the attempt's node has not answered.
+void leave_target(PendingOperation& pending, ErrorCode code) {
+  const NodeId target = std::exchange(pending.target, NodeId{});
+  pending.failed_targets.push_back(target);
+  pending.node_errors.push_back({target, code});
+  if (pending.asks_clock) --pending.attempts;
+}
+
+/// The value that has failed the condition may already contain an earlier attempt, so the caller
+/// must not compute the write again. Returns whether it becomes a sibling of that value instead.
+bool drop_condition(PendingOperation& pending, const ErrorReply& error) {
+  auto* write = std::get_if<WriteOperation>(&pending.what);
+  if (!pending.maybe_applied || write == nullptr || !write->is_condition_optional ||
+      error.error.code != ErrorCode::condition_failed) {
+    return false;
+  }
+  // A sibling would undo a delete.
+  const auto found = decode_object(error.object);
+  if (!found || found->live_count() == 0) return false;
+  write->precondition = Precondition::none;
+  write->is_condition_optional = false;
+  return true;
 }
 
 }  // namespace
 
-RetryPolicy::Verdict RetryPolicy::after_error(PendingOperation& pending, ErrorReply error) const {
+RetryPolicy::Verdict RetryPolicy::after_error(Instant now, PendingOperation& pending,
+                                              ErrorReply error) const {
   const NodeId target = std::exchange(pending.target, NodeId{});
   const ErrorCode code = error.error.code;
   pending.waits_for_layout = code == ErrorCode::stale_layout;
@@ -48,6 +79,16 @@ RetryPolicy::Verdict RetryPolicy::after_error(PendingOperation& pending, ErrorRe
     pending.last_error = std::make_unique<ErrorReply>(std::move(error));
     return strong_pause(pending, {target, code});
   }
+  if (drop_condition(pending, error)) return Duration{};
+  // Only a coordinator names the quorum that it required.
+  if (const NodeId owner = abandoned_owner(error);
+      error.in_doubt && error.required == 0 && !owner.is_nil() && pending.changes_data()) {
+    if (const auto pause = move_write(now, pending)) {
+      pending.failed_targets.push_back(owner);
+      pending.last_error = std::make_unique<ErrorReply>(std::move(error));
+      return *pause;
+    }
+  }
   if (pending.ask_all &&
       (code == ErrorCode::quorum_unavailable || code == ErrorCode::quorum_timeout)) {
     return behind_its_flow();
@@ -59,7 +100,7 @@ RetryPolicy::Verdict RetryPolicy::after_error(PendingOperation& pending, ErrorRe
   const bool may_repeat =
       !error.in_doubt && !error.is_decided && is_temporary && code != ErrorCode::timeout;
   // The budget is against overload, and this refusal has cost the node nothing.
-  const bool seeks_proposer = pending.is_strong && AvoidedOwners::is_reason(code) &&
+  const bool seeks_proposer = pending.is_strong && RecentRefusals::is_reason(code) &&
                               pending.attempts < options_.attempts_max;
   if (may_repeat && (pending.waits_for_layout || seeks_proposer || may_try_again(pending))) {
     sometimes(Sometimes::client_retried_refusal);
@@ -77,24 +118,26 @@ RetryPolicy::Verdict RetryPolicy::after_error(PendingOperation& pending, ErrorRe
   return error;
 }
 
-RetryPolicy::Verdict RetryPolicy::after_lost_connection(PendingOperation& pending) const {
+RetryPolicy::Verdict RetryPolicy::after_lost_connection(Instant now,
+                                                        PendingOperation& pending) const {
   if (pending.is_strong) {
     return strong_pause(pending, {pending.target, ErrorCode::no_nodes_available});
   }
-  const NodeId target = std::exchange(pending.target, NodeId{});
-  pending.failed_targets.push_back(target);
-  pending.node_errors.push_back({target, ErrorCode::no_nodes_available});
+  leave_target(pending, ErrorCode::no_nodes_available);
+  if (pending.asks_clock) return Duration{};
   const auto* write = std::get_if<WriteOperation>(&pending.what);
   sometimes(Sometimes::connection_lost_under_read, write == nullptr);
   sometimes(Sometimes::connection_lost_under_write, write != nullptr);
   if (write != nullptr) pending.maybe_applied = true;
-  // A condition that the first try may itself have changed must not be asked again.
+  // A condition that the first try may itself have changed is not asked again at once.
   const bool is_conditional = write != nullptr && (write->precondition == Precondition::if_absent ||
                                                    write->precondition == Precondition::if_context);
-  sometimes(Sometimes::conditional_not_retried, is_conditional);
   // A second coordinator would count an increment again, or reorder the key's operations.
   const bool is_typed = pending.is_typed_write(view_) && !canary(Canary::increment_is_retried);
+  const std::optional<Duration> pause = write != nullptr ? move_write(now, pending) : std::nullopt;
   if (!is_conditional && !is_typed && may_try_again(pending)) return Duration{};
+  if (pause) return *pause;
+  sometimes(Sometimes::conditional_not_retried, is_conditional);
   ErrorReply error =
       refused(write != nullptr ? ErrorCode::quorum_timeout : ErrorCode::no_nodes_available,
               "the connection was lost before the reply");
@@ -103,8 +146,38 @@ RetryPolicy::Verdict RetryPolicy::after_lost_connection(PendingOperation& pendin
   return error;
 }
 
-Duration RetryPolicy::after_silence(PendingOperation& pending) const {
-  return strong_pause(pending, {pending.target, ErrorCode::timeout});
+RetryPolicy::Verdict RetryPolicy::after_silence(Instant now, PendingOperation& pending) const {
+  if (pending.is_strong) return strong_pause(pending, {pending.target, ErrorCode::timeout});
+  leave_target(pending, ErrorCode::timeout);
+  sometimes(Sometimes::slow_read_tried_elsewhere, pending.is_read());
+  if (pending.is_read() || pending.asks_clock) return Duration{};
+  if (move_write(now, pending)) {
+    sometimes(Sometimes::write_moved);
+    return Duration{};
+  }
+  ErrorReply error = refused(
+      ErrorCode::timeout,
+      "the coordinator has stalled, and the write is not safe to repeat; it may have been applied");
+  error.in_doubt = true;
+  error.node_errors = pending.node_errors;
+  return error;
+}
+
+std::optional<Duration> RetryPolicy::move_write(Instant now, PendingOperation& pending) const {
+  if (!pending.may_move || pending.attempt_deadline >= pending.deadline ||
+      !pending.is_repeatable() || !may_try_again(pending)) {
+    return std::nullopt;
+  }
+  pending.maybe_applied = true;
+  auto& write = std::get<WriteOperation>(pending.what);
+  const bool has_siblings =
+      traits_of(view_.layout().properties_of(write.bucket).kind).writes_by_context;
+  if (pending.stored_dot.counter != 0 && has_siblings) {
+    sometimes(Sometimes::moved_write_superseded);
+    write.context.add_isolated(pending.stored_dot);
+    write.context_scope = pending.scope;
+  }
+  return std::max(pending.attempt_deadline - now, Duration{});
 }
 
 RetryPolicy::Verdict RetryPolicy::after_stale_read(PendingOperation& pending) const {

@@ -1,9 +1,10 @@
 // Decides whether a client operation is tried again after an attempt has failed, and when.
 //
-// An ordinary write is repeated only if no attempt can have been applied, or if its write ID makes
-// the repetition harmless. A strong write has a ticket, so it is repeated until its deadline.
+// An ordinary write is repeated only if no attempt can have been applied, or if it is idempotent.
+// A strong write has a ticket, so it is repeated until its deadline.
 #pragma once
 
+#include <optional>
 #include <variant>
 
 #include "dynakv/protocol/client/pending_operation.h"
@@ -27,14 +28,16 @@ class RetryPolicy {
   }
 
   // Each of these records the failure of the present attempt in `pending`.
-  Verdict after_error(PendingOperation& pending, ErrorReply error) const;
-  Verdict after_lost_connection(PendingOperation& pending) const;
-  /// REQUIRES: the operation is strong.
-  Duration after_silence(PendingOperation& pending) const;
+  Verdict after_error(Instant now, PendingOperation& pending, ErrorReply error) const;
+  Verdict after_lost_connection(Instant now, PendingOperation& pending) const;
+  /// The client has given up on the attempt (OverdueAttempts).
+  Verdict after_silence(Instant now, PendingOperation& pending) const;
   /// The reply to a read is older than what its session has seen.
   Verdict after_stale_read(PendingOperation& pending) const;
 
  private:
+  /// The pause before a write is sent again that may have been applied; nothing if it must not be.
+  std::optional<Duration> move_write(Instant now, PendingOperation& pending) const;
   Duration strong_pause(PendingOperation& pending, const NodeError& failure) const;
 
   const ClientOptions& options_;

@@ -37,7 +37,7 @@ namespace dynakv {
   X(error_counts_as_answer,     "B34: an owner's error counts as not found")                      \
   X(failure_called_definite,    "B35: a failed write says not applied although it was stored")    \
   X(session_goes_back,          "I12: a read behind its flow is not noticed")                     \
-  X(fallback_not_found_counts,  "B34: a fallback without the key counts towards R")               \
+  X(fallback_not_found_counts,  "B34: fallbacks without the key meet R by themselves")            \
   X(blocking_repair_skipped,    "I11: a blocking read repair does not wait for its owners")       \
   X(hint_actor_outlives_loss,   "DESIGN 4: a hint record's actor goes on after a lost past")      \
   X(hint_actor_outlives_record, "DESIGN 4: a new hint record takes the actor of an old one up")   \
@@ -60,6 +60,7 @@ namespace dynakv {
   X(old_backup_is_used,         "B15: a backup from before a round brings back what was reaped")  \
   X(reaped_keys_do_not_move,    "I12: a new owner does not learn which tombstones were reaped")   \
   X(late_write_is_applied,      "I28: a write acts on the state that it finds after its end")     \
+  X(write_moves_before_deadline, "I28: a write moves while its first attempt can be applied")     \
   X(session_forgets_removals,   "I12: a session accepts a value that it knows to be removed")     \
   X(other_kind_is_refused,      "I7: an object of its bucket's former kind is an error")          \
   X(range_passes_short_page,    "I10: a range read goes past the end of an owner's short page")   \

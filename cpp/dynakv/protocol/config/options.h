@@ -413,8 +413,8 @@ struct ClientOptions {
   int attempts_max = 4;
   /// Pause before a try on a node that just failed, doubled each time.
   Duration retry_pause = milliseconds(20);
-  /// When a node that was asked is silent for this long, it is asked only if no other is left. A
-  /// read that waits this long for any node is tried at another.
+  /// A node that answers nothing for this long is unresponsive. A read that waits this long is
+  /// tried at another node, and it is the shortest deadline of an attempt of a write.
   Duration silent_after = milliseconds(500);
   /// Further tries as a share of all operations, and how many more may come at once.
   int retry_percent = 10;

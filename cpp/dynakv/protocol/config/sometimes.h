@@ -117,6 +117,12 @@ namespace dynakv {
   X(write_passed_on_early,        "a restarted node passed a write on before its past was proven")\
   X(not_ready_refused,            "a restarted node refused a write before its past was proven")  \
   X(overload_refused,             "a node refused a request for the number in flight")            \
+  X(node_was_slow,                "probes found a node far slower than others")                   \
+  X(node_had_slow_disk,           "a node reported that its disk was slow")                       \
+  X(sick_node_recovered,          "a sick node passed its probes")                                \
+  X(read_met_with_one_owner,      "a sloppy read met R with fallbacks that had nothing")          \
+  X(write_moved,                  "a write left a stalled coordinator")                           \
+  X(moved_write_superseded,       "such a write superseded the dot of its earlier attempt")       \
   /* client sessions */                                                                           \
   X(client_found_nobody,          "an operation had to wait for any connection")                  \
   X(read_was_overtaken,           "a flow saw more while its read was under way")                 \

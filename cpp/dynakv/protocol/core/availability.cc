@@ -9,14 +9,16 @@
 
 namespace dynakv {
 
-Availability::Availability(const ClusterView& view, const NodeId& self) : view_(view), self_(self) {
+Availability::Availability(const ClusterView& view, const NodeId& self, bool is_disk_hung)
+    : view_(view), self_(self) {
+  if (is_disk_hung) return;
   for (const Member& member : view.layout().members) {
     if (member.id == self || view.is_usable(member.id)) ++reachable_count_;
   }
 }
 
 bool Availability::serves(BytesView bucket, bool is_local) const {
-  if (reaches_all()) return true;
+  if (reaches_all() || reachable_count_ == 0) return reaches_all();
   const BucketProperties& properties = view_.layout().properties_of(bucket);
   const int n = properties.n;
   if (properties.is_single_partition) {

@@ -7,8 +7,9 @@ namespace dynakv {
 
 class Availability {
  public:
+  /// A node whose disk hangs counts as reaching no member, not even itself.
   /// The view must not change while this object is used. REQUIRES: it has a layout.
-  Availability(const ClusterView& view, const NodeId& self);
+  Availability(const ClusterView& view, const NodeId& self, bool is_disk_hung = false);
 
   /// Whether reads or writes of some of its keys can reach the bucket's quorum or, with
   /// `is_local`, a majority in one datacenter.

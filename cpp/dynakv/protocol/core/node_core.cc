@@ -250,9 +250,30 @@ ReadPrefetcher& NodeCore::prefetcher() { return parts_->prefetcher; }
 void NodeCore::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
   Parts& p = *parts_;
   if (p.identity.failure()) return;
-  p.gossip.note_heard(now, from);
+  p.health.is_active() ? p.note_sender(now, from, message.body) : p.gossip.note_heard(now, from);
   if (!p.clock.is_steady(now) && p.waits_for_time(now, from, message, out)) return;
   p.route(now, from, std::move(message), out);
+}
+
+void NodeCore::Parts::note_sender(Now now, const NodeId& from, const Body& body) {
+  // Its requests do not show that a node receives anything.
+  const bool is_reply =
+      by_request[body.index()] == nullptr && !holds_alternative<StatusRequest>(body);
+  if (is_reply) health.note_reply(now.steady, from);
+  // A node whose disk hangs still sends probes and forwards requests, but must become a suspect.
+  const bool is_hung =
+      health.is_stalled(from) && health.sick().at(from).symptom == Symptom::hung_disk;
+  if (!is_hung) gossip.note_heard(now, from);
+}
+
+void NodeCore::Parts::check_health(Now now, TimerId timer, Outbox& out) {
+  bool has_requests = false;
+  for (const Machine* machine : with_requests) {
+    has_requests |= machine->report_waits(now.steady, health);
+  }
+  monitor.handle_timer(now, timer, out);
+  if (has_requests) monitor.watch(now, out);
+  forwarder.give_up_stalled(now.steady, out);
 }
 
 bool NodeCore::Parts::waits_for_time(Now& now, const NodeId& from, Message& message, Outbox& out) {
@@ -306,6 +327,10 @@ void NodeCore::Parts::handle_range(Now now, const Origin& from, ItemRangeRequest
 
 void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusRequest& request,
                                     Outbox& out) {
+  if (request.is_probe) {
+    out.answer(from, monitor.answer(now, request.probe, in_flight().requests, out));
+    return out.allow_early();
+  }
   StatusReply reply = status(now);
   if (request.wants_report) {
     reply.has_report = view.has_layout();
@@ -368,7 +393,7 @@ void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Ou
   if (may_tell_of_this_node) follow_own_state(from);
   const bool serves_requests = machine == &replica || machine == &writes || machine == &gets ||
                                machine == &multi_gets || machine == &acceptor ||
-                               machine == &proposer || machine == &watches;
+                               machine == &proposer || machine == &watches || machine == &monitor;
   serves_requests ? follow_request(now, out) : follow(now, out);
 }
 
@@ -377,7 +402,8 @@ void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet req
                 [&](const SingleGet& get) { return admission.is_repeated(from, get.id); });
   InFlight so_far = in_flight();
   so_far.at = now.steady;
-  if (admission.admit(request, so_far)) {
+  // A node whose disk is sick forwards them, one by one.
+  if (!view.is_sick(identity.id()) && admission.admit(request, so_far)) {
     return admission.note_admitted(multi_gets.take_on(now, from, std::move(request), out));
   }
   for (SingleGet& get : request.gets) {
@@ -388,8 +414,10 @@ void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet req
 void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& message, Outbox& out) {
   const auto* write = get_if<WriteRequest>(&message.body);
   if (write != nullptr && is_expired(*write, now)) {
-    return out.answer({from, message.id}, ClockReading::of(now));
+    out.answer({from, message.id}, ClockReading::of(now));
+    return out.allow_early();
   }
+  monitor.watch(now, out);
   InFlight so_far = in_flight();
   so_far.at = now.steady;
   auto admitted = admission.admit(from, message, so_far, out);
@@ -404,10 +432,10 @@ void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& mess
 
 void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {
   now = parts_->clock.read(now, out);
+  if (timer.kind == TimerKind::health_check) return parts_->check_health(now, timer, out);
   const auto machine = parts_->by_timer.find(timer.kind);
   DYNAKV_CHECK(machine != parts_->by_timer.end());
   machine->second->handle_timer(now, timer, out);
-  if (machine->second == &parts_->gossip) parts_->forwarder.fail_strong_at_suspects(out);
   parts_->follow(now, out);
 }
 
@@ -416,6 +444,7 @@ void NodeCore::end_input(Now now, Outbox& out) {
   if (parts_->clock.has_released()) parts_->release_waiting(now, out);
   if (parts_->view.has_strong_buckets()) parts_->flush_strong(now, out);
   parts_->watches.flush(out);
+  parts_->monitor.end_input(now, out);
 }
 
 void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
@@ -423,6 +452,7 @@ void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
   if (!clock.awaits_first_time()) proposer.flush(now, out);
   for (auto& [origin, request, to] : proposer.take_delegated()) {
     forwarder.forward(now, origin, std::move(request), to, true, out);
+    monitor.watch(now, out);
   }
   acceptor.flush(now, out);
   partition_copier.flush(now, out);
@@ -462,6 +492,9 @@ std::vector<PeerStatus> NodeCore::Parts::peer_statuses(Now now) const {
   std::vector<PeerStatus> statuses = gossip.statuses(now.steady);
   for (PeerStatus& status : statuses) {
     const auto ago = anti_entropy.equal_ago(now, status.node);
+    if (status.connected && health.is_sick(status.node)) {
+      status.symptom = health.sick().at(status.node).symptom;
+    }
     status.was_equal = ago.has_value();
     status.equal_ago = ago.value_or(Duration{});
   }
@@ -476,6 +509,12 @@ std::map<NodeId, PeerState> NodeCore::states_of_doubted(Now now,
 const Membership& NodeCore::membership() const { return parts_->membership; }
 
 bool NodeCore::is_suspect(const NodeId& node) const { return parts_->view.is_suspect(node); }
+
+std::map<NodeId, Symptom> NodeCore::symptoms(Now now) const {
+  return parts_->monitor.symptoms(now.steady);
+}
+
+SyncTimes& NodeCore::sync_times() { return parts_->syncs; }
 
 Status NodeCore::check_hello(const Hello& hello) const { return parts_->greeter().check(hello); }
 
@@ -542,7 +581,9 @@ std::optional<TimerId> NodeCore::early_timer() const { return parts_->proposer.s
 
 bool NodeCore::has_caught_up() const { return parts_->lag_check.has_caught_up(); }
 
-Availability NodeCore::availability() const { return {parts_->view, id()}; }
+Availability NodeCore::availability() const {
+  return {parts_->view, id(), parts_->monitor.is_disk_hung()};
+}
 
 std::vector<DatabaseReplica> NodeCore::database_replicas() const {
   return strong::database_replicas(parts_->consensus, parts_->store, parts_->partition_copier,
@@ -613,6 +654,7 @@ StatusReply NodeCore::Parts::status(Now now) const {
   reply.layout = view.version();
   reply.incarnation = identity.incarnation();
   reply.ready = view.has_layout() && identity.may_make_events() && lag_check.has_caught_up();
+  reply.symptom = monitor.own_symptom(now.steady);
   reply.peers = peer_statuses(now);
   reply.incomplete_slots = bits_of(recovery.unreadable_slots());
   for (const auto& [name, value] : counters()) reply.counters.emplace_back(name, value);

@@ -27,6 +27,7 @@
 #include "dynakv/protocol/core/read_prefetcher.h"
 #include "dynakv/protocol/identity/start_evidence.h"
 #include "dynakv/protocol/machine/outbox.h"
+#include "dynakv/protocol/machine/sync_times.h"
 #include "dynakv/protocol/messages/envelope.h"
 #include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/messages/node_activity.h"
@@ -97,6 +98,11 @@ class NodeCore {
   const Membership& membership() const;
   /// Nothing was heard of the node for too long, so requests go elsewhere.
   bool is_suspect(const NodeId& node) const;
+
+  /// The nodes that requests avoid, and this node if it finds itself sick.
+  std::map<NodeId, Symptom> symptoms(Now now) const;
+  /// The driver records its syncs here.
+  SyncTimes& sync_times();
 
   /// The first message on a connection. Nodes that are no members are welcome: they own nothing. An
   /// error is sent to the other side as a Refusal before the connection is closed. Errors:

@@ -21,6 +21,7 @@
 #include "dynakv/protocol/membership/cluster_formation.h"
 #include "dynakv/protocol/membership/contacts.h"
 #include "dynakv/protocol/membership/gossip.h"
+#include "dynakv/protocol/membership/health_monitor.h"
 #include "dynakv/protocol/membership/layout_election.h"
 #include "dynakv/protocol/membership/layout_keeper.h"
 #include "dynakv/protocol/membership/member_relay.h"
@@ -78,6 +79,9 @@ struct NodeCore::Parts {
   /// Gives any message to the machine that it concerns.
   [[gnu::always_inline]] inline void route(const Now& now, const NodeId& from, Message&& message,
                                            Outbox& out);
+  /// What any message says of its sender, while some node is doubted or sick.
+  [[gnu::cold]] void note_sender(Now now, const NodeId& from, const Body& body);
+  void check_health(Now now, TimerId timer, Outbox& out);
   /// Corrects `now`. Returns whether the message waits for a poll of the members' clocks; it has
   /// then been taken.
   [[gnu::cold]] bool waits_for_time(Now& now, const NodeId& from, Message& message, Outbox& out);
@@ -160,7 +164,8 @@ struct NodeCore::Parts {
   strong::Promises promises{store};
   strong::AppliedTable applied{store};
   strong::Chores chores;
-  AvoidedOwners avoided;
+  NodeHealth health{view, options.protocol.coordinators.hint_timeout};
+  SyncTimes syncs;
 
   // Every machine, one line each, in the order in which they hear what concerns all: first what
   // this node is, then who is there, then what is done with that.
@@ -197,11 +202,13 @@ struct NodeCore::Parts {
           .leftovers = leftovers,
       },
       random.stream("gossip"));
+  HealthMonitor& monitor =
+      add<HealthMonitor>(HealthMonitor::Dependencies{identity, view, health, store, syncs});
   ClockKeeper& clock = add<ClockKeeper>(identity, view, store);
   PastCheck& past =
       add<PastCheck>(identity, EventSources{actors, hints}, view, options.protocol.past_check);
   Rejoin& rejoin = add<Rejoin>(options, identity, view, formation);
-  Admission& admission = add<Admission>(identity, view, store, avoided, options.protocol.admission);
+  Admission& admission = add<Admission>(identity, view, store, health, options.protocol.admission);
   GetCoordinator& gets = add<GetCoordinator>(GetCoordinator::Needs{
       .identity = identity,
       .peers = view,
@@ -222,6 +229,7 @@ struct NodeCore::Parts {
   WriteCoordinator& writes = add<WriteCoordinator>(WriteCoordinator::Needs{
       .identity = identity,
       .peers = view,
+      .health = health,
       .objects = objects,
       .actors = actors,
       .hints = hints,
@@ -229,7 +237,7 @@ struct NodeCore::Parts {
       .options = options.protocol.coordinators,
       .operations = operations,
   });
-  Forwarder& forwarder = add<Forwarder>(identity, view, avoided);
+  Forwarder& forwarder = add<Forwarder>(identity, view, health);
   MemberRelay& relay = add<MemberRelay>(identity, view, membership);
   ScanCoordinator& scans = add<ScanCoordinator>(ScanCoordinator::Needs{
       .identity = identity,
@@ -260,7 +268,7 @@ struct NodeCore::Parts {
   strong::LagCheck& lag_check = add<strong::LagCheck>(consensus, partition_copier);
   strong::SlotCopier& slot_copier = add<strong::SlotCopier>(consensus, trees);
   strong::Proposer& proposer = add<strong::Proposer>(
-      strong::Proposer::Dependencies{consensus, partition_copier, chores, operations, avoided},
+      strong::Proposer::Dependencies{consensus, partition_copier, chores, operations, health},
       random.stream("proposer"));
   HintedHandoff& handoff = add<HintedHandoff>(HintedHandoff::Needs{
       .identity = identity,

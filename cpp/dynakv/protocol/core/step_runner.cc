@@ -88,6 +88,7 @@ Status StepRunner::end_step(Now now) {
   if (!is_held && (must_sync || (has_batch && needs_sync)) &&
       std::exchange(has_uncounted_batch_, false)) {
     ++written_;
+    if (effects_wait_for_sync_ && !sync_is_held_) core_.sync_times().begin(now.steady);
   }
   if (is_held) wait_for_room(now);
   // The batch that waits for room becomes one with those of the next steps.
@@ -123,13 +124,21 @@ bool StepRunner::may_send_early() const {
 void StepRunner::release_early(std::vector<Effect>& effects) {
   const auto is_early = [this](const Effect& effect) {
     const auto* send = std::get_if<Send>(&effect);
-    if (send == nullptr) return false;
+    if (send == nullptr) {
+      const auto* set = std::get_if<SetTimer>(&effect);
+      return set != nullptr && set->timer.kind == TimerKind::health_check;
+    }
     return send->needed_step <= durable_progress_.step ||
            (canary(Canary::own_copy_counts_unsynced) &&
             holds_alternative<WriteReply>(send->message.body));
   };
   for (Effect& effect : effects) {
     if (!is_early(effect)) continue;
+    if (const auto* set = std::get_if<SetTimer>(&effect)) {
+      timers_.set(set->timer, set->at);
+      early_.emplace_back(*set);
+      continue;
+    }
     sometimes(Sometimes::write_was_sent_early);
     Body& body = std::get<Send>(early_.emplace_back(std::move(effect))).message.body;
     // A peer that knew of this step would take its loss in a power failure for a rollback.
@@ -152,9 +161,13 @@ bool StepRunner::begin_sync() {
   return true;
 }
 
-Status StepRunner::end_sync(Now now, const Status& result) {
+Status StepRunner::end_sync(Now now, const Status& result, Duration took) {
   DYNAKV_CHECK(syncing_.has_value());
   const std::uint64_t covered = *std::exchange(syncing_, std::nullopt);
+  if (effects_wait_for_sync_) {
+    core_.sync_times().end(now.steady, took);
+    if (result && covered < written_) core_.sync_times().begin(now.steady);
+  }
   if (result) {
     synced_ = covered;
     return {};

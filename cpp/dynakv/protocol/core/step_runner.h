@@ -15,7 +15,7 @@
 //
 // Invariant 1 has two exceptions. Nothing waits for a batch that can be made again
 // (NodeCore::end_step()). And a message that depends on no unsynced step leaves *early*, once
-// its step's batch is written (docs/internals/requests.md).
+// its step's batch is written (docs/internals/requests.md). So does the timer of the health check.
 //
 // Messages reach the core through a ReadScheduler, which holds back those that would block on the
 // disk.
@@ -96,8 +96,9 @@ class StepRunner final : public Greeter {
   /// True when a sync should begin now; it must cover all that is written. REQUIRES: the driver
   /// then syncs the store and calls end_sync().
   bool begin_sync();
-  /// Errors: `result`, unless the disk was full: then the sync is tried again.
-  Status end_sync(Now now, const Status& result);
+  /// Errors: `result`, unless the disk was full: then the sync is tried again. `took` is the time
+  /// in the store, without any wait for the driver's loop.
+  Status end_sync(Now now, const Status& result, Duration took = {});
 
   /// The earliest step that may be released: its timers are set, its other effects are the
   /// driver's to perform, in order, and then its waiters are to be told. Early messages come as a

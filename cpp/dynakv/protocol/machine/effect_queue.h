@@ -41,6 +41,12 @@ struct WaitingStep {
 class EffectQueue {
  public:
   void push(WaitingStep step) {
+    // While a disk hangs, steps that have sent everything early must not accumulate.
+    if (!steps_.empty() && steps_.back().effects.empty() && steps_.back().waiters.empty() &&
+        steps_.back().batch == step.batch) {
+      bytes_ -= steps_.back().bytes;
+      steps_.pop_back();
+    }
     effect_count_ += step.effects.size();
     bytes_ += step.bytes;
     steps_.push_back(std::move(step));

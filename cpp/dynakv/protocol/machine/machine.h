@@ -61,6 +61,7 @@ struct MachineLoad {
 };
 
 class ClusterView;
+class NodeHealth;
 
 /// The node has come to another layout.
 struct LayoutNews {
@@ -110,6 +111,8 @@ class Machine {
   virtual MachineLoad in_flight() const { return {}; }
   /// Adds the keys of which the machine may still send or store an object that it read before.
   virtual void add_keys_in_flight(KeySet&) const {}
+  /// Reports the nodes for which its oldest requests wait. Returns whether any request is pending.
+  virtual bool report_waits(Instant, NodeHealth&) const { return false; }
   /// Nothing is under way that a process about to end should wait for.
   virtual bool is_settled() const { return in_flight().requests == 0; }
   /// Adds what the machine counted, each under its own name.

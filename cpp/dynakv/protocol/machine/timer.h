@@ -58,8 +58,8 @@ enum class TimerKind : std::uint8_t {
   acceptor = 25,
   /// When peers are asked again for the stamps of their large partitions.
   lag_check = 26,
-  /// When the owners at which strong requests wait are probed.
-  owner_probe = 27,
+  /// When the nodes at which requests wait are probed.
+  health_check = 27,
   /// When members are asked again for their clocks, or the poll ends.
   clock_poll = 28,
   /// When a client's watcher reads its key again without a notice.

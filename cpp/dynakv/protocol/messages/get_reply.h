@@ -14,7 +14,7 @@ struct GetReply {
   Bytes object;
   /// The owners whose answers are in the object.
   ShortList<NodeId> answered;
-  /// Fallbacks whose hints are in the object; they counted towards R only in sloppy mode.
+  /// Fallbacks that counted towards a sloppy R. Their hints, if any, are in the object.
   std::vector<NodeId> fallbacks;
   /// True when every owner answered, so that nothing that exists can be missing.
   bool all_answered = false;

@@ -19,6 +19,8 @@ struct GetRequest {
   bool context_only = false;
   /// Unless empty, the coordinator may reply with the result of this operation (OperationRunner).
   Bytes operation;
+  /// If other owners are down or time out, fallbacks without the key count towards a sloppy R.
+  bool accepts_one_owner = false;
 };
 
 /// One of many gets. Its id is the one that it would have alone, and it may be answered alone.

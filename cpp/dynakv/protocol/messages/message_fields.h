@@ -66,6 +66,7 @@ void serialize(Archive& ar, PeerStatus& v) {
      v.state, v.incarnation, v.in_layout, bounded(v.zone, kNameBytesMax), v.capacity_percent,
      v.recovering, v.was_equal, v.equal_ago, v.silent_for);
   if (has_version(ar, 11)) ar(v.disk_full, v.disk.total_bytes, v.disk.free_bytes);
+  if (has_version(ar, kHealthSince)) ar(v.symptom);
 }
 template <class Archive>
 void serialize(Archive& ar, WireCounter& v) {
@@ -109,12 +110,14 @@ void serialize(Archive& ar, RequestHead& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.layout, v.time_left,
      v.forwarded, v.mode, v.explain);
   if (v.forwarded && has_version(ar, kStrongBucketsSince)) ar(v.is_delegated);
+  if (has_version(ar, kHealthSince)) ar(v.may_move);
 }
 template <class Archive>
 void serialize(Archive& ar, GetRequest& v) {
   ar(v.head, v.r, v.read_repair);
   if (has_version(ar, 6)) ar(v.context_only);
   if (has_version(ar, 9)) ar(bounded(v.operation, kReadOperationBytesMax));
+  if (has_version(ar, kHealthSince)) ar(v.accepts_one_owner);
 }
 template <class Archive>
 void serialize(Archive& ar, GetReply& v) {
@@ -165,6 +168,9 @@ void serialize(Archive& ar, WriteRequest& v) {
   if (v.kind == WriteKind::execute && has_version(ar, 9)) ar(v.dependence);
   if (has_version(ar, kStrongBucketsSince)) ar(v.is_strong, v.runs_scripts);
   if (v.has_deadline && !v.is_strong && has_version(ar, 11)) ar(v.r);
+  if (v.precondition != Precondition::none && has_version(ar, kHealthSince)) {
+    ar(v.accepts_one_owner);
+  }
   if (!v.is_strong || !has_version(ar, kStrongBucketsSince)) return;
   strong::Ticket& ticket = v.ticket;
   ar(v.is_read_only, ticket.client, ticket.sequence, ticket.finished_below, ticket.lifetime_ms,
@@ -499,6 +505,21 @@ void serialize(Archive& ar, StatusRequest& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax));
   if (has_version(ar, 6)) ar(v.wants_report, v.skipped);
   if (has_version(ar, 11)) ar(v.reclaims_space, v.wants_activity);
+  if (!has_version(ar, kHealthSince)) return;
+  ar(v.is_probe);
+  HealthProbe& probe = v.probe;
+  if (v.is_probe) ar(probe.sent_at, probe.suspect, bounded(probe.padding, kProbePaddingBytes));
+}
+template <class Archive>
+void serialize(Archive& ar, HealthReport& v) {
+  ar(v.sent_at, bounded(v.padding, kProbePaddingBytes), v.clock, v.symptom, v.sync_time,
+     v.request_count, v.unresponsive);
+}
+template <class Archive>
+void serialize(Archive&, TransferNotice&) {}
+template <class Archive>
+void serialize(Archive& ar, WriteNotice& v) {
+  ar(v.request, v.dot);
 }
 template <class Archive>
 void serialize(Archive& ar, BackupRequest& v) {
@@ -536,6 +557,7 @@ void serialize(Archive& ar, StatusReply& v) {
   if (has_version(ar, 6)) ar(v.has_report);
   if (has_version(ar, 6) && v.has_report) ar(v.report);
   if (has_version(ar, 11)) ar(v.has_activity, v.activity.databases, v.activity.hot_keys);
+  if (has_version(ar, kHealthSince)) ar(v.symptom);
 }
 template <class Archive>
 void serialize(Archive& ar, MemberState& v) {

@@ -110,6 +110,9 @@ enum class TooLarge : std::uint8_t {
   X(PeerAnswer,      93, nodes,             fits)                             \
   X(WatchRequest,    94, clients_and_nodes, fails_request)                    \
   X(WatchNotice,     95, nodes,             fits)                             \
+  X(HealthReport,    96, nodes,             fits)                             \
+  X(TransferNotice,  97, clients_and_nodes, fits)                             \
+  X(WriteNotice,     98, nodes,             fits)                             \
   X(GossipDigest,    64, nodes,             fits)                             \
   X(GossipDelta,     65, nodes,             fits)
 // clang-format on

@@ -15,6 +15,7 @@
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/messages/gossip_messages.h"
 #include "dynakv/protocol/messages/handover_messages.h"
+#include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/messages/inspection_messages.h"
 #include "dynakv/protocol/messages/item_range_messages.h"

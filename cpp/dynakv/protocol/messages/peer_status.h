@@ -7,6 +7,7 @@
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
 #include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/messages/symptom.h"
 
 namespace dynakv {
 
@@ -38,6 +39,8 @@ struct PeerStatus {
   bool disk_full = false;
   /// Of a node that is not a member, when it connected. Clients cannot ask such a node.
   DiskSize disk;
+  /// Why this node's requests avoid it, if it is connected.
+  Symptom symptom = Symptom::none;
 };
 
 }  // namespace dynakv

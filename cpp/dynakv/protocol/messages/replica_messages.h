@@ -64,7 +64,7 @@ struct HintPut {
 };
 
 /// Coordinator to a fallback: what do you hold for these owners? Answered with a ReplicaGetReply;
-/// an empty one is no answer that counts (B34).
+/// an empty one never shows that the key is absent (B34).
 struct HintGet {
   Envelope envelope;
   std::vector<NodeId> owners;

@@ -20,6 +20,8 @@ struct RequestHead {
   bool explain = false;
   /// The first owner of a strong partition cannot propose yet, and has forwarded it a last time.
   bool is_delegated = false;
+  /// The client has attempts left, so the request need not wait for a stalled node.
+  bool may_move = false;
 };
 
 }  // namespace dynakv

@@ -39,6 +39,7 @@ enum class Waiter : std::uint8_t {
   slot_copier = 23,
   member_relay = 24,
   lag_check = 26,
+  health_monitor = 27,
   clock_keeper = 28,
 };
 

@@ -49,6 +49,7 @@ struct RightsByMessage {
     if (request.bucket.empty() && !request.wants_report) return {};
     return {Right::read, request.bucket};
   }
+  NeededRight operator()(const TransferNotice&) const { return {}; }
   NeededRight operator()(const RangeRequest&) const { return {Right::read, {}}; }
   template <typename Other>
   NeededRight operator()(const Other&) const {

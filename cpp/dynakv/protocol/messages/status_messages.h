@@ -7,6 +7,7 @@
 
 #include "dynakv/base/types.h"
 #include "dynakv/protocol/messages/bucket_report.h"
+#include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/protocol/messages/node_activity.h"
 #include "dynakv/protocol/messages/node_settings.h"
 #include "dynakv/protocol/messages/peer_status.h"
@@ -25,6 +26,9 @@ struct StatusRequest {
   bool reclaims_space = false;
   /// Asks for a NodeActivity instead, of the buckets that the client may read.
   bool wants_activity = false;
+  /// Asks for a HealthReport instead.
+  bool is_probe = false;
+  HealthProbe probe;
 };
 
 enum class CopyState : std::uint8_t {
@@ -65,6 +69,8 @@ struct StatusReply {
   BucketReport report;
   bool has_activity = false;
   NodeActivity activity;
+  /// By its own diagnosis.
+  Symptom symptom = Symptom::none;
   /// Not on the wire: the client's driver adds them from the node's Hello.
   NodeSettings settings;
 };

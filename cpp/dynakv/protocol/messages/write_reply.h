@@ -20,7 +20,7 @@ struct WriteReply {
   ShortList<NodeId> acked;
   /// The nodes that hold it durably as a hint, and for which owner.
   std::vector<StandIn> hinted;
-  /// W was met by owners alone.
+  /// W was met by owners alone, and so was R if the write read first.
   bool is_strict = false;
   /// The coordinator had values that the request had not seen. They stay beside this one.
   bool has_siblings = false;

@@ -29,7 +29,8 @@ struct WriteRequest {
   Duration ttl;
   /// See Payload::write_id.
   std::uint64_t write_id = 0;
-  /// By the receiver's clocks (PeerClocks). Set where the effect depends on when the write runs.
+  /// By the receiver's clocks (PeerClocks). Set where the effect depends on when the write runs,
+  /// and where the write may move to another node.
   bool has_deadline = false;
   ClockReading deadline;
   /// Wall-clock time at which the value expires; unless zero, it replaces `ttl` on newer nodes.
@@ -50,6 +51,8 @@ struct WriteRequest {
   bool runs_scripts = false;
   /// R of the read that precedes the write. Sent only with a deadline, which such a write has.
   QuorumSize r = QuorumSize::bucket_default();
+  /// If owners are down or time out, a sloppy write continues with what that read has found.
+  bool accepts_one_owner = false;
   /// Of the kind `program`.
   strong::KeyWait wait;
 };

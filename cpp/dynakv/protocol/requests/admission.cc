@@ -15,6 +15,7 @@
 #include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/messages/item_range_messages.h"
 #include "dynakv/protocol/requests/typed_write.h"
+#include "dynakv/protocol/requests/write_plan.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 #include "dynakv/protocol/storage/space_rule.h"
@@ -114,13 +115,30 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
     const NodeId first = first_owner_for(*write, route, view_, identity_.id());
     if (first != identity_.id()) route.forward_to = first;
   }
+  if (view_.has_sick() && !head.forwarded) avoid_own_disk(route);
   if (write != nullptr && !head.forwarded) avoid_full_coordinator(route);
-  const Result<Verdict> verdict = judge(head, route, write != nullptr);
+  const Result<Verdict> verdict = judge(head, route, write);
   if (!verdict) return fail(verdict.error());
   admitted->verdict = *verdict;
   load_.note_admitted();
   if (*verdict == Verdict::forward) ++forwarded_count_;
   return {};
+}
+
+void Admission::avoid_own_disk(Route& route) const {
+  const NodeId& self = identity_.id();
+  if (!view_.is_sick(self) || !route.forward_to.is_nil()) return;
+  const NodeId owner = view_.healthiest(route.owners);
+  if (!view_.is_sick(owner) && route.datacenter_of(owner) == route.datacenter_of(self)) {
+    route.forward_to = owner;
+  }
+}
+
+bool Admission::replaces_stalled_owners(const WriteRequest& write, const Route& route) const {
+  const NodeId& self = identity_.id();
+  return view_.has_sick() && route.is_sloppy && !route.is_holder(self) &&
+         view_.is_stalled(view_.healthiest(route.owners)) && view_.ring().may_stand_in(self) &&
+         needs_no_replica(write, route);
 }
 
 void Admission::avoid_full_coordinator(Route& route) const {
@@ -156,7 +174,7 @@ Status Admission::route_strong(Instant now, const RequestHead& head, const Write
   for (const std::uint16_t member : view_.ring().owners(route.slot(), bucket.n)) {
     const NodeId& owner = view_.ring().node(member);
     if (owner != self && !view_.is_usable(owner)) continue;
-    const bool is_avoided = avoided_.contains(now, owner, route.slot());
+    const bool is_avoided = health_.is_poor_proposer(now, owner, route.slot());
     if (!is_avoided || route.forward_to.is_nil()) route.forward_to = owner;
     if (!is_avoided) break;
   }
@@ -171,20 +189,22 @@ Status Admission::route_strong(Instant now, const RequestHead& head, const Write
   return {};
 }
 
-Result<Verdict> Admission::judge(const RequestHead& head, const Route& route, bool is_write) {
+Result<Verdict> Admission::judge(const RequestHead& head, const Route& route,
+                                 const WriteRequest* write) {
   const bool is_ours = view_.coordinates(identity_.id(), route);
   if (head.forwarded && !is_ours) {
     return fail(ErrorCode::stale_layout, "forwarded to a node that does not own the key");
   }
-  if (!is_write) {
-    get_count_ += is_ours ? 1 : 0;
-    return is_ours ? Verdict::coordinate : Verdict::forward;
+  const bool stays = is_ours && route.forward_to.is_nil();
+  if (write == nullptr) {
+    get_count_ += stays ? 1 : 0;
+    return stays ? Verdict::coordinate : Verdict::forward;
   }
   const bool is_proven = identity_.is_past_proven();
   const bool passes_on =
       !is_proven && !head.forwarded && !view_.first_usable(route.owners).is_nil();
   sometimes(Sometimes::write_passed_on_early, passes_on && is_ours);
-  if (passes_on || !is_ours || !route.forward_to.is_nil()) return Verdict::forward;
+  if (passes_on || (!stays && !replaces_stalled_owners(*write, route))) return Verdict::forward;
   if (!is_proven) {
     sometimes(Sometimes::not_ready_refused);
     return fail(ErrorCode::not_ready,

@@ -16,10 +16,10 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/requests/load_limit.h"
 #include "dynakv/protocol/requests/repeat_filter.h"
-#include "dynakv/protocol/routing/avoided_owners.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/store.h"
 
@@ -58,11 +58,11 @@ struct InFlight {
 class Admission final : public Machine {
  public:
   Admission(const Identity& identity, const ClusterView& view, const Store& store,
-            const AvoidedOwners& avoided, const AdmissionOptions& options)
+            const NodeHealth& health, const AdmissionOptions& options)
       : identity_(identity),
         view_(view),
         store_(store),
-        avoided_(avoided),
+        health_(health),
         options_(options),
         load_(options) {}
 
@@ -96,7 +96,11 @@ class Admission final : public Machine {
  private:
   /// Errors: why the request is refused; `admitted` means nothing then.
   Status decide(Message& message, const InFlight& in_flight, std::optional<Admitted>& admitted);
-  Result<Verdict> judge(const RequestHead& head, const Route& route, bool is_write);
+  Result<Verdict> judge(const RequestHead& head, const Route& route, const WriteRequest* write);
+  /// Passes a request to a healthy owner nearby, if this node's own disk is sick.
+  void avoid_own_disk(Route& route) const;
+  /// Whether this node coordinates the write as a fallback, because its owners are down or stalled.
+  bool replaces_stalled_owners(const WriteRequest& write, const Route& route) const;
   /// Passes a write to an owner that has disk space, if its usual coordinator has none.
   void avoid_full_coordinator(Route& route) const;
   /// Routes a request to the proposer of its partition. `write` is null for a get.
@@ -111,7 +115,7 @@ class Admission final : public Machine {
   const Identity& identity_;
   const ClusterView& view_;
   const Store& store_;
-  const AvoidedOwners& avoided_;
+  const NodeHealth& health_;
   const AdmissionOptions& options_;
   RepeatFilter repeats_;
   LoadLimit load_;

@@ -1,5 +1,6 @@
 #include "dynakv/protocol/requests/forwarder.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -10,26 +11,28 @@
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
+namespace {
+
+/// Where every owner is stalled, a request does not use up its attempts faster than this.
+constexpr Duration kForwardedWaitMin = milliseconds(500);
+
+}  // namespace
 
 MachineInputs Forwarder::inputs() const {
-  return {.timers = {TimerKind::forward_deadline, TimerKind::owner_probe},
-          .waiter = Waiter::forwarder,
-          .keeps_requests = true};
+  return {
+      .timers = {TimerKind::forward_deadline}, .waiter = Waiter::forwarder, .keeps_requests = true};
 }
 
 void Forwarder::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
-  if (holds_alternative<StatusReply>(message.body)) {
-    return probes_.note_answer(now.steady, {from, message.id});
-  }
   dispatch(*this, now, {from, message}, out);
 }
 
 NodeId Forwarder::choose_owner(const Route& route) const {
   if (!route.forward_to.is_nil()) return route.forward_to;
-  const NodeId owner = peers_.first_usable(route.owners);
+  const NodeId owner = peers_.healthiest(route.owners);
   if (!owner.is_nil() || !route.is_sloppy) return owner;
   // In a sloppy quorum a fallback may coordinate where no owner can be reached.
-  return peers_.first_usable(route.fallbacks);
+  return peers_.healthiest(route.fallbacks);
 }
 
 void Forwarder::handle_request(Now now, RoutedRequest&& request, Outbox& out) {
@@ -52,8 +55,12 @@ void Forwarder::forward(Now now, const Origin& client, Body&& request, const For
   RequestHead& head = *data_head_of(request);
   head.forwarded = !to.is_relay;
   auto* write = get_if<WriteRequest>(&request);
+  Instant movable_at =
+      head.may_move || is_strong ? now.steady + kForwardedWaitMin : Instant::far_future();
   if (write != nullptr && write->has_deadline) {
-    write->deadline = clocks_.deadline_at(owner, local_deadline(write->deadline, now));
+    const Instant deadline = local_deadline(write->deadline, now);
+    write->deadline = clocks_.deadline_at(owner, deadline);
+    if (!is_strong) movable_at = std::max(movable_at, deadline);
   }
   const Flight flight{client,
                       owner,
@@ -63,7 +70,8 @@ void Forwarder::forward(Now now, const Origin& client, Body&& request, const For
                       write != nullptr && wait_time_of(*write) > Duration{} &&
                           waiter_count_ < strong::kWaiterCountMax,
                       to.slot,
-                      now.steady};
+                      now.steady,
+                      movable_at};
   waiter_count_ += flight.is_waiter ? 1 : 0;
   const RequestId flight_id = ids_.next(identity_.progress());
   in_flight_.emplace(flight_id, flight);
@@ -75,31 +83,14 @@ void Forwarder::forward(Now now, const Origin& client, Body&& request, const For
   deadlines_.add(flight.deadline, flight_id, out);
   out.send(owner, flight_id, std::move(request));
   out.allow_early();
-  if (is_strong) arm_probe_timer(now, out);
 }
 
-void Forwarder::arm_probe_timer(Now now, Outbox& out) {
-  if (std::exchange(is_probe_timer_armed_, true)) return;
-  out.set_timer({TimerKind::owner_probe, 0}, now.steady + OwnerProbes::kInterval);
-}
-
-void Forwarder::probe_owners(Now now, Outbox& out) {
-  is_probe_timer_armed_ = false;
+bool Forwarder::report_waits(Instant now, NodeHealth& health) const {
   for (const auto& [id, flight] : in_flight_) {
-    if (!flight.is_strong) continue;
-    arm_probe_timer(now, out);
     const Duration wait = flight.is_waiter ? strong::kWaitSlice : Duration{};
-    if (now.steady - flight.sent_at >= wait + OwnerProbes::kInterval) probes_.add(flight.owner);
+    health.note_waiting(now, flight.owner, flight.sent_at + wait);
   }
-  if (probes_.empty()) return;
-  arm_probe_timer(now, out);
-  for (const NodeId& slow : probes_.advance(now.steady, ids_.next(identity_.progress()), out)) {
-    for (auto at = in_flight_.begin(); at != in_flight_.end();) {
-      const auto current = at++;
-      if (!current->second.is_strong || current->second.owner != slow) continue;
-      fail_flight(current, ErrorCode::quorum_timeout, "the owner is too slow", out);
-    }
-  }
+  return !in_flight_.empty();
 }
 
 void Forwarder::withdraw_waits_of(const NodeId& client, Outbox& out) {
@@ -140,9 +131,9 @@ void Forwarder::handle_message(Now, const Origin& from, WriteReply reply, Outbox
 
 void Forwarder::handle_message(Now now, const Origin& from, ErrorReply reply, Outbox& out) {
   const auto at = in_flight_.find(from.request);
-  if (at != in_flight_.end() && at->second.is_strong &&
-      AvoidedOwners::is_reason(reply.error.code)) {
-    avoided_.add(now.steady, from.node, at->second.slot);
+  if (at != in_flight_.end() && RecentRefusals::is_reason(reply.error.code)) {
+    if (at->second.is_strong) health_.note_refusal(now.steady, from.node, at->second.slot);
+    health_.doubt(now.steady, from.node);
   }
   pass_back(from, std::move(reply), out);
 }
@@ -158,7 +149,6 @@ void Forwarder::handle_message(Now now, const Origin& from, const ClockReading& 
 
 void Forwarder::handle_peer_down(Now, const NodeId& peer, Outbox& out) {
   clocks_.forget(peer);
-  avoided_.forget(peer);
   for (auto at = in_flight_.begin(); at != in_flight_.end();) {
     const auto current = at++;
     if (current->second.owner != peer) continue;
@@ -167,17 +157,18 @@ void Forwarder::handle_peer_down(Now, const NodeId& peer, Outbox& out) {
   }
 }
 
-void Forwarder::fail_strong_at_suspects(Outbox& out) {
-  if (peers_.suspects().empty()) return;
+void Forwarder::give_up_stalled(Instant now, Outbox& out) {
+  if (peers_.suspects().empty() && !peers_.has_sick()) return;
   for (auto at = in_flight_.begin(); at != in_flight_.end();) {
     const auto current = at++;
-    if (!current->second.is_strong || !peers_.is_suspect(current->second.owner)) continue;
+    const NodeId& owner = current->second.owner;
+    if (now < current->second.movable_at || health_.is_transferring(now, owner)) continue;
+    if (!peers_.is_suspect(owner) && !peers_.is_stalled(owner)) continue;
     fail_flight(current, ErrorCode::quorum_timeout, "the owner is unresponsive", out);
   }
 }
 
-void Forwarder::handle_timer(Now now, TimerId timer, Outbox& out) {
-  if (timer.kind == TimerKind::owner_probe) return probe_owners(now, out);
+void Forwarder::handle_timer(Now now, TimerId, Outbox& out) {
   for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
     const auto at = in_flight_.find(id);
     if (at != in_flight_.end()) {

@@ -12,11 +12,11 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/messages/write_request.h"
-#include "dynakv/protocol/requests/owner_probes.h"
 #include "dynakv/protocol/routing/forward_target.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/reachability.h"
@@ -25,8 +25,8 @@ namespace dynakv {
 
 class Forwarder final : public Machine {
  public:
-  Forwarder(const Identity& identity, const Reachability& peers, AvoidedOwners& avoided)
-      : identity_(identity), peers_(peers), avoided_(avoided) {}
+  Forwarder(const Identity& identity, const Reachability& peers, NodeHealth& health)
+      : identity_(identity), peers_(peers), health_(health) {}
 
   MachineInputs inputs() const override;
   void handle_request(Now now, RoutedRequest&& request, Outbox& out) override;
@@ -34,12 +34,13 @@ class Forwarder final : public Machine {
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   MachineLoad in_flight() const override { return {in_flight_.size() - waiter_count_}; }
+  bool report_waits(Instant now, NodeHealth& health) const override;
 
   /// A nil client gets no reply.
   void forward(Now now, const Origin& client, Body&& request, const ForwardTarget& to,
                bool is_strong, Outbox& out);
-  /// Fails the requests for strong buckets that wait for a suspect, so that their clients retry.
-  void fail_strong_at_suspects(Outbox& out);
+  /// Fails the requests that wait for a stalled or suspect owner, if their clients can retry them.
+  void give_up_stalled(Instant now, Outbox& out);
   /// The client is gone, so its requests that wait for locks must not get them.
   void withdraw_waits_of(const NodeId& client, Outbox& out);
 
@@ -60,13 +61,12 @@ class Forwarder final : public Machine {
     bool is_waiter = false;
     Slot slot{};
     Instant sent_at;
+    /// From then on, the client may try another node.
+    Instant movable_at;
   };
 
   /// The owner, or in a sloppy quorum the fallback, to send to; nil when none can be reached.
   NodeId choose_owner(const Route& route) const;
-  void arm_probe_timer(Now now, Outbox& out);
-  /// Probes the owners of overdue strong requests, and fails the requests at those that are slow.
-  void probe_owners(Now now, Outbox& out);
   void pass_back(const Origin& from, Body reply, Outbox& out);
   void fail_flight(std::map<RequestId, Flight>::iterator flight, ErrorCode code, const char* reason,
                    Outbox& out);
@@ -74,9 +74,7 @@ class Forwarder final : public Machine {
 
   const Identity& identity_;
   const Reachability& peers_;
-  AvoidedOwners& avoided_;
-  OwnerProbes probes_{peers_, avoided_};
-  bool is_probe_timer_armed_ = false;
+  NodeHealth& health_;
   RequestIds ids_{Waiter::forwarder};
   std::map<RequestId, Flight> in_flight_;
   std::size_t waiter_count_ = 0;

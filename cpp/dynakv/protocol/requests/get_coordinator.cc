@@ -5,6 +5,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/request_error.h"
@@ -25,6 +26,16 @@ void GetCoordinator::handle_message(Now now, const NodeId& from, Message&& messa
 
 void GetCoordinator::add_keys_in_flight(KeySet& keys) const {
   for (const auto& [id, get] : gets_) keys.insert(context_scope(get.read.key()));
+}
+
+bool GetCoordinator::report_waits(Instant now, NodeHealth& health) const {
+  gets_.for_oldest([&](const Get& get) {
+    const Instant since = get.deadline() - get.read.request.head.time_left;
+    for (const auto& [node, answer] : get.read.answers.tally().asked()) {
+      if (answer == QuorumTally::Answer::pending) health.note_waiting(now, node, since);
+    }
+  });
+  return !gets_.empty();
 }
 
 void GetCoordinator::add_to(Counters& counters) const {
@@ -68,7 +79,10 @@ void GetCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out
   if (is_joint) read.answers.set_groups(std::move(groups));
   get.fan_out.prepare(now, read);
   Instant wake_at = std::min(get.deadline(), get.settle_at);
-  if (get.fan_out.has_reserve()) wake_at = std::min(wake_at, now.steady + options_.hedge_after);
+  // A stalled node may have recovered, so it gets a short timeout rather than none.
+  if (get.fan_out.has_reserve() || peers_.has_sick()) {
+    wake_at = std::min(wake_at, now.steady + options_.hedge_after);
+  }
   gets_.wake(at, wake_at, out);
   get.fan_out.ask_owners(now, read, out);
   advance(now, at, out);
@@ -109,7 +123,8 @@ void GetCoordinator::await_quorum(Now now, Gets::iterator at, Outbox& out) {
   Get& get = at->second;
   PendingRead& read = get.read;
   if (get.fan_out.needs_reserve(read)) get.fan_out.ask_reserve(now, read, out);
-  const QuorumState state = read.answers.state();
+  const bool is_degraded = read.request.accepts_one_owner && read.answers.has_fallbacks();
+  const QuorumState state = is_degraded ? state_with_one_owner(get) : read.answers.state();
   if (state == QuorumState::waiting) return;
   if (state == QuorumState::failed) return fail_get(now, at, false, out);
   get.fan_out.note_quorum_met();
@@ -131,6 +146,19 @@ void GetCoordinator::await_quorum(Now now, Gets::iterator at, Outbox& out) {
     reply(now, get, std::move(result), out);
     await_late_owners(now, at, out);
   }
+}
+
+QuorumState GetCoordinator::state_with_one_owner(Get& get) {
+  ReadPhase& answers = get.read.answers;
+  const QuorumState state = answers.state();
+  if (answers.is_strict() || get.read.repair == ReadRepair::blocking || needs_owners(get.read.r)) {
+    return state;
+  }
+  // The read before an overwrite or a delete must not miss what a reachable owner has.
+  if (state == QuorumState::met && !get.read.request.context_only) return state;
+  if (!get.fan_out.is_exhausted(get.read)) return QuorumState::waiting;
+  if (answers.count_empty_fallbacks()) return QuorumState::met;
+  return answers.tally().all_answered() ? QuorumState::failed : QuorumState::waiting;
 }
 
 void GetCoordinator::await_blocking_repair(Now now, Gets::iterator at, Outbox& out) {
@@ -259,13 +287,14 @@ void GetCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
     } else if (now.steady >= get.deadline()) {
       sometimes(Sometimes::read_timed_out);
       fail_get(now, at, true, out);
-    } else if (get.fan_out.has_reserve()) {
-      gets_.wake(at, std::min(get.deadline(), now.steady + options_.hint_timeout), out);
-      get.fan_out.ask_reserve(now, get.read, out);
-      advance(now, at, out);
     } else {
-      gets_.wake(at, get.deadline(), out);
-      get.fan_out.replace_pending_owners(now, get.read, out);
+      const bool is_early = now.steady < get.settle_at || get.fan_out.has_reserve();
+      const Instant next =
+          now.steady < get.settle_at ? get.settle_at : now.steady + options_.hint_timeout;
+      gets_.wake(at, std::min(get.deadline(), next), out);
+      if (get.fan_out.has_reserve()) get.fan_out.ask_reserve(now, get.read, out);
+      get.fan_out.time_out(now, get.read, is_early, out);
+      if (!get.held_reply) advance(now, at, out);
     }
   });
 }

@@ -9,7 +9,7 @@
 //
 // Invariant 1: each request gets exactly one reply, at its deadline at the latest.
 // Invariant 2: an error of an owner is never taken for "not found" (I20), nor is the "not found" of
-// a fallback (B34).
+// fallbacks alone (B34).
 #pragma once
 
 #include <memory>
@@ -63,6 +63,7 @@ class GetCoordinator final : public Machine {
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   MachineLoad in_flight() const override { return gets_.load(); }
   void add_keys_in_flight(KeySet& keys) const override;
+  bool report_waits(Instant now, NodeHealth& health) const override;
   void add_to(Counters& counters) const override;
 
   void handle_message(Now now, const Origin& from, ReplicaGetReply&& reply, Outbox& out);
@@ -93,6 +94,8 @@ class GetCoordinator final : public Machine {
   /// Takes the get as far as its answers allow.
   void advance(Now now, Gets::iterator at, Outbox& out);
   void await_quorum(Now now, Gets::iterator at, Outbox& out);
+  /// The state of a read that has asked fallbacks, and may succeed with one owner.
+  static QuorumState state_with_one_owner(Get& get);
   void await_blocking_repair(Now now, Gets::iterator at, Outbox& out);
   /// After the reply, their answers still show which owners to repair.
   void await_late_owners(Now now, Gets::iterator at, Outbox& out);

@@ -1,9 +1,11 @@
 #include "dynakv/protocol/requests/prior_read.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/requests/typed_write.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
@@ -11,7 +13,10 @@ namespace dynakv {
 PriorRead::PriorRead(Now now, const Needs& needs, const WritePlan& plan, PendingWrite& write,
                      Outbox& out)
     : phase_(write.kind(), plan.r.count_of(write.route.bucket.n), write.route.owners),
-      is_best_effort_(plan.reads_best_effort) {
+      peers_(needs.peers),
+      is_best_effort_(plan.reads_best_effort),
+      needs_owner_(write.request.precondition == Precondition::overwrite &&
+                   !is_typed_write(write.request, write.kind())) {
   const NodeId& self = needs.identity.id();
   const Route& route = write.route;
   if (plan.r.is_by_datacenter()) phase_.set_groups(route.read_groups(plan.r, self));
@@ -53,8 +58,14 @@ bool PriorRead::add_error(Now now, PendingWrite& write, const NodeId& from, Erro
 
 QuorumState PriorRead::state() const {
   const QuorumState state = phase_.state();
-  if (state != QuorumState::failed || !is_best_effort_) return state;
-  return phase_.has_owners_pending() ? QuorumState::waiting : QuorumState::met;
+  if (state == QuorumState::met || !is_best_effort_) return state;
+  if (!phase_.has_owners_pending()) return is_sufficient() ? QuorumState::met : state;
+  return awaits_only_stalled() && is_sufficient() ? QuorumState::met : QuorumState::waiting;
+}
+
+bool PriorRead::awaits_only_stalled() const {
+  const auto is_stalled = [this](const NodeId& owner) { return peers_.is_stalled(owner); };
+  return peers_.has_sick() && std::ranges::all_of(phase_.owners_pending(), is_stalled);
 }
 
 ErrorReply PriorRead::failure(bool timed_out) const {

@@ -30,15 +30,22 @@ class PriorRead {
                  Outbox& out);
   bool add_error(Now now, PendingWrite& write, const NodeId& from, ErrorCode code);
 
-  /// A best-effort read does not fail: it is met when no owner is left to wait for.
+  /// A best-effort read is also met when only stalled owners are left to wait for.
   QuorumState state() const;
-  bool is_best_effort() const { return is_best_effort_; }
+  bool awaits_only_stalled() const;
+  /// The write may continue with the answers so far.
+  bool is_sufficient() const {
+    return is_best_effort_ && (!needs_owner_ || phase_.tally().success_count() > 0);
+  }
   const ReadPhase& answers() const { return phase_; }
   ErrorReply failure(bool timed_out) const;
 
  private:
   ReadPhase phase_;
+  const Reachability& peers_;
   bool is_best_effort_;
+  /// An overwrite must hear from a complete owner.
+  bool needs_owner_;
 };
 
 }  // namespace dynakv

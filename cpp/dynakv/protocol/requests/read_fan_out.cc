@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/domain/layout/ring.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/replica_messages.h"
@@ -49,7 +50,7 @@ void ReadFanOut::choose_reserve(const PendingRead& read) {
   int needed = tally.required() - tally.success_count();
   for (const NodeId& owner : read.route.owners) {
     if (owner == self() || !shared_->peers.is_usable(owner)) continue;
-    if (needed-- <= 0) reserve_.push_back(owner);
+    if (shared_->peers.is_sick(owner) || needed-- <= 0) reserve_.push_back(owner);
   }
 }
 
@@ -94,6 +95,7 @@ void ReadFanOut::ask_reserve(Now now, PendingRead& read, Outbox& out) {
       asked.push_back(owner);
       read.explain.note(now.steady, ExplainKind::sent, owner);
     } else {
+      ask_fallback(now, read, out);
       read.answers.add_failure(owner, ErrorCode::no_nodes_available);
     }
   }
@@ -115,11 +117,31 @@ void ReadFanOut::ask_fallback(Now now, PendingRead& read, Outbox& out) {
   }
 }
 
-void ReadFanOut::replace_pending_owners(Now now, PendingRead& read, Outbox& out) {
-  for (const NodeId& owner : read.answers.owners_pending()) {
-    read.explain.note(now.steady, ExplainKind::silent, owner);
+void ReadFanOut::time_out(Now now, PendingRead& read, bool only_stalled, Outbox& out) {
+  static_assert(kWalkLength < 64);
+  const auto& asked = read.answers.tally().asked();
+  const std::size_t overdue_count = only_stalled ? 0 : asked.size();
+  // The list grows by the fallbacks, which may be stalled too.
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    const auto [node, answer] = asked[i];
+    if (answer != QuorumTally::Answer::pending || (timed_out_ >> i & 1) != 0) continue;
+    if (i >= overdue_count && !shared_->peers.is_stalled(node)) continue;
+    timed_out_ |= std::uint64_t{1} << i;
+    read.explain.note(now.steady, ExplainKind::silent, node);
     ask_fallback(now, read, out);
   }
+}
+
+bool ReadFanOut::is_exhausted(const PendingRead& read) const {
+  const auto& asked = read.answers.tally().asked();
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    const auto& [node, answer] = asked[i];
+    if (answer != QuorumTally::Answer::pending) continue;
+    // An owner that is known to differ may only be sending a large object.
+    const bool is_sending = read.answers.is_fetching(node) && !shared_->peers.is_stalled(node);
+    if ((timed_out_ >> i & 1) == 0 || is_sending) return false;
+  }
+  return true;
 }
 
 }  // namespace dynakv

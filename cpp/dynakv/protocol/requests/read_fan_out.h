@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 #include "dynakv/base/short_list.h"
 #include "dynakv/protocol/identity/identity.h"
@@ -50,8 +51,11 @@ class ReadFanOut {
   /// Asks the next fallback, if the read is sloppy and lacks its quorum. Call it before the failure
   /// of the node that it replaces is counted, so that the quorum stays in reach.
   void ask_fallback(Now now, PendingRead& read, Outbox& out);
-  /// Does so for each owner that has not answered. Their late answers still count.
-  void replace_pending_owners(Now now, PendingRead& read, Outbox& out);
+  /// Does so for the nodes that have not answered: all, or only the stalled ones. Their late
+  /// answers still count.
+  void time_out(Now now, PendingRead& read, bool only_stalled, Outbox& out);
+  /// Every node that was asked has answered or timed out.
+  bool is_exhausted(const PendingRead& read) const;
   void note_quorum_met() { has_quorum_ = true; }
 
  private:
@@ -64,6 +68,8 @@ class ReadFanOut {
 
   const Shared* shared_;
   ShortList<NodeId> reserve_;
+  /// A bit for each node that has timed out, by its index in the tally.
+  std::uint64_t timed_out_ = 0;
   /// How many of the route's fallbacks have been tried.
   std::size_t fallbacks_used_ = 0;
   bool wants_digests_ = false;

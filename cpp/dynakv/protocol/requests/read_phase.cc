@@ -16,6 +16,13 @@ ReadPhase::ReadPhase(ObjectKind kind, int required, const std::vector<NodeId>& o
 
 void ReadPhase::ask_fallback(const NodeId& node) { tally_.ask(node); }
 
+bool ReadPhase::count_empty_fallbacks() {
+  const auto count = tally_.success_count() + std::ssize(empty_fallbacks_);
+  counts_empty_fallbacks_ = !answers_.empty() && count >= tally_.required();
+  sometimes(Sometimes::read_met_with_one_owner, counts_empty_fallbacks_);
+  return counts_empty_fallbacks_;
+}
+
 QuorumState ReadPhase::state() const {
   if (groups_.count() == 0) return tally_.state();
   JointCount count(groups_);
@@ -59,6 +66,7 @@ Status ReadPhase::add_object(const NodeId& owner, Bytes encoded) {
   if (!tally_.is_pending(owner)) return {};
   if (encoded.empty() && !is_owner(owner) && !canary(Canary::fallback_not_found_counts)) {
     tally_.add_failure(owner);
+    empty_fallbacks_.push_back(owner);
     return {};
   }
   const Hash128 digest = digest_of_object(encoded);
@@ -197,6 +205,7 @@ ShortList<NodeId> ReadPhase::owners_answered() const {
 std::vector<NodeId> ReadPhase::fallbacks_answered() const {
   std::vector<NodeId> nodes;
   if (!has_fallbacks()) return nodes;
+  if (counts_empty_fallbacks_) nodes = empty_fallbacks_;
   for (const NodeId& node : tally_.succeeded()) {
     if (!is_owner(node)) nodes.push_back(node);
   }

@@ -6,8 +6,8 @@
 // for its object. Only owners that are resolved in this way count towards R (Dynamo §4.5; as in
 // Riak's pure get core).
 //
-// A fallback may be asked for the hints that it keeps. A hint counts as an answer; having none does
-// not (B34).
+// A fallback may be asked for the hints that it keeps. A hint counts as an answer. Having none
+// counts only beside a complete owner, and only if the coordinator says so (B34).
 //
 // Invariant 1: the joined object is the join of every full object that was answered.
 // Invariant 2: an owner counts once (I9), and an error never counts as "not found" (I20).
@@ -63,6 +63,13 @@ class ReadPhase {
 
   void add_failure(const NodeId& owner, ErrorCode code);
 
+  /// Lets fallbacks without a hint count, if R is then met with a complete owner. Returns whether
+  /// it is.
+  bool count_empty_fallbacks();
+  bool has_fallbacks() const { return tally_.asked().size() > owner_count_; }
+  /// The owner has sent a digest, and its object is awaited.
+  bool is_fetching(const NodeId& owner) const { return waiting_.contains(owner); }
+
   QuorumState state() const;
   /// R is out of reach if so many of the owners that are waited for do not answer.
   bool lacks_without(std::size_t count) const;
@@ -103,7 +110,6 @@ class ReadPhase {
   CopyKind compare(const Hash128& digest) const;
   bool is_known(const Hash128& digest) const;
   bool is_owner(const NodeId& node) const { return tally_.is_among_first(node, owner_count_); }
-  bool has_fallbacks() const { return tally_.asked().size() > owner_count_; }
   void add_answer(const NodeId& owner, const Hash128& digest);
   void resolve_waiting();
 
@@ -118,6 +124,8 @@ class ReadPhase {
   std::size_t owner_count_ = 0;
   std::vector<NodeError> errors_;
   std::vector<NodeId> incomplete_;
+  std::vector<NodeId> empty_fallbacks_;
+  bool counts_empty_fallbacks_ = false;
   Context forgotten_;
 };
 

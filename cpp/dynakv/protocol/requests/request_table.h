@@ -97,6 +97,20 @@ class RequestTable {
     visit_remaining(wake_times_.take_expired(now, out), visit);
   }
 
+  /// Calls `visit(request)` for a bounded number of the oldest requests.
+  template <typename Visit>
+  void for_oldest(const Visit& visit) const {
+    constexpr int kCountMax = 256;
+    int count = 0;
+    for (auto at = begin(); at != end() && count < kCountMax; ++at, ++count) visit(at->second);
+  }
+
+  /// Sends the client a notice about the request, which is not its reply.
+  template <typename Notice>
+  void notify(const Request& request, Notice notice, Outbox& out) const {
+    notice.request = request.client_.request;
+    out.answer({request.client_.node, RequestId{}}, std::move(notice));
+  }
   template <typename Answer>
   void reply(Request& request, Answer&& answer, Outbox& out) {
     DYNAKV_CHECK(!request.is_replied_);

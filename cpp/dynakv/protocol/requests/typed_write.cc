@@ -52,14 +52,14 @@ TypedOperation operation_of(const WriteRequest& request) {
   return operation;
 }
 
+}  // namespace
+
 Dependence dependence_of(const WriteRequest& request) {
   if (request.kind == WriteKind::execute) return request.dependence;
   const TypedOperation operation = operation_of(request);
   if (operation.condition != TypedCondition::none) return Dependence::majority;
   return operation.is_blind() ? Dependence::none : Dependence::quorum;
 }
-
-}  // namespace
 
 Status validate_operation(const WriteRequest& request, const AdmissionOptions& options) {
   const auto operation = decode_operation(request.value);
@@ -79,14 +79,10 @@ Error not_typed_error(BytesView bucket, ObjectKind kind) {
 
 NodeId first_owner_for(const WriteRequest& request, const Route& route, const ClusterView& view,
                        const NodeId& self) {
-  const auto first_of = [&](const std::vector<NodeId>& owners) {
-    const auto at = std::ranges::find_if(
-        owners, [&](const NodeId& owner) { return owner == self || view.is_usable(owner); });
-    return at == owners.end() ? NodeId{} : *at;
-  };
   const bool is_global =
       !route.datacenters.empty() && dependence_of(request) == Dependence::majority;
-  return is_global ? first_of(view.owners(route.slot(), route.bucket.n)) : first_of(route.owners);
+  return is_global ? view.healthiest(view.owners(route.slot(), route.bucket.n), self)
+                   : view.healthiest(route.owners, self);
 }
 
 TypedRead plan_typed_write(WriteRequest& request, Route& route) {

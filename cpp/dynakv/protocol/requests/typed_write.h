@@ -25,10 +25,12 @@ Status validate_operation(const WriteRequest& request, const AdmissionOptions& o
 Error not_typed_error(BytesView bucket, ObjectKind kind);
 
 /// The node that should coordinate the write, so that one node orders the operations on a key: the
-/// first reachable owner in this datacenter, or in the whole cluster if the write has a condition.
+/// first healthy owner in this datacenter, or in the whole cluster if the write has a condition.
 /// Nil if no owner is reachable.
 NodeId first_owner_for(const WriteRequest& request, const Route& route, const ClusterView& view,
                        const NodeId& self);
+
+Dependence dependence_of(const WriteRequest& request);
 
 /// What a coordinator reads before it applies an operation.
 struct TypedRead {

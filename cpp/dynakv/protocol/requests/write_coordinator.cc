@@ -6,7 +6,9 @@
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/protocol/messages/multi_put_messages.h"
 #include "dynakv/protocol/requests/typed_write.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -29,6 +31,19 @@ void WriteCoordinator::handle_message(Now now, const NodeId& from, Message&& mes
 
 void WriteCoordinator::add_keys_in_flight(KeySet& keys) const {
   for (const auto& [id, flight] : in_flight_) keys.insert(context_scope(flight.write.key()));
+}
+
+bool WriteCoordinator::report_waits(Instant now, NodeHealth& health) const {
+  in_flight_.for_oldest([&](const Flight& flight) {
+    const Instant since = flight.deadline() - flight.write.request.head.time_left;
+    if (now - since < NodeHealth::kOverdueAfter) return;
+    const auto report = [&](const auto& nodes) {
+      for (const NodeId& node : nodes) health.note_waiting(now, node, since);
+    };
+    if (flight.reading) report(flight.reading->answers().owners_pending());
+    report(flight.copies.progress().waiting_nodes());
+  });
+  return !in_flight_.empty();
 }
 
 void WriteCoordinator::add_to(Counters& counters) const {
@@ -86,16 +101,13 @@ void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& o
   Flight& flight = at->second;
   // This process may have been paused during the read, and its answers may be newer than the
   // request's end.
-  if (is_expired(flight.write.request, now)) {
-    in_flight_.reply(flight, ClockReading::of(now), out);
-    return in_flight_.erase(at);
-  }
+  if (is_expired(flight.write.request, now)) return hand_back(now, at, out);
   if (flight.deadline() <= now.steady) return end(now, at, out);
   PendingWrite& write = flight.write;
   const ReadPhase& read = flight.reading->answers();
+  flight.has_read_too_few = read.state() != QuorumState::met;
   if (is_typed_write(write.request, write.kind())) {
     // LocalWrite checks the condition, against the operations applied here during the read too.
-    flight.has_read_too_few = read.state() != QuorumState::met;
     write.local.set_encoded_base(read.joined_encoded());
     flight.reading.reset();
     return store(now, at, write.request.context, out);
@@ -142,7 +154,17 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
   release(write.request.observation);
   flight.stored_step = identity_.current_step().step;
   flight.copies.send(now, write, flight.w, std::move(*encoded), out);
+  // Should this node's disk hang, the client need not wait for a distant deadline.
+  if (Instant{} + write.request.deadline.steady > now.steady + kDistantDeadline)
+    announce_dot(flight, out);
   advance(now, at, out);
+}
+
+void WriteCoordinator::announce_dot(const Flight& flight, Outbox& out) const {
+  const RequestHead& head = flight.write.request.head;
+  if (flight.is_replied() || !head.may_move || head.forwarded) return;
+  in_flight_.notify(flight, WriteNotice{.dot = flight.reply.dot}, out);
+  out.allow_early();
 }
 
 void WriteCoordinator::handle_message(Now now, const Origin& from, ReplicaGetReply&& reply,
@@ -264,19 +286,38 @@ void WriteCoordinator::handle_timer(Now now, TimerId timer, Outbox& out) {
   });
 }
 
+void WriteCoordinator::hand_back(Now now, Flights::iterator at, Outbox& out) {
+  in_flight_.reply(at->second, ClockReading::of(now), out);
+  out.allow_early();
+  in_flight_.erase(at);
+}
+
+void WriteCoordinator::look_after_read(Now now, Flights::iterator at, Outbox& out) {
+  Flight& flight = at->second;
+  const PendingWrite& write = flight.write;
+  if (flight.deadline() <= now.steady) return end(now, at, out);
+  // Stored here alone, the write would get a second dot at the node to which it moves.
+  const bool is_alone =
+      health_.hears_nobody(now.steady) && flight.w.count_of(write.route.bucket.n) > 1;
+  const bool is_hopeless =
+      flight.reading->is_sufficient() ? is_alone : flight.reading->awaits_only_stalled();
+  if (write.request.head.may_move && (is_hopeless || is_expired(write.request, now))) {
+    return hand_back(now, at, out);
+  }
+  // The write gets a hint timeout of its own.
+  in_flight_.wake(at, std::min(flight.deadline(), now.steady + options_.hint_timeout), out);
+  if (flight.reading->is_sufficient()) store_after_read(now, at, out);
+}
+
 void WriteCoordinator::look_after(Now now, Flights::iterator at, Outbox& out) {
   auto& [id, flight] = *at;
+  if (flight.reading) return look_after_read(now, at, out);
   const bool is_over = flight.deadline() <= now.steady;
   if (is_over && !flight.is_replied()) {
-    sometimes(Sometimes::write_timed_out, !flight.reading);
-    if (flight.reading) return end(now, at, out);
+    sometimes(Sometimes::write_timed_out);
     reply(now, flight, flight.copies.failure(flight.write.route, true), out);
   }
-  if (flight.reading && flight.reading->is_best_effort()) {
-    // The write gets a hint timeout of its own.
-    in_flight_.wake(at, std::min(flight.deadline(), now.steady + options_.hint_timeout), out);
-    return store_after_read(now, at, out);
-  }
+  announce_dot(flight, out);
   // Only a client that waits needs a stand-in for an owner that is slow.
   const bool is_pressing =
       !flight.is_replied() && flight.copies.has_fallbacks_left(flight.write.route);
@@ -287,12 +328,16 @@ void WriteCoordinator::look_after(Now now, Flights::iterator at, Outbox& out) {
   if (is_over && !std::all_of(unsettled.begin(), unsettled.end(), may_wait_for)) {
     return settle_here(now, at);
   }
-  std::vector<NodeId> waiting = flight.copies.progress().waiting_owners();
+  // A fallback can be unreachable too.
+  const bool needs_fallbacks = is_pressing && flight.write.route.is_sloppy;
+  const Replication& progress = flight.copies.progress();
+  std::vector<NodeId> waiting =
+      needs_fallbacks ? progress.waiting_nodes() : progress.waiting_owners();
   const bool is_patient = is_over || std::any_of(waiting.begin(), waiting.end(), may_wait_for);
   sometimes(Sometimes::owner_was_behind, is_patient);
-  const Instant next = is_patient ? now.steady + options_.hint_timeout : flight.deadline();
+  const Instant next =
+      is_patient || needs_fallbacks ? now.steady + options_.hint_timeout : flight.deadline();
   in_flight_.wake(at, flight.is_replied() ? next : std::min(next, flight.deadline()), out);
-  if (flight.reading) return;
   std::erase_if(waiting, may_wait_for);
   flight.copies.add_silent(now, flight.write, waiting, out);
   advance(now, at, out);
@@ -304,8 +349,9 @@ void WriteCoordinator::end(Now now, Flights::iterator at, Outbox& out) {
     reply(now, flight, flight.reading->failure(true), out);
     return in_flight_.erase(at);
   }
-  if (!flight.is_replied())
+  if (!flight.is_replied()) {
     reply(now, flight, flight.copies.failure(flight.write.route, true), out);
+  }
   settle_here(now, at);
 }
 

@@ -33,6 +33,7 @@ class WriteCoordinator final : public Machine {
   struct Needs {
     Identity& identity;
     const Reachability& peers;
+    const NodeHealth& health;
     ObjectTable& objects;
     ActorTable& actors;
     HintTable& hints;
@@ -43,6 +44,7 @@ class WriteCoordinator final : public Machine {
   explicit WriteCoordinator(const Needs& needs)
       : identity_(needs.identity),
         peers_(needs.peers),
+        health_(needs.health),
         objects_(needs.objects),
         fence_(needs.fence),
         options_(needs.options),
@@ -63,6 +65,7 @@ class WriteCoordinator final : public Machine {
   MachineLoad in_flight() const override { return in_flight_.load(); }
   bool is_settled() const override { return in_flight_.empty(); }
   void add_keys_in_flight(KeySet& keys) const override;
+  bool report_waits(Instant now, NodeHealth& health) const override;
   void add_to(Counters& counters) const override;
 
   void handle_message(Now now, const Origin& from, ReplicaGetReply&& reply, Outbox& out);
@@ -71,6 +74,8 @@ class WriteCoordinator final : public Machine {
   void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
 
  private:
+  static constexpr Duration kDistantDeadline = seconds(1);
+
   struct Flight : TrackedRequest {
     Flight(Now now, const Origin& from, RequestId id, WriteRequest&& request, Route&& route,
            LocalWrite&& local, WriteCopies::Shared& shared)
@@ -82,7 +87,7 @@ class WriteCoordinator final : public Machine {
     QuorumSize w = QuorumSize::bucket_default();
     /// The step that stored this node's replica.
     std::uint64_t stored_step = 0;
-    /// A typed operation was applied after fewer than R owners had answered.
+    /// It was applied after fewer than R owners had answered.
     bool has_read_too_few = false;
     /// Null once the write is stored.
     std::unique_ptr<PriorRead> reading;
@@ -114,9 +119,16 @@ class WriteCoordinator final : public Machine {
   /// Finds fallbacks for unresponsive owners, or ends the write. Runs at the hint timeout, at the
   /// deadline, and then as long as an owner is behind.
   void look_after(Now now, Flights::iterator flight, Outbox& out);
+  /// The same while its read lasts.
+  void look_after_read(Now now, Flights::iterator flight, Outbox& out);
+  /// Sends a WriteNotice, if the client may still move the write.
+  void announce_dot(const Flight& flight, Outbox& out) const;
+  /// Tells the client that nothing was applied, so that it may send the write again.
+  void hand_back(Now now, Flights::iterator flight, Outbox& out);
 
   Identity& identity_;
   const Reachability& peers_;
+  const NodeHealth& health_;
   ObjectTable& objects_;
   ReapFence& fence_;
   const CoordinatorOptions& options_;

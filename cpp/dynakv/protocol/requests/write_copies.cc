@@ -42,6 +42,20 @@ void WriteCopies::send(Now now, PendingWrite& write, QuorumSize w, Bytes&& objec
     shared_->notifier.note_write(now, others, out);
   }
   if (!node_errors_.empty()) stand_in(now, write, out);
+  if (shared_->peers.has_sick()) replace_stalled(now, write, out);
+}
+
+void WriteCopies::replace_stalled(Now now, PendingWrite& write, Outbox& out) {
+  while (write.route.is_sloppy && has_fallbacks_left(write.route)) {
+    std::vector<NodeId> stalled = copies_.waiting_nodes();
+    std::erase_if(stalled, [this](const NodeId& node) { return !shared_->peers.is_stalled(node); });
+    if (stalled.empty() || copies_.is_in_reach_without(stalled)) return;
+    for (const NodeId& node : stalled) {
+      copies_.add_silent(node);
+      write.explain.note(now.steady, ExplainKind::silent, node);
+    }
+    stand_in(now, write, out);
+  }
 }
 
 bool WriteCopies::add_acknowledgement(Now now, PendingWrite& write, const NodeId& from,
@@ -80,6 +94,7 @@ void WriteCopies::add_silent(Now now, PendingWrite& write, std::span<const NodeI
     write.explain.note(now.steady, ExplainKind::silent, owner);
   }
   stand_in(now, write, out);
+  replace_stalled(now, write, out);
 }
 
 void WriteCopies::settle_here(Now now, PendingWrite& write) {
@@ -119,8 +134,8 @@ void WriteCopies::send_to(std::span<const NodeId> owners, const PendingWrite& wr
   }
   out.send_write(near, write.id, ReplicaPut(put), batch_size_max);
   for (auto& [datacenter, others] : distant) {
-    const NodeId relay = others.front();
-    others.erase(others.begin());
+    const NodeId relay = shared_->peers.healthiest(others);
+    std::erase(others, relay);
     sometimes(Sometimes::write_was_relayed, !others.empty());
     relayed_.insert(relayed_.end(), others.begin(), others.end());
     if (others.empty()) {

@@ -48,7 +48,7 @@ class WriteCopies {
                            const ReplicaPutReply& reply);
   bool add_error(Now now, PendingWrite& write, const NodeId& from, const ReplicaError& error,
                  Outbox& out);
-  /// Finds stand-ins for these owners. Their late answers still count.
+  /// Finds stand-ins for these owners and fallbacks. Their late answers still count.
   void add_silent(Now now, PendingWrite& write, std::span<const NodeId> owners, Outbox& out);
   /// Keeps hints on this node for all owners that do not have the write yet.
   void settle_here(Now now, PendingWrite& write);
@@ -72,6 +72,8 @@ class WriteCopies {
   /// Sends the write once more to a node that took it for older than the key's reaped tombstone.
   /// False when that node is not waited for.
   bool send_again(PendingWrite& write, const NodeId& to, std::uint64_t reap_epoch, Outbox& out);
+  /// Does not wait for the hint timeout of stalled nodes that the quorum would need.
+  void replace_stalled(Now now, PendingWrite& write, Outbox& out);
   /// Finds a node to keep a hint for each owner that failed or is silent.
   void stand_in(Now now, PendingWrite& write, Outbox& out);
   bool send_hint(Now now, PendingWrite& write, const NodeId& owner, Outbox& out);

@@ -9,6 +9,12 @@
 
 namespace dynakv {
 
+bool needs_no_replica(const WriteRequest& request, const Route& route) {
+  if (is_typed_write(request, route.bucket.kind)) return dependence_of(request) == Dependence::none;
+  if (request.precondition == Precondition::none) return request.kind != WriteKind::merge;
+  return request.precondition == Precondition::if_context && request.accepts_one_owner;
+}
+
 std::variant<WritePlan, ErrorReply> WritePlanner::plan(Now now, WriteRequest& request,
                                                        Route& route) const {
   const BucketProperties& bucket = route.bucket;
@@ -21,6 +27,9 @@ std::variant<WritePlan, ErrorReply> WritePlanner::plan(Now now, WriteRequest& re
     w = w_of(request, bucket);
   } else if (is_operation(request.kind)) {
     return refused(not_typed_error(request.head.bucket, bucket.kind));
+  } else if (request.accepts_one_owner && route.is_sloppy && !needs_owners(read.r)) {
+    read.is_best_effort = true;
+    read.is_blind = needs_no_replica(request, route);
   }
   const auto refuse = [&](const QuorumReach& reach, bool is_strict) {
     ErrorReply refusal = quorum_unavailable(reach, !is_strict);
@@ -35,8 +44,8 @@ std::variant<WritePlan, ErrorReply> WritePlanner::plan(Now now, WriteRequest& re
   sometimes(Sometimes::write_refused_early, reach.alive < reach.required);
   if (reach.alive < reach.required) return refuse(reach, need.is_strict);
 
-  const bool must_read = is_typed ? route.is_owner(self) || !read.is_blind
-                                  : request.precondition != Precondition::none;
+  const bool must_read = (is_typed || request.precondition != Precondition::none) &&
+                         (!read.is_blind || route.is_owner(self));
   if (request.kind == WriteKind::merge && !route.is_holder(self)) {
     // The actor of a hint vouches for nothing that was made elsewhere.
     return refuse({reach.required, peers.usable_count(route.owners, self)}, true);

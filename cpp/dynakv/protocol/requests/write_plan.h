@@ -20,6 +20,9 @@ struct WritePlan {
   bool reads_best_effort = false;
 };
 
+/// Whether a fallback can coordinate the write. REQUIRES: the route is sloppy.
+bool needs_no_replica(const WriteRequest& request, const Route& route);
+
 /// The node that would coordinate.
 struct WritePlanner {
   /// May make the request and its route strict.

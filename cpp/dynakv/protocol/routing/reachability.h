@@ -3,14 +3,26 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "dynakv/base/find_sorted.h"
 #include "dynakv/base/types.h"
+#include "dynakv/protocol/messages/symptom.h"
 
 namespace dynakv {
+
+/// A verdict of NodeHealth.
+struct Sickness {
+  Symptom symptom = Symptom::none;
+  bool is_stalled = false;
+
+  bool operator==(const Sickness&) const = default;
+};
+using SickNodes = std::map<NodeId, Sickness>;
 
 class Reachability {
  public:
@@ -52,6 +64,24 @@ class Reachability {
     return rest;
   }
 
+  /// They include this node itself if its disk is sick. A sick node stays usable.
+  void set_sick(SickNodes sick) { sick_ = std::move(sick); }
+  const SickNodes& sick() const { return sick_; }
+  bool has_sick() const { return !sick_.empty(); }
+  bool is_sick(const NodeId& node) const { return has_sick() && sick_.contains(node); }
+  bool is_stalled(const NodeId& node) const { return is_sick(node) && sick_.at(node).is_stalled; }
+  /// The first of the usable nodes that is healthy, or else not stalled, or else any. `self` counts
+  /// as usable. Nil if there is none.
+  NodeId healthiest(std::span<const NodeId> nodes, const NodeId& self = {}) const {
+    NodeId best;
+    for (const NodeId& node : nodes) {
+      if (node != self && !is_usable(node)) continue;
+      if (!is_sick(node)) return node;
+      if (best.is_nil() || (is_stalled(best) && !is_stalled(node))) best = node;
+    }
+    return best;
+  }
+
   /// Connected, and not suspected.
   bool is_usable(const NodeId& node) const { return is_up(node) && !is_suspect(node); }
   /// How many of the nodes are usable; `self` always is.
@@ -72,6 +102,7 @@ class Reachability {
   std::vector<NodeId> up_;
   std::set<NodeId> suspects_;
   std::set<NodeId> full_;
+  SickNodes sick_;
 };
 
 }  // namespace dynakv

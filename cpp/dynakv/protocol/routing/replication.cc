@@ -64,9 +64,11 @@ bool Replication::add_failed(const NodeId& node) {
   return true;
 }
 
-void Replication::add_silent(const NodeId& owner) {
-  Copy* copy = find(owner);
-  if (copy != nullptr && copy->state == CopyState::waiting) copy->state = CopyState::silent;
+void Replication::add_silent(const NodeId& node) {
+  Copy* copy = find(node);
+  if (copy == nullptr || copy->state != CopyState::waiting) return;
+  copy->state = CopyState::silent;
+  if (!copy->is_own()) find(copy->owner)->is_covered = false;
 }
 
 void Replication::cover(const NodeId& owner) { find(owner)->is_covered = true; }
@@ -86,6 +88,23 @@ std::vector<NodeId> Replication::waiting_owners() const {
     if (copy.is_own() && copy.state == CopyState::waiting) owners.push_back(copy.node);
   }
   return owners;
+}
+
+std::vector<NodeId> Replication::waiting_nodes() const {
+  std::vector<NodeId> nodes;
+  for (const Copy& copy : copies_) {
+    if (copy.state == CopyState::waiting) nodes.push_back(copy.node);
+  }
+  return nodes;
+}
+
+bool Replication::is_in_reach_without(const std::vector<NodeId>& nodes) const {
+  JointCount count = counted();
+  for (const Copy& copy : copies_) {
+    const bool is_left = std::ranges::find(nodes, copy.node) == nodes.end();
+    if (is_left && counts(copy) && copy.state == CopyState::waiting) count.add_yes(copy.groups);
+  }
+  return count.state() == QuorumState::met;
 }
 
 QuorumState Replication::state() const {

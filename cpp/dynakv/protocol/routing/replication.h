@@ -35,8 +35,8 @@ class Replication {
   /// Each returns true when this was the node's first answer.
   bool add_held(const NodeId& node);
   bool add_failed(const NodeId& node);
-  /// Says that the owner has not answered in time; a late answer still counts.
-  void add_silent(const NodeId& owner);
+  /// Says that an owner or fallback has not answered in time; a late answer still counts.
+  void add_silent(const NodeId& node);
   /// The coordinator itself keeps a hint for the owner; it is not counted a second time.
   void cover(const NodeId& owner);
 
@@ -46,6 +46,10 @@ class Replication {
   std::vector<NodeId> unsettled_owners() const;
   /// Owners that have not been heard from and have not been replaced.
   std::vector<NodeId> waiting_owners() const;
+  /// The same, with such fallbacks.
+  std::vector<NodeId> waiting_nodes() const;
+  /// Whether the quorum can be met without these, and without the nodes that are silent.
+  bool is_in_reach_without(const std::vector<NodeId>& nodes) const;
   bool is_asked(const NodeId& node) const;
   /// Whose copy the node is to hold, while its answer is open; else nil.
   NodeId owner_awaited_at(const NodeId& node) const;

@@ -33,4 +33,9 @@ QuorumSize prior_r_of(QuorumSize r, QuorumSize w, const BucketProperties& bucket
 /// The same, with the bucket's default resolved.
 QuorumSize r_of(const WriteRequest& request, const BucketProperties& bucket);
 
+/// Whether a read of this size asks for particular owners, so that one is never enough.
+inline bool needs_owners(QuorumSize r) {
+  return r == QuorumSize::all() || r == QuorumSize::each_majority();
+}
+
 }  // namespace dynakv

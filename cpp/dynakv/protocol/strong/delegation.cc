@@ -36,7 +36,7 @@ NodeId Delegation::other_proposer(Instant now, const Partition& partition, bool 
     if (is_self && is_fit) return {};
     if (is_self || !voter.is_owner || !shared_.view.is_usable(voter.node)) continue;
     const bool lacks_space = shared_.view.is_full(voter.node);
-    if (!lacks_space && !avoided_.contains(now, voter.node, partition.head.slot()))
+    if (!lacks_space && !health_.is_poor_proposer(now, voter.node, partition.head.slot()))
       return voter.node;
     if (last_resort.is_nil() || !lacks_space) last_resort = voter.node;
   }
@@ -56,13 +56,13 @@ NodeId Delegation::relay(Instant now, const Partition& partition) const {
   const Rivalry& rivalry = at->second;
   if (now >= rivalry.until || rivalry.lost_count < kRivalryLostCount ||
       !shared_.view.is_usable(rivalry.witness) ||
-      avoided_.contains(now, rivalry.witness, partition.head.slot())) {
+      health_.is_poor_proposer(now, rivalry.witness, partition.head.slot())) {
     return {};
   }
   for (const Voters::Voter& voter : partition.voters.all()) {
     if (voter.node == shared_.identity.id()) break;
     if (!shared_.view.is_usable(voter.node) ||
-        avoided_.contains(now, voter.node, partition.head.slot())) {
+        health_.is_poor_proposer(now, voter.node, partition.head.slot())) {
       return rivalry.witness;
     }
   }

@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "dynakv/protocol/routing/avoided_owners.h"
+#include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/routing/forward_target.h"
 #include "dynakv/protocol/strong/partition_copier.h"
 #include "dynakv/protocol/strong/voters.h"
@@ -18,8 +18,8 @@ class Delegation {
     const Voters& voters;
   };
 
-  Delegation(const Shared& shared, const PartitionCopier& copier, const AvoidedOwners& avoided)
-      : shared_(shared), copier_(copier), avoided_(avoided) {}
+  Delegation(const Shared& shared, const PartitionCopier& copier, const NodeHealth& health)
+      : shared_(shared), copier_(copier), health_(health) {}
 
   /// The node is nil if this one should propose.
   ForwardTarget choose(Instant now, const Partition& partition, bool has_lost_ballot) const;
@@ -46,7 +46,7 @@ class Delegation {
 
   const Shared& shared_;
   const PartitionCopier& copier_;
-  const AvoidedOwners& avoided_;
+  const NodeHealth& health_;
   std::map<Slot, Rivalry> rivalries_;
 };
 

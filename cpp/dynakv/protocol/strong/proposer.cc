@@ -48,7 +48,7 @@ ErrorReply data_loss_error(BytesView keyspace) {
 
 Proposer::Proposer(const Dependencies& dependencies, Random random)
     : shared_(dependencies.shared),
-      delegation_(dependencies.shared, dependencies.copier, dependencies.avoided),
+      delegation_(dependencies.shared, dependencies.copier, dependencies.health),
       chores_(dependencies.chores),
       runner_(dependencies.runner),
       random_(random) {}

@@ -44,7 +44,7 @@ class Proposer final : public Machine {
     const PartitionCopier& copier;
     Chores& chores;
     OperationRunner& runner;
-    const AvoidedOwners& avoided;
+    const NodeHealth& health;
   };
   Proposer(const Dependencies& dependencies, Random random);
 

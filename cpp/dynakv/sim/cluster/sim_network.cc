@@ -1,4 +1,5 @@
 #include "dynakv/sim/cluster/sim_network.h"
+#include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 #include <algorithm>
@@ -9,6 +10,7 @@ namespace {
 /// A slow host's messages still arrive within a request's life, more or less.
 constexpr Duration kSlowDelayMax = seconds(5);
 constexpr Duration kLateMax = seconds(1);
+constexpr std::size_t kPacketBytes = 1500;
 
 }  // namespace
 
@@ -89,8 +91,24 @@ void SimNetwork::send(int from, const NodeId& sender, int to, std::shared_ptr<co
   carry(from, to, std::move(cargo), way);
 }
 
+void SimNetwork::watch_transfer(int from, int to, Duration delay) {
+  link(from, to).is_watched = true;
+  events_.schedule_in(delay, [this, from, to] {
+    link(from, to).is_watched = false;
+    if (!is_busy(from, to)) return;
+    watch_transfer(from, to, TransferNotice::kInterval);
+    const bool flows = !is_blocked(from, to) && link(from, to).clogged_until <= events_.now();
+    if (flows && on_transfer) on_transfer(from, to);
+  });
+}
+
 void SimNetwork::carry(int from, int to, Cargo cargo, Link& way) {
   Instant arrival = put_on(way, cargo.frame->size()) + draw_delay(from, to, way.random);
+  // A single packet arrives at once.
+  if (!way.is_watched && cargo.frame->size() > kPacketBytes &&
+      way.busy_until > events_.now() + TransferNotice::kFirstAfter) {
+    watch_transfer(from, to, TransferNotice::kFirstAfter);
+  }
   arrival = std::max(arrival, way.clogged_until);
   const bool is_stream = options_.model == NetworkModel::stream;
   if (is_stream) {

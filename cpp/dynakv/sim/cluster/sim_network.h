@@ -68,6 +68,10 @@ class SimNetwork {
   void send(int from, const NodeId& sender, int to, std::shared_ptr<const Bytes> frame,
             bool ends_with_process = false);
 
+  /// Called at the times of TransferNotice while a link of limited bandwidth stays busy.
+  std::function<void(int from, int to)> on_transfer;
+  bool is_busy(int from, int to) { return link(from, to).busy_until > events_.now(); }
+
   /// The process of a host has ended.
   void end_process(int host) { ++ends_[host]; }
 
@@ -104,6 +108,7 @@ class SimNetwork {
     Instant clogged_until;
     /// What was sent before is on its way then.
     Instant busy_until;
+    bool is_watched = false;
   };
 
   /// Good until the next call.
@@ -111,6 +116,7 @@ class SimNetwork {
   Duration draw_delay(int from, int to, Random& random);
   /// When a message of this size is on its way.
   Instant put_on(Link& link, std::size_t bytes);
+  void watch_transfer(int from, int to, Duration delay);
   struct Cargo {
     NodeId sender;
     std::shared_ptr<const Bytes> frame;

@@ -216,22 +216,29 @@ void SimNode::schedule_retry(Now now) {
   });
 }
 
-Duration SimNode::slowed(Duration of_disk) const {
-  return std::min(of_disk * slowness_, std::max(of_disk, kSlowDiskMax));
+void SimNode::set_disk_delay(Duration delay) {
+  disk_delay_ = delay;
+  for (auto& done : std::exchange(hung_, {})) await_disk({}, std::move(done));
+}
+
+void SimNode::await_disk(Duration usual, std::function<void()> done) {
+  if (disk_delay_ == kHungDisk) return hung_.push_back(std::move(done));
+  const Duration slowed = std::min(usual * slowness_, std::max(usual, kSlowDiskMax));
+  world_.events().schedule_in(slowed + disk_delay_, std::move(done));
 }
 
 void SimNode::begin_reads() {
   while (auto fetch = runner_->take_fetch()) {
-    const Duration delay = slowed(exponential(random_, options_.sync_delay_mean));
-    world_.events().schedule_in(delay, [this, fetch = std::move(*fetch), run = run_] {
+    const Duration delay = exponential(random_, options_.sync_delay_mean);
+    await_disk(delay, [this, fetch = std::move(*fetch), run = run_] {
       if (!runner_ || run != run_) return;
       disk_.fetch(fetch.keys);
       add_input(FetchEnded{fetch.id});
     });
   }
   if (!runner_->begin_reads()) return;
-  const Duration delay = slowed(exponential(random_, options_.sync_delay_mean));
-  world_.events().schedule_in(delay, [this, run = run_] {
+  const Duration delay = exponential(random_, options_.sync_delay_mean);
+  await_disk(delay, [this, run = run_] {
     if (!runner_ || run != run_) return;
     disk_.finish_reads();
     add_input(ReadsEnded{});
@@ -244,10 +251,11 @@ void SimNode::begin_sync() {
   // Drawn one after the other: in one expression each compiler has an order of its own.
   const Duration late = draw_lateness(world_.disturbances().late_sync_permille);
   const Duration quick = microseconds(20) + exponential(random_, options_.sync_delay_mean) + late;
-  world_.events().schedule_in(slowed(quick), [this, steps, run = run_] {
+  await_disk(quick, [this, steps, begun = world_.events().now(), run = run_] {
     if (!runner_ || run != run_) return;
     const Now now = world_.now_at(index_);
-    if (const Status synced = runner_->end_sync(now, disk_.finish_sync(steps)); !synced) {
+    const Duration took = world_.events().now() - begun;
+    if (const Status synced = runner_->end_sync(now, disk_.finish_sync(steps), took); !synced) {
       return world_.host_failed(index_, synced.error().message);
     }
     schedule_retry(now);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,6 +19,9 @@
 #include "dynakv/sim/cluster/sim_world.h"
 
 namespace dynakv {
+
+/// As a disk's delay: nothing ends until the delay is changed.
+inline constexpr Duration kHungDisk{-1};
 
 struct SimNodeOptions {
   NodeCoreOptions core;
@@ -44,6 +48,8 @@ class SimNode {
   void resume();
   /// Multiplies the time that its steps and syncs take.
   void set_slowness(std::int64_t factor) { slowness_ = factor; }
+  /// Adds this time to each sync, and to each read that misses the caches.
+  void set_disk_delay(Duration delay);
   /// No sync takes longer than this on average from now on.
   void limit_sync_delay(Duration mean_max) {
     options_.sync_delay_mean = std::min(options_.sync_delay_mean, mean_max);
@@ -116,8 +122,8 @@ class SimNode {
   void finish_step();
   /// Looks again for room on a full disk, where the runner waits for some.
   void schedule_retry(Now now);
-  /// How long the disk takes for what takes so long on a quick host.
-  Duration slowed(Duration of_disk) const;
+  /// Calls `done` when the disk has finished what takes so long on a healthy host.
+  void await_disk(Duration usual, std::function<void()> done);
   void begin_reads();
   void begin_sync();
   /// The process may end in it.
@@ -138,6 +144,8 @@ class SimNode {
   std::uint64_t boot_ = 1;
   std::uint64_t place_ = 1;
   std::int64_t slowness_ = 1;
+  Duration disk_delay_;
+  std::vector<std::function<void()>> hung_;
   Instant unchecked_clock_at_;
   Instant timeless_at_;
   bool is_clock_unchecked_ = false;

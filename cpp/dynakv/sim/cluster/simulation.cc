@@ -8,6 +8,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/messages/peer_call_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
@@ -36,6 +37,7 @@ Simulation::Simulation(SimulationOptions options)
                }),
       connections_({*this, *this, network_}, random_.stream("connections"), options_.node_count) {
   DYNAKV_CHECK(options_.node_count >= 1);
+  network_.on_transfer = std::bind_front(&Simulation::announce_transfer, this);
   clocks_.resize(static_cast<std::size_t>(options_.node_count));
   Random uptimes = random_.stream("uptimes");
   for (HostClock& each : clocks_) {
@@ -247,6 +249,16 @@ std::uint8_t Simulation::wire_version_of(int host) const {
                                              : versions[static_cast<std::size_t>(host)];
 }
 
+void Simulation::announce_transfer(int from, int to) {
+  if (!is_running(from) || !is_running(to) || is_paused(to) || wire_version_of(to) < kHealthSince)
+    return;
+  const NodeId sender = id_of(from);
+  Message notice{RequestId{}, TransferNotice{}};
+  if (!network_.is_busy(to, from)) send(to, {&sender, 1}, notice);
+  is_client(to) ? client_at(to).deliver(sender, std::move(notice))
+                : node(to).deliver(sender, std::move(notice));
+}
+
 // The sender's own driver answers for a receiver that does not have the message.
 void Simulation::answer_unknown(int from, int to, const Message& message) {
   const auto answer = answer_to_unsent(message.body, too_old_error());
@@ -418,6 +430,13 @@ void Simulation::set_slowness(int i, std::int64_t factor) {
   network_.set_slowness(i, factor);
 }
 
+void Simulation::set_disk_delay(int i, Duration delay) {
+  const std::string amount =
+      delay == kHungDisk ? "unbounded" : std::to_string(delay.milliseconds()) + " ms";
+  trace({now(), "disk delay", i, -1, amount});
+  node(i).set_disk_delay(delay);
+}
+
 void Simulation::wipe(int i) {
   crash(i);
   trace({now(), "wipe", i, -1, {}});
@@ -493,7 +512,7 @@ void Simulation::refused(int host, const Refusal& refusal) {
 }
 
 void Simulation::peer_up(int host, Hello hello) {
-  if (const int sender = host_of(hello.sender); sender >= 0 && !options_.wire_versions.empty()) {
+  if (const int sender = host_of(hello.sender); sender >= 0) {
     hello.padding = encode_padding({wire_version_of(sender)});
   }
   if (!is_client(host)) return node(host).peer_up(std::move(hello));

@@ -137,6 +137,8 @@ class Simulation final : private SimWorld, private SimEndpoints {
   void pause(int node);
   void resume(int node);
   void set_slowness(int node, std::int64_t factor);
+  /// See SimNode::set_disk_delay().
+  void set_disk_delay(int node, Duration delay);
   /// Ends the process and empties its disk.
   void wipe(int node);
   /// Blocks one direction, or both, between every host of `a` and every host of `b`.
@@ -217,6 +219,8 @@ class Simulation final : private SimWorld, private SimEndpoints {
   void peer_up(int host, Hello hello) override;
   void peer_down(int host, const NodeId& peer) override;
 
+  /// As the receiver's driver does while a message arrives slowly.
+  void announce_transfer(int from, int to);
   void answer_unknown(int from, int to, const Message& message);
   void remark_repair(int from, int to, const Message& message);
 

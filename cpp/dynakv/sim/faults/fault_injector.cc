@@ -112,6 +112,13 @@ void FaultInjector::inject_on_node(const PlannedFault& fault) {
       simulation_.at(simulation_.now() + fault.lasts,
                      [this, node] { simulation_.set_slowness(node, 1); });
       return;
+    case FaultKind::slow_disk:
+    case FaultKind::hung_disk:
+      simulation_.set_disk_delay(
+          node, fault.kind == FaultKind::hung_disk ? kHungDisk : milliseconds(fault.amount));
+      simulation_.at(simulation_.now() + fault.lasts,
+                     [this, node] { simulation_.set_disk_delay(node, {}); });
+      return;
     case FaultKind::disk_full:
       disk.set_fill(kFills.at(static_cast<std::size_t>(fault.amount)));
       simulation_.at(simulation_.now() + fault.lasts, [&disk] { disk.set_fill(DiskFill::none); });
@@ -260,6 +267,7 @@ void FaultInjector::heal() {
   for (int i = 0; i < simulation_.node_count(); ++i) {
     simulation_.resume(i);
     simulation_.set_slowness(i, 1);
+    simulation_.node(i).set_disk_delay({});
     if (plan_.has(FaultKind::clock_drift)) simulation_.set_clock_drift(i, 0);
     simulation_.node(i).disk().clear_faults();
     simulation_.node(i).limit_sync_delay(quick);

@@ -50,12 +50,14 @@ struct Claimed {
   /// As requested; may be the default.
   QuorumSize w;
   const WriteReply& reply;
+  /// It is not strict either if the read before it was not.
+  bool may_have_read = false;
 };
 
 /// Whether the claim holds under this placement if `coordinator` made it.
 bool is_true_of(const Claimed& claimed, const Simulation::Placement& placement,
                 const NodeId& coordinator) {
-  const auto& [key, requested, reply] = claimed;
+  const auto& [key, requested, reply, may_have_read] = claimed;
   const auto& [layout, shared_ring] = placement;
   const Ring& ring = *shared_ring;
   const Slot slot = key.slot();
@@ -86,7 +88,7 @@ bool is_true_of(const Claimed& claimed, const Simulation::Placement& placement,
     is_strict = is_strict && acked >= required;
     if ((bucket.mode == QuorumMode::sloppy ? acked + hinted : acked) < required) return false;
   }
-  return reply.is_strict == is_strict &&
+  return (reply.is_strict == is_strict || (is_strict && may_have_read)) &&
          std::all_of(reply.acked.begin(), reply.acked.end(), is_owner) &&
          std::none_of(reply.hinted.begin(), reply.hinted.end(),
                       [&](const StandIn& hint) { return is_owner(hint.node); });
@@ -167,8 +169,7 @@ class QuorumChecker final : public Checker {
     const bool is_right =
         answered.owners.size() == reply.answered.size() &&
         was_ever_true([&](const Simulation::Placement& at) { return is_true_of(answered, at); }) &&
-        // An empty answer from a fallback does not count (B34).
-        (reply.fallbacks.empty() || !reply.object.empty());
+        (reply.fallbacks.empty() || !reply.object.empty() || may_be_absent(started, reply));
     if (!is_right) {
       report("I9", "a read of " + started.key.text() +
                        " at R=" + cluster().size_of(started).text() + " was answered by " +
@@ -183,7 +184,9 @@ class QuorumChecker final : public Checker {
                        const Acked& acked) override {
     const Reached& reached = acked.reached;
     const Slot slot = started.key.slot();
-    const Claimed claimed{started.key, started.planned.quorum, reply};
+    const PlannedKind kind = started.planned.kind;
+    const Claimed claimed{started.key, started.planned.quorum, reply,
+                          kind == PlannedKind::overwrite || is_remove(kind)};
     std::set<NodeId> distinct(reply.acked.begin(), reply.acked.end());
     for (const StandIn& hint : reply.hinted) distinct.insert(hint.node);
     const bool is_right = was_ever_true([&](const Simulation::Placement& placement) {
@@ -233,6 +236,16 @@ class QuorumChecker final : public Checker {
   }
 
  private:
+  // B34: fallbacks without the key count only beside an owner, and not where owners are required.
+  bool may_be_absent(const Started& started, const GetReply& reply) const {
+    const auto allows = [&](const Simulation::Placement& at) {
+      const BucketProperties& bucket = at.layout.properties_of(started.key.bucket);
+      const QuorumSize r = started.planned.quorum.is_default() ? bucket.r : started.planned.quorum;
+      return r != QuorumSize::all() && bucket.read_repair != ReadRepair::blocking;
+    };
+    return !reply.answered.empty() && !reply.is_strict && was_ever_true(allows);
+  }
+
   bool was_ever_true(const std::function<bool(const Simulation::Placement&)>& condition) const {
     const auto& placements = simulation().placements();
     return std::any_of(placements.rbegin(), placements.rend(), condition) ||

@@ -75,6 +75,9 @@ void RunHistory::note_try(int client, RequestId id, const WriteRequest& request)
   if (has_condition) write.has_untold_read = true;
   if (has_condition || write.reads_first) keys_.at(write.key).has_conditions = true;
   note_seen(write, request.context);
+  for (const Dot& dot : write.dots) {
+    if (request.context.covers(dot)) keys_.at(write.key).events.at(dot).is_replaced_by_retry = true;
+  }
 }
 
 void RunHistory::note_expired_try(int client, RequestId id) {
@@ -217,7 +220,7 @@ std::vector<const Write*> RunHistory::superseders_of(const KeyHistory& history, 
 }
 
 bool RunHistory::may_be_superseded(const KeyHistory& history, const Event& event) const {
-  if (!event.superseders.empty()) return true;
+  if (!event.superseders.empty() || event.is_replaced_by_retry) return true;
   if (!history.has_conditions) return false;
   const auto maker = writes_.find(event.value);
   const Instant begun = maker != writes_.end() ? maker->second.begun : Instant{};

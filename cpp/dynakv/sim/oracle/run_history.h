@@ -47,6 +47,8 @@ struct Event {
   std::int64_t expires_at_ms = 0;
   /// The writes whose context covers the event.
   std::vector<const Write*> superseders;
+  /// A later try of its own write has named it in its context.
+  bool is_replaced_by_retry = false;
 };
 
 /// A state of a key that later states must include.

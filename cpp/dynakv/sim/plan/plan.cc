@@ -21,11 +21,12 @@ namespace {
 /// Keys of a plan that has no hundreds of them.
 constexpr int kFewKeysMax = 20;
 
-constexpr std::array<std::string_view, 23> kFaultNames = {
-    "crash",        "power loss", "clean stop",     "pause",  "slow",      "isolate",
-    "one way",      "split",      "clog",           "reset",  "disk full", "sync failure",
-    "clock offset", "clone",      "bridge",         "ring",   "flap",      "swizzle",
-    "clock drift",  "no room",    "restore backup", "damage", "wipe"};
+constexpr std::array<std::string_view, 25> kFaultNames = {
+    "crash",     "power loss",   "clean stop",     "pause",       "slow",
+    "isolate",   "one way",      "split",          "clog",        "reset",
+    "disk full", "sync failure", "clock offset",   "clone",       "bridge",
+    "ring",      "flap",         "swizzle",        "clock drift", "no room",
+    "slow disk", "hung disk",    "restore backup", "damage",      "wipe"};
 
 constexpr std::array<std::string_view, 10> kOperationNames = {"get",
                                                               "put",

@@ -78,6 +78,8 @@ enum class FaultKind : std::uint8_t {
   clock_drift,   // the clocks of `a` gain `amount` microseconds a second for `lasts`
   no_room,       // after `amount` more bytes the disk is full to the last byte, for `lasts`; with
                  // no real store, an even `b` lets steps wait, and an odd one ends the process
+  slow_disk,     // syncs and uncached reads take `amount` ms more for `lasts`
+  hung_disk,     // none of them ends for `lasts`
   // The rest lose data for good; most plans have them on few enough nodes to keep their promises.
   restore_backup,  // the disk goes back to what it was `amount` ms before
   damage,          // `amount` stored objects become unreadable
@@ -246,6 +248,8 @@ struct PlanLimits {
   std::uint32_t single_kind_percent = 11;
   /// Of the plans with faults: how many have disks full to the last byte. 0: as recorded seeds.
   std::uint32_t no_room_percent = 15;
+  /// Of the plans with faults: how many have slow and hung disks.
+  std::uint32_t sick_disks_percent = 25;
   /// Of the disks that another program fills: how many beyond their spare space.
   std::uint32_t deep_fill_percent = 67;
   /// Of the plans with faults: in how many the disks of all nodes are full at the same time.

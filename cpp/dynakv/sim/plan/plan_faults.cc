@@ -7,7 +7,7 @@
 namespace dynakv {
 namespace {
 
-constexpr int kLastHarmless = static_cast<int>(FaultKind::no_room);
+constexpr int kLastHarmless = static_cast<int>(FaultKind::hung_disk);
 
 /// The smallest write quorum that any operation asks for: one less nodes may lose data (I1).
 int smallest_w(const Plan& plan) {
@@ -39,6 +39,7 @@ PlannedFault draw_fault(const Plan& plan, FaultKind kind, Random& random) {
       milliseconds(random.chance(1, 3) ? random.between(10, 800) : random.between(500, 15'000));
   switch (kind) {
     case FaultKind::slow:
+    case FaultKind::slow_disk:
       fault.amount = random.between(10, 1000);
       break;
     case FaultKind::split:
@@ -152,6 +153,15 @@ void draw_full_disks(Plan& plan, const PlanLimits& limits, Random random) {
   if (plan.faults.empty() || !random.chance(limits.no_room_percent, 100)) return;
   for (std::int64_t i = random.between(1, 4); i > 0; --i) {
     plan.faults.push_back(draw_fault(plan, FaultKind::no_room, random));
+  }
+  finish_faults(plan);
+}
+
+void draw_sick_disks(Plan& plan, const PlanLimits& limits, Random random) {
+  if (plan.faults.empty() || !random.chance(limits.sick_disks_percent, 100)) return;
+  for (std::int64_t i = random.between(1, 4); i > 0; --i) {
+    const FaultKind kind = random.chance(1, 2) ? FaultKind::slow_disk : FaultKind::hung_disk;
+    plan.faults.push_back(draw_fault(plan, kind, random));
   }
   finish_faults(plan);
 }
@@ -356,6 +366,7 @@ void draw_all_faults(Plan& plan, const PlanLimits& limits, const Random& random)
   draw_clones(plan, random.stream("clones"));
   draw_strange_faults(plan, random.stream("strange faults"));
   draw_full_disks(plan, limits, random.stream("full disks"));
+  draw_sick_disks(plan, limits, random.stream("sick disks"));
   draw_fill_depths(plan, limits, random.stream("fill depths"));
   draw_full_clusters(plan, limits, random.stream("full clusters"));
   draw_second_wipes(plan, limits, random.stream("second wipes"));

@@ -158,6 +158,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
     if (frontends_) frontends_->end_process(node);
   };
   simulation_.on_send = [this](int from, int to, const Message& message) {
+    typed_.message_sent(from, to, message);
     const BytesView bucket = written_bucket_of(message.body);
     if (bucket == kClearedBucket) return oracle_.cleared_message_sent(message);
     const bool is_judged_elsewhere = HostileClient::is_of_own_key(message) ||
@@ -280,6 +281,7 @@ void Run::perform(const PlannedOperation& planned) {
   options.quorum = operation.quorum;
   options.timeout = operation.timeout;
   options.flow = flow;
+  options.accepts_one_owner = true;
   if (is_reading_at_end_) options.read_repair = ReadRepair::background;
   SimOperation what;
   if (operation.kind == PlannedKind::get) {

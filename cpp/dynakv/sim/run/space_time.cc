@@ -107,6 +107,7 @@ class Table {
     switch (fault.kind) {
       case FaultKind::slow:
         return " x " + amount;
+      case FaultKind::slow_disk:
       case FaultKind::clock_offset:
         return " of " + amount + " ms";
       case FaultKind::clock_drift:

@@ -51,6 +51,8 @@ struct TypedRecord {
   std::int64_t observed = 0;
   /// Of an expire: an increment that begins later is past its deadline on every clock.
   Instant passed_at = Instant::far_future();
+  /// It was sent again after an attempt in doubt. The reply covers only the last attempt's dot.
+  bool has_moved = false;
 };
 
 /// Each returns a description of the first violation, or an empty string.

@@ -111,7 +111,7 @@ TEST(WireCodec, TheFrameIsTheOneOfItsGrammar) {
   const Bytes frame =
       encoded({RequestId{0x0102030405060708}, ReplicaPutReply{0x11, {0x22, 0x33, 0x44}}});
   EXPECT_EQ(to_hex(frame).substr(0, 40),
-            "444b56310b23000008070605040302012000"
+            "444b56310c23000008070605040302012000"
             "0000");
   EXPECT_EQ(to_hex(BytesView(frame).substr(kFrameHeaderBytes)),
             "1100000000000000220000000000000033000000000000004400000000000000");
@@ -286,7 +286,7 @@ TEST(WireCodec, WhoMayNotSendAMessageIsRefusedByItsHeaderAlone) {  // B49, I26
   }
   // Hello, Refusal, get, many gets, write, layout, its change, status, range, scan, item range,
   // backup, watch: a new one is added here with thought.
-  EXPECT_EQ(of_clients, 13u);
+  EXPECT_EQ(of_clients, 14u);
 }
 
 TEST(WireCodec, AFrameOverTheLimitIsRefusedByItsHeaderAlone) {

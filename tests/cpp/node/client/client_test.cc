@@ -116,6 +116,8 @@ TEST(Client, CancelEndsWhatHasNotEnded) {
   ASSERT_NO_FATAL_FAILURE(cluster.start());
   const auto client = cluster.client();
   ASSERT_NE(client, nullptr);
+  // The first write to a node waits for its clock, and until then is not in doubt.
+  ASSERT_TRUE(client->submit({put_of("k", "first")})->wait_for(kTestTimeout));
   for (auto& node : cluster.nodes) ASSERT_TRUE(node->pause().has_value());
   const auto batch = client->submit({get_of("k"), put_of("k", "v")});
   EXPECT_FALSE(batch->wait_for(milliseconds(1)));

@@ -206,6 +206,7 @@ void Transcript::step(Outbox& out) {
   for (const Effect& effect : out.take()) {
     if (const auto* send = std::get_if<Send>(&effect)) {
       if (holds_alternative<GossipDigest>(send->message.body)) continue;
+      if (holds_alternative<StatusRequest>(send->message.body)) continue;  // a probe
       for (const NodeId& to : send->to) asked_[to] = send->message.id;
       line("< ", names_of(send->to), text_of(send->message.body));
     } else if (const auto* set = std::get_if<SetTimer>(&effect)) {

@@ -138,8 +138,10 @@ AnyOperation DataExecutor::request_for(std::size_t part) const {
   Bytes operation = encode_command(arguments_for(part), reply_.is_resp3, seed_);
   if (!command_.has(kWrite)) {
     if (operation.size() > kReadOperationBytesMax || command_.has(kScript)) release(operation);
-    return GetOperation{database_.bucket(), Bytes(arguments_[part]), database_.options(),
-                        std::move(operation)};
+    OperationOptions options = database_.options();
+    // An export is written to another key.
+    options.accepts_one_owner = command_.name != BytesView("dynakv.export");
+    return GetOperation{database_.bucket(), Bytes(arguments_[part]), options, std::move(operation)};
   }
   if (operation.size() > kOperationBytesMax)
     throw RequestFailed(operation_size_error(), has_changed_any_);
@@ -150,7 +152,10 @@ AnyOperation DataExecutor::request_for(std::size_t part) const {
       .value = std::move(operation),
       .options = dependence_ == Dependence::majority ? OperationOptions() : database_.options(),
       .dependence = dependence_,
-      .runs_scripts = command_.has(kScript)};
+      .runs_scripts = command_.has(kScript),
+      // A repeated condition would see the first attempt, and give the wrong reply.
+      .is_idempotent = dependence_ != Dependence::majority &&
+                       (command_.has(kIdempotent) || command_.has(kEachKey))};
 }
 
 Task<> DataExecutor::send_as_steps(std::span<const std::size_t> parts,

@@ -86,12 +86,15 @@ std::unique_ptr<ObjectSnapshot> Database::snapshot(BytesView key, Object object)
                                           value_bytes_max());
 }
 
-Task<> Database::read_each(std::span<const Bytes> keys, const TakeKey& take) const {
+Task<> Database::read_each(std::span<const Bytes> keys, const TakeKey& take,
+                           bool accepts_one_owner) const {
+  OperationOptions terms = options();
+  terms.accepts_one_owner = accepts_one_owner;
   for (std::size_t count = kOperationWindow; !keys.empty();) {
     const auto window = keys.first(std::min(keys.size(), count));
     std::vector<AnyOperation> gets;
     gets.reserve(window.size());
-    for (const Bytes& key : window) gets.emplace_back(GetOperation{bucket_, key, options()});
+    for (const Bytes& key : window) gets.emplace_back(GetOperation{bucket_, key, terms});
     std::vector<Outcome> outcomes = co_await read_some(gets);
     keys = keys.subspan(outcomes.size());
     count = next_read_window(outcomes.size());

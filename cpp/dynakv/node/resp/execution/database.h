@@ -65,7 +65,8 @@ class Database {
   std::unique_ptr<ObjectSnapshot> snapshot(BytesView key, Object object) const;
   /// Passes each key's content to `take`, in order. Only a few are in memory at a time.
   using TakeKey = std::function<void(BytesView name, const Key& stored)>;
-  Task<> read_each(std::span<const Bytes> keys, const TakeKey& take) const;
+  Task<> read_each(std::span<const Bytes> keys, const TakeKey& take,
+                   bool accepts_one_owner = false) const;
 
   /// False if the operation's condition was not met. `seen` is the context of if_unchanged.
   Task<bool> write(BytesView key, const TypedOperation& operation,

@@ -18,7 +18,8 @@ using Members = std::set<Bytes, std::less<>>;
 enum class Combination : std::uint8_t { all, common, only_first };
 
 /// Reads every key, also once the result is empty, so that a wrong type is always reported.
-Task<Members> combine(const Database& database, std::span<const Bytes> names, Combination how) {
+Task<Members> combine(const Call& call, std::span<const Bytes> names, Combination how) {
+  const Database& database = call.database;
   Members result;
   std::size_t bytes = 0;
   bool is_first = true;
@@ -39,7 +40,7 @@ Task<Members> combine(const Database& database, std::span<const Bytes> names, Co
     charge.set(bytes);
     if (bytes > kResponseBytesMax) throw CommandError("ERR the union would exceed 64 MiB");
   };
-  co_await database.read_each(names, take);
+  co_await database.read_each(names, take, !call.command.has(kStoresResult));
   co_return result;
 }
 
@@ -64,7 +65,7 @@ Task<> combine_sets(Call& call) {
                                                          : Combination::all;
   const bool stores = call.command.has(kStoresResult);
   const std::span<const Bytes> sources = call.from(stores ? 2 : 1);
-  Members members = co_await combine(call.database, sources, how);
+  Members members = co_await combine(call, sources, how);
   if (!stores) {
     call.reply.set(members.size());
     for (; !members.empty(); members.erase(members.begin())) {
@@ -84,7 +85,7 @@ Task<> sintercard(Call& call) {
   const ArgumentViews arguments = views_of(call.from(1));
   const CommonCount asked = common_count_arguments(arguments);
   const auto sources = call.from(2).first(asked.keys.size());
-  const Members members = co_await combine(call.database, sources, Combination::common);
+  const Members members = co_await combine(call, sources, Combination::common);
   call.reply.count(asked.limit > 0 ? std::min(members.size(), asked.limit) : members.size());
 }
 

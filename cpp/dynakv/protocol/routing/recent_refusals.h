@@ -1,5 +1,5 @@
-// Owners that are reachable, but make poor proposers for now: they lack a majority, are stopping,
-// or are far slower than other nodes. Which owner proposes matters only for progress.
+// Owners that have just refused a strong request, because they lack a majority or are stopping.
+// They may be healthy, and fit for other slots. A part of NodeHealth.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace dynakv {
 
-class AvoidedOwners {
+class RecentRefusals {
  public:
   /// After its last failure, an owner is tried again this much later.
   static constexpr Duration kAvoidTime = seconds(2);

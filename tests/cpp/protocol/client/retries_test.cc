@@ -1,6 +1,4 @@
 // Which nodes a client asks when some are silent, and how often it asks twice.
-#include "dynakv/protocol/client/node_silence.h"
-
 #include <gtest/gtest.h>
 
 #include "dynakv/domain/layout/ring.h"
@@ -10,29 +8,6 @@
 
 namespace dynakv::testing {
 namespace {
-
-TEST(NodeSilence, ANodeThatOwesAnAnswerForTooLongIsSilentUntilItSpeaks) {
-  NodeSilence silence(milliseconds(500));
-  const NodeId node{1, 1};
-  const Instant begin{1'000'000};
-  silence.note_asked(begin, node);
-  silence.note_asked(begin + milliseconds(400), node);
-  EXPECT_FALSE(silence.is_silent(begin + milliseconds(499), node));
-  EXPECT_TRUE(silence.is_silent(begin + milliseconds(500), node));
-  silence.note_heard(node);
-  EXPECT_FALSE(silence.is_silent(begin + seconds(9), node));
-}
-
-TEST(NodeSilence, ASilentNodeIsProbedEachSecond) {
-  NodeSilence silence(milliseconds(500));
-  const NodeId node{1, 1};
-  const Instant begin{1'000'000};
-  silence.note_asked(begin, node);
-  EXPECT_TRUE(silence.to_be_probed(begin + milliseconds(900)).empty());
-  EXPECT_EQ(silence.to_be_probed(begin + milliseconds(1000)).size(), 1u);
-  EXPECT_TRUE(silence.to_be_probed(begin + milliseconds(1900)).empty());
-  EXPECT_EQ(silence.to_be_probed(begin + milliseconds(2000)).size(), 1u);
-}
 
 TEST(RetryBudget, AllowsATenthOfAllRequestsAndABurst) {
   RetryBudget budget(10, 3);

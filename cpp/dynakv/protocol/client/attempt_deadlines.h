@@ -1,0 +1,63 @@
+// Gives each attempt of a write a short deadline in its receiver's clock. Once that has passed, the
+// write may move to another node, because the first one will not apply it when it wakes up (I28).
+//
+// A deadline that is too short wastes the attempt, so it allows for the node's round trip, for
+// the bytes that are queued for it, and for the duration of recent writes. A short deadline also
+// needs a recent reading of the clock.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "dynakv/base/flat_map.h"
+#include "dynakv/protocol/client/pending_operation.h"
+#include "dynakv/protocol/routing/peer_clocks.h"
+
+namespace dynakv {
+
+class AttemptDeadlines {
+ public:
+  /// `base` is the time for a small write to a nearby node.
+  explicit AttemptDeadlines(Duration base) : base_(base) {}
+
+  void handle_peer_up(const Hello& hello);
+  /// The node is this process, so its clock is known.
+  void set_local(const NodeId& node);
+  void handle_peer_down(const NodeId& node);
+
+  /// Sets `may_move`, `attempt_deadline` and `asks_clock` for an attempt at `pending.target`.
+  /// `queued_bytes` are the values in flight to that node. REQUIRES: it is a write, and not strong.
+  void prepare(Now now, PendingOperation& pending, std::size_t queued_bytes, Outbox& out);
+  void note_clock(Instant now, const NodeId& node, const ClockReading& clock);
+  void note_report(Instant now, const NodeId& node, const HealthReport& report);
+  void note_acknowledged(Instant now, const PendingOperation& pending) {
+    if (pending.queued_kib != 0) return note_transfer(now, pending);
+    if (!pending.is_strong) write_time_ = (write_time_ * 3 + (now - pending.sent_at)) / 4;
+  }
+
+  const PeerClocks& clocks() const { return clocks_; }
+
+ private:
+  /// Nodes of older releases have no entry, and writes do not move away from them.
+  struct Node {
+    /// When the last reading of its clock arrived, and when the next one is requested.
+    std::optional<Instant> read_at;
+    Instant refresh_at;
+    Duration round_trip;
+    /// As measured by the last write with a long queue or a large value.
+    std::optional<Duration> time_per_kib;
+    bool is_local = false;
+  };
+
+  void refresh_clock(Instant now, const NodeId& id, Node& node, Outbox& out) const;
+  void note_transfer(Instant now, const PendingOperation& pending);
+
+  Duration base_;
+  /// The moving average of the successful attempts of small writes.
+  Duration write_time_;
+  PeerClocks clocks_;
+  FlatMap<NodeId, Node> nodes_;
+};
+
+}  // namespace dynakv

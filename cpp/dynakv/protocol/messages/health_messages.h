@@ -1,0 +1,59 @@
+// The messages by which clients and nodes tell a sick node from a busy one (NodeHealth).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "dynakv/base/bytes.h"
+#include "dynakv/base/types.h"
+#include "dynakv/domain/object/dot.h"
+#include "dynakv/protocol/messages/clock_reading.h"
+#include "dynakv/protocol/messages/symptom.h"
+
+namespace dynakv {
+
+inline constexpr std::uint8_t kHealthSince = 12;
+/// More than a jumbo frame.
+inline constexpr std::size_t kProbePaddingBytes = 10'000;
+
+/// It travels in a StatusRequest, so an older node answers it too, with a StatusReply.
+struct HealthProbe {
+  /// By the sender's steady clock.
+  Duration sent_at;
+  /// Unless nil, a node that the receiver should probe as well, or the receiver itself.
+  NodeId suspect;
+  /// Tests whether large packets pass.
+  Bytes padding;
+};
+
+/// The answer to a probe. It does not wait for the sender's disk.
+struct HealthReport {
+  /// These two are those of the probe.
+  Duration sent_at;
+  Bytes padding;
+  ClockReading clock;
+  Symptom symptom = Symptom::none;
+  /// The duration of its recent syncs; zero if there are none.
+  Duration sync_time;
+  /// Clients' requests that are pending there.
+  std::uint32_t request_count = 0;
+  /// The peers that do not answer it.
+  std::vector<NodeId> unresponsive;
+};
+
+/// A message is arriving slowly, and others may be queued behind it. The receiver's driver tells
+/// both ends of the connection, at most once in each interval.
+struct TransferNotice {
+  static constexpr Duration kFirstAfter = milliseconds(10);
+  static constexpr Duration kInterval = milliseconds(100);
+};
+
+/// A coordinator has stored a put that is overdue, or has a long deadline. If its client moves the
+/// put to another node, that attempt supersedes the dot. The reply still follows.
+struct WriteNotice {
+  RequestId request{};
+  Dot dot;
+};
+
+}  // namespace dynakv

@@ -1,0 +1,165 @@
+"""A write leaves a coordinator that cannot finish it. All times are virtual."""
+
+import dynakv
+import pytest
+
+FAULTS = {
+    "paused": lambda sim, node: sim.pause(node),
+    "cut off": lambda sim, node: sim.partition([node], others(node)),
+    "deaf": lambda sim, node: sim.partition(others(node), [node], one_way=True),
+    "hung disk": lambda sim, node: sim.hang_disk(node),
+}
+
+
+def others(node):
+    return [other for other in range(3) if other != node]
+
+
+def cluster(conflict="siblings"):
+    """Return a simulation, a client that has just used the first owner of `k`, and that owner."""
+    sim = dynakv.Simulation(3, seed=1, buckets={"default": {"conflict": conflict}})
+    kv = sim.client("app")
+    for key in range(20):
+        kv.put(str(key), b"v")
+    return sim, kv, sim.where("k")[0]
+
+
+def recover(sim, node):
+    sim.heal()
+    sim.resume(node)
+    sim.hang_disk(node, on=False)
+    sim.run_for(30)
+    return sim.client("reader").with_options(r="all")
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("conflict", ["siblings", "lww", "crdt"])
+@pytest.mark.parametrize("later", [[b"later"], []])
+def test_a_moved_put_does_not_return_after_a_later_write(fault, conflict, later):
+    sim, kv, first = cluster(conflict)
+    FAULTS[fault](sim, first)
+    begun = sim.now
+    kv.put("k", b"moved")
+    assert sim.now - begun < 1.2
+    kv.put("k", *later) if later else kv.delete("k")
+    assert recover(sim, first).get("k").values == later
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_an_update_calls_its_function_once(fault):
+    sim, kv, first = cluster()
+    seen = []
+
+    def append(old):
+        seen.append(old)
+        FAULTS[fault](sim, first)
+        return old + b"b"
+
+    kv.put("k", b"a")
+    kv.update("k", append)
+    assert seen == [b"a"]
+    assert recover(sim, first).get("k").values == [b"ab"]
+
+
+@pytest.mark.parametrize("conflict", ["siblings", "lww"])
+def test_an_update_whose_reply_is_lost_is_applied_once(conflict):
+    sim, kv, first = cluster(conflict)
+
+    def append(old):
+        sim.partition([first], ["app"], one_way=True)
+        return old + b"b"
+
+    kv.put("k", b"a")
+    kv.update("k", append)
+    assert recover(sim, first).get("k").values == [b"ab"]
+
+
+def test_a_moved_update_never_replaces_a_value_that_it_has_not_read():
+    sim, kv, first = cluster()
+    other = sim.client("other", via=others(first)[0])
+
+    def append(old):
+        sim.pause(first)
+        other.update("k", lambda value: value + b"B")
+        return old + b"A"
+
+    kv.put("k", b"-")
+    with pytest.raises(dynakv.DynakvError) as raised:
+        kv.update("k", append, resolver=dynakv.resolvers.lww)
+    assert raised.value.in_doubt
+    assert recover(sim, first).get("k").values == [b"-B"]
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize(("count", "size"), [(1, 16_384), (1, 16_385), (1, 2**20), (300, 1000)])
+def test_large_values_and_long_queues_move(fault, count, size):
+    sim, kv, first = cluster()
+    FAULTS[fault](sim, first)
+    begun, values = sim.now, {"k" + "x" * extra: bytes(size) for extra in range(count)}
+    kv.put_many(values)
+    assert sim.now - begun < 1.5
+    assert recover(sim, first).get("k").values == [bytes(size)]
+
+
+@pytest.mark.parametrize(
+    ("bucket", "options"), [("b", {"sloppy": False}), ("b", {"if_absent": True}), ("strong", {})]
+)
+def test_a_write_leaves_an_owner_that_reaches_only_fallbacks(bucket, options):
+    sim = dynakv.Simulation(5, seed=1, buckets={"strong": {"conflict": "strong"}})
+    kv = sim.client("app").bucket(bucket)
+    first, *rest = sim.where("k")
+    sim.partition([first], rest)
+    begun = sim.now
+    kv.put("k", b"v", **options)
+    assert sim.now - begun < 1.6
+
+
+def test_writes_across_distant_datacenters_need_one_attempt():
+    zones, buckets = ["a/1", "b/1", "c/1"], {"default": {"conflict": "crdt"}}
+    sim = dynakv.Simulation(3, seed=1, zones=zones, distance=0.3, buckets=buckets)
+    counter = sim.client("app", "a").counter("k")
+    counter.add(1)
+    begun = sim.now
+    counter.add(1)
+    assert sim.now - begun < 1.3
+
+
+def test_an_increment_ends_in_doubt_and_the_next_avoids_the_node():
+    sim, kv, first = cluster("crdt")
+    sim.partition([first], ["app"], one_way=True)
+    begun = sim.now
+    with pytest.raises(dynakv.DynakvError) as raised:
+        kv.counter("k").add(1)
+    assert raised.value.in_doubt
+    kv.counter("k").add(10)
+    assert sim.now - begun < 1
+    assert recover(sim, first).counter("k").get() == 11
+
+
+@pytest.mark.parametrize("conflict", ["siblings", "lww", "crdt"])
+@pytest.mark.parametrize(("fault", "amount"), [("slow_disk", 0.9), ("slow", 500), ("slow", 1000)])
+def test_equally_slow_nodes_are_not_sick_and_finish_their_writes(conflict, fault, amount):
+    sim, kv, _ = cluster(conflict)
+    for node in range(3):
+        getattr(sim, fault)(node, amount)
+    for key in "abcdefghij":
+        kv.put(key, b"v")
+    nodes = kv.admin.status(timeout=5)
+    assert {each.symptom for node in nodes for each in (node, *node.peers)} == {""}
+
+
+def test_a_lone_client_avoids_a_slow_disk_until_it_has_recovered():
+    sim, kv, first = cluster()
+    sim.slow_disk(first, 0.4)
+    waits = 0
+    for key in range(300):
+        begun = sim.now
+        kv.put(str(key), b"w")
+        waits += sim.now - begun > 0.05
+        sim.run_for(0.05)
+    assert 1 <= waits <= 3
+    symptoms = {node.name: node.symptom for node in kv.admin.status(timeout=5) if node.symptom}
+    assert symptoms == {f"n{first}": "slow disk"}
+    sim.slow_disk(first, 0)
+    sim.run_for(5)
+    assert kv.put("k", b"v", explain=True).explain.coordinator == f"n{first}"
