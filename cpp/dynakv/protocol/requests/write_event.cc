@@ -154,7 +154,11 @@ Result<AddedEvent> EventMaker::add(Now now, const WriteEvent& event, Object& obj
   }
   const Sibling* earlier = earlier_try(request, object);
   sometimes(Sometimes::write_deduplicated, earlier != nullptr);
-  if (earlier != nullptr && !canary(Canary::retry_is_new_event)) {
+  // A write that has moved twice may name an attempt that is unknown here. That attempt supersedes
+  // the one found, so only a new event can supersede it without losing the value.
+  const bool names_other_try = earlier != nullptr && traits_of(object.kind()).writes_by_context &&
+                               !object.context().descends(request.context);
+  if (earlier != nullptr && !names_other_try && !canary(Canary::retry_is_new_event)) {
     const bool claims_all = canary(Canary::retry_claims_what_it_read);
     return AddedEvent{earlier->dot, claims_all ? event.seen : request.context};
   }
@@ -166,10 +170,11 @@ Result<AddedEvent> EventMaker::add(Now now, const WriteEvent& event, Object& obj
     object.put_deletion(dot, written_at, request.write_id);
     return AddedEvent{dot, event.seen};
   }
-  object.put(event.seen, dot,
+  const Context& seen = names_other_try ? request.context : event.seen;
+  object.put(seen, dot,
              {std::move(request.value), request.content_type, written_at,
               expiry_of(request, now.wall), request.write_id});
-  return AddedEvent{dot, event.seen};
+  return AddedEvent{dot, seen};
 }
 
 }  // namespace dynakv
