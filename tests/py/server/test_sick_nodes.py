@@ -59,9 +59,9 @@ def test_writes_pass_a_paused_node(machines, port):
 def test_a_write_with_one_attempt_never_moves(machines):
     form(machines)
     with machines.connect("n1", retry=dynakv.RetryPolicy(attempts=1)) as kv:
-        kv.put_many(dict.fromkeys(KEYS, b"old"), w="all")
         first = kv.put("k", b"old", explain=True).explain.coordinator
         with signalled(machines.processes[first].pid, signal.SIGSTOP):
+            os.waitpid(machines.processes[first].pid, os.WUNTRACED)  # until it has stopped
             with pytest.raises(dynakv.DynakvError) as raised:
                 kv.put("k", b"new", timeout=3)
             assert raised.value.in_doubt
