@@ -115,7 +115,7 @@ TEST_P(LinearizableCounters, IncrementsAreWhenOneNodeIsSomewhatSlower) {
   }
 }
 
-// So many overlap that the checker's search is too long. Distinct results show one order.
+// This history is too large for the linearizability checker, so the test requires unique results.
 TEST_P(LinearizableCounters, IncrementsAreOrderedUnderOverload) {
   CounterClients clients(GetParam(), ReadRepair::background);
   for (int node = 0; node < 5; ++node) clients.simulation.set_slowness(node, 40 + 10 * node);
