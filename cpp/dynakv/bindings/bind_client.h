@@ -1,5 +1,4 @@
-// Python classes Client and Batch. Every wait releases the interpreter lock and checks for signals
-// at least every kSignalSlice.
+// Python class Client, whose methods turn their arguments into batches of operations.
 #pragma once
 
 #include <pybind11/pybind11.h>
