@@ -49,7 +49,11 @@ class FreshnessChecker final : public Checker {
     if (bucket.read_repair != ReadRepair::blocking || !reply.is_strict) return;
     if (cluster().was_resized(started.key.bucket) && !started.planned.quorum.is_default()) return;
     // A local quorum whose coordinator is no owner is a majority of all owners.
-    const int counted = r == 0 && in.empty() ? n / 2 + 1 : r;
+    int counted = r == 0 && in.empty() ? n / 2 + 1 : r;
+    // Without an overlap, R may have been lowered by a layout that the simulation does not record.
+    if (r != 0 && cluster().was_resized(started.key.bucket) && !has_overlap(started.key.bucket)) {
+      counted = static_cast<int>(reply.answered.size());
+    }
     for (const Shown& shown : shown_[started.key]) {
       const bool must_include =
           shown.in.empty() ? in.empty() && counted >= shown.r : have_common(shown.in, in);
@@ -157,11 +161,15 @@ class FreshnessChecker final : public Checker {
       return acked.w + r > cluster().bucket_of(read.key).n;
     }
     // Only the bucket's default quorums change together with its N.
-    const BucketProperties& first = simulation().layout().properties_of(read.key.bucket);
+    return acked.is_by_default && read.planned.quorum.is_default() && has_overlap(read.key.bucket);
+  }
+
+  /// Whether the bucket began with R + W > N, which later changes must keep.
+  bool has_overlap(const Bytes& bucket) const {
+    const BucketProperties& first = simulation().layout().properties_of(bucket);
     const int default_w = first.w.resolve(first.n).value_or(first.n);
     const int default_r = first.r.resolve(first.n).value_or(first.n);
-    return acked.is_by_default && read.planned.quorum.is_default() &&
-           default_w + default_r > first.n;
+    return default_w + default_r > first.n;
   }
 
   /// The acknowledged writes that a strict read with this reply must reflect.
