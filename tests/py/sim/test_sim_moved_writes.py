@@ -1,5 +1,7 @@
 """A write leaves a coordinator that cannot finish it. All times are virtual."""
 
+import asyncio
+
 import dynakv
 import pytest
 
@@ -43,6 +45,33 @@ def test_a_moved_put_does_not_return_after_a_later_write(fault, conflict, later)
     assert sim.now - begun < 1.2
     kv.put("k", *later) if later else kv.delete("k")
     assert recover(sim, first).get("k").values == later
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_moved_add_does_not_return_after_its_removal(fault):
+    sim, kv, first = cluster("crdt")
+    FAULTS[fault](sim, first)
+    kv.set("k").add("item")
+    kv.set("k").remove("item")
+    assert not recover(sim, first).set("k").get()
+
+
+def test_an_add_that_only_a_cut_off_coordinator_has_stored_outlives_its_removal():
+    """The consistency guide states this window, and the simulator's oracle allows it."""
+    sim, _, first = cluster("crdt")
+
+    async def add_and_remove():
+        items = (await sim.client_async("shop")).set("k")
+        keys = sim.nodes[first].counters["keys"]
+        adding = asyncio.ensure_future(items.add("item"))
+        while sim.nodes[first].counters["keys"] == keys:
+            await asyncio.sleep(0.000_01)
+        FAULTS["cut off"](sim, first)
+        await adding
+        await items.remove("item")
+
+    sim.run(add_and_remove())
+    assert recover(sim, first).set("k").get() == {b"item"}
 
 
 @pytest.mark.parametrize("fault", FAULTS)
