@@ -25,6 +25,7 @@
 #include "dynakv/sim/run/run.h"
 #include "dynakv/sim/run/shrink.h"
 #include "dynakv/sim/run/sick_node.h"
+#include "dynakv/sim/run/thin_link.h"
 #include "sim_run/frontends/frontend_clients.h"
 #include "sim_run/rocksdb_sim_store.h"
 
@@ -114,6 +115,7 @@ struct SeedRun {
 };
 
 constexpr std::uint64_t kSickNodeEvery = 4;
+constexpr std::uint64_t kThinLinkEvery = 16;
 
 SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
   PlanLimits limits{.watchers_percent = 25, .strong_percent = 15};
@@ -145,8 +147,9 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
     run.result.kind = RunKind::nondeterminism;
     run.result.violations.push_back({"determinism", "the same seed gave another trace", {}});
   }
-  if (run.result.kind == RunKind::clean && !arguments.strong && seed % kSickNodeEvery == 0) {
-    run.result.violations = dynakv::check_sick_node(seed);
+  if (run.result.kind == RunKind::clean && !arguments.strong) {
+    if (seed % kSickNodeEvery == 0) run.result.violations = dynakv::check_sick_node(seed);
+    if (seed % kThinLinkEvery == 1) run.result.violations = dynakv::check_thin_link(seed);
     if (!run.result.violations.empty()) run.result.kind = RunKind::liveness;
   }
   return run;

@@ -154,9 +154,9 @@ LIMITS = {
         Limit("Lowest `in_flight_bytes_max`", size, _CONFIG,
               r'"in_flight_bytes_max": \(([^,]+),'),
         Limit("Scan pages in flight", count, _OPTIONS, "ScanOptions::in_flight_max", _OVERLOADED),
-        Limit("Connections", count, _NODE, "connection_count_max",
-              "Of clients and peers together. A further one displaces an unauthenticated one, or "
-              "is closed."),
+        Limit("Connections in their handshake", count, _NODE, "connection_count_max",
+              "A further one displaces an older one, or is closed. The limit on open files and "
+              "the setting `client_count_max` bound the connected clients."),
         Limit("File descriptors that connections leave free", count,
               "adapters/asio/asio_descriptors.h", "kDescriptorReserveMax",
               "An eighth of the process's limit if that is less. The Redis and HTTP ports leave "

@@ -28,6 +28,7 @@ class PeerFields(TypedDict):
     connected: bool
     equal_ago: float | None
     silent_for: float
+    lag: float
     disk_full: bool
     disk_total_bytes: int
     disk_free_bytes: int

@@ -21,7 +21,8 @@ enum class ConnectionId : std::uint64_t {};
 
 struct TransportOptions {
   /// Open and dialling connections; beyond it, an accepted one displaces an unauthenticated one,
-  /// or is closed at once. Dials count only against each other.
+  /// or is closed at once. Dials count only against each other. With `serves_peers`,
+  /// authenticated ones do not count.
   std::size_t connection_count_max = 4096;
   /// Bytes that wait to be sent on an accepted connection; beyond it, nothing more is read from it
   /// until half of them are gone.

@@ -126,6 +126,7 @@ SharedNode start(const Texts& texts, std::vector<std::string> contact_points,
   options.protocol.admission.value_bytes_max = limits.at("value_bytes_max");
   options.protocol.admission.in_flight_bytes_max = limits.at("in_flight_bytes_max");
   options.protocol.coordinators.sibling_count_max = limits.at("sibling_count_max");
+  options.client_count_max = limits.at("client_count_max");
   options.compaction_rate_max = static_cast<std::int64_t>(limits.at("compaction_rate_max"));
   options.protocol.recovery.rate_max = static_cast<std::int64_t>(limits.at("recovery_rate_max"));
   options.slow_request = milliseconds(static_cast<std::int64_t>(limits.at("slow_request_ms")));

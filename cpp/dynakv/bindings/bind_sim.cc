@@ -53,6 +53,7 @@ SharedSim make_simulation(int nodes, std::uint64_t seed, const py::dict& default
   options.network.model = switches.at("hostile") ? NetworkModel::hostile : NetworkModel::stream;
   options.network.delay_mean = duration_from(times.at("delay"));
   options.network.distance = duration_from(times.at("distance"));
+  options.network.shared_bytes_per_second = static_cast<std::int64_t>(times.at("bandwidth"));
   options.network.loss_permille = static_cast<std::uint32_t>(loss_permille);
   options.network.repeat_permille = static_cast<std::uint32_t>(repeat_permille);
   options.sync_before_effects = switches.at("group");

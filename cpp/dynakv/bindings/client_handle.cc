@@ -56,6 +56,7 @@ py::dict status_fields(bool ready, LayoutVersion version, std::uint64_t incarnat
     row["equal_ago"] = py::none();
     if (peer.was_equal) row["equal_ago"] = seconds_of(peer.equal_ago);
     row["silent_for"] = seconds_of(peer.silent_for);
+    row["lag"] = seconds_of(peer.lag);
     row["symptom"] = name_of(peer.symptom);
     row["disk_full"] = peer.disk_full;
     row["disk_total_bytes"] = peer.disk.total_bytes;

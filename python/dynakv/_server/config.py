@@ -41,6 +41,7 @@ _UNBOUNDED = (1 << 63) - 1
 _LIMITS = {
     "value_bytes_max": (1, VALUE_BYTES_MAX),
     "in_flight_bytes_max": (34 << 20, _UNBOUNDED),
+    "client_count_max": (0, _UNBOUNDED),
     "sibling_count_max": (1, _UNBOUNDED),
     "compaction_rate_max": (0, _UNBOUNDED),
     "recovery_rate_max": (0, _UNBOUNDED),
@@ -244,6 +245,10 @@ class NodeConfig:
         The memory limit in bytes, at least 34 MiB, for in-flight data: pending requests, values in
         transit and responses that have not been read. At the limit, the node rejects requests with
         `Overloaded` and clients try other nodes.
+    client_count_max : int
+        The maximum number of native clients, each of which connects to every node. With 0, the
+        node accepts as many as its limit on open files allows. Peers do not count, and some file
+        descriptors are always reserved for them.
     sibling_count_max : int
         The maximum number of siblings per key, at least 1. A put that would exceed it is rejected
         with `TooManySiblings`.
@@ -309,6 +314,7 @@ class NodeConfig:
     storage: Literal["rocksdb", "memory"] = "rocksdb"
     value_bytes_max: int = 8 << 20
     in_flight_bytes_max: int = 512 << 20
+    client_count_max: int = 0
     sibling_count_max: int = 100
     compaction_rate_max: int = 64_000_000
     recovery_rate_max: int = 24_000_000

@@ -150,6 +150,7 @@ class Node:
             limits={
                 "capacity_percent": round(config.capacity * 100),
                 "value_bytes_max": config.value_bytes_max,
+                "client_count_max": config.client_count_max,
                 "in_flight_bytes_max": config.in_flight_bytes_max,
                 "compaction_rate_max": config.compaction_rate_max,
                 "recovery_rate_max": config.recovery_rate_max,

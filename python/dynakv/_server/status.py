@@ -48,6 +48,8 @@ class PeerStatus:
         The disk of a non-member when it connected; otherwise 0. Members report theirs as counters.
     symptom : "unresponsive", "slow", "slow disk", "hung disk", "isolated" or ""
         Why the node's requests avoid this connected peer; empty if they do not.
+    lag : float
+        The age in seconds of the oldest write that the node still has to deliver to this peer.
 
     Notes
     -----
@@ -70,6 +72,7 @@ class PeerStatus:
     disk_total_bytes: int = 0
     disk_free_bytes: int = 0
     symptom: Symptom = ""
+    lag: float = 0.0
 
     def __post_init__(self) -> None:
         seventh: object = self.zone

@@ -84,6 +84,9 @@ class Simulation(SimFaults):
         The mean message latency.
     distance : float, seconds
         The additional one-way latency between datacenters.
+    bandwidth : int, bytes per second
+        The capacity of each direction between two datacenters, which all their connections share.
+        By default it is unlimited.
     durability : "group" or "os"
         Whether a write is acknowledged after it is synced to disk ("group") or before ("os").
     timeout : float, virtual seconds
@@ -132,6 +135,7 @@ class Simulation(SimFaults):
         durability: Literal["group", "os"] = "group",
         timeout: Seconds = DEFAULT_TIMEOUT,
         attempts: int = 4,
+        bandwidth: int | None = None,
     ) -> None:
         arguments = {name: value for name, value in locals().items() if name != "self"}
         check_number("nodes", nodes, 1, _NODES_MAX)
@@ -139,6 +143,8 @@ class Simulation(SimFaults):
         check_choice("network", network, ("stream", "hostile"))
         timeout_s = as_seconds("timeout", timeout)
         check_number("attempts", attempts, 1, 100)
+        if bandwidth is not None:
+            check_number("bandwidth", bandwidth, 1, 10**12)
         hostile = network == "hostile"
         if not hostile and (loss is not None or repeat is not None):
             raise ConfigError(
@@ -168,6 +174,7 @@ class Simulation(SimFaults):
                 "timeout": timeout_s,
                 "delay": as_seconds("delay", delay),
                 "distance": as_seconds("distance", distance, or_zero=True),
+                "bandwidth": bandwidth or 0,
             },
             loss_permille=permille("loss", loss) if hostile else 0,
             repeat_permille=permille("repeat", repeat) if hostile else 0,

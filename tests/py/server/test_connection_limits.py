@@ -67,6 +67,37 @@ def test_a_lowered_limit_closes_connections_of_front_ends(server, wait_until):
         cluster.client().put("k", b"v")
 
 
+def test_clients_beyond_the_setting_are_told_so_and_peers_do_not_count():
+    with dynakv.LocalCluster(2, n=2, storage="memory", client_count_max=3) as cluster:
+        with ExitStack() as stack:
+            kv = stack.enter_context(dynakv.connect(cluster.addresses))
+            assert "limit of 3 clients" in connect_until_refused(stack, cluster.addresses[0])
+            cluster.kill(1)
+            cluster.restart(1)
+            assert kv.put("k", b"v", w="all").strict
+        dynakv.connect(cluster.addresses[0]).close()
+
+
+@pytest.mark.slow
+def test_clients_leave_descriptors_for_a_new_peer(server):
+    cluster, pid = server
+    kv = cluster.client()
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (100, 100))
+    with ExitStack() as stack:
+        assert "ulimit -n" in connect_until_refused(stack, cluster.addresses[0])
+        cluster.add_node()
+        assert kv.admin.status()[0].connected
+
+
+def connect_until_refused(stack, address):
+    try:
+        for _ in range(100):
+            stack.enter_context(dynakv.connect(address, connect_timeout=1))
+    except dynakv.NoNodesAvailable as error:
+        return str(error)
+    return "none was refused"
+
+
 @pytest.mark.parametrize("size", [(16 << 20) + 1, 18 << 20])
 def test_a_merge_beyond_the_limit_is_refused_by_name(kv, key, size):
     batch = kv._connection.native.merge([(b"default", key.encode(), bytes(size))], 10)

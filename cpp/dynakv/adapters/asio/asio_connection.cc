@@ -89,13 +89,18 @@ void AsioConnection::append_in_parts(std::shared_ptr<const Bytes> bytes, std::si
 }
 
 void AsioConnection::take_part() {
-  if (in_parts_.empty() || output.waiting().size() >= in_parts_.front().part_bytes) return;
-  InParts& next = in_parts_.front();
-  const BytesView part = BytesView(*next.bytes).substr(next.taken, next.part_bytes);
-  output.bytes.append(part);
-  next.taken += part.size();
-  bytes_in_parts_ -= part.size();
-  if (next.taken == next.bytes->size()) in_parts_.pop_front();
+  while (!in_parts_.empty() && output.waiting().size() < in_parts_.front().part_bytes) {
+    InParts& next = in_parts_.front();
+    const BytesView part = BytesView(*next.bytes).substr(next.taken, next.part_bytes);
+    output.bytes.append(part);
+    next.taken += part.size();
+    bytes_in_parts_ -= part.size();
+    if (next.taken == next.bytes->size()) in_parts_.pop_front();
+  }
+}
+
+void AsioConnection::limit_system_queue(std::size_t bytes) {
+  set_number(socket.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
 }
 
 void AsioConnection::grow_input(std::size_t received_total) {

@@ -57,8 +57,12 @@ class AsioConnection {
   void grow_input(std::size_t received_total);
 
   void append_in_parts(std::shared_ptr<const Bytes> bytes, std::size_t part_bytes);
-  /// Puts the next part behind the output, unless enough is there.
+  /// Puts the next parts behind the output, until enough is there.
   void take_part();
+  /// The system has taken all other output.
+  bool has_only_parts() const { return bytes_in_parts_ != 0 && unsent() == bytes_in_parts_; }
+  /// See AsioTransport::limit_system_queue().
+  void limit_system_queue(std::size_t bytes);
 
   std::size_t unsent() const {
     return sealed_.waiting().size() + output.waiting().size() + bytes_in_parts_;

@@ -65,6 +65,13 @@ bool DescriptorBudget::has_room_for(const ConnectionPool& pool) {
   return count_free_descriptors(limit, needed) == needed;
 }
 
+bool DescriptorBudget::has_room_for_client(std::size_t peer_connection_count) {
+  const std::size_t limit = descriptor_limit();
+  const std::size_t reserve = descriptor_reserve(limit);
+  const std::size_t needed = reserve + std::max(reserve / 2, peer_connection_count);
+  return count_free_descriptors(limit, needed) == needed;
+}
+
 bool DescriptorBudget::evict_unauthenticated() {
   return std::ranges::any_of(pools_, &ConnectionPool::evict_unauthenticated);
 }

@@ -1,8 +1,8 @@
 // Keeps accepted connections from using up the file descriptors of the process.
 //
 // It measures how many are free, so files, other ports, other nodes in the process and a changed
-// limit all count. Connections of peers and native clients leave one reserve free, and those of
-// front ends two. If less than half a reserve is free, connections are closed.
+// limit all count. Connections of peers leave one reserve free, those of native clients one and a
+// half, and those of front ends two. If less than half a reserve is free, connections are closed.
 //
 // Threads: that of its reactor.
 #pragma once
@@ -42,6 +42,8 @@ class DescriptorBudget {
 
   /// Whether the pool may keep the socket that it has just accepted.
   static bool has_room_for(const ConnectionPool& pool);
+  /// Whether an accepted native client may stay, while peers need this many more connections.
+  static bool has_room_for_client(std::size_t peer_connection_count);
   /// ConnectionPool::evict_unauthenticated() in the first pool where it succeeds.
   bool evict_unauthenticated();
   /// Call in every turn. Closes connections if the limit was lowered or more files were opened.

@@ -45,9 +45,9 @@ Result<std::string> AsioTransport::listen(const std::string& address, bool any_i
   asio::error_code error;
   tcp::endpoint endpoint(asio::ip::make_address(parsed->host, error), parsed->port);
   if (error) {
-    const auto found = parts_->resolver.resolve(parsed->host, std::to_string(parsed->port), error);
-    if (error || found.empty()) return refused("unknown host: " + error.message());
-    endpoint = found.begin()->endpoint();
+    const auto found = HostResolver::look_up(parsed->host);
+    if (!found) return refused(found.error().message);
+    endpoint.address(found->front());
   }
   if (!any_interface && !endpoint.address().is_loopback()) {
     return refused(
@@ -105,6 +105,21 @@ void AsioTransport::append_in_parts(ConnectionId id, std::shared_ptr<const Bytes
   parts_->find(id)->append_in_parts(std::move(bytes), part_bytes);
 }
 
+void AsioTransport::limit_system_queue(ConnectionId id, std::size_t bytes) {
+  if (const ConnectionPtr& connection = parts_->find(id)) connection->limit_system_queue(bytes);
+}
+
+const char* AsioTransport::awaited_by(ConnectionId dial) const {
+  const ConnectionPtr& connection = parts_->find(dial);
+  if (connection == nullptr || connection->established) return nullptr;
+  return parts_->resolver.is_waiting(dial) ? "the name server" : "the TCP connection";
+}
+
+Status AsioTransport::check_descriptors(std::size_t peer_connection_count) {
+  if (DescriptorBudget::has_room_for_client(peer_connection_count)) return {};
+  return fail(ErrorCode::overloaded, DescriptorBudget::describe_shortage());
+}
+
 std::size_t AsioTransport::output_bytes(ConnectionId id) const {
   const ConnectionPtr& connection = parts_->find(id);
   return connection == nullptr ? 0 : connection->unsent();
@@ -114,7 +129,8 @@ std::size_t AsioTransport::output_bytes() const { return parts_->output_bytes; }
 
 void AsioTransport::set_authenticated(ConnectionId id, bool is_authenticated) {
   if (const ConnectionPtr& connection = parts_->find(id)) {
-    connection->is_authenticated = is_authenticated;
+    if (std::exchange(connection->is_authenticated, is_authenticated) == is_authenticated) return;
+    is_authenticated ? ++parts_->authenticated_count : --parts_->authenticated_count;
   }
 }
 

@@ -60,6 +60,13 @@ class AsioTransport final : public Transport {
   /// given here before. Several connections may share them.
   void append_in_parts(ConnectionId connection, std::shared_ptr<const Bytes> bytes,
                        std::size_t part_bytes);
+  /// The operating system takes more output only while it holds fewer unsent bytes than these.
+  /// Otherwise it buffers megabytes, which nothing can pass.
+  void limit_system_queue(ConnectionId connection, std::size_t bytes);
+  /// What a connection that is not open yet is waiting for; null if it is open.
+  const char* awaited_by(ConnectionId dial) const;
+  /// Errors: overloaded, if a client would take the descriptors that these connections need.
+  static Status check_descriptors(std::size_t peer_connection_count);
   /// While true, nothing is read from any connection: the senders feel it.
   void set_reading_paused(bool paused);
 

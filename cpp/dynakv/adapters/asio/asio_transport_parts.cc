@@ -4,10 +4,8 @@
 
 #include <cerrno>
 #include <chrono>
-#include <system_error>
 #include <utility>
 #include <asio/connect.hpp>
-#include <asio/post.hpp>
 
 namespace dynakv {
 namespace {
@@ -17,6 +15,8 @@ using ConnectionPtr = std::shared_ptr<AsioConnection>;
 
 /// Pause after a failed accept: with no file handles left, the next one fails at once too.
 constexpr std::chrono::milliseconds kAcceptPause{100};
+/// Small parts are written one after the other, until this much has gone.
+constexpr std::size_t kWriteBytesMax = 256u << 10;
 
 bool is_shortage(const asio::error_code& error) {
   return error == asio::error::no_descriptors || error == asio::error::no_buffer_space ||
@@ -56,6 +56,8 @@ void AsioTransport::Parts::remove(AsioConnection& connection) {
   connection.stall.cancel();
   --open_count;
   if (connection.accepted) --accepted_count;
+  if (connection.is_authenticated) --authenticated_count;
+  resolver.cancel(connection.id);
   const std::uint32_t index = index_of(connection.id);
   free_slots.push_back(index);
   slots[index] = nullptr;  // last: it may own the connection
@@ -150,14 +152,15 @@ void AsioTransport::Parts::handle_accepted(const ListenerPtr& listener,
 }
 
 std::string AsioTransport::Parts::make_room() {
-  const bool is_full = open_count >= options.connection_count_max;
+  const std::size_t counted = open_count - (options.serves_peers ? authenticated_count : 0);
+  const bool is_full = counted >= options.connection_count_max;
   if (!is_full && DescriptorBudget::has_room_for(*this)) return {};
   // The search visits every connection, so it ends the turn.
   reactor.turn_bytes += reactor.options.bytes_max;
   if (is_full ? evict_unauthenticated() : reactor.descriptors.evict_unauthenticated()) return {};
   if (!is_full) return DescriptorBudget::describe_shortage();
   return "the limit of " + std::to_string(options.connection_count_max) +
-         " open connections is reached";
+         (options.serves_peers ? " concurrent handshakes" : " open connections") + " is reached";
 }
 
 void AsioTransport::Parts::refuse_full(tcp::socket& socket, const std::string& reason) {
@@ -172,23 +175,17 @@ void AsioTransport::Parts::refuse_full(tcp::socket& socket, const std::string& r
 void AsioTransport::Parts::connect(const ConnectionPtr& connection, const HostPort& target) {
   asio::error_code error;
   const auto numeric = asio::ip::make_address(target.host, error);
-  if (!error) {
-    const tcp::endpoint endpoint(numeric, target.port);
-    return connect_to(connection, Endpoints::create(endpoint, target.host, ""));
-  }
-  const auto end = [this, connection](const asio::error_code& failed, const Endpoints& found) {
-    if (!connection->open) return;
-    if (failed || found.empty()) return drop_dial(connection, "unknown host: " + failed.message());
-    connect_to(connection, found);
-  };
-  try {
-    resolver.async_resolve(target.host, std::to_string(target.port), end);
-  } catch (const std::system_error& thrown) {  // the first of them starts a thread
-    asio::post(reactor.io, [end, failed = thrown.code()] { end(failed, {}); });
-  }
+  connection->remote.port(target.port);
+  if (error) return resolver.resolve(target.host, connection->id);
+  connect_to(connection->id, HostResolver::Addresses{numeric});
 }
 
-void AsioTransport::Parts::connect_to(const ConnectionPtr& connection, const Endpoints& endpoints) {
+void AsioTransport::Parts::connect_to(ConnectionId id,
+                                      const Result<HostResolver::Addresses>& addresses) {
+  const ConnectionPtr connection = find(id);
+  if (!addresses) return drop_dial(connection, addresses.error().message);
+  std::vector<tcp::endpoint> endpoints;
+  for (const auto& address : *addresses) endpoints.emplace_back(address, connection->remote.port());
   const auto end = [this, connection](const asio::error_code& error, const tcp::endpoint&) {
     if (!connection->open) return;
     if (error) return drop_dial(connection, error.message());
@@ -295,8 +292,12 @@ void AsioTransport::Parts::count_output(AsioConnection& connection) {
 void AsioTransport::Parts::write(const ConnectionPtr& connection) {
   asio::error_code error;
   const std::size_t before = connection->unsent();
-  connection->take_part();
-  const bool is_good = connection->write_once(counters, error);
+  bool is_good = true;
+  do {
+    connection->take_part();
+    is_good = connection->write_once(counters, error);
+  } while (is_good && connection->has_only_parts() &&
+           before < connection->unsent() + kWriteBytesMax);
   count_output(*connection);
   if (!is_good) return drop(connection, error.message());
   if (connection->read_held && !paused &&

@@ -16,6 +16,7 @@
 #include "dynakv/adapters/asio/asio_address.h"
 #include "dynakv/adapters/asio/asio_connection.h"
 #include "dynakv/adapters/asio/asio_reactor_parts.h"
+#include "dynakv/adapters/asio/asio_resolver.h"
 #include "dynakv/adapters/asio/asio_transport.h"
 
 namespace dynakv {
@@ -23,7 +24,6 @@ namespace dynakv {
 struct AsioTransport::Parts final : ConnectionPool {
   using Ptr = std::shared_ptr<AsioConnection>;
   using tcp = asio::ip::tcp;
-  using Endpoints = tcp::resolver::results_type;
 
   Parts(AsioReactor::Parts& on_reactor, TransportOptions transport_options,
         TransportHandler& transport_handler)
@@ -94,7 +94,7 @@ struct AsioTransport::Parts final : ConnectionPool {
   void handle_accepted(const ListenerPtr& listener, const asio::error_code& error,
                        tcp::socket socket);
   void connect(const Ptr& connection, const HostPort& target);
-  void connect_to(const Ptr& connection, const Endpoints& endpoints);
+  void connect_to(ConnectionId id, const Result<HostResolver::Addresses>& addresses);
   void read(const Ptr& connection);
   /// More waits to be sent than a connection that is read may have.
   bool is_behind(const AsioConnection& connection) const {
@@ -117,12 +117,13 @@ struct AsioTransport::Parts final : ConnectionPool {
   /// What a filter has opened last; reused.
   Bytes opened;
   std::vector<ListenerPtr> listeners;
-  tcp::resolver resolver{reactor.io};
+  HostResolver resolver{reactor.io, std::bind_front(&Parts::connect_to, this)};
   std::vector<Ptr> slots;
   std::vector<std::uint32_t> free_slots;
   std::uint64_t generation = 0;
   std::size_t open_count = 0;
   std::size_t accepted_count = 0;
+  std::size_t authenticated_count = 0;
   /// What waits to be sent on all connections.
   std::size_t output_bytes = 0;
   std::vector<Ptr> dirty;

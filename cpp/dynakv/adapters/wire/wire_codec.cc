@@ -55,22 +55,27 @@ void seal_frame(char* frame, std::size_t body_bytes) {
   std::memcpy(frame + kCrcOffset, &crc, sizeof(crc));
 }
 
-/// Cuts the message that begins at `start` into frames. REQUIRES: it is larger than a part.
-void cut_into_parts(Bytes& out, std::size_t start) {
-  const Bytes whole = out.substr(start);
-  const BytesView head = BytesView(whole).substr(0, kFrameHeaderBytes);
-  BytesView body = BytesView(whole).substr(kFrameHeaderBytes);
-  out.resize(start);
-  out.reserve(start + whole.size() + (body.size() / kPartBytes + 1) * kFrameHeaderBytes);
-  while (!body.empty()) {
-    const BytesView part = body.substr(0, kPartBytes);
+/// Appends the frame in parts. It may be a part itself.
+void append_parts(Bytes& out, BytesView frame, std::size_t part_bytes) {
+  const BytesView head = frame.substr(0, kFrameHeaderBytes);
+  const bool is_last = read_number<std::uint16_t>(head.data() + kFlagsOffset) != kPart;
+  for (BytesView body = frame.substr(kFrameHeaderBytes); !body.empty();) {
+    const BytesView part = body.substr(0, part_bytes);
     body.remove_prefix(part.size());
     const std::size_t at = out.size();
     out.append(head).append(part);
-    const std::uint16_t flags = body.empty() ? kLastPart : kPart;
+    const std::uint16_t flags = body.empty() && is_last ? kLastPart : kPart;
     std::memcpy(out.data() + at + kFlagsOffset, &flags, sizeof(flags));
     seal_frame(out.data() + at, part.size());
   }
+}
+
+/// Cuts the message that begins at `start` into frames. REQUIRES: it is larger than a part.
+void cut_into_parts(Bytes& out, std::size_t start) {
+  const Bytes whole = out.substr(start);
+  out.resize(start);
+  out.reserve(start + whole.size() + (whole.size() / kPartBytes + 1) * kFrameHeaderBytes);
+  append_parts(out, whole, kPartBytes);
 }
 
 struct BodyHead {
@@ -205,13 +210,16 @@ Status FrameReader::add_part(const Header& header, BytesView body) {
   if (parts_.empty()) {
     parts_type_ = header.type;
     parts_id_ = header.id;
+    has_small_parts_ = header.flags == kPart && body.size() == kSmallPartBytes &&
+                       header.version >= kSmallPartsSince && sender_ != Sender::client;
   } else if (header.type != parts_type_ || header.id != parts_id_) {
     return fail(ErrorCode::protocol, "parts of two messages are interleaved");
   }
   const std::size_t size = parts_.size() + body.size();
   const bool is_last = header.flags == kLastPart;
-  const bool is_cut_well =
-      is_last ? !body.empty() && size > kFrameBodyBytesMax : body.size() == kPartBytes;
+  const bool is_cut_well = is_last
+                               ? !body.empty() && (has_small_parts_ || size > kFrameBodyBytesMax)
+                               : body.size() == (has_small_parts_ ? kSmallPartBytes : kPartBytes);
   if (!is_cut_well) return fail(ErrorCode::protocol, "a message part has an invalid length");
   if (size > message_bytes_max_) {
     return fail(ErrorCode::protocol,
@@ -279,6 +287,20 @@ bool encode_message(const Message& message, Bytes& out, std::size_t bytes_max,
     seal_frame(out.data() + start, length);
   }
   return true;
+}
+
+Bytes in_small_parts(BytesView frames) {
+  static_assert(kPartBytes % kSmallPartBytes == 0);
+  if (frames.size() <= kFrameHeaderBytes + kSmallPartBytes) return Bytes(frames);
+  Bytes parts;
+  parts.reserve(frames.size() + frames.size() / kSmallPartBytes * kFrameHeaderBytes);
+  while (!frames.empty()) {
+    const std::size_t size =
+        kFrameHeaderBytes + read_number<std::uint32_t>(frames.data() + kLengthOffset);
+    append_parts(parts, frames.substr(0, size), kSmallPartBytes);
+    frames.remove_prefix(size);
+  }
+  return parts;
 }
 
 bool FrameReader::must_skip(const Header& header, bool is_here) const {

@@ -13,6 +13,7 @@
 //
 // Numbers are little-endian. A message whose body is larger than a frame's travels in parts, all
 // with its type and id. Whole messages may pass between them, parts of another may not.
+// Between datacenters, bulk data travels in smaller parts.
 //
 // Invariant 1: the whole header is checked before a byte of the body is read, and the length before
 // any memory is set aside for the body; so is whether the other side may send such a message.
@@ -56,6 +57,11 @@ inline constexpr std::size_t kPartFrameBytes = kFrameHeaderBytes + kPartBytes;
 [[nodiscard]] bool encode_message(const Message& message, Bytes& out,
                                   std::size_t bytes_max = kMessageBytesMax,
                                   std::uint8_t version = kWireVersion);
+
+inline constexpr std::uint8_t kSmallPartsSince = 12;
+/// The same message in parts of kSmallPartBytes, which only nodes may send to each other.
+/// REQUIRES: `frames` are those of one message, of version kSmallPartsSince or later.
+Bytes in_small_parts(BytesView frames);
 
 /// Takes a connection's bytes as they arrive, however they are split, and gives its messages.
 class FrameReader {
@@ -124,6 +130,7 @@ class FrameReader {
   Bytes rest_;
   /// The parts that have come of a message, and whose they are.
   Bytes parts_;
+  bool has_small_parts_ = false;
   std::uint8_t parts_type_ = 0;
   RequestId parts_id_{};
   BytesView input_;

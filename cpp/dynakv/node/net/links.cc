@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dynakv/adapters/openssl/openssl_digest.h"
+#include "dynakv/domain/layout/layout.h"
 #include "dynakv/node/net/node_certificate.h"
 #include "dynakv/protocol/machine/effect_queue.h"
 #include "dynakv/protocol/messages/any_message.h"
@@ -21,6 +22,7 @@ Links::Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& ha
       message_bytes_max_(options.message_bytes_max),
       wire_version_(options.wire_version),
       login_(options.login),
+      client_count_max_(options.client_count_max),
       handler_(handler),
       random_(random.stream("dials")),
       faults_(random.stream("faults")),
@@ -37,6 +39,7 @@ void Links::set_filters(StreamFilters& filters) {
 }
 
 void Links::set_targets(const std::vector<Target>& targets) {
+  target_count_ = targets.size();
   std::set<NodeId> wanted;
   for (const Target& target : targets) {
     wanted.insert(target.id);
@@ -112,7 +115,8 @@ bool Links::targets_are_settled() const {
 void Links::run_timers(Instant now) {
   while (const auto connection = handshakes_.take_due(now)) {
     ++counters_.handshakes_timed_out;
-    hang_up(*connection, "timed out waiting for Hello");
+    const char* awaited = transport_.awaited_by(*connection);
+    hang_up(*connection, std::string("timed out waiting for ") + (awaited ? awaited : "Hello"));
   }
   while (const auto connection = revoked_.take_due(now)) {
     hang_up(*connection, "its user or password was removed");
@@ -125,8 +129,12 @@ void Links::run_timers(Instant now) {
   while (auto late = faults_.take_due(now)) {
     const auto found = peers_.find(late->peer);
     if (found == peers_.end()) continue;
-    Bytes* out = transport_.output(found->second.outgoing());
-    if (out != nullptr) out->append(late->frame);
+    const ConnectionId connection = found->second.outgoing();
+    // It may have parts, which must not come between those of another message.
+    if (const std::size_t size = late->frame.size(); size != 0) {
+      transport_.append_in_parts(connection, std::make_shared<const Bytes>(std::move(late->frame)),
+                                 size);
+    }
   }
   dial_contacts(now);
 }
@@ -210,6 +218,18 @@ void Links::announce_transfer(Link& link) {
   handler_.handle_peer_message(peer, std::move(notice));
 }
 
+Status Links::check_client_count() {
+  const std::size_t missing_count = target_count_ - std::min(target_count_, up_count_);
+  Status room = AsioTransport::check_descriptors(2 * missing_count);
+  if (client_count_max_ != 0 && client_count_ >= client_count_max_) {
+    room = fail(ErrorCode::overloaded,
+                "the node has reached its limit of " + std::to_string(client_count_max_) +
+                    " clients; close unused clients, or raise client_count_max");
+  }
+  if (!room) handler_.handle_resource_shortage("cannot accept a client: " + room.error().message);
+  return room;
+}
+
 Status Links::check_peer(Link& link, const Hello& hello) {
   auto proven = transport_.proven_peer(link.connection);
   if (!proven) return {};
@@ -262,7 +282,9 @@ bool Links::handle_message(Link& link, Message&& message) {
   const auto* hello = get_if<Hello>(&message.body);
   if (faults_.loses_received(hello != nullptr ? hello->sender : link.peer())) return true;
   if (hello != nullptr) {
-    if (const Status proven = check_peer(link, *hello); !proven) {
+    Status proven = check_peer(link, *hello);
+    if (proven && hello->role == Role::client) proven = check_client_count();
+    if (!proven) {
       ++counters_.handshakes_refused;
       refuse(link, {proven.error(), {}});
       return false;
@@ -302,6 +324,7 @@ void Links::handle_ready(Link& link, const Hello& hello) {
   link.reader.accept(sender_of(hello.role));
   link.is_client = hello.role == Role::client;
   peers_[link.peer()].is_client = link.is_client;
+  client_count_ += link.is_client ? 1 : 0;
   peers_[link.peer()].wire_version =
       std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
   link.is_older = peers_[link.peer()].wire_version < kStrongBucketsSince;
@@ -336,6 +359,12 @@ void Links::establish_dialled(Link& link, const Hello& hello) {
   peer.dialled = link.connection;
   peer.dial_failures = 0;
   peer.settled = true;
+  const Hello own = handler_.greeter().hello_for(link.peer());
+  peer.is_distant = own.role == Role::node && datacenter_of(own.zone) != datacenter_of(hello.zone);
+  if (peer.is_distant) {
+    has_distant_peers_ = true;
+    transport_.limit_system_queue(link.connection, 2 * kSmallPartBytes);
+  }
   redials_.cancel(link.peer());
   const bool was_up = std::exchange(peer.up, true);
   if (was_up) {
@@ -422,6 +451,7 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
   const std::unique_ptr<Link> link = std::move(found->second);
   links_.erase(found);
   count_input(*link, 0);
+  client_count_ -= link->is_client ? 1 : 0;
   handshakes_.cancel(connection);
   revoked_.cancel(connection);
   if (const auto at = peers_.find(link->peer()); at != peers_.end()) {
@@ -439,7 +469,10 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
     }
     erase_if_idle(link->peer());
   }
-  if (link->handshake.is_dialled()) handler_.handle_dial_failed(link->address, reason);
+  if (!link->handshake.is_dialled()) return;
+  if (link->bytes_received == 0 && reason != kReplacedReason)
+    handler_.handle_unreachable(link->address, reason);
+  handler_.handle_dial_failed(link->address, reason);
 }
 
 void Links::plan_redial(const NodeId& id, Peer& peer) {
@@ -501,9 +534,17 @@ bool Links::is_client_before(std::uint8_t version, const NodeId& peer) const {
   return found != peers_.end() && found->second.is_client && found->second.wire_version < version;
 }
 
+bool Links::is_distant(const NodeId& peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.is_distant;
+}
+
 bool Links::send(std::span<const NodeId> to, const Message& message) {
+  const bool is_distant_bulk =
+      has_distant_peers_ && is_bulk(message.body) &&
+      std::ranges::any_of(to, [this](const NodeId& peer) { return is_distant(peer); });
   // The usual case: straight into the connection's buffer.
-  if (to.size() == 1 && message_bytes(message.body) < kPartBytes) {
+  if (to.size() == 1 && !is_distant_bulk && message_bytes(message.body) < kPartBytes) {
     Bytes* out = output(to.front());
     if (out == nullptr) ++counters_.sends_missed;
     return out == nullptr ||
@@ -514,13 +555,19 @@ bool Links::send(std::span<const NodeId> to, const Message& message) {
   for (const NodeId& peer : to) version = std::min(version, version_with(peer));
   frame_.clear();
   if (!encode_message(message, frame_, message_bytes_max_, version)) return false;
+  std::shared_ptr<const Bytes> small_parts;
+  if (is_distant_bulk && version >= kSmallPartsSince) {
+    small_parts = std::make_shared<const Bytes>(in_small_parts(frame_));
+  }
   std::shared_ptr<const Bytes> in_parts;
   if (frame_.size() > kFrameBytesMax) {
     in_parts = std::make_shared<const Bytes>(std::exchange(frame_, {}));
   }
   for (const NodeId& peer : to) {
-    if (in_parts != nullptr) {
-      send_in_parts(peer, in_parts);
+    if (small_parts != nullptr && is_distant(peer)) {
+      send_in_parts(peer, small_parts, kFrameHeaderBytes + kSmallPartBytes);
+    } else if (in_parts != nullptr) {
+      send_in_parts(peer, in_parts, kPartFrameBytes);
     } else if (Bytes* out = output(peer)) {
       out->append(frame_);
     } else {
@@ -530,7 +577,8 @@ bool Links::send(std::span<const NodeId> to, const Message& message) {
   return true;
 }
 
-void Links::send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames) {
+void Links::send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames,
+                          std::size_t part_bytes) {
   const auto found = peers_.find(peer);
   const ConnectionId connection = found == peers_.end() ? ConnectionId{} : found->second.outgoing();
   if (connection == ConnectionId{}) {
@@ -538,7 +586,7 @@ void Links::send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>
   } else if (Bytes* elsewhere = faults_.divert(peer, handler_.link_now().steady)) {
     elsewhere->append(*frames);
   } else {
-    transport_.append_in_parts(connection, frames, kPartFrameBytes);
+    transport_.append_in_parts(connection, frames, part_bytes);
   }
 }
 

@@ -50,6 +50,8 @@ struct LinksOptions {
   std::uint8_t wire_version = kWireVersion;
   /// Of a client: what it says to the nodes. REQUIRES: filters that encrypt.
   Login login;
+  /// Zero: as many as the limit on open files allows.
+  std::size_t client_count_max = 0;
 };
 
 /// Pause before the next dial; doubled with each failure, up to the maximum, plus up to a half.
@@ -99,6 +101,8 @@ class LinksHandler : public ConnectionProblems {
   virtual bool has_room() { return true; }
   /// A client's message was not kept, because there was no room.
   virtual void handle_message_skipped(const NodeId&, RequestId) {}
+  /// A dial has ended before the other side sent anything; handle_dial_failed() follows.
+  virtual void handle_unreachable(const std::string& /*address*/, const std::string& /*reason*/) {}
   /// A dial failed, was refused, or its link ended.
   virtual void handle_dial_failed(const std::string& address, const std::string& reason) = 0;
 };
@@ -143,7 +147,8 @@ class Links final : private TransportHandler {
   /// What befalls messages between this node and others from now on.
   void set_faults(const std::vector<LinkFault>& faults);
 
-  /// Encodes the message once, for all of these peers. Other messages pass a large one on its way.
+  /// Encodes the message once, for all of these peers. Other messages pass a large one on its way,
+  /// and between datacenters they pass all bulk data.
   /// False: it is larger than they take.
   bool send(std::span<const NodeId> to, const Message& message);
   /// False: the peer runs an older release, which has no such message.
@@ -221,6 +226,8 @@ class Links final : private TransportHandler {
     /// What it speaks, by its last Hello.
     std::uint8_t wire_version = kWireVersionOldest;
     bool is_client = false;
+    /// A node in another datacenter than this node's.
+    bool is_distant = false;
 
     /// Where to send; 0: nowhere.
     ConnectionId outgoing() const {
@@ -247,12 +254,16 @@ class Links final : private TransportHandler {
   void count_input(Link& link, std::size_t bytes) {
     input_bytes_ += bytes - std::exchange(link.input_bytes, bytes);
   }
-  void send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames);
+  bool is_distant(const NodeId& peer) const;
+  void send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames,
+                     std::size_t part_bytes);
   void dial(const NodeId& id, const std::string& address);
   void dial_contacts(Instant now);
   void send_hello(Link& link);
   /// Whether the other side is who it says, as far as TLS can tell. Errors: auth.
   Status check_peer(Link& link, const Hello& hello);
+  /// Whether one more client may connect. Errors: overloaded.
+  Status check_client_count();
   /// Tells the handler, unless the link's handshake had succeeded.
   void report_failure(const Link& link, const std::string& remote, const std::string& reason);
   /// False: the client may not send this, and was told so.
@@ -273,11 +284,15 @@ class Links final : private TransportHandler {
   const std::size_t message_bytes_max_;
   const std::uint8_t wire_version_;
   const Login login_;
+  const std::size_t client_count_max_;
   LinksHandler& handler_;
   Random random_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Link>> links_;
   std::map<NodeId, Peer> peers_;
   std::size_t up_count_ = 0;
+  std::size_t target_count_ = 0;
+  std::size_t client_count_ = 0;
+  bool has_distant_peers_ = false;
   TimerQueue<ConnectionId> handshakes_;
   TimerQueue<ConnectionId> revoked_;
   TimerQueue<NodeId> redials_;

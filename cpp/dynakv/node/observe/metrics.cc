@@ -1,10 +1,12 @@
 #include "dynakv/node/observe/metrics.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <map>
 #include <string_view>
 
+#include "dynakv/domain/layout/layout.h"
 #include "dynakv/protocol/messages/peer_state.h"
 #include "dynakv/protocol/strong/database_replicas.h"
 
@@ -298,6 +300,21 @@ void add_sick_nodes(std::string& text, const NodeStatus& status) {
   for (const PeerStatus& peer : status.peers) add(peer.name, peer.symptom);
 }
 
+void add_datacenter_lags(std::string& text, const NodeStatus& status) {
+  describe(text, "dynakv_datacenter_lag_seconds", "gauge",
+           "Age of the oldest write that this node has yet to deliver to a member there.");
+  std::map<std::string, Duration> lags;
+  for (const PeerStatus& peer : status.peers) {
+    if (!peer.in_layout) continue;
+    Duration& lag = lags[datacenter_of(peer.zone)];
+    lag = std::max(lag, peer.lag);
+  }
+  for (const auto& [datacenter, lag] : lags) {
+    text += "dynakv_datacenter_lag_seconds{datacenter=\"" + label_value(datacenter) + "\"} " +
+            std::to_string(lag.milliseconds() / 1000) + "\n";
+  }
+}
+
 void add_corrupt_files(std::string& text, const NodeStatus& status) {
   describe(text, "dynakv_corrupt_file", "gauge",
            "1 for each of the first eight corrupt SST files.");
@@ -371,6 +388,7 @@ std::string metrics_text(const NodeStatus& status, const RequestMeter& requests)
             std::to_string(members[state]) + "\n";
   }
   add_sick_nodes(text, status);
+  add_datacenter_lags(text, status);
   add_requests(text, requests);
   add_buckets(text, status.buckets);
   add_corrupt_files(text, status);

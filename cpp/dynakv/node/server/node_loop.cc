@@ -58,7 +58,8 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
                             .stall_timeout = options.output_stall_timeout,
                             .serves_peers = true},
               .handshake_timeout = options.handshake_timeout,
-              .wire_version = options.wire_version},
+              .wire_version = options.wire_version,
+              .client_count_max = options.client_count_max},
              *this, random.stream("links")),
       hot_keys_(random.stream("hot keys")),
       backups_(*store_, options_, [this] { reactor_.wake(); }) {

@@ -92,6 +92,9 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   Status check_older_request(const Body& body, std::uint8_t wire_version) override;
   bool has_room() override { return backpressure_.has_capacity(*runner_); }
   void handle_message_skipped(const NodeId& from, RequestId id) override;
+  void handle_unreachable(const std::string& address, const std::string& reason) override {
+    monitor_.handle_unreachable(address, reason);
+  }
   void handle_dial_failed(const std::string& address, const std::string& reason) override;
   void handle_handshake_failed(const HandshakeFailure& failure) override;
   void handle_resource_shortage(const std::string& reason) override {

@@ -142,6 +142,20 @@ void NodeMonitor::handle_handshake_failed(const HandshakeFailure& failure) {
   warn_throttled(handshake_throttle_, peer + " " + failure.reason, describe(failure));
 }
 
+void NodeMonitor::handle_unreachable(const std::string& address, const std::string& reason) {
+  constexpr Duration kQuietTime = seconds(5);
+  const Instant now = system_now().steady;
+  const Duration gap_max = options_.handshake_timeout + kRedialPauseMax * 2;
+  std::erase_if(failed_dials_,
+                [&](const auto& each) { return now - each.second.second > gap_max; });
+  auto& [first, last] = failed_dials_.try_emplace(address, now, now).first->second;
+  last = now;
+  if (now - first < kQuietTime) return;
+  const std::string line =
+      "cannot connect to " + printable(address, kAddressBytesMax) + ": " + reason;
+  warn_throttled(dial_throttle_, line, line);
+}
+
 void NodeMonitor::handle_resource_shortage(const std::string& reason) {
   ++resource_shortages_;
   warn_throttled(shortage_throttle_, reason, reason);

@@ -43,6 +43,8 @@ class NodeMonitor final : public ConnectionProblems {
   void handle_resource_shortage(const std::string& reason) override;
   void handle_login_failed(const std::string& address) override;
   void handle_connection_exception(const std::string& address, const std::string& what) override;
+  /// Logs why dials to the address fail, once that has lasted longer than a restart would.
+  void handle_unreachable(const std::string& address, const std::string& reason);
   /// Logs the settings that differ on a peer.
   void compare_settings(const Hello& hello);
   /// Logs when the layout has another zone or capacity for this node than its configuration.
@@ -70,6 +72,9 @@ class NodeMonitor final : public ConnectionProblems {
   LogThrottle shortage_throttle_;
   LogThrottle exception_throttle_;
   LogThrottle settings_throttle_;
+  LogThrottle dial_throttle_;
+  /// By address, the first and the last of a series of failed dials.
+  std::map<std::string, std::pair<Instant, Instant>> failed_dials_;
   LayoutVersion followed_layout_{};
   std::string placement_warning_;
   Instant behind_since_ = Instant::far_future();

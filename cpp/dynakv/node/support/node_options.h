@@ -105,8 +105,10 @@ struct NodeOptions {
   /// Share of the data relative to others, for the layout that names this node; percent.
   std::uint32_t capacity_percent = 100;
 
-  /// Connections at a time, of clients and peers; beyond it, new ones are closed at once (I23).
+  /// Connections in their handshake; beyond it, new ones are closed at once (I23).
   std::size_t connection_count_max = 4096;
+  /// See LinksOptions.
+  std::size_t client_count_max = 0;
   /// From a connection's start to its accepted Hello; strangers hold a place no longer (I26).
   Duration handshake_timeout = seconds(5);
   /// Bytes that may wait to be sent on one connection (I23). Beyond it, answers with values become

@@ -52,6 +52,7 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   read.question = request;
   request.r = QuorumSize::count(1);
   request.read_repair = ReadRepair::off;
+  request.is_direct = true;
   // Sent separately, so that each can be batched with other gets for its node (gather_gets.h).
   for (const NodeId& owner : read.awaited) out.send(owner, pending.request, GetRequest(request));
   return true;
@@ -65,7 +66,9 @@ std::optional<DirectReads::Outcome> DirectReads::handle_answer(const NodeId& fro
   auto* got = get_if<GetReply>(&message.body);
   // An owner whose own replica does not count answers with other nodes' data.
   const bool counts = got != nullptr && got->is_strict && got->answered == ShortList<NodeId>{from};
-  const bool differs = counts && !read.agreed.empty() && got->object != read.reply.object;
+  const bool is_large = got != nullptr && got->answered.empty() && got->fallbacks.empty();
+  const bool differs =
+      is_large || (counts && !read.agreed.empty() && got->object != read.reply.object);
   if (counts && read.agreed.empty()) read.reply = std::move(*got);
   if (counts && !differs) read.agreed.push_back(from);
 

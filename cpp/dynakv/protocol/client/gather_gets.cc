@@ -27,7 +27,8 @@ bool has_same_terms(const GetRequest& a, const GetRequest& b) {
   return a.r == b.r && a.read_repair == b.read_repair && a.head.mode == b.head.mode &&
          a.head.layout == b.head.layout && a.head.time_left == b.head.time_left &&
          a.head.bucket == b.head.bucket && a.context_only == b.context_only &&
-         a.accepts_one_owner == b.accepts_one_owner && a.head.may_move == b.head.may_move;
+         a.accepts_one_owner == b.accepts_one_owner && a.head.may_move == b.head.may_move &&
+         a.is_direct == b.is_direct;
 }
 
 SingleGet single_of(Send& send) {

@@ -26,6 +26,8 @@ inline constexpr std::size_t kFrameHeaderBytes = 24;
 inline constexpr std::size_t kFrameBodyBytesMax = 2u << 20;
 /// Body of a part but the last. What passes a large message waits for no more than this.
 inline constexpr std::size_t kPartBytes = 256u << 10;
+/// The same between datacenters, where even a small message can take long.
+inline constexpr std::size_t kSmallPartBytes = 16u << 10;
 /// Largest message of a client, bytes: the largest value with its key and context.
 inline constexpr std::size_t kClientMessageBytesMax = kValueBytesHardMax + (1u << 20);
 /// Largest message of a node, bytes. Joins may make an object larger than any limit for puts (B42):
@@ -108,11 +110,11 @@ struct HintOptions {
   /// Age of an owner's oldest hint beyond which no more are accepted for it. Counted from the first
   /// hint, so that a flapping owner does not restart it (B25).
   Duration age_max = seconds(3 * 3600);
-  /// Hints on their way to one owner at a time; each acknowledgement lets the next one go, so the
-  /// owner sets the pace.
+  /// Hints on their way to one owner at a time, and more on a long link. Each acknowledgement lets
+  /// the next one go, so the owner sets the pace.
   std::size_t window = 32;
-  /// The same in bytes of objects; a larger one goes alone. As for a client's window, a link of
-  /// 1 Gbit/s and 60 ms stays busy.
+  /// The largest of the SendWindows, which hints share with writes to other datacenters. As for a
+  /// client's window, a link of 1 Gbit/s and 60 ms stays busy.
   std::size_t window_bytes = 8u << 20;
   /// Pause before a hint is tried again that its owner refused, or did not answer.
   Duration retry_pause = seconds(1);
@@ -236,6 +238,8 @@ struct ScanOptions {
   /// Places of the disk that are looked at for one page: a small bucket has none in most slots. So
   /// a page never holds up a step for long.
   std::size_t step_count = 256;
+  /// A page asks more owners than this only for a bucket that has too few keys to fill it.
+  std::size_t owner_count = 16;
   /// Objects that an owner examines for one page of a collection, tombstones included.
   std::size_t range_record_count = 1024;
 };
@@ -359,6 +363,8 @@ struct StrongOptions {
   /// memory for all of them.
   std::size_t large_item_count = 1024;
   std::size_t recent_name_bytes = 32u << 20;
+  /// The largest of the SendWindows for proposals to other datacenters.
+  std::size_t window_bytes = 8u << 20;
   /// Partitions that catch up at a time.
   std::size_t copy_count = 32;
   /// A decision is announced if no proposal has followed it for this long.

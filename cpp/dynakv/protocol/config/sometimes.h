@@ -34,6 +34,9 @@ namespace dynakv {
   X(read_joined_copies,           "a read's answer was the join of copies that differed")         \
   /* fallbacks, hints, repair */                                                                  \
   X(write_was_relayed,            "a write went to another datacenter once, for several owners")  \
+  X(write_was_deferred,           "a write for a congested link was left to hints")               \
+  X(hint_was_relayed,             "a hint went to another datacenter once, for several owners")   \
+  X(recovery_used_several_lanes,  "several pages of one source were under way")                   \
   X(relay_was_passed_by,          "a write was sent again to those who wait behind a relay")      \
   X(write_met_with_fallback,      "a sloppy write met W only with a hint")                        \
   X(read_met_with_fallback,       "a sloppy read met R only with a fallback's hint")              \

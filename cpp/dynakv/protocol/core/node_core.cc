@@ -457,7 +457,7 @@ void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
   }
   acceptor.flush(now, out);
   partition_copier.flush(now, out);
-  lag_check.flush();
+  lag_check.flush(now, out);
   slot_copier.flush(now, out);
   follow_request(now, out);
 }
@@ -496,6 +496,8 @@ std::vector<PeerStatus> NodeCore::Parts::peer_statuses(Now now) const {
     if (status.connected && health.is_sick(status.node)) {
       status.symptom = health.sick().at(status.node).symptom;
     }
+    status.lag = std::max(hints.oldest_age(now.steady, status.node),
+                          windows.oldest_age(now.steady, status.node));
     status.was_equal = ago.has_value();
     status.equal_ago = ago.value_or(Duration{});
   }

@@ -159,6 +159,7 @@ struct NodeCore::Parts {
   Leftovers leftovers;
   Foreground foreground;
   CopyPacer copy_pacer{foreground, options.protocol.recovery.rate_max};
+  SendWindows windows{view, options.protocol.hints.window_bytes};
   EarlyMessages early;
   OperationRunner operations{options.interpreter, options.protocol.admission.value_bytes_max};
   strong::Promises promises{store};
@@ -236,6 +237,7 @@ struct NodeCore::Parts {
       .fence = fence,
       .options = options.protocol.coordinators,
       .operations = operations,
+      .windows = windows,
   });
   Forwarder& forwarder = add<Forwarder>(identity, view, health);
   MemberRelay& relay = add<MemberRelay>(identity, view, membership);
@@ -277,6 +279,7 @@ struct NodeCore::Parts {
       .objects = objects,
       .fence = fence,
       .options = options.protocol.hints,
+      .windows = windows,
   });
   RecoverySource& recovery_source = add<RecoverySource>(RecoverySource::Needs{
       .identity = identity,
@@ -307,6 +310,7 @@ struct NodeCore::Parts {
       .fence = fence,
       .foreground = foreground,
       .options = options.protocol.anti_entropy,
+      .backlog = replica.backlog(),
   });
   TreeInspector& tree_inspector =
       add<TreeInspector>(identity, view, trees, options.protocol.anti_entropy);

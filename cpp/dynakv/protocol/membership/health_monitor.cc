@@ -39,6 +39,7 @@ void HealthMonitor::handle_message(Now now, const NodeId& from, Message&& messag
     health_.note_status(now.steady, from);
   } else if (holds_alternative<TransferNotice>(message.body)) {
     health_.note_transfer(now.steady, from);
+    view_.note_transfer(now.steady, from);
   }
   follow(now, out);
 }

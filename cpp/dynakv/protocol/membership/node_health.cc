@@ -165,7 +165,8 @@ void NodeHealth::judge_delay(Instant now, const NodeId& node, Record& record, Du
     if (delay < kSlowAnswer) break;
     const bool is_current = is_sick(node) || its.asked_at || its.probed_at >= record.measured_at;
     if (other == node || !is_current || is_sick(other) || !view_.is_up(other)) continue;
-    if (share_datacenter(node, other)) others.push_back(std::max(its.round_trip, its.silence(now)));
+    if (view_.share_datacenter(node, other))
+      others.push_back(std::max(its.round_trip, its.silence(now)));
   }
   const std::optional<Duration> usual = median_duration(std::move(others));
   const bool is_slow = usual && delay >= *usual * kSlowAnswerFactor;
@@ -190,7 +191,7 @@ void NodeHealth::judge_silence(Instant now, const NodeId& node, Record& record) 
   std::vector<Duration> distant;
   for (const auto& [other, its] : records_) {
     if (other == node || its.measured_at < now - silence) continue;
-    (share_datacenter(node, other) ? near : distant).push_back(its.round_trip);
+    (view_.share_datacenter(node, other) ? near : distant).push_back(its.round_trip);
   }
   std::optional<Duration> usual = median_duration(std::move(near));
   // Under overload, the link to a busy owner is several times slower than the others.
@@ -271,7 +272,7 @@ void NodeHealth::probe_references(Instant now, const NodeId& suspect, RequestId 
            (at != records_.end() && is_asked(*at));
   });
   const auto distant = std::ranges::stable_partition(
-      nodes, [&](const NodeId& node) { return share_datacenter(node, suspect); });
+      nodes, [&](const NodeId& node) { return view_.share_datacenter(node, suspect); });
   // Other nodes should have their own verdicts by the time that they get the suspect's requests.
   const bool is_warning = !is_sick(suspect) && is_late(now, suspect);
   const std::size_t count = is_warning ? std::size_t{kUnansweredProbesMax} : kReferenceCount;
@@ -357,14 +358,6 @@ std::optional<Duration> NodeHealth::usual_sync_time(Instant now) const {
     if (is_recent && record.sync_time > Duration{}) times.push_back(record.sync_time);
   }
   return median_duration(std::move(times));
-}
-
-bool NodeHealth::share_datacenter(const NodeId& a, const NodeId& b) const {
-  if (!view_.has_layout() || !view_.ring().has_datacenters()) return true;
-  const Ring& ring = view_.ring();
-  const auto first = ring.index_of(a);
-  const auto second = ring.index_of(b);
-  return first && second && ring.datacenter_of(*first) == ring.datacenter_of(*second);
 }
 
 }  // namespace dynakv

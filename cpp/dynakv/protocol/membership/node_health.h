@@ -129,7 +129,6 @@ class NodeHealth {
   bool is_probe_due(Instant now, const NodeId& node, const Record& record) const;
   /// Records a probe of the node, and returns it.
   Body begin_probe(Instant now, const NodeId& node, const NodeId& suspect);
-  bool share_datacenter(const NodeId& a, const NodeId& b) const;
 
   const ClusterView& view_;
   Duration timeout_;

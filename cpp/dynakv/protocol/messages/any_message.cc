@@ -56,6 +56,17 @@ std::size_t message_bytes(const Body& body) {
   return counter.bytes();
 }
 
+bool is_bulk(const Body& body) {
+  if (holds_alternative<ReplicaPut>(body) || holds_alternative<RelayedPut>(body) ||
+      holds_alternative<ReplicaMultiPut>(body) || holds_alternative<HintPut>(body) ||
+      holds_alternative<RecoveryPage>(body) || holds_alternative<LeafPage>(body) ||
+      holds_alternative<StrongPage>(body)) {
+    return true;
+  }
+  // Published messages must stay in order.
+  return !holds_alternative<PeerCall>(body) && message_bytes(body) > kPartBytes;
+}
+
 const LayoutStamp* stamp_of(const Body& body) {
   return visit_message(
       [](const auto& message) -> const LayoutStamp* {

@@ -28,4 +28,7 @@ ExplainRecord* explain_record_of(Body& body);
 /// Approximately, the memory that the message owns outside of the Body.
 std::size_t message_bytes(const Body& body);
 
+/// Between datacenters, all other messages pass those that carry bulk data.
+bool is_bulk(const Body& body);
+
 }  // namespace dynakv

@@ -11,6 +11,8 @@
 
 namespace dynakv {
 
+inline constexpr std::size_t kDirectReadBytesMax = 32U << 10;
+
 struct GetRequest {
   RequestHead head;
   QuorumSize r = QuorumSize::bucket_default();
@@ -21,6 +23,8 @@ struct GetRequest {
   Bytes operation;
   /// If other owners are down or time out, fallbacks without the key count towards a sloppy R.
   bool accepts_one_owner = false;
+  /// The client asks every owner, so none sends a large object. Its reply then names no owner.
+  bool is_direct = false;
 };
 
 /// One of many gets. Its id is the one that it would have alone, and it may be answered alone.

@@ -66,7 +66,7 @@ void serialize(Archive& ar, PeerStatus& v) {
      v.state, v.incarnation, v.in_layout, bounded(v.zone, kNameBytesMax), v.capacity_percent,
      v.recovering, v.was_equal, v.equal_ago, v.silent_for);
   if (has_version(ar, 11)) ar(v.disk_full, v.disk.total_bytes, v.disk.free_bytes);
-  if (has_version(ar, kHealthSince)) ar(v.symptom);
+  if (has_version(ar, kHealthSince)) ar(v.symptom, v.lag);
 }
 template <class Archive>
 void serialize(Archive& ar, WireCounter& v) {
@@ -117,7 +117,7 @@ void serialize(Archive& ar, GetRequest& v) {
   ar(v.head, v.r, v.read_repair);
   if (has_version(ar, 6)) ar(v.context_only);
   if (has_version(ar, 9)) ar(bounded(v.operation, kReadOperationBytesMax));
-  if (has_version(ar, kHealthSince)) ar(v.accepts_one_owner);
+  if (has_version(ar, kHealthSince)) ar(v.accepts_one_owner, v.is_direct);
 }
 template <class Archive>
 void serialize(Archive& ar, GetReply& v) {
@@ -441,6 +441,7 @@ void serialize(Archive& ar, StrongReply& v) {
 template <class Archive>
 void serialize(Archive& ar, PartitionPageRequest& v) {
   ar(v.envelope, v.since, bounded(v.from, kPlaceBytesMax), v.follows_epoch);
+  if (has_version(ar, 12)) ar(v.until, v.held.base, v.held.end);
 }
 template <class Archive>
 void serialize(Archive& ar, SlotBallot& v) {

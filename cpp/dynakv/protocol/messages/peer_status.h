@@ -41,6 +41,8 @@ struct PeerStatus {
   DiskSize disk;
   /// Why this node's requests avoid it, if it is connected.
   Symptom symptom = Symptom::none;
+  /// The age of the oldest write that this node still has to deliver to it.
+  Duration lag;
 };
 
 }  // namespace dynakv

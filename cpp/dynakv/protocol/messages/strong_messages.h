@@ -80,6 +80,14 @@ struct StrongReply {
   std::vector<StrongAnswer> answers;
 };
 
+/// The effects after `base`, up to `end`.
+struct EffectsRun {
+  strong::Stamp base = 0;
+  strong::Stamp end = 0;
+
+  bool contains(strong::Stamp stamp) const { return stamp > base && stamp <= end; }
+};
+
 /// Asks for the records of one partition that changed after `since`, beginning with the head.
 struct PartitionPageRequest {
   /// Its key is the head's. Without a bucket, it asks only for the marks of all large partitions,
@@ -90,6 +98,11 @@ struct PartitionPageRequest {
   Bytes from;
   /// The previous page was fenced: the source must first follow the envelope's reap epoch.
   bool follows_epoch = false;
+  /// Unless zero, the copy proves no more than this, so it needs only the records that changed by
+  /// then.
+  strong::Stamp until = 0;
+  /// The requester has these from its votes.
+  EffectsRun held;
 };
 
 struct SlotBallot {

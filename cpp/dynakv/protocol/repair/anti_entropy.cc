@@ -26,6 +26,9 @@ constexpr int kPatienceWithChange = 8;
 /// object of the last one.
 constexpr Duration kWalkDelayPerObject = milliseconds(1);
 
+/// Writes take longer to reach another datacenter, and owners there should repair each other first.
+constexpr int kDistantConfirmFactor = 3;
+
 /// The size and digest of a part of a large leaf.
 struct PartSize {
   /// A part is only read, not sent, so it may be larger than a page.
@@ -112,10 +115,12 @@ bool AntiEntropy::may_take_part(Now now) const {
   return options_.is_on && trees_.is_complete() && !is_recovering;
 }
 
-void AntiEntropy::handle_peer_up(Now, const Hello& hello, Outbox&) {
+void AntiEntropy::handle_peer_up(Now now, const Hello& hello, Outbox&) {
   // It was away, so it is visited first.
   const auto at = neighbours_.find(hello.sender);
-  if (at != neighbours_.end()) at->second.due = {};
+  if (at == neighbours_.end()) return;
+  // Over a long link, hints get a head start.
+  at->second.due = view_.is_distant(at->first) ? now.steady + options_.confirm_after : Instant{};
 }
 
 void AntiEntropy::handle_peer_down(Now now, const NodeId& peer, Outbox&) {
@@ -155,6 +160,7 @@ void AntiEntropy::give_up_silent_visit(Now now) {
   Duration& patience = neighbours_[visit_->to].patience;
   patience = std::max(patience, options_.patience);
   if (now.steady - visit_->heard_at < patience) return;
+  if (view_.may_be_in_transit(now.steady, visit_->to, visit_->heard_at)) return;
   patience = std::min(patience * 2, options_.patience_max);
   end_visit(now, {});
 }
@@ -163,6 +169,7 @@ void AntiEntropy::visit_next(Now now, Outbox& out) {
   auto next = neighbours_.end();
   for (auto at = neighbours_.begin(); at != neighbours_.end(); ++at) {
     if (at->second.due > now.steady || !view_.is_usable(at->first)) continue;
+    if (yields_to_hints(now, at->first)) continue;
     if (next == neighbours_.end() || at->second.due < next->second.due) next = at;
   }
   if (next == neighbours_.end()) return;
@@ -210,6 +217,9 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const TreeRequest&
   if (!may_take_part(now)) {
     return out.answer(from,
                       ReplicaError{{ErrorCode::not_ready, "the Merkle trees are not loaded yet"}});
+  }
+  if (yields_to_hints(now, from.node)) {
+    return out.answer(from, ReplicaError{{ErrorCode::not_ready, "hints are being delivered"}});
   }
   const SharedObjects shared = shared_with(from.node);
   TreeReply reply;
@@ -265,7 +275,7 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const TreeReply& r
   }
   if (visit->stage == Stage::leaves) {
     visit->leaves = confirmed(now, reply.differing);
-    if (visit->leaves.empty()) return end_visit(now, options_.confirm_after);
+    if (visit->leaves.empty()) return end_visit(now, confirm_time());
     return repair(now, out);
   }
   const Stage next = visit->stage == Stage::groups ? Stage::slots : Stage::leaves;
@@ -276,6 +286,25 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const TreeReply& r
     ranges.push_back(differing.range);
   }
   compare(now, next, ranges, out);
+}
+
+Duration AntiEntropy::confirm_time() const {
+  return options_.confirm_after * (view_.is_distant(visit_->to) ? kDistantConfirmFactor : 1);
+}
+
+Duration AntiEntropy::confirm_time(Slot slot) const {
+  if (!view_.is_distant(visit_->to)) return confirm_time();
+  // Every pair of owners finds the same difference. The first owners of the two datacenters repair
+  // it, and the other pairs only what is left afterwards.
+  const NodeId& self = identity_.id();
+  const std::vector<NodeId> owners = view_.owners(slot, view_.layout().copies_max());
+  const auto is_first = [&](const NodeId& node) {
+    const auto first = std::ranges::find_if(owners, [&](const NodeId& owner) {
+      return view_.share_datacenter(owner, node) && (owner == self || view_.is_usable(owner));
+    });
+    return first == owners.end() || *first == node;
+  };
+  return confirm_time() * (is_first(self) && is_first(visit_->to) ? 1 : kDistantConfirmFactor);
 }
 
 std::vector<TokenRange> AntiEntropy::confirmed(Now now, const std::vector<RangeDigest>& differing) {
@@ -296,9 +325,8 @@ std::vector<TokenRange> AntiEntropy::confirmed(Now now, const std::vector<RangeD
       now_found.first_seen = then.first_seen;
       if (then.mine == now_found.mine && then.theirs == theirs) now_found.since = then.since;
     }
-    const bool stands =
-        now.steady - now_found.since >= options_.confirm_after ||
-        now.steady - now_found.first_seen >= options_.confirm_after * kPatienceWithChange;
+    const bool stands = now.steady - now_found.since >= confirm_time(slot_of(leaf.first())) ||
+                        now.steady - now_found.first_seen >= confirm_time() * kPatienceWithChange;
     if (stands) {
       // Either way it leaves the known differences, so that the other leaves get their turn.
       if (now_found.since < now.steady || !next_walks.contains(leaf)) standing.push_back(leaf);

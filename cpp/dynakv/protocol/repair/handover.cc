@@ -78,7 +78,12 @@ void Handover::arm(Now now, Outbox& out) const {
 void Handover::handle_timer(Now now, TimerId, Outbox& out) {
   if (!leftovers_.may_exist) return;
   for (auto at = transfers_.begin(); at != transfers_.end();) {
-    const bool is_late = now.steady - at->second.sent_at >= options_.patience;
+    const Transfer& transfer = at->second;
+    const auto is_receiving = [&](const NodeId& owner) {
+      return view_.may_be_in_transit(now.steady, owner, transfer.sent_at);
+    };
+    const bool is_late = now.steady - transfer.sent_at >= options_.patience &&
+                         std::ranges::none_of(transfer.copies.waiting_nodes(), is_receiving);
     is_unfinished_ = is_unfinished_ || is_late;
     at = is_late ? transfers_.erase(at) : std::next(at);
   }

@@ -5,22 +5,29 @@
 // one go. A hint without an answer is sent again; joins make that harmless. An owner that takes
 // longer is given twice the time, so that it gets its hints however slow it is and is not flooded.
 //
+// The window grows with the link's round trip. An owner in another datacenter relays an object to
+// the other owners there that lack it, so that it crosses the link once.
+//
 // A hint that the owner refuses waits by itself, longer each time, and the others go on (B47). Only
 // an owner that refuses a whole window of new ones, one after the other, is left alone for a while.
 //
 // Invariant 1: a hint is erased only after its owner's durable acknowledgement, or when the copy
 // that it stands for is damaged and nobody has another, and only if it did not change meanwhile
 // (B26). Invariant 2: while hints are kept, a timer is armed: delivery goes on without any reads or
-// writes (B23). Without hints no timer is armed (I19).
+// writes (B23). Without hints no timer is armed (I19). Invariant 3: only one answer is awaited for
+// a hint, since a second one could erase a new hint of the same key.
 #pragma once
 
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
+#include <vector>
 
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/machine/send_windows.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/object_table.h"
@@ -37,6 +44,7 @@ class HintedHandoff final : public Machine {
     ObjectTable& objects;
     ReapFence& fence;
     const HintOptions& options;
+    SendWindows& windows;
   };
   explicit HintedHandoff(const Needs& needs)
       : identity_(needs.identity),
@@ -44,7 +52,8 @@ class HintedHandoff final : public Machine {
         hints_(needs.hints),
         objects_(needs.objects),
         fence_(needs.fence),
-        options_(needs.options) {}
+        options_(needs.options),
+        windows_(needs.windows) {}
 
   /// Makes sure that the hints that are kept now are delivered in time.
   void arm(Now now, Outbox& out) {
@@ -57,7 +66,10 @@ class HintedHandoff final : public Machine {
   void handle_peer_up(Now now, const Hello& hello, Outbox& out) override;
   void handle_peer_down(Now, const NodeId& peer, Outbox&) override { deliveries_.erase(peer); }
   /// What was refused under the old layout need not wait under the new one.
-  void handle_new_layout(Now, const LayoutNews&, Outbox&) override { deliveries_.clear(); }
+  void handle_new_layout(Now, const LayoutNews&, Outbox&) override {
+    deliveries_.clear();
+    away_at_.clear();
+  }
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   void add_to(Counters& counters) const override;
@@ -72,17 +84,22 @@ class HintedHandoff final : public Machine {
     Duration pause;
     Instant until;
   };
-  struct Sent {
+  struct Relayed {
     Hint hint;
-    std::size_t bytes = 0;
+    NodeId relay;
+    /// At the last timer, it was not on its way to the relay any more.
+    bool is_overdue = false;
   };
   /// To one owner, in passes over its hints.
   struct Delivery {
     /// Where the pass goes on.
     Bytes next;
     bool is_at_end = true;
-    std::map<RequestId, Sent> in_flight;
-    std::size_t in_flight_bytes = 0;
+    std::map<RequestId, Hint> in_flight;
+    /// Those that travel with another owner's hints. They belong to no pass.
+    std::map<RequestId, Relayed> relayed;
+    /// The store keys of both.
+    std::set<Bytes> awaited;
     /// By store key; a hint beyond the bound is tried again with the next pass.
     std::map<Bytes, Refusal> refused;
     /// How many hints were refused for the first time since the last acknowledgement.
@@ -94,18 +111,24 @@ class HintedHandoff final : public Machine {
     Duration patience;
     Instant patient_until;
 
+    /// The hint is neither on its way, nor waiting after a refusal.
+    bool is_due(Instant now, const Bytes& hint) const;
     /// The hint whose answer has come; nothing when it is not waited for.
     std::optional<Hint> take_answered(RequestId id);
   };
 
   /// Begins a pass.
   void begin(Now now, const NodeId& owner, Delivery& delivery, Outbox& out);
-  void fill(Now now, const NodeId& owner, Delivery& delivery, Outbox& out);
-  bool has_room(const Delivery& delivery) const {
-    return delivery.in_flight.size() < options_.window &&
-           delivery.in_flight_bytes < options_.window_bytes;
-  }
-  void send(Now now, const NodeId& owner, Hint hint, Outbox& out);
+  /// Sends up to `count` hints, as far as the window allows.
+  void fill(Now now, const NodeId& owner, std::size_t count, Outbox& out);
+  bool has_room(Instant now, const NodeId& owner, const Delivery& delivery);
+  /// False if the hint has no object that could be sent.
+  bool send(Now now, const NodeId& owner, Hint hint, Outbox& out);
+  /// Finds the owners to which this message can be relayed, and awaits their answers.
+  std::vector<NodeId> add_relayed(Instant now, const Origin& message, const KeyRef& key);
+  void expire_relayed(Instant now, Delivery& delivery) const;
+  /// The owner has just returned, and the others in its datacenter may be about to.
+  bool awaits_datacenter(Instant now, const NodeId& owner) const;
   /// For a hint that came under an older reap epoch than the owner's. It does not wait: the rounds
   /// may follow each other faster than hints are tried again. False when it cannot be read.
   bool send_again(Now now, const NodeId& owner, const Hint& hint, Outbox& out);
@@ -120,8 +143,11 @@ class HintedHandoff final : public Machine {
   ObjectTable& objects_;
   ReapFence& fence_;
   const HintOptions& options_;
+  SendWindows& windows_;
   RequestIds ids_{Waiter::hinted_handoff};
   std::map<NodeId, Delivery> deliveries_;
+  /// When each distant owner was last found unusable.
+  std::map<NodeId, Instant> away_at_;
   bool is_armed_ = false;
   std::uint64_t delivered_count_ = 0;
 };

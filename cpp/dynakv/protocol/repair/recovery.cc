@@ -14,8 +14,10 @@ namespace dynakv {
 namespace {
 
 constexpr TimerId kRecoveryTimer{TimerKind::recovery, 0};
-/// Pages of a source that wait here: while one is merged the next one comes.
-constexpr std::size_t kPagesWaitingMax = 2;
+/// A shorter round trip may be the source's own work, which further requests would only increase.
+constexpr Duration kLongRoundTrip = milliseconds(20);
+constexpr std::size_t kRecoveryLanesMax = 32;
+constexpr std::size_t kRecoveryWindowMax = 8u << 20;
 /// Between two steps that merge records of one page.
 constexpr Duration kMergePause = milliseconds(1);
 /// Timers of a source: more than a page has records.
@@ -45,12 +47,14 @@ void Recovery::add_to(Counters& counters) const {
 void Recovery::begin(Now now, Outbox& out) {
   if (!identity_.is_amnesic() || !view_.has_layout()) return;
   sources_.clear();
+  begun_at_ = nearby_progress_at_ = now.steady;
   identity_.incomplete().note_progress(now.steady);
   const auto others = view_.ring().sharing_with(identity_.id(), view_.layout().copies_max());
   for (std::size_t i = 0; i < others.size(); ++i) {
     Source& source = sources_[others[i]];
     source.timers = std::uint64_t{i + 1} << kTimerBits;
     source.not_before = rest_until_;
+    source.is_nearby = !view_.is_distant(others[i]);
   }
   arm(now, out);
   // Slots that the node does not own, or owns alone.
@@ -77,11 +81,13 @@ SlotSet Recovery::unreadable_slots() const {
 void Recovery::forget_lost() {
   const SlotSet lost = identity_.incomplete().take_lost();
   for (auto& [id, source] : sources_) {
-    source.question.lost |= lost;
+    for (Lane& lane : source.lanes) {
+      lane.question.lost |= lost;
+      lane.is_part_merged = false;
+    }
     for (Arrived& arrived : source.arrived) arrived.question.lost |= lost;
     source.merged &= ~lost;
     source.whole &= ~lost;
-    source.is_part_merged = false;
   }
 }
 
@@ -95,18 +101,32 @@ SlotSet Recovery::wanted_of(const Source& source) const {
   return unmerged.any() || source.is_spoilt ? unmerged : incomplete & ~source.whole;
 }
 
+SlotSet Recovery::finished_nearby(Now now) const {
+  SlotSet finished = ~SlotSet();
+  // Nearby owners that make no progress hold up nothing.
+  if (now.steady - nearby_progress_at_ >= options_.page_timeout * 2) return finished;
+  const bool may_connect = now.steady - begun_at_ < options_.page_timeout;
+  for (const auto& [id, source] : sources_) {
+    if (source.is_nearby && (may_connect || view_.is_usable(id))) finished &= source.merged;
+  }
+  return finished;
+}
+
 SlotSet Recovery::turn_of(Now now, const NodeId& id, const SlotSet& wanted) const {
   SlotSet sent;
   SlotSet under_way;
   for (const auto& [other, its] : sources_) {
+    for (const Lane& lane : its.lanes) {
+      // One that does not answer holds up nobody for ever.
+      const bool is_slow = now.steady - lane.question.first_at >= options_.patience_max;
+      if (lane.is_asked() && (!is_slow || other == id)) under_way |= lane.question.slots;
+    }
     if (other == id) continue;
     sent |= its.merged;
     for (const Arrived& arrived : its.arrived) under_way |= arrived.question.slots;
-    // One that does not answer holds up nobody for ever.
-    const bool is_slow = now.steady - its.question.first_at >= options_.patience_max;
-    if (its.is_asked() && !is_slow) under_way |= its.question.slots;
   }
-  const SlotSet free = wanted & ~under_way;
+  SlotSet free = wanted & ~under_way;
+  if (view_.is_distant(id)) free &= finished_nearby(now);
   const SlotSet unsent = free & ~sent;
   if (unsent.none()) return first_slots(free, 0, kSlotsAskedMax);
   return first_slots(free & sent & trees_.sure_slots(), 0, kSlotsAskedMax) |
@@ -117,8 +137,7 @@ std::vector<std::map<NodeId, Recovery::Source>::iterator> Recovery::waiting_sour
   std::vector<std::map<NodeId, Source>::iterator> waiting;
   for (auto at = sources_.begin(); at != sources_.end(); ++at) {
     const Source& source = at->second;
-    const bool may_be_asked = !source.is_asked() && source.arrived.size() < kPagesWaitingMax &&
-                              now.steady >= source.not_before;
+    const bool may_be_asked = source.has_room() && now.steady >= source.not_before;
     if (may_be_asked && view_.is_usable(at->first)) waiting.push_back(at);
   }
   std::stable_sort(waiting.begin(), waiting.end(), [](const auto& a, const auto& b) {
@@ -143,41 +162,56 @@ void Recovery::fill(Now now, Outbox& out) {
     return out.set_timer(kRecoveryTimer,
                          std::min(pacer_.next_page_at(), now.steady + options_.retry_pause));
   }
-  // Owners that all make a page at the same time hold up every quorum.
-  const std::size_t source_count = foreground_.is_busy(now.steady) ? 1 : options_.source_count;
-  std::size_t under_way = 0;
-  for (const auto& [id, source] : sources_) {
+  const auto is_under_way = [&](const Source& source) {
     // One that is late holds up no other.
-    const bool is_late = now.steady - source.question.first_at >= options_.page_timeout;
-    under_way += source.is_asked() && !is_late ? 1 : 0;
+    return std::ranges::any_of(source.lanes, [&](const Lane& lane) {
+      return lane.is_asked() && now.steady - lane.question.first_at < options_.page_timeout;
+    });
+  };
+  // Sources over long links are counted apart, since they mostly wait for the link.
+  std::size_t short_count = 0;
+  std::size_t long_count = 0;
+  for (const auto& [id, source] : sources_) {
+    if (is_under_way(source)) ++(source.is_over_long_link() ? long_count : short_count);
   }
-  if (under_way >= source_count) return;
   for (const auto at : waiting_sources(now)) {
-    if (under_way >= source_count) return;
     auto& [id, source] = *at;
-    const SlotSet wanted = wanted_of(source) & ~source.tried;
-    if (wanted.none()) {
-      // What is left will be asked for again, after a while.
-      source.tried.reset();
-      source.not_before = now.steady + options_.retry_pause;
-      continue;
-    }
-    SlotSet slots = turn_of(now, id, wanted);
-    ObjectCursor from = source.from;
-    if (!from.key.empty() && wanted[from.slot]) {
-      slots.set(from.slot);
-    } else {
-      from = {.slot = static_cast<std::uint16_t>(next_slot(slots, 0))};
-    }
-    if (slots.none()) continue;
-    source.question = {.id = ids_.next(identity_.progress()),
-                       .from = from,
-                       .slots = first_slots(slots, from.slot, kSlotCount),
-                       .first_at = now.steady};
-    source.asked_at = now.steady;
-    ++under_way;
-    ask(now, id, source, out);
+    const bool is_long = source.is_over_long_link();
+    // Owners that all make a page at the same time hold up every quorum.
+    const std::size_t count_max =
+        foreground_.is_busy(now.steady) && !is_long ? 1 : options_.source_count;
+    std::size_t& count = is_long ? long_count : short_count;
+    const bool is_counted = is_under_way(source);
+    if (!is_counted && count >= count_max) continue;
+    while (source.has_room() && ask_next(now, id, source, out)) source.asked_at = now.steady;
+    if (!is_counted && is_under_way(source)) ++count;
   }
+}
+
+bool Recovery::ask_next(Now now, const NodeId& id, Source& source, Outbox& out) {
+  const SlotSet wanted = wanted_of(source) & ~source.tried;
+  if (wanted.none()) {
+    // What is left will be asked for again, after a while.
+    source.tried.reset();
+    source.not_before = now.steady + options_.retry_pause;
+    return false;
+  }
+  SlotSet slots = turn_of(now, id, wanted);
+  Lane& lane = source.idle_lane(wanted);
+  ObjectCursor from = lane.from;
+  if (!from.key.empty() && wanted[from.slot]) {
+    slots.set(from.slot);
+  } else {
+    from = {.slot = static_cast<std::uint16_t>(next_slot(slots, 0))};
+  }
+  if (slots.none()) return false;
+  sometimes(Sometimes::recovery_used_several_lanes, source.asked_count() > 0);
+  lane.question = {.id = ids_.next(identity_.progress()),
+                   .from = from,
+                   .slots = first_slots(slots, from.slot, kSlotCount),
+                   .first_at = now.steady};
+  ask(now, id, lane.question, out);
+  return true;
 }
 
 std::vector<SlotDigest> Recovery::known_of(const NodeId& id, const SlotSet& slots) const {
@@ -192,11 +226,10 @@ std::vector<SlotDigest> Recovery::known_of(const NodeId& id, const SlotSet& slot
   return known;
 }
 
-void Recovery::ask(Now now, const NodeId& id, Source& source, Outbox& out) {
-  Question& question = source.question;
+void Recovery::ask(Now now, const NodeId& id, Question& question, Outbox& out) {
   question.at = now.steady;
   RecoveryRequest request{.layout = view_.stamp(), .from = question.from};
-  request.only_whole = source.merged[question.from.slot];
+  request.only_whole = sources_.at(id).merged[question.from.slot];
   request.known = known_of(id, question.slots);
   // The answer may be to this request, or to an earlier copy of it.
   for (const auto& [slot, digest] : request.known) question.known.set(slot);
@@ -210,7 +243,8 @@ void Recovery::handle_peer_up(Now now, const Hello&, Outbox& out) {
 
 void Recovery::handle_peer_down(Now, const NodeId& peer, Outbox&) {
   const auto at = sources_.find(peer);
-  if (at != sources_.end()) at->second.question = {};
+  if (at == sources_.end()) return;
+  for (Lane& lane : at->second.lanes) lane.question = {};
 }
 
 Recovery::Merged Recovery::merge(const RecoveryRecord& record) {
@@ -226,24 +260,62 @@ Recovery::Merged Recovery::merge(const RecoveryRecord& record) {
 
 void Recovery::handle_message(Now now, const Origin& from, RecoveryPage page, Outbox& out) {
   const auto at = sources_.find(from.node);
-  if (at == sources_.end() || !at->second.is_asked() || at->second.question.id != from.request) {
-    return;
-  }
+  Lane* lane = at == sources_.end() ? nullptr : at->second.lane_of(from.request);
+  if (lane == nullptr) return;
   Source& source = at->second;
-  source.patience = (now.steady - source.question.first_at) * 2;
-  skip_large_partition(source.question.from, page.next);
-  source.note_end(page.next);
+  const Duration delay = now.steady - lane->question.first_at;
+  source.patience = delay * 2;
+  // A page without objects stands for the digests in its request.
+  std::size_t bytes = kSlotsAskedMax * sizeof(SlotDigest);
+  for (const RecoveryRecord& record : page.records)
+    bytes += record.key.size() + record.object.size();
+  source.page_bytes = std::max(bytes, source.page_bytes / 2);
+  source.window.note_answer(bytes, delay, source.asked_count() * source.page_bytes);
+  if (source.is_nearby && !page.next.key.empty()) nearby_progress_at_ = now.steady;
+  skip_large_partition(lane->question.from, page.next);
+  source.note_end(*lane, page.next);
   for (const RecoveryRecord& record : page.records) pacer_.note_copied(now.steady, record);
   for (const ForgottenCell& record : page.forgotten) fence_.note_forgotten(record);
-  source.arrived.push_back({std::exchange(source.question, {}), std::move(page)});
+  source.arrived.push_back({std::exchange(lane->question, {}), std::move(page),
+                            static_cast<std::size_t>(lane - source.lanes.data())});
   // The next page comes while this one is merged.
   fill(now, out);
   if (source.arrived.size() == 1) begin_merging(now, source, out);
 }
 
-void Recovery::Source::note_end(const ObjectCursor& next) {
+bool Recovery::Source::is_over_long_link() const { return window.round_trip() >= kLongRoundTrip; }
+
+std::size_t Recovery::Source::asked_count() const {
+  return static_cast<std::size_t>(std::ranges::count_if(lanes, &Lane::is_asked));
+}
+
+bool Recovery::Source::has_room() const {
+  const std::size_t bytes = is_over_long_link() ? std::min(window.bytes(), kRecoveryWindowMax) : 0;
+  const std::size_t count = std::clamp<std::size_t>(bytes / page_bytes, 1, kRecoveryLanesMax);
+  // While one page is merged, the next ones come.
+  return asked_count() < count && asked_count() + arrived.size() <= count;
+}
+
+Recovery::Lane& Recovery::Source::idle_lane(const SlotSet& wanted) {
+  Lane* idle = nullptr;
+  for (Lane& lane : lanes) {
+    if (lane.is_asked()) continue;
+    if (!lane.from.key.empty() && wanted[lane.from.slot]) return lane;
+    idle = &lane;
+  }
+  return idle != nullptr ? *idle : lanes.emplace_back();
+}
+
+Recovery::Lane* Recovery::Source::lane_of(RequestId id) {
+  const auto at = std::ranges::find_if(
+      lanes, [id](const Lane& lane) { return lane.is_asked() && lane.question.id == id; });
+  return at == lanes.end() ? nullptr : &*at;
+}
+
+void Recovery::Source::note_end(Lane& lane, const ObjectCursor& next) {
+  Question& question = lane.question;
   const bool is_in_slot = next.slot < kSlotCount && !next.key.empty();
-  from = is_in_slot ? next : ObjectCursor{};
+  lane.from = is_in_slot ? next : ObjectCursor{};
   SlotSet sent = question.slots;
   for (std::uint32_t slot = next.slot; slot < kSlotCount; ++slot) sent.reset(slot);
   tried |= sent;
@@ -284,7 +356,10 @@ void Recovery::merge_some(Now now, Source& source, Outbox& out) {
   if (end < records.size()) return;
   const SlotSet merged_before = source.merged;
   const SlotSet sent = take(arrived, source);
-  if (source.merged != merged_before) identity_.incomplete().note_progress(now.steady);
+  if (source.merged != merged_before) {
+    identity_.incomplete().note_progress(now.steady);
+    if (source.is_nearby) nearby_progress_at_ = now.steady;
+  }
   source.arrived.pop_front();
   finish(now, sent, out);
   if (sources_.empty()) return;
@@ -295,18 +370,19 @@ void Recovery::merge_some(Now now, Source& source, Outbox& out) {
 SlotSet Recovery::take(const Arrived& arrived, Source& source) const {
   const auto& question = arrived.question;
   const auto& page = arrived.page;
-  if (question.from.key.empty()) source.is_part_merged = source.is_part_whole = true;
+  Lane& lane = source.lanes[arrived.lane];
+  if (question.from.key.empty()) lane.is_part_merged = lane.is_part_whole = true;
   const auto incomplete = set_of(page.incomplete);
   // What the slot has in this page, and had in the pages before.
   const auto is_merged_in = [&](std::uint32_t slot) {
     // What cannot be read here any more was left out as known.
     const bool is_left_out = question.known[slot] && !trees_.is_sure(static_cast<Slot>(slot));
     return arrived.is_merged && !is_left_out && !question.lost[slot] &&
-           !arrived.without_space[slot] && (slot != question.from.slot || source.is_part_merged);
+           !arrived.without_space[slot] && (slot != question.from.slot || lane.is_part_merged);
   };
   const auto is_whole_in = [&](std::uint32_t slot) {
     return incomplete && !(*incomplete)[slot] && !source.is_spoilt &&
-           (slot != question.from.slot || source.is_part_whole);
+           (slot != question.from.slot || lane.is_part_whole);
   };
   SlotSet sent;
   const std::uint32_t behind = std::min<std::uint32_t>(page.next.slot, kSlotCount);
@@ -317,14 +393,15 @@ SlotSet Recovery::take(const Arrived& arrived, Source& source) const {
     source.whole.set(slot, is_merged_in(slot) && is_whole_in(slot));
   }
   const bool is_in_slot = !page.next.key.empty() && behind < kSlotCount;
-  source.is_part_merged = !is_in_slot || is_merged_in(behind);
-  source.is_part_whole = !is_in_slot || is_whole_in(behind);
+  lane.is_part_merged = !is_in_slot || is_merged_in(behind);
+  lane.is_part_whole = !is_in_slot || is_whole_in(behind);
   return sent;
 }
 
 void Recovery::handle_message(Now, const Origin& from, const ReplicaError&, Outbox&) {
   const auto at = sources_.find(from.node);
-  if (at != sources_.end() && at->second.question.id == from.request) at->second.question = {};
+  if (at == sources_.end()) return;
+  if (Lane* lane = at->second.lane_of(from.request)) lane->question = {};
 }
 
 void Recovery::handle_timer(Now now, TimerId timer, Outbox& out) {
@@ -340,12 +417,15 @@ void Recovery::handle_timer(Now now, TimerId timer, Outbox& out) {
   bool is_pulling = false;
   for (auto& [id, source] : sources_) {
     const Duration patience = patience_of(source.patience);
-    if (source.is_asked() && now.steady - source.question.at >= patience) {
+    for (Lane& lane : source.lanes) {
+      if (!lane.is_asked()) continue;
+      is_pulling = true;
+      const Instant since = lane.question.at;
+      if (now.steady - since < patience || view_.may_be_in_transit(now.steady, id, since)) continue;
       source.patience = patience * 2;
       // Under the same id, because an answer that is merely slow is just as good.
-      ask(now, id, source, out);
+      ask(now, id, lane.question, out);
     }
-    is_pulling = is_pulling || source.is_asked();
   }
   sometimes(Sometimes::recovery_waited_for_peer, !is_pulling);
   fill(now, out);
@@ -361,7 +441,7 @@ void Recovery::finish(Now now, const SlotSet& slots, Outbox& out) {
     for (auto& [id, source] : sources_) {
       source.merged.reset(slot);
       source.whole.reset(slot);
-      source.question.slots.reset(slot);
+      for (Lane& lane : source.lanes) lane.question.slots.reset(slot);
       for (Arrived& arrived : source.arrived) arrived.question.slots.reset(slot);
     }
   }

@@ -4,9 +4,10 @@
 // The other owners answer with their RecoverySource.
 //
 // A page holds objects in the order of ObjectCursor. One page of each peer is under way at a time,
-// while the one before it is merged, a few records in each step. Few peers are pulled from at once,
-// and one while clients use the node. Hints are delivered meanwhile as always. A restart goes on
-// with the slots that are still incomplete.
+// while the one before it is merged, a few records in each step. A long link has several *lanes*,
+// each with a page of other slots. Few peers are pulled from at once, and one while clients use the
+// node. Another datacenter is asked for a slot after the nearby owners have sent it. Hints are
+// delivered meanwhile as always. A restart goes on with the slots that are still incomplete.
 //
 // A slot is complete when whole copies of max(N-W+1, R, majority) of its other owners were merged,
 // or the copies of all others, whole or not: there is no more to get, and nodes that forgot
@@ -34,9 +35,11 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/machine/congestion_window.h"
 #include "dynakv/protocol/machine/copy_pacer.h"
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/machine.h"
@@ -123,18 +126,29 @@ class Recovery final : public Machine {
   struct Arrived {
     Question question;
     RecoveryPage page;
+    std::size_t lane = 0;
     std::size_t merged_count = 0;
     bool is_merged = true;
     /// Those with an object for which the disk had no space.
     SlotSet without_space;
   };
+  /// A sequence of pages from one source.
+  struct Lane {
+    /// Where its last page ended, if that was within a slot: the next one goes on there.
+    ObjectCursor from;
+    Question question;
+    /// As in Source, for the pages so far of the slot in which the next one to be merged begins.
+    bool is_part_merged = true;
+    bool is_part_whole = true;
+
+    bool is_asked() const { return question.id != RequestId{}; }
+  };
   /// One other owner.
   struct Source {
     /// The ids of its timers begin here.
     std::uint64_t timers = 0;
-    /// Where its last page ended, if that was within a slot: the next one goes on there.
-    ObjectCursor from;
-    Question question;
+    bool is_nearby = true;
+    std::vector<Lane> lanes;
     std::deque<Arrived> arrived;
     /// Incomplete slots of which everything that it had was merged, and those where it lacked
     /// nothing itself.
@@ -142,9 +156,6 @@ class Recovery final : public Machine {
     SlotSet whole;
     /// Slots that it has sent since it rested. They are asked for again after the next rest.
     SlotSet tried;
-    /// The same of the pages so far of the slot in which the next one to be merged begins.
-    bool is_part_merged = true;
-    bool is_part_whole = true;
     /// It sent what no object can be: to ask again would bring the same.
     bool is_spoilt = false;
     Instant not_before;
@@ -153,10 +164,19 @@ class Recovery final : public Machine {
     Duration patience;
     /// As far as its last page tells.
     std::size_t slots_per_page = kSlotsAskedMax;
+    std::size_t page_bytes = CongestionWindow::kBytesFirst;
+    CongestionWindow window;
 
-    /// Its page ends here.
-    void note_end(const ObjectCursor& next);
-    bool is_asked() const { return question.id != RequestId{}; }
+    /// The lane's page ends here.
+    void note_end(Lane& lane, const ObjectCursor& next);
+    bool is_over_long_link() const;
+    std::size_t asked_count() const;
+    /// Whether it may be asked for another page.
+    bool has_room() const;
+    /// Preferably one that has stopped within a wanted slot.
+    Lane& idle_lane(const SlotSet& wanted);
+    /// Null if no lane waits for this answer.
+    Lane* lane_of(RequestId id);
   };
 
   /// What was merged in slots that lost something since must come again (invariant 1).
@@ -169,7 +189,11 @@ class Recovery final : public Machine {
   void fill(Now now, Outbox& out);
   /// Sources that could be asked now: who has waited longest is the first.
   std::vector<std::map<NodeId, Source>::iterator> waiting_sources(Now now);
-  void ask(Now now, const NodeId& id, Source& source, Outbox& out);
+  /// False if the source has nothing to send now.
+  bool ask_next(Now now, const NodeId& id, Source& source, Outbox& out);
+  void ask(Now now, const NodeId& id, Question& question, Outbox& out);
+  /// The slots for which other datacenters may be asked.
+  SlotSet finished_nearby(Now now) const;
   /// What is here already of these slots, and of the objects that the other node owns too.
   std::vector<SlotDigest> known_of(const NodeId& id, const SlotSet& slots) const;
   /// The slots that the source should send: first those of which nothing came yet, then those where
@@ -216,6 +240,9 @@ class Recovery final : public Machine {
   std::map<NodeId, Source> sources_;
   /// What was lost once more right after a recovery waits until then.
   Instant rest_until_;
+  Instant begun_at_;
+  /// When a source in this datacenter last sent something new.
+  Instant nearby_progress_at_;
   CopyPacer& pacer_;
   std::uint64_t recovered_count_ = 0;
   std::uint64_t completed_count_ = 0;

@@ -222,6 +222,7 @@ void GetCoordinator::reply(Now now, Get& get, GetReply&& result, Outbox& out) {
   read.explain.note(now.steady, ExplainKind::replied, identity_.id());
   result.explain = read.explain.record();
   operations_.read(read.request.operation, read.request.head.key, now.wall, result);
+  if (read.request.is_direct && result.object.size() > kDirectReadBytesMax) result = {};
   gets_.reply(get, std::move(result), out);
 }
 

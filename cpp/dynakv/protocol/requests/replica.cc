@@ -104,10 +104,12 @@ std::optional<std::uint64_t> Replica::store(const Origin& from, const Write& wri
   return std::nullopt;
 }
 
-void Replica::handle_message(Now, const Origin& from, const ReplicaPut& put, Outbox& out) {
+void Replica::handle_message(Now now, const Origin& from, const ReplicaPut& put, Outbox& out) {
   const KeyRef key = key_of(put.envelope);
   const auto counter = store(from, {key, put.envelope.layout, put.object, put.actor}, out);
   if (!counter) return;
+  const bool is_hint = RequestIds::waiter_of(from.request) == Waiter::hinted_handoff;
+  if (is_hint && view_.is_distant(from.node)) backlog_.note_hint(now.steady);
   identity_.peers().note(from.node, put.progress);
   out.answer(from, ReplicaPutReply{*counter, identity_.promise_step()});
 }

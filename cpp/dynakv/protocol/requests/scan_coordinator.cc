@@ -13,9 +13,8 @@
 namespace dynakv {
 namespace {
 
-/// Owners that one page asks. Of three nodes each owns every slot; of a thousand, few slots have
-/// the same owners.
-constexpr std::size_t kOwnersAskedMax = 16;
+/// Owners share the keys of a page, but each may list at least this many.
+constexpr std::size_t kKeysPerOwnerMin = 16;
 /// Where quorums count by datacenters, each slot takes a microsecond.
 constexpr std::uint32_t kSlotsByDatacenterMax = 1024;
 
@@ -87,8 +86,10 @@ void ScanCoordinator::begin(Now now, Flight flight, Outbox& out) {
   flight.wake_at = std::min(flight.deadline, now.steady + options_.patience);
   const RequestId id = ids_.next(identity_.progress());
   deadlines_.add(flight.wake_at, id, out);
-  const ReplicaScan request{view_.stamp(), flight.question,
-                            static_cast<std::uint16_t>(flight.slot_end)};
+  ReplicaScan request{view_.stamp(), flight.question, static_cast<std::uint16_t>(flight.slot_end)};
+  const std::size_t share = options_.record_count * options_.owner_count / flight.asked.size();
+  request.question.count_max = static_cast<std::uint32_t>(
+      std::min<std::size_t>(request.question.count_max, std::max(share, kKeysPerOwnerMin)));
   std::vector<NodeId> others;
   for (Asked& asked : flight.asked) {
     const NodeId& node = view_.ring().node(asked.member);
@@ -111,22 +112,34 @@ void ScanCoordinator::choose_owners(Flight& flight) const {
   const bool is_by_datacenter = r_of(flight).is_by_datacenter() && ring.has_datacenters();
   const std::uint32_t count_max = is_by_datacenter ? kSlotsByDatacenterMax : kSlotCount;
   const std::uint32_t last = std::min<std::uint32_t>(kSlotCount, first + count_max);
+  const std::uint32_t wanted_end = first + slots_per_page(flight.question);
+  std::vector<bool> is_asked(ring.member_count());
   flight.asked.clear();
+  flight.listed_end = first;
   for (flight.slot_end = first; flight.slot_end < last; ++flight.slot_end) {
     if (flight.asked.size() == ring.member_count()) {
       flight.slot_end = last;
-      return;
+      break;
     }
     const std::size_t count_before = flight.asked.size();
     for (const std::uint16_t owner : ring.owners(static_cast<Slot>(flight.slot_end), bucket.n)) {
-      const bool is_asked = std::any_of(flight.asked.begin(), flight.asked.end(),
-                                        [&](const Asked& each) { return each.member == owner; });
-      if (!is_asked) flight.asked.push_back({.member = owner});
+      if (!is_asked[owner]) flight.asked.push_back({.member = owner});
+      is_asked[owner] = true;
     }
-    if (flight.asked.size() <= kOwnersAskedMax || flight.slot_end == first) continue;
+    if (flight.asked.size() <= options_.owner_count || flight.slot_end < wanted_end) continue;
     flight.asked.resize(count_before);
-    return;
+    break;
   }
+  std::ranges::sort(flight.asked, {}, &Asked::member);
+}
+
+std::uint32_t ScanCoordinator::slots_per_page(const ScanQuestion& question) const {
+  const std::optional<std::uint64_t> own = replica_.record_count(question.bucket);
+  if (!own) return 1;
+  const auto n = static_cast<std::uint64_t>(view_.layout().properties_of(question.bucket).n);
+  const std::uint64_t total = *own * view_.ring().member_count() / n;
+  const std::uint64_t slots = std::uint64_t{kSlotCount} * question.count_max / (total + 1);
+  return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(slots, 1, kSlotCount));
 }
 
 void ScanCoordinator::take_page(Asked& asked, Result<ReplicaScanPage> page) const {
@@ -135,7 +148,7 @@ void ScanCoordinator::take_page(Asked& asked, Result<ReplicaScanPage> page) cons
   if (asked.answer == Answer::failed) return;
   asked.page = std::move(*page);
   asked.slot = slot_of_place(asked.page.next);
-  asked.incomplete = *incomplete;
+  if (incomplete->any()) asked.incomplete = std::make_unique<SlotSet>(*incomplete);
 }
 
 ScanCoordinator::Asked* ScanCoordinator::find(const Flights::iterator& flight, const NodeId& node) {
@@ -208,12 +221,11 @@ QuorumState ScanCoordinator::state_of(const Flight& flight, std::uint32_t slot,
   const Ring& ring = view_.ring();
   const BucketProperties& bucket = view_.layout().properties_of(flight.question.bucket);
   const auto answer_of = [&](std::uint16_t member) {
-    const auto at = std::find_if(flight.asked.begin(), flight.asked.end(),
-                                 [&](const Asked& each) { return each.member == member; });
-    if (at == flight.asked.end() || at->answer != Answer::listed) {
-      return at == flight.asked.end() ? Answer::failed : at->answer;
-    }
-    return !at->incomplete[slot] && has_listed(*at) ? Answer::listed : Answer::failed;
+    const auto at = std::ranges::lower_bound(flight.asked, member, {}, &Asked::member);
+    if (at == flight.asked.end() || at->member != member) return Answer::failed;
+    if (at->answer != Answer::listed) return at->answer;
+    const bool is_complete = !at->incomplete || !at->incomplete->test(slot);
+    return is_complete && has_listed(*at) ? Answer::listed : Answer::failed;
   };
   const QuorumSize r = r_of_scan(flight.r, bucket);
   if (r.is_by_datacenter() && ring.has_datacenters()) {
@@ -242,8 +254,9 @@ QuorumState ScanCoordinator::state_of(const Flight& flight, std::uint32_t slot,
   return listed + pending >= required ? QuorumState::waiting : QuorumState::failed;
 }
 
-std::optional<Bytes> ScanCoordinator::end_of_page(const Flight& flight, bool has_waited) const {
-  for (std::uint32_t slot = slot_of_place(flight.question.from); slot < flight.slot_end; ++slot) {
+std::optional<Bytes> ScanCoordinator::end_of_page(Flight& flight, bool has_waited) const {
+  for (; flight.listed_end < flight.slot_end; ++flight.listed_end) {
+    const std::uint32_t slot = flight.listed_end;
     const QuorumState whole =
         state_of(flight, slot, [slot](const Asked& asked) { return asked.slot > slot; });
     if (whole == QuorumState::met) continue;

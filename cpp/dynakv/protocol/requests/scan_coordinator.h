@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -69,7 +70,8 @@ class ScanCoordinator final : public Machine {
     ReplicaScanPage page;
     /// It has listed all slots before this one.
     std::uint32_t slot = 0;
-    SlotSet incomplete;
+    /// Null if there are none.
+    std::unique_ptr<SlotSet> incomplete;
   };
   struct Flight {
     Origin client;
@@ -78,6 +80,9 @@ class ScanCoordinator final : public Machine {
     Instant wake_at;
     /// Where the page ends at the latest.
     std::uint32_t slot_end = 0;
+    /// Enough owners have listed all slots before this one.
+    std::uint32_t listed_end = 0;
+    /// In the order of the members.
     std::vector<Asked> asked;
     /// As the client gave it.
     QuorumSize r = QuorumSize::bucket_default();
@@ -89,6 +94,8 @@ class ScanCoordinator final : public Machine {
   void begin(Now now, Flight flight, Outbox& out);
   /// Chooses the slots of the page, and whom to ask: few nodes own the slots of a short stretch.
   void choose_owners(Flight& flight) const;
+  /// About how many slots hold a page of keys, if other nodes hold as many as this one.
+  std::uint32_t slots_per_page(const ScanQuestion& question) const;
   void take_page(Asked& asked, Result<ReplicaScanPage> page) const;
   Asked* find(const Flights::iterator& flight, const NodeId& node);
   /// `has_waited`: who has not answered by now is not waited for, if there is a page without it.
@@ -97,7 +104,7 @@ class ScanCoordinator final : public Machine {
   template <typename HasListed>
   QuorumState state_of(const Flight& flight, std::uint32_t slot, HasListed has_listed) const;
   /// Where the page ends; nothing while owners may still answer.
-  std::optional<Bytes> end_of_page(const Flight& flight, bool has_waited) const;
+  std::optional<Bytes> end_of_page(Flight& flight, bool has_waited) const;
   static ScanReply make_reply(Flight& flight, Bytes end);
   void end(Flights::iterator flight, Body&& answer, Outbox& out);
 

@@ -292,6 +292,13 @@ Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& reque
   return page;
 }
 
+std::optional<std::uint64_t> ScanReplica::record_count(BytesView keyspace) const {
+  const BucketCensus& census = objects_.census();
+  if (!census.live_records()) return std::nullopt;
+  const auto at = census.buckets().find(keyspace);
+  return at == census.buckets().end() ? 0 : at->second.counts.keys + at->second.counts.tombstones;
+}
+
 std::optional<ReadAhead> ScanReplica::reads_of(Now now, const Message& message) const {
   const auto* asked = get_if<ScanRequest>(&message.body);
   const auto* passed_on = get_if<ReplicaScan>(&message.body);

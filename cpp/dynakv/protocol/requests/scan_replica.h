@@ -29,6 +29,8 @@ class ScanReplica {
   Result<ReplicaScanPage> make_page(Now now, const ReplicaScan& request);
   /// What the store should read ahead of a ScanRequest or ReplicaScan; nothing for other messages.
   std::optional<ReadAhead> reads_of(Now now, const Message& message) const;
+  /// This node's keys and tombstones in the keyspace; nothing while many slots are uncounted.
+  std::optional<std::uint64_t> record_count(BytesView keyspace) const;
 
  private:
   const Identity& identity_;

@@ -179,6 +179,7 @@ void WriteCoordinator::handle_message(Now now, const Origin& from, ReplicaGetRep
 
 void WriteCoordinator::handle_message(Now now, const Origin& from, const ReplicaPutReply& reply,
                                       Outbox& out) {
+  shared_.windows.note_answered(now.steady, from);
   owners_.note_acknowledged(now.steady, from.node, from.request);
   const auto at = in_flight_.find(from.request);
   sometimes(Sometimes::late_acknowledgement, at == in_flight_.end());
@@ -196,6 +197,7 @@ void WriteCoordinator::handle_message(Now now, const Origin& from,
 
 void WriteCoordinator::handle_message(Now now, const Origin& from, const ReplicaError& error,
                                       Outbox& out) {
+  shared_.windows.note_answered(now.steady, from);
   const auto at = in_flight_.find(from.request);
   if (at == in_flight_.end()) return;
   // The write begins again when this node has the other one's layout.
@@ -210,6 +212,7 @@ void WriteCoordinator::handle_message(Now now, const Origin& from, const Replica
 
 void WriteCoordinator::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
   owners_.forget(peer);
+  shared_.windows.forget(peer);
   const ReplicaError error{Error{ErrorCode::no_nodes_available, "the connection was lost"}};
   in_flight_.for_each([&](Flights::iterator at) {
     handle_message(now, Origin{peer, at->first}, error, out);
@@ -309,8 +312,19 @@ void WriteCoordinator::look_after_read(Now now, Flights::iterator at, Outbox& ou
   if (flight.reading->is_sufficient()) store_after_read(now, at, out);
 }
 
+bool WriteCoordinator::is_in_transit(Instant now, const Flight& flight, const NodeId& node) const {
+  // Once no client waits, the timeout can outlast a few retransmissions of TCP.
+  const Duration timeout = options_.hint_timeout * (flight.is_replied() ? 4 : 1);
+  const Route& route = flight.write.route;
+  if (route.is_holder(node) && route.datacenter_of(node) != route.datacenter_of(identity_.id())) {
+    return flight.copies.is_in_transit(now, {node, flight.write.id}, timeout);
+  }
+  return health_.is_transferring(now, node) &&
+         peers_.may_be_in_transit(now, node, flight.deadline());
+}
+
 void WriteCoordinator::look_after(Now now, Flights::iterator at, Outbox& out) {
-  auto& [id, flight] = *at;
+  Flight& flight = at->second;
   if (flight.reading) return look_after_read(now, at, out);
   const bool is_over = flight.deadline() <= now.steady;
   if (is_over && !flight.is_replied()) {
@@ -321,8 +335,10 @@ void WriteCoordinator::look_after(Now now, Flights::iterator at, Outbox& out) {
   // Only a client that waits needs a stand-in for an owner that is slow.
   const bool is_pressing =
       !flight.is_replied() && flight.copies.has_fallbacks_left(flight.write.route);
-  const auto may_wait_for = [&, id = id](const NodeId& owner) {
-    return !is_pressing && owners_.is_behind(now.steady, owner, id);
+  const bool has_time = flight.deadline() - now.steady > flight.write.request.head.time_left / 2;
+  const auto may_wait_for = [&](const NodeId& owner) {
+    if (!is_pressing && owners_.is_behind(now.steady, owner, at->first)) return true;
+    return (!is_pressing || has_time) && is_in_transit(now.steady, flight, owner);
   };
   const std::vector<NodeId> unsettled = flight.copies.progress().unsettled_owners();
   if (is_over && !std::all_of(unsettled.begin(), unsettled.end(), may_wait_for)) {

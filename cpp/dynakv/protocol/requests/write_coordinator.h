@@ -40,6 +40,7 @@ class WriteCoordinator final : public Machine {
     ReapFence& fence;
     const CoordinatorOptions& options;
     const OperationRunner& operations;
+    SendWindows& windows;
   };
   explicit WriteCoordinator(const Needs& needs)
       : identity_(needs.identity),
@@ -50,7 +51,8 @@ class WriteCoordinator final : public Machine {
         options_(needs.options),
         local_needs_{needs.identity, needs.objects, needs.actors,
                      needs.hints,    needs.options, needs.operations},
-        shared_{needs.identity, needs.peers, needs.actors, needs.fence, needs.options},
+        shared_{needs.identity, needs.peers,   needs.actors,
+                needs.fence,    needs.options, needs.windows},
         owners_(needs.options.hint_timeout) {}
 
   MachineInputs inputs() const override;
@@ -121,6 +123,8 @@ class WriteCoordinator final : public Machine {
   void look_after(Now now, Flights::iterator flight, Outbox& out);
   /// The same while its read lasts.
   void look_after_read(Now now, Flights::iterator flight, Outbox& out);
+  /// The write is still on its way to the node, so another copy would only delay it.
+  bool is_in_transit(Instant now, const Flight& flight, const NodeId& node) const;
   /// Sends a WriteNotice, if the client may still move the write.
   void announce_dot(const Flight& flight, Outbox& out) const;
   /// Tells the client that nothing was applied, so that it may send the write again.

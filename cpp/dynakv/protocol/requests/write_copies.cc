@@ -1,5 +1,6 @@
 #include "dynakv/protocol/requests/write_copies.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -15,6 +16,7 @@ void WriteCopies::send(Now now, PendingWrite& write, QuorumSize w, Bytes&& objec
   copies_.begin(write.route.is_sloppy, groups);
   fallbacks_used_ = 0;
   node_errors_.clear();
+  distant_.clear();
   if (!local.is_owner() && copies_.is_asked(local.hinted_for())) {
     // The owner's place: the hint that this node has written.
     copies_.add_failed(local.hinted_for());
@@ -38,7 +40,7 @@ void WriteCopies::send(Now now, PendingWrite& write, QuorumSize w, Bytes&& objec
     }
   }
   if (!others.empty()) {
-    send_to(others, write, std::move(object), out);
+    send_to(now, others, write, std::move(object), out);
     shared_->notifier.note_write(now, others, out);
   }
   if (!node_errors_.empty()) stand_in(now, write, out);
@@ -66,6 +68,7 @@ bool WriteCopies::add_acknowledgement(Now now, PendingWrite& write, const NodeId
     shared_->actors.check_against(write.route.slot(),
                                   Dot{write.local.actor(), reply.highest_counter});
   }
+  note_relayed(now.steady, from);
   const std::size_t hints_before = copies_.hinted().size();
   if (!copies_.add_held(from)) return false;
   const auto& hinted = copies_.hinted();
@@ -77,18 +80,20 @@ bool WriteCopies::add_acknowledgement(Now now, PendingWrite& write, const NodeId
 
 bool WriteCopies::add_error(Now now, PendingWrite& write, const NodeId& from,
                             const ReplicaError& error, Outbox& out) {
+  note_relayed(now.steady, from);
   if (error.reap_epoch != 0 && send_again(write, from, error.reap_epoch, out)) return false;
   if (!copies_.add_failed(from)) return false;
   node_errors_.push_back({from, error.error.code});
   write.explain.note(now.steady, ExplainKind::failed, from);
-  send_past_relays(write, out);
+  // A relay without disk space still passes the write on.
+  if (error.error.code != ErrorCode::disk_full) reroute(now, write, from, out);
   stand_in(now, write, out);
   return true;
 }
 
 void WriteCopies::add_silent(Now now, PendingWrite& write, std::span<const NodeId> owners,
                              Outbox& out) {
-  send_past_relays(write, out);
+  if (copies_.state() == QuorumState::waiting) send_past_relays(write, owners, out);
   for (const NodeId& owner : owners) {
     copies_.add_silent(owner);
     write.explain.note(now.steady, ExplainKind::silent, owner);
@@ -119,13 +124,12 @@ ReplicaPut WriteCopies::put_of(const PendingWrite& write, Bytes&& object) const 
           shared_->identity.promise_step()};
 }
 
-void WriteCopies::send_to(std::span<const NodeId> owners, const PendingWrite& write, Bytes&& object,
-                          Outbox& out) {
+void WriteCopies::send_to(Now now, std::span<const NodeId> owners, const PendingWrite& write,
+                          Bytes&& object, Outbox& out) {
   const std::size_t batch_size_max = shared_->options.batch_size_max;
   ReplicaPut put = put_of(write, std::move(object));
   const auto here = write.route.datacenter_of(self());
   if (!here) return out.send_write(owners, write.id, std::move(put), batch_size_max);
-  relayed_.clear();
   std::vector<NodeId> near;
   std::map<std::uint16_t, std::vector<NodeId>> distant;
   for (const NodeId& owner : owners) {
@@ -133,24 +137,80 @@ void WriteCopies::send_to(std::span<const NodeId> owners, const PendingWrite& wr
     (there == here ? near : distant[there.value()]).push_back(owner);
   }
   out.send_write(near, write.id, ReplicaPut(put), batch_size_max);
-  for (auto& [datacenter, others] : distant) {
-    const NodeId relay = shared_->peers.healthiest(others);
-    std::erase(others, relay);
-    sometimes(Sometimes::write_was_relayed, !others.empty());
-    relayed_.insert(relayed_.end(), others.begin(), others.end());
-    if (others.empty()) {
-      out.send(relay, write.id, ReplicaPut(put));
-    } else {
-      out.send(relay, write.id, RelayedPut{put, self(), std::move(others)});
-    }
-    out.allow_early();
+  for (auto& [datacenter, others] : distant) send_distant(now, write, std::move(others), put, out);
+}
+
+void WriteCopies::send_distant(Now now, const PendingWrite& write, std::vector<NodeId> owners,
+                               const ReplicaPut& put, Outbox& out) {
+  SendWindows& windows = shared_->windows;
+  const auto open = std::ranges::find_if(owners, [&](const NodeId& owner) {
+    return !shared_->peers.is_sick(owner) && windows.has_room(now.steady, owner);
+  });
+  const NodeId relay = open != owners.end() ? *open : shared_->peers.healthiest(owners);
+  if (!windows.has_room(now.steady, relay) && defer(now, write, owners)) return;
+  for (const NodeId& owner : owners) distant_.push_back({owner, relay, {}});
+  std::erase(owners, relay);
+  sometimes(Sometimes::write_was_relayed, !owners.empty());
+  windows.note_sent(now.steady, {relay, write.id}, put.object.size());
+  if (owners.empty()) {
+    out.send(relay, write.id, ReplicaPut(put));
+  } else {
+    out.send(relay, write.id, RelayedPut{put, self(), std::move(owners)});
+  }
+  out.allow_early();
+}
+
+bool WriteCopies::defer(Now now, const PendingWrite& write, const std::vector<NodeId>& owners) {
+  std::vector<NodeId> deferred = owners_behind({});
+  deferred.insert(deferred.end(), owners.begin(), owners.end());
+  if (copies_.needs_any_of(deferred)) return false;
+  sometimes(Sometimes::write_was_deferred);
+  for (const NodeId& owner : owners) {
+    keep_hint(now, write, owner);
+    distant_.push_back({owner, {}, {}});
+  }
+  return true;
+}
+
+std::vector<NodeId> WriteCopies::owners_behind(const NodeId& relay) const {
+  std::vector<NodeId> owners;
+  for (const DistantCopy& copy : distant_) {
+    if (copy.relay == relay) owners.push_back(copy.owner);
+  }
+  return owners;
+}
+
+void WriteCopies::reroute(Now now, const PendingWrite& write, const NodeId& relay, Outbox& out) {
+  std::vector<NodeId> owners = owners_behind(relay);
+  std::erase_if(distant_, [&relay](const DistantCopy& copy) { return copy.relay == relay; });
+  std::erase_if(owners, [this](const NodeId& owner) {
+    return copies_.owner_awaited_at(owner) != owner || !shared_->peers.is_usable(owner);
+  });
+  if (owners.empty()) return;
+  if (auto object = write.current_object()) send_to(now, owners, write, std::move(*object), out);
+}
+
+void WriteCopies::note_relayed(Instant now, const NodeId& relay) {
+  for (DistantCopy& copy : distant_) {
+    if (copy.relay == relay) copy.relayed_at = now;
   }
 }
 
-void WriteCopies::send_past_relays(const PendingWrite& write, Outbox& out) {
-  std::vector<NodeId> left = std::exchange(relayed_, {});
-  std::erase_if(left,
-                [&](const NodeId& owner) { return copies_.owner_awaited_at(owner) != owner; });
+bool WriteCopies::is_in_transit(Instant now, const Origin& copy, Duration timeout) const {
+  const auto at = std::ranges::find(distant_, copy.node, &DistantCopy::owner);
+  if (at == distant_.end()) return false;
+  if (const auto relayed_at = at->relayed_at) return now - *relayed_at < timeout;
+  return at->relay.is_nil() ||
+         shared_->windows.is_in_transit(now, {at->relay, copy.request}, timeout);
+}
+
+void WriteCopies::send_past_relays(const PendingWrite& write, std::span<const NodeId> silent,
+                                   Outbox& out) {
+  std::vector<NodeId> left;
+  for (const auto& [owner, relay, relayed_at] : distant_) {
+    const bool is_relayed = relay != owner && !relay.is_nil();
+    if (is_relayed && std::ranges::count(silent, owner) != 0) left.push_back(owner);
+  }
   if (left.empty()) return;
   auto object = write.current_object();
   if (!object) return;
@@ -178,9 +238,21 @@ bool WriteCopies::send_again(PendingWrite& write, const NodeId& to, std::uint64_
 }
 
 void WriteCopies::stand_in(Now now, PendingWrite& write, Outbox& out) {
-  for (const NodeId& owner : copies_.uncovered_owners()) {
-    if (send_hint(now, write, owner, out)) continue;
-    copies_.set_exhausted();
+  if (const std::vector<NodeId> deferred = owners_behind({}); copies_.needs_any_of(deferred)) {
+    for (const NodeId& owner : deferred) copies_.cover(owner, false);
+    reroute(now, write, {}, out);
+  }
+  const std::vector<NodeId> uncovered = copies_.uncovered_owners();
+  const auto datacenter_of = [&](const NodeId& node) { return write.route.datacenter_of(node); };
+  const auto here = datacenter_of(self());
+  for (const NodeId& owner : uncovered) {
+    // Hints on this node cross a long link together. Those on fallbacks would each cross it alone.
+    const bool can_share = here && datacenter_of(owner) != here &&
+                           std::ranges::count(uncovered, datacenter_of(owner), datacenter_of) > 1;
+    if (!can_share || copies_.needs_any_of({owner})) {
+      if (send_hint(now, write, owner, out)) continue;
+      copies_.set_exhausted();
+    }
     keep_hint(now, write, owner);
   }
 }

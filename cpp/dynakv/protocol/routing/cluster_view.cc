@@ -40,6 +40,13 @@ ShortList<NodeId> ClusterView::near_owners(const KeyRef& key) const {
   return owners;
 }
 
+bool ClusterView::share_datacenter(const NodeId& a, const NodeId& b) const {
+  if (!has_layout() || !ring_->has_datacenters()) return true;
+  const auto first = ring_->index_of(a);
+  const auto second = ring_->index_of(b);
+  return first && second && ring_->datacenter_of(*first) == ring_->datacenter_of(*second);
+}
+
 std::vector<NodeId> ClusterView::walk(Slot slot) const {
   std::vector<NodeId> nodes = ring_->preference_list(slot, static_cast<int>(kWalkLength));
   put_near_first(nodes);

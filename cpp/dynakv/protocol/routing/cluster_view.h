@@ -66,6 +66,15 @@ class ClusterView : public Reachability {
   /// that are there.
   ShortList<NodeId> near_owners(const KeyRef& key) const;
 
+  /// The node is a member in another datacenter than this node's.
+  bool is_distant(const NodeId& node) const {
+    if (is_near_.empty()) return false;
+    const auto member = ring_->index_of(node);
+    return member && !is_near_[*member];
+  }
+  /// True for any two nodes if the cluster has a single datacenter.
+  bool share_datacenter(const NodeId& a, const NodeId& b) const;
+
   /// Owners and fallbacks of a slot in their order (Ring::walk), those at home first.
   std::vector<NodeId> walk(Slot slot) const;
   /// The owners of a slot that are read, in a bucket with N = n, nearest first.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "dynakv/base/find_sorted.h"
+#include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
 #include "dynakv/protocol/messages/symptom.h"
 
@@ -30,7 +31,10 @@ class Reachability {
     const auto at = std::lower_bound(up_.begin(), up_.end(), node);
     if (at == up_.end() || *at != node) up_.insert(at, node);
   }
-  void set_down(const NodeId& node) { std::erase(up_, node); }
+  void set_down(const NodeId& node) {
+    std::erase(up_, node);
+    transferred_at_.erase(node);
+  }
   bool is_up(const NodeId& node) const { return find_sorted(up_, node) != up_.end(); }
   /// In their order.
   const std::vector<NodeId>& up() const { return up_; }
@@ -82,6 +86,18 @@ class Reachability {
     return best;
   }
 
+  /// A TransferNotice has come for the link to the node.
+  void note_transfer(Instant now, const NodeId& node) {
+    if (is_up(node)) transferred_at_[node] = now;
+  }
+  /// Whether a request that has waited for the node since `since`, or its reply, may still be
+  /// crossing a slow link. A notice names no message, so it explains only a limited wait.
+  bool may_be_in_transit(Instant now, const NodeId& node, Instant since) const {
+    const auto at = transferred_at_.find(node);
+    return at != transferred_at_.end() && now - at->second < kTransferGapMax &&
+           now - since < kTransitTimeMax && !is_stalled(node);
+  }
+
   /// Connected, and not suspected.
   bool is_usable(const NodeId& node) const { return is_up(node) && !is_suspect(node); }
   /// How many of the nodes are usable; `self` always is.
@@ -98,11 +114,16 @@ class Reachability {
   }
 
  private:
+  /// Longer than TCP usually needs to recover from a lost packet.
+  static constexpr Duration kTransferGapMax = seconds(1);
+  static constexpr Duration kTransitTimeMax = seconds(120);
+
   /// Sorted: each round of gossip takes a copy.
   std::vector<NodeId> up_;
   std::set<NodeId> suspects_;
   std::set<NodeId> full_;
   SickNodes sick_;
+  std::map<NodeId, Instant> transferred_at_;
 };
 
 }  // namespace dynakv

@@ -71,7 +71,9 @@ void Replication::add_silent(const NodeId& node) {
   if (!copy->is_own()) find(copy->owner)->is_covered = false;
 }
 
-void Replication::cover(const NodeId& owner) { find(owner)->is_covered = true; }
+void Replication::cover(const NodeId& owner, bool is_covered) {
+  find(owner)->is_covered = is_covered;
+}
 
 std::vector<NodeId> Replication::uncovered_owners() const {
   std::vector<NodeId> owners;
@@ -105,6 +107,13 @@ bool Replication::is_in_reach_without(const std::vector<NodeId>& nodes) const {
     if (is_left && counts(copy) && copy.state == CopyState::waiting) count.add_yes(copy.groups);
   }
   return count.state() == QuorumState::met;
+}
+
+bool Replication::needs_any_of(const std::vector<NodeId>& nodes) const {
+  const auto is_counted = [&nodes](const Copy& copy) {
+    return copy.groups != 0 && std::ranges::count(nodes, copy.node) != 0;
+  };
+  return std::ranges::any_of(copies_, is_counted) && !is_in_reach_without(nodes);
 }
 
 QuorumState Replication::state() const {

@@ -38,7 +38,7 @@ class Replication {
   /// Says that an owner or fallback has not answered in time; a late answer still counts.
   void add_silent(const NodeId& node);
   /// The coordinator itself keeps a hint for the owner; it is not counted a second time.
-  void cover(const NodeId& owner);
+  void cover(const NodeId& owner, bool is_covered = true);
 
   /// Owners that failed or are silent, and for which no node stands in.
   std::vector<NodeId> uncovered_owners() const;
@@ -50,6 +50,8 @@ class Replication {
   std::vector<NodeId> waiting_nodes() const;
   /// Whether the quorum can be met without these, and without the nodes that are silent.
   bool is_in_reach_without(const std::vector<NodeId>& nodes) const;
+  /// Some of these count towards the quorum, which is out of reach without them.
+  bool needs_any_of(const std::vector<NodeId>& nodes) const;
   bool is_asked(const NodeId& node) const;
   /// Whose copy the node is to hold, while its answer is open; else nil.
   NodeId owner_awaited_at(const NodeId& node) const;

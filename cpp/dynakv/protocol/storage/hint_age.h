@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <iterator>
 #include <map>
 
 #include "dynakv/base/time.h"
@@ -23,25 +24,34 @@ class HintClock {
   Duration run_before_;
 };
 
-/// When the hints of one owner were accepted: to the minute, so that it stays small.
+/// When the hints of one owner were accepted. The first minute is counted by the second, and later
+/// intervals grow, so that three hours need about 1,200 of them.
 class HintAges {
  public:
-  void add(Duration accepted) { ++minutes_[minute_of(accepted)]; }
+  /// REQUIRES: after any remove(), the times do not decrease.
+  void add(Duration accepted) {
+    const std::int64_t second = second_of(accepted);
+    const auto next = counts_.upper_bound(second);
+    const bool fits =
+        next != counts_.begin() && second - std::prev(next)->first <= std::ssize(counts_) / 64;
+    ++(fits ? std::prev(next)->second : counts_[second]);
+  }
   /// REQUIRES: it was added.
   void remove(Duration accepted) {
-    const auto at = minutes_.find(minute_of(accepted));
-    if (--at->second == 0) minutes_.erase(at);
+    auto at = counts_.upper_bound(second_of(accepted));
+    if (at != counts_.begin()) --at;
+    if (--at->second == 0) counts_.erase(at);
   }
   /// How old the oldest hint is that there is now.
   Duration oldest(Duration now) const {
-    return minutes_.empty() ? Duration{} : now - kMinute * minutes_.begin()->first;
+    return counts_.empty() ? Duration{} : now - seconds(counts_.begin()->first);
   }
 
  private:
-  static constexpr Duration kMinute = seconds(60);
-  static std::int64_t minute_of(Duration time) { return time.nanoseconds / kMinute.nanoseconds; }
+  static std::int64_t second_of(Duration time) { return time.milliseconds() / 1000; }
 
-  std::map<std::int64_t, std::uint64_t> minutes_;
+  /// By the first second of each interval.
+  std::map<std::int64_t, std::uint64_t> counts_;
 };
 
 }  // namespace dynakv

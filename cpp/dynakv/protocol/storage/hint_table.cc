@@ -123,11 +123,14 @@ void HintTable::save_clock(Now now) {
   store_.put(Space::node_state, kHintClockKey, value);
 }
 
-Status HintTable::may_accept(Now now, const NodeId& owner) {
+Duration HintTable::oldest_age(Instant now, const NodeId& owner) const {
   const auto totals = totals_.find(owner);
-  const bool too_old = totals != totals_.end() &&
-                       totals->second.ages.oldest(clock_.read(now.steady)) > options_.age_max &&
-                       !canary(Canary::hint_age_restarts);
+  return totals == totals_.end() ? Duration{} : totals->second.ages.oldest(clock_.read(now));
+}
+
+Status HintTable::may_accept(Now now, const NodeId& owner) {
+  const bool too_old =
+      oldest_age(now.steady, owner) > options_.age_max && !canary(Canary::hint_age_restarts);
   if (too_old || bytes_ >= options_.bytes_max) {
     if (canary(Canary::full_hints_dropped)) {
       const auto dropped = page(owner, {}, kLoadPage);
@@ -267,6 +270,16 @@ Result<HintPage> HintTable::page(const NodeId& owner, BytesView first, ScanLimit
                           Bytes(record->object)});
   }
   return page;
+}
+
+std::optional<Hint> HintTable::find_marker(const NodeId& owner, const KeyRef& key) {
+  if (!has_hints_for(owner)) return std::nullopt;
+  Bytes store_key = hint_key(owner, object_key(key));
+  const auto stored = store_.get(Space::hints, store_key);
+  if (!stored || !stored->has_value()) return std::nullopt;
+  const auto record = decode_record(**stored);
+  if (!record || !record->object.empty()) return std::nullopt;
+  return Hint{std::move(store_key), record->version, Bytes(key.bucket), Bytes(key.key), {}};
 }
 
 void HintTable::erase_if_unchanged(Now now, const NodeId& owner, const Hint& hint) {

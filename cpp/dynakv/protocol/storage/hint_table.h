@@ -20,6 +20,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "dynakv/base/random.h"
@@ -104,6 +105,8 @@ class HintTable {
   /// Hints for the owner from `first` on (empty: from the first), up to the limit. What cannot be
   /// read is passed over and stays (B47). Errors: storage.
   Result<HintPage> page(const NodeId& owner, BytesView first, ScanLimit limit);
+  /// The hint for this owner and key, if it is a marker and can be read.
+  std::optional<Hint> find_marker(const NodeId& owner, const KeyRef& key);
   /// Forgets a delivered hint, unless it changed meanwhile: then what is left is as old as that.
   void erase_if_unchanged(Now now, const NodeId& owner, const Hint& hint);
   /// The slots in which the bucket may have hints: all, if there are too many hints to check.
@@ -117,6 +120,8 @@ class HintTable {
   bool has_hints_for(const NodeId& owner) const { return totals_.contains(owner); }
   /// Also a marker, and one that cannot be read.
   bool has_hint(const NodeId& owner, const KeyRef& key) const;
+  /// Of the oldest hint for the owner; zero if there is none.
+  Duration oldest_age(Instant now, const NodeId& owner) const;
   std::uint64_t total_count() const;
   std::uint64_t total_bytes() const { return bytes_; }
   std::uint64_t refused_count() const { return refused_count_; }

@@ -28,6 +28,10 @@ class AppliedTable {
 
   /// Zero if there is no readable record, which promises nothing.
   Stamp of(const KeyRef& head) { return load(key_of(head)).applied; }
+  EffectsRun unbroken_run(const KeyRef& head) {
+    const State state = load(key_of(head));
+    return {state.run_base, state.run_end};
+  }
   /// Whether the replica is whole up to these effects, or they are the last of its unbroken run.
   bool has_effects(const KeyRef& head, Stamp id);
   /// The effects `id`, which follow the effects `base`, were stored in this step.

@@ -38,7 +38,11 @@ void AskQueue::send(Now now, Outbox& out) {
         request.asks.assign(std::make_move_iterator(first), std::make_move_iterator(last));
         first = last;
       }
-      out.answer({owner, ids_.next(shared_.identity.progress())}, std::move(request));
+      const Origin message{owner, ids_.next(shared_.identity.progress())};
+      if (bytes > kSmallPartBytes || (bytes > 0 && shared_.view.is_distant(owner))) {
+        windows_.note_sent(now.steady, message, bytes);
+      }
+      out.answer(message, std::move(request));
       out.allow_early();
     }
   }

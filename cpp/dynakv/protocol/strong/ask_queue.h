@@ -8,6 +8,7 @@
 #include <map>
 #include <vector>
 
+#include "dynakv/protocol/machine/send_windows.h"
 #include "dynakv/protocol/strong/acceptor.h"
 
 namespace dynakv::strong {
@@ -30,13 +31,28 @@ class AskQueue {
   /// The own answers that are durable, now that this timer has fired.
   std::vector<StrongAnswer> take_durable(TimerId timer);
 
+  /// Too many proposals are on their way to this owner in another datacenter.
+  bool is_congested(Instant now, const NodeId& owner) {
+    return shared_.view.is_distant(owner) && !windows_.has_room(now, owner);
+  }
+  /// A proposal that was sent to the owner by that time is still on its way.
+  bool is_in_transit(Instant now, const NodeId& owner, Instant sent_at) const {
+    return windows_.oldest_age(now, owner, kTransitTimeout) >= now - sent_at;
+  }
+  void note_answered(Instant now, const Origin& from) { windows_.note_answered(now, from); }
+  void forget(const NodeId& owner) { windows_.forget(owner); }
+
  private:
+  static constexpr Duration kTransitTimeout = milliseconds(200);
+
   struct Waiting {
     std::uint64_t timer = 0;
     std::vector<StrongAnswer> answers;
   };
 
   const Shared& shared_;
+  /// Of the proposals that are large, or go to another datacenter.
+  SendWindows windows_{shared_.view, shared_.options.window_bytes};
   RequestIds ids_{Waiter::proposer};
   std::map<NodeId, std::vector<StrongAsk>> asks_;
   std::vector<StrongAnswer> own_answers_;

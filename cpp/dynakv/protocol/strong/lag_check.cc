@@ -6,6 +6,7 @@
 #include "dynakv/protocol/messages/hello_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/protocol/strong/voters.h"
 
 namespace dynakv::strong {
 namespace {
@@ -30,6 +31,10 @@ void LagCheck::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
 
 void LagCheck::ask(Now now, const NodeId& member, RequestId id, Outbox& out) {
   out.send(member, id, PartitionPageRequest{{{}, {}, shared_.view.stamp()}});
+  arm(now, out);
+}
+
+void LagCheck::arm(Now now, Outbox& out) {
   if (std::exchange(is_armed_, true)) return;
   out.set_timer({TimerKind::lag_check, 0}, now.steady + kLagQuestionInterval);
 }
@@ -56,14 +61,25 @@ void LagCheck::handle_message(Now, const NodeId& from, Message&& message, Outbox
     if (!parts || !shared_.voter.is_complete(parts->bucket, parts->slot)) continue;
     PartitionName partition{Bytes(parts->bucket), Bytes(parts->key)};
     if (shared_.partitions.is_whole(partition.head(), mark.applied)) continue;
+    if (shared_.view.strong_properties_of(parts->bucket) == nullptr ||
+        Voters(shared_.view, parts->bucket, parts->slot).subset_of(shared_.identity.id()) == 0) {
+      continue;
+    }
     shared_.partitions.note_lagging(partition.head(), mark.applied);
-    if (!has_caught_up_) awaited_.insert(std::move(partition));
+    if (has_caught_up_) continue;
+    Reported& highest = awaited_[std::move(partition)];
+    if (mark.applied > highest.applied) highest = {mark.applied, from};
   }
 }
 
-void LagCheck::flush() {
+void LagCheck::flush(Now now, Outbox& out) {
   if (has_caught_up_) return;
-  while (!awaited_.empty() && !copier_.is_behind(*awaited_.begin())) {
+  while (!awaited_.empty() && !copier_.is_behind(awaited_.begin()->first)) {
+    const auto& [partition, reported] = *awaited_.begin();
+    if (!shared_.partitions.is_whole(partition.head(), reported.applied)) {
+      unanswered_.try_emplace(reported.member, ids_.next(shared_.identity.progress()));
+      arm(now, out);
+    }
     awaited_.erase(awaited_.begin());
   }
   const auto is_usable = [this](const auto& each) { return shared_.view.is_usable(each.first); };

@@ -1,13 +1,12 @@
 // Finds the large partitions in which this node has missed effects, by asking each member that
 // connects for its applied stamps. Nothing else would show the lag of an idle partition soon.
 //
-// After a start, the node has *caught up* once the reachable members have answered and those copies
-// have ended, even in failure. Members answer whether they have caught up or not, so nodes that
-// start together cannot wait for each other.
+// After a start, the node has *caught up* once it has what the reachable members have reported. If
+// a copy fails, the member is asked again. Members answer whether they have caught up or not, so
+// nodes that start together cannot wait for each other.
 #pragma once
 
 #include <map>
-#include <set>
 
 #include "dynakv/protocol/strong/partition_copier.h"
 
@@ -21,7 +20,7 @@ class LagCheck final : public Machine {
   /// Once true, it stays so.
   bool has_caught_up() const { return has_caught_up_ || !shared_.view.has_strong_buckets(); }
   /// Ends each step.
-  void flush();
+  void flush(Now now, Outbox& out);
 
   MachineInputs inputs() const override {
     return {.timers = {TimerKind::lag_check}, .waiter = Waiter::lag_check};
@@ -32,13 +31,19 @@ class LagCheck final : public Machine {
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
 
  private:
+  struct Reported {
+    Stamp applied = 0;
+    NodeId member;
+  };
+
   void ask(Now now, const NodeId& member, RequestId id, Outbox& out);
+  void arm(Now now, Outbox& out);
 
   const Shared& shared_;
   const PartitionCopier& copier_;
   RequestIds ids_{Waiter::lag_check};
   std::map<NodeId, RequestId> unanswered_;
-  std::set<PartitionName> awaited_;
+  std::map<PartitionName, Reported> awaited_;
   bool has_caught_up_ = false;
   bool is_armed_ = false;
 };

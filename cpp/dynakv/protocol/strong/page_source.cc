@@ -15,6 +15,14 @@ namespace dynakv::strong {
 namespace {
 
 constexpr std::size_t kListedPartitionCountMax = 1024;
+/// A page among new records is up to this many times as long, so that it outruns their writer.
+constexpr int kNewRecordsFactor = 16;
+
+std::size_t object_bytes_in(const StrongPage& page) {
+  std::size_t bytes = 0;
+  for (const RecoveryRecord& record : page.records) bytes += record.object.size();
+  return bytes;
+}
 
 KeyRange remaining_range(const PartitionPageRequest& request) {
   const Bytes prefix = object_key({request.envelope.bucket, request.envelope.key});
@@ -101,8 +109,9 @@ Result<ScanResult> PageSource::look_up_changes(const PartitionPageRequest& reque
   const PartitionName partition{Bytes(request.envelope.bucket), Bytes(request.envelope.key)};
   const Bytes prefix = object_key(partition.head());
   const Bytes first = remaining_range(request).first.substr(prefix.size());
+  const Stamp until = request.until != 0 ? request.until : page.marks.front().applied;
   std::vector<BytesView> names = uses_.shared.partitions.recent_changes().names(
-      partition, request.since, first, uses_.shared.options.page_record_count + 1);
+      partition, {request.since, until}, first, uses_.shared.options.page_record_count + 1);
   if (first.empty()) names.insert(names.begin(), BytesView());
   ScanResult records(page_limit());
   for (const BytesView name : names) {
@@ -134,6 +143,22 @@ Result<StrongPage> PageSource::make_page(const PartitionPageRequest& request) {
         shared.partitions.recent_changes().end_of({Bytes(head.bucket), Bytes(head.key)});
   }
   if (const auto [first, last] = remaining_range(request); first >= last) return page;
+  PartitionPageRequest rest = request;
+  for (int count = 1;; ++count) {
+    const auto last = add_changes(rest, page);
+    if (!last) return fail(last.error());
+    const bool is_new = request.until != 0 && *last > request.until;
+    if (!is_new || page.next.empty() || count == kNewRecordsFactor ||
+        object_bytes_in(page) >= kNewRecordsFactor * shared.options.page_bytes) {
+      return page;
+    }
+    rest.from = std::exchange(page.next, {});
+  }
+}
+
+Result<Stamp> PageSource::add_changes(const PartitionPageRequest& request, StrongPage& page) {
+  const KeyRef head(request.envelope.bucket, request.envelope.key);
+  Stamp last = 0;
   auto records = has_recent_changes_for(request) ? look_up_changes(request, page)
                                                  : scan_changes(request, page);
   if (!records) {
@@ -144,10 +169,11 @@ Result<StrongPage> PageSource::make_page(const PartitionPageRequest& request) {
     const auto parts = parse_object_key(store_key);
     const auto stamp = decode_stamp(object);
     if (!parts || !stamp) return fail(ErrorCode::corruption, "a record cannot be read");
-    if (*stamp <= request.since) continue;
+    last = *stamp;
+    if (last <= request.since || (request.held.contains(last) && parts->key != head.key)) continue;
     page.records.push_back({Bytes(parts->bucket), Bytes(parts->key), std::move(object)});
   }
-  return page;
+  return last;
 }
 
 Result<StrongPage> PageSource::make_page(const NodeId& requester, const SlotPageRequest& request) {

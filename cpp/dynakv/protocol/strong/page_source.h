@@ -43,6 +43,8 @@ class PageSource final : public Machine {
   StrongPage list_large_partitions();
   Result<StrongPage> make_page(const PartitionPageRequest& request);
   bool has_recent_changes_for(const PartitionPageRequest& request) const;
+  /// Adds the records that one scan or lookup finds. Returns the stamp of the last.
+  Result<Stamp> add_changes(const PartitionPageRequest& request, StrongPage& page);
   /// Each sets the page's `next`, and returns the records that may belong into it.
   Result<ScanResult> scan_changes(const PartitionPageRequest& request, StrongPage& page);
   Result<ScanResult> look_up_changes(const PartitionPageRequest& request, StrongPage& page);

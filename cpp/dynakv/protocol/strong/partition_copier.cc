@@ -67,7 +67,9 @@ void PartitionCopier::flush(Now now, Outbox& out) {
     const Voters voters(shared_.view, partition.keyspace, partition.head().slot());
     for (const Voters::Voter& voter : voters.all()) copy.sources.push_back(voter.node);
     if (std::erase(copy.sources, shared_.identity.id()) == 0) continue;
-    // The proposer, which is most likely to be whole, is tried first.
+    // Nearby owners are tried first, and of those the proposer, which is most likely to be whole.
+    std::ranges::stable_partition(
+        copy.sources, [this](const NodeId& node) { return !shared_.view.is_distant(node); });
     std::ranges::reverse(copy.sources);
     ++copy_count_;
     begin_source(now, copies_.emplace(partition, std::move(copy)).first, out);
@@ -112,7 +114,9 @@ void PartitionCopier::ask(Now now, Copies::iterator at, bool follows_epoch, Outb
            PartitionPageRequest{{partition.keyspace, partition.key, shared_.view.stamp()},
                                 copy.since,
                                 copy.from,
-                                follows_epoch});
+                                follows_epoch,
+                                copy.from.empty() ? 0 : copy.lowest,
+                                shared_.partitions.unbroken_run(partition.head())});
 }
 
 void PartitionCopier::end_source(Now now, Copies::iterator at, bool has_answered, Outbox& out) {
@@ -183,6 +187,12 @@ void PartitionCopier::handle_page(Now now, Copies::iterator at, const StrongPage
   ask(now, at, false, out);
 }
 
+void PartitionCopier::handle_peer_down(Now, const NodeId& peer, Outbox&) {
+  for (auto& [partition, copy] : copies_) {
+    if (copy.sources.back() == peer) copy.asked = {};
+  }
+}
+
 void PartitionCopier::handle_timer(Now now, TimerId, Outbox& out) {
   is_armed_ = false;
   follow_losses();
@@ -193,7 +203,9 @@ void PartitionCopier::handle_timer(Now now, TimerId, Outbox& out) {
       if (pacer_.next_page_at() <= now.steady + kCopyTimerInterval) ask(now, at, false, out);
       continue;
     }
-    const bool is_overdue = now.steady - copy.asked_at >= copy.timeout;
+    const bool is_overdue =
+        now.steady - copy.asked_at >= copy.timeout &&
+        !shared_.view.may_be_in_transit(now.steady, copy.sources.back(), copy.asked_at);
     if (!shared_.view.is_usable(copy.sources.back()) ||
         (is_overdue && copy.timeout >= kPageTimeoutMax)) {
       end_source(now, at, false, out);

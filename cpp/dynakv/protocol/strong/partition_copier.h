@@ -38,6 +38,7 @@ class PartitionCopier final : public Machine {
     return {.timers = {TimerKind::partition_copier}, .waiter = Waiter::partition_copier};
   }
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
+  void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
   /// Copies outlast a layout that changes no owner and clears nothing.
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
@@ -61,7 +62,7 @@ class PartitionCopier final : public Machine {
     Stamp since = 0;
     Stamp lowest = 0;
     Bytes from;
-    /// Zero while it waits for the pacer, or for a layout.
+    /// Zero while it waits for the pacer, a layout or a new connection.
     RequestId asked{};
     Instant asked_at;
     Duration timeout;

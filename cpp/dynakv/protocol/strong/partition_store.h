@@ -82,6 +82,7 @@ class PartitionStore {
   void apply_slice();
 
   Stamp applied(const KeyRef& head) { return uses_.applied.of(head); }
+  EffectsRun unbroken_run(const KeyRef& head) { return uses_.applied.unbroken_run(head); }
   void prove(const KeyRef& head, Stamp applied) { uses_.applied.prove(head, applied); }
   /// Whether the replica has all effects up to this one.
   bool is_whole(const KeyRef& head, Stamp base) { return base == 0 || applied(head) >= base; }

@@ -392,6 +392,9 @@ void Proposer::begin_round(Now now, Active& partition, Round round, Bytes record
   round.id = ids_.next(shared_.identity.progress());
   round.resend_after =
       kFirstResendAfter + kResendPerByte * static_cast<std::int64_t>(record.size());
+  if (round.kind == AskKind::accept && shared_.view.ring().has_datacenters()) {
+    round.asked = uncongested(now.steady, partition.voters);
+  }
   partition.round = round;
   partition.voters.begin_round();
   rounds_.emplace_hint(rounds_.end(), round.id, &partition);
@@ -408,6 +411,16 @@ void Proposer::begin_round(Now now, Active& partition, Round round, Bytes record
     partition.unannounced = 0;
   }
   send_ask(now, partition, std::move(ask), out);
+}
+
+Voters::Subset Proposer::uncongested(Instant now, const Voters& voters) {
+  Voters::Subset asked = Voters::kAll;
+  for (const Voters::Voter& voter : voters.all()) {
+    if (!asks_.is_congested(now, voter.node)) continue;
+    const Voters::Subset rest = asked & ~voters.subset_of(voter.node);
+    if (voters.can_reach_quorum(shared_.view, self(), rest)) asked = rest;
+  }
+  return asked;
 }
 
 StrongAsk Proposer::ask_of(const Active& partition, Bytes record) {
@@ -428,8 +441,10 @@ StrongAsk Proposer::ask_of(const Active& partition, Bytes record) {
 
 void Proposer::send_ask(Now now, Active& partition, StrongAsk ask, Outbox& out) {
   Round& round = *partition.round;
-  round.resend_at = now.steady + (round.asked == Voters::kAll ? round.resend_after : kWidenAfter);
   const bool is_accept = round.kind == AskKind::accept;
+  const bool widens = !is_accept && round.asked != Voters::kAll;
+  round.resend_at = now.steady + (widens ? kWidenAfter : round.resend_after);
+  round.sent_at = now.steady;
   ask.is_optional =
       is_accept && !round.only_removes && has_space_for_quorum(shared_, partition.voters);
   bool asks_self = false;
@@ -444,8 +459,25 @@ void Proposer::send_ask(Now now, Active& partition, StrongAsk ask, Outbox& out) 
   if (ask.kind == AskKind::confirm) handle_answer(now, self(), own, out);
 }
 
+bool Proposer::is_in_transit(Instant now, const Active& partition) const {
+  const Voters& voters = partition.voters;
+  const Round& round = *partition.round;
+  Voters::Subset receiving = 0;
+  for (const Voters::Voter& voter : voters.all()) {
+    if (voter.has_granted || !voters.contains(round.asked, voter)) continue;
+    if (asks_.is_in_transit(now, voter.node, round.sent_at))
+      receiving |= voters.subset_of(voter.node);
+  }
+  return receiving != 0 &&
+         voters.can_reach_quorum(shared_.view, self(), receiving | voters.granted());
+}
+
 void Proposer::resend(Now now, Active& partition, Outbox& out) {
   Round& round = *partition.round;
+  if (round.kind == AskKind::accept && is_in_transit(now.steady, partition)) {
+    round.resend_at = now.steady + kFirstResendAfter;
+    return;
+  }
   if (round.asked == Voters::kAll) {
     round.resend_after =
         std::max(round.resend_after, std::min(round.resend_after * 2, kResendAfterMax));
@@ -462,6 +494,7 @@ void Proposer::resend(Now now, Active& partition, Outbox& out) {
 }
 
 void Proposer::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  asks_.note_answered(now.steady, {from, message.id});
   // After an error, the asks are repeated.
   const auto* reply = get_if<StrongReply>(&message.body);
   if (reply == nullptr) return;
@@ -575,8 +608,11 @@ void Proposer::announce(const PartitionName& name, Stamp decided) {
   }
 }
 
-// Otherwise an element or a lock would go to a client that cannot receive it.
-void Proposer::handle_peer_down(Now, const NodeId& peer, Outbox&) { cancel_waits_of(peer); }
+void Proposer::handle_peer_down(Now, const NodeId& peer, Outbox&) {
+  asks_.forget(peer);
+  // Otherwise an element or a lock would go to a client that cannot receive it.
+  cancel_waits_of(peer);
+}
 
 void Proposer::cancel_waits_of(const NodeId& origin) {
   if (replies_.waiter_count == 0) return;

@@ -84,6 +84,7 @@ class Proposer final : public Machine {
     /// See StrongAsk.
     bool only_removes = false;
     Voters::Subset asked = Voters::kAll;
+    Instant sent_at;
     Instant resend_at;
     Duration resend_after;
   };
@@ -154,8 +155,12 @@ class Proposer final : public Machine {
   static StrongAsk ask_of(const Active& partition, Bytes record);
   /// Asks the owners that have not granted the round.
   void send_ask(Now now, Active& partition, StrongAsk ask, Outbox& out);
+  /// The owners without those behind a congested link, unless the quorum needs them.
+  Voters::Subset uncongested(Instant now, const Voters& voters);
   /// Asks only the owners that formed the last quorum, and the others if those are late.
   void confirm(Now now, Active& partition, Stamp ballot, Outbox& out);
+  /// The accept is still on its way to owners that would complete the quorum.
+  bool is_in_transit(Instant now, const Active& partition) const;
   void resend(Now now, Active& partition, Outbox& out);
   /// The answer has a head from before the tombstone of one of its records was reaped.
   bool is_outdated(const StrongAnswer& answer, std::uint64_t reap_epoch) const;

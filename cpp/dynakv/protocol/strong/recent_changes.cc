@@ -71,17 +71,18 @@ bool RecentChanges::covers(const PartitionName& partition, Stamp since, Stamp ap
          (at->second.end() >= applied || canary(StrongCanary::recent_changes_have_no_end));
 }
 
-std::vector<BytesView> RecentChanges::names(const PartitionName& partition, Stamp since,
+std::vector<BytesView> RecentChanges::names(const PartitionName& partition, EffectsRun effects,
                                             BytesView first, std::size_t count_max) {
   using Rest = std::span<const Bytes>;
   const auto is_later = [](Rest a, Rest b) { return a.front() > b.front(); };
   std::priority_queue<Rest, std::vector<Rest>, decltype(is_later)> rests(is_later);
   for (const auto& generation : chains_.at(partition).generations) {
-    if (generation->end <= since) continue;
+    if (generation->end <= effects.base) continue;
     generation->sort();
     const Rest all(generation->names);
     const Rest rest(std::lower_bound(all.begin(), all.end(), first), all.end());
     if (!rest.empty()) rests.push(rest);
+    if (generation->end >= effects.end) break;
   }
   std::vector<BytesView> found;
   while (!rests.empty() && found.size() < count_max) {

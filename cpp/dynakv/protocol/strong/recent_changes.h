@@ -12,6 +12,7 @@
 #include "dynakv/domain/strong/head.h"
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/messages/strong_messages.h"
 
 namespace dynakv::strong {
 
@@ -24,9 +25,9 @@ class RecentChanges {
 
   /// Whether it has the names of all effects in (since, applied].
   bool covers(const PartitionName& partition, Stamp since, Stamp applied) const;
-  /// In order, the first names from `first` on that may have changed after `since`. Valid until the
+  /// In order, the first names from `first` on that these effects may have changed. Valid until the
   /// next call. REQUIRES: covers().
-  std::vector<BytesView> names(const PartitionName& partition, Stamp since, BytesView first,
+  std::vector<BytesView> names(const PartitionName& partition, EffectsRun effects, BytesView first,
                                std::size_t count_max);
   Stamp end_of(const PartitionName& partition) const {
     const auto at = chains_.find(partition);

@@ -33,7 +33,8 @@ void SlotCopier::handle_timer(Now now, TimerId, Outbox& out) {
   if (cycle_.revision != shared_.voter.revision()) cycle_.sources.clear();
   if (cycle_.sources.empty()) return begin_cycle(now, out);
   for (auto& [node, source] : cycle_.sources) {
-    const bool is_overdue = source.asked.any() && now.steady - source.asked_at >= source.timeout;
+    const bool is_overdue = source.asked.any() && now.steady - source.asked_at >= source.timeout &&
+                            !shared_.view.may_be_in_transit(now.steady, node, source.asked_at);
     if (!shared_.view.is_usable(node) || (is_overdue && source.timeout >= kRequestTimeoutMax)) {
       source.asked.reset();
       source.left.reset();

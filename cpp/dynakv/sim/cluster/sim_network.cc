@@ -64,18 +64,19 @@ Instant SimNetwork::put_on(Link& way, std::size_t bytes) {
 }
 
 void SimNetwork::send(int from, const NodeId& sender, int to, std::shared_ptr<const Bytes> frame,
-                      bool ends_with_process) {
-  Cargo cargo{sender, std::move(frame), ends_with_process};
+                      bool ends_with_process, bool is_bulk) {
+  Link& way = link(from, to);
+  Cargo cargo{sender,  std::move(frame), ends_with_process,
+              is_bulk, way.epoch,        ends_[from] + ends_[to]};
   ++counters_.sent;
   counters_.bytes += cargo.frame->size();
-  Link& way = link(from, to);
   if (counters_.sent == lost_number_) {
     ++counters_.lost;
     return;
   }
   if (counters_.sent == repeated_number_) {
     ++counters_.repeated;
-    carry(from, to, cargo, way);
+    enqueue(from, to, cargo);
   }
   if (options_.model == NetworkModel::hostile) {
     if (way.random.chance(options_.loss_permille, 1000)) {
@@ -85,10 +86,43 @@ void SimNetwork::send(int from, const NodeId& sender, int to, std::shared_ptr<co
     if (way.random.chance(options_.repeat_permille, 1000)) {
       ++counters_.repeated;
       sometimes(SimSometimes::frame_repeated);
-      carry(from, to, cargo, way);
+      enqueue(from, to, cargo);
     }
   }
-  carry(from, to, std::move(cargo), way);
+  enqueue(from, to, std::move(cargo));
+}
+
+SharedLink* SimNetwork::shared_link(int from, int to) {
+  if (options_.shared_bytes_per_second == 0) return nullptr;
+  const std::pair ends(datacenters_[from], datacenters_[to]);
+  if (ends.first == ends.second) return nullptr;
+  const auto announce = [this](SharedLink::Connection hosts) {
+    events_.schedule_in(options_.distance,
+                        [this, hosts] { announce_transfer(hosts.first, hosts.second); });
+  };
+  return &shared_links_.try_emplace(ends, events_, options_.shared_bytes_per_second, announce)
+              .first->second;
+}
+
+std::size_t SimNetwork::queued_bytes() const {
+  std::size_t bytes = 0;
+  for (const auto& [ends, shared] : shared_links_) bytes += shared.queued_bytes();
+  return bytes;
+}
+
+void SimNetwork::enqueue(int from, int to, Cargo cargo) {
+  SharedLink* shared = shared_link(from, to);
+  if (shared == nullptr) return carry(from, to, std::move(cargo), link(from, to));
+  // TCP soon stops sending into a partition.
+  const std::size_t bytes = is_blocked(from, to) ? 0 : cargo.frame->size();
+  counters_.shared_bytes += bytes;
+  shared->send({from, to}, {bytes, cargo.is_bulk,
+                            [this, from, to, cargo] { carry(from, to, cargo, link(from, to)); }});
+}
+
+void SimNetwork::announce_transfer(int from, int to) {
+  const bool flows = !is_blocked(from, to) && link(from, to).clogged_until <= events_.now();
+  if (flows && on_transfer) on_transfer(from, to);
 }
 
 void SimNetwork::watch_transfer(int from, int to, Duration delay) {
@@ -97,8 +131,7 @@ void SimNetwork::watch_transfer(int from, int to, Duration delay) {
     link(from, to).is_watched = false;
     if (!is_busy(from, to)) return;
     watch_transfer(from, to, TransferNotice::kInterval);
-    const bool flows = !is_blocked(from, to) && link(from, to).clogged_until <= events_.now();
-    if (flows && on_transfer) on_transfer(from, to);
+    announce_transfer(from, to);
   });
 }
 
@@ -115,12 +148,11 @@ void SimNetwork::carry(int from, int to, Cargo cargo, Link& way) {
     arrival = std::max(arrival, way.last_arrival + Duration{options_.orders_simultaneous ? 1 : 0});
     way.last_arrival = arrival;
   }
-  const std::uint64_t epoch = way.epoch;
-  const std::uint64_t ends = ends_[from] + ends_[to];
-  events_.schedule(arrival, [this, from, to, epoch, ends, is_stream, cargo = std::move(cargo)] {
-    const bool came_too_late = cargo.ends_with_process && ends_[from] + ends_[to] != ends;
+  events_.schedule(arrival, [this, from, to, is_stream, cargo = std::move(cargo)] {
+    const bool came_too_late = cargo.ends_with_process && ends_[from] + ends_[to] != cargo.ends;
     sometimes(SimSometimes::late_request_lost, came_too_late && !is_stream);
-    if (is_blocked(from, to) || (is_stream && link(from, to).epoch != epoch) || came_too_late) {
+    if (is_blocked(from, to) || (is_stream && link(from, to).epoch != cargo.epoch) ||
+        came_too_late) {
       ++counters_.lost;
       const bool in_partition = is_blocked(from, to);
       sometimes(SimSometimes::frame_lost_in_partition, in_partition);
@@ -135,6 +167,7 @@ void SimNetwork::carry(int from, int to, Cargo cargo, Link& way) {
 void SimNetwork::reset(int from, int to) {
   Link& way = link(from, to);
   ++way.epoch;
+  if (SharedLink* shared = shared_link(from, to)) shared->reset({from, to});
   way.last_arrival = way.busy_until = events_.now();
 }
 

@@ -22,6 +22,7 @@
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
 #include "dynakv/sim/cluster/event_queue.h"
+#include "dynakv/sim/cluster/shared_link.h"
 
 namespace dynakv {
 
@@ -39,6 +40,8 @@ struct NetworkOptions {
   Duration distance;
   /// What one direction carries; one message after the other goes onto it. 0: any number.
   std::int64_t bytes_per_second = 0;
+  /// The same for all connections from one datacenter to another together (SharedLink).
+  std::int64_t shared_bytes_per_second = 0;
   /// Only the hostile model: chances for each message, in thousandths.
   std::uint32_t loss_permille = 0;
   std::uint32_t repeat_permille = 0;
@@ -53,6 +56,8 @@ struct NetworkCounters {
   std::uint64_t repeated = 0;
   /// Of all messages that were sent.
   std::uint64_t bytes = 0;
+  /// Of those that were put on shared links.
+  std::uint64_t shared_bytes = 0;
 };
 
 class SimNetwork {
@@ -66,11 +71,13 @@ class SimNetwork {
   /// `sender`: the host may have another ID when the frame arrives. `ends_with_process`: it is lost
   /// when either process ends before it arrives.
   void send(int from, const NodeId& sender, int to, std::shared_ptr<const Bytes> frame,
-            bool ends_with_process = false);
+            bool ends_with_process = false, bool is_bulk = false);
 
   /// Called at the times of TransferNotice while a link of limited bandwidth stays busy.
   std::function<void(int from, int to)> on_transfer;
   bool is_busy(int from, int to) { return link(from, to).busy_until > events_.now(); }
+  /// What waits for the shared links.
+  std::size_t queued_bytes() const;
 
   /// The process of a host has ended.
   void end_process(int host) { ++ends_[host]; }
@@ -121,7 +128,16 @@ class SimNetwork {
     NodeId sender;
     std::shared_ptr<const Bytes> frame;
     bool ends_with_process = false;
+    bool is_bulk = false;
+    /// Of the connection and of the two processes, when it was sent.
+    std::uint64_t epoch = 0;
+    std::uint64_t ends = 0;
   };
+  /// Null if nothing is shared between these hosts.
+  SharedLink* shared_link(int from, int to);
+  void announce_transfer(int from, int to);
+  /// Lets the frame wait for its shared link, if there is one.
+  void enqueue(int from, int to, Cargo cargo);
   void carry(int from, int to, Cargo cargo, Link& link);
 
   EventQueue& events_;
@@ -130,6 +146,8 @@ class SimNetwork {
   Deliver deliver_;
   /// By sender, then receiver; made when they are first used.
   std::vector<std::vector<std::optional<Link>>> links_;
+  /// By the datacenters of sender and receiver.
+  std::map<std::pair<std::size_t, std::size_t>, SharedLink> shared_links_;
   std::map<std::pair<int, int>, bool> blocked_;
   std::map<int, std::int64_t> slowness_;
   std::map<int, std::size_t> datacenters_;

@@ -8,6 +8,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/layout/next_layout.h"
+#include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/messages/peer_call_messages.h"
@@ -236,7 +237,10 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
       frame = std::make_shared<Bytes>();
       DYNAKV_CHECK(encode_message(message, *frame, kMessageBytesMax, version));
     }
-    network_.send(from, id_of(from), host, frame, is_request);
+    const bool yields = network_.options().shared_bytes_per_second != 0 &&
+                        version >= kSmallPartsSince && !is_client(from) && !is_client(host) &&
+                        is_bulk(message.body);
+    network_.send(from, id_of(from), host, frame, is_request, yields);
     if (connections_.draw_reset()) {
       events_.schedule_in({}, [this, from, host] { reset_connection(from, host); });
     }

@@ -178,6 +178,8 @@ void draw_datacenters(Plan& plan, const PlanLimits& limits, Random random) {
     if (operation.quorum.is_default() || operation.quorum.resolve(bucket.n)) continue;
     operation.quorum = QuorumSize::bucket_default();
   }
+  if (random.chance(1, 2))
+    options.network.shared_bytes_per_second = random.between(200'000, 2'000'000);
 }
 
 /// Now and then several at a time, by clients that do not know of each other.

@@ -55,6 +55,7 @@ void lower_strong_thresholds(StrongOptions& options, ThresholdDraw lower) {
   lower(options.applied_work, 3);
   lower(options.large_item_count, 2, 0);
   lower(options.recent_name_bytes, kFewBytes * 10);
+  lower(options.window_bytes, kFewBytes);
 }
 
 void lower_other_thresholds(ProtocolOptions& options, ThresholdDraw lower) {
@@ -73,6 +74,7 @@ void lower_other_thresholds(ProtocolOptions& options, ThresholdDraw lower) {
   lower(options.handover.idle_erase_count, kFewRecords);
   lower(options.reaping.listed_object_count, 1);
   lower(options.reaping.candidate_bytes, kFewBytes * 10);
+  lower(options.scans.owner_count, 4);
 }
 
 }  // namespace

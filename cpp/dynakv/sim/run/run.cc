@@ -411,8 +411,10 @@ void Run::let_clients_learn() {
 void Run::final_reads() {
   is_reading_at_end_ = true;
   // A layout that is chosen late would fill a slow link for longer than a read waits for an owner.
-  std::int64_t& link_rate = simulation_.network().options().bytes_per_second;
-  if (link_rate != 0) link_rate = kFinalLinkRate;
+  NetworkOptions& network = simulation_.network().options();
+  for (std::int64_t* rate : {&network.bytes_per_second, &network.shared_bytes_per_second}) {
+    if (*rate != 0) *rate = kFinalLinkRate;
+  }
   let_clients_learn();
   std::uint64_t dropped_before_repair = total_of("expired_values_dropped");
   read_all_keys();

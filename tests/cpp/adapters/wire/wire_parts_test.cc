@@ -144,6 +144,27 @@ TEST_F(Parts, OfNodesAlwaysFindRoom) {
   EXPECT_EQ(count, 1u);
 }
 
+TEST_F(Parts, SmallOnesCarryMessagesOfAnySizeBetweenNodes) {
+  reader_.accept(Sender::member);
+  std::vector<std::size_t> sizes{0, kFrameBodyBytesMax - 200, kFrameBodyBytesMax, 5u << 20};
+  for (std::size_t less = 0; less < 200; ++less) sizes.push_back(kSmallPartBytes - less);
+  for (const std::size_t size : sizes) {
+    const Bytes all = in_small_parts(frames_of(RequestId{7}, size));
+    std::vector<Message> last;
+    for (std::size_t at = 0; at < all.size(); at += kFrameHeaderBytes + kSmallPartBytes) {
+      ASSERT_EQ(read(frames_of(RequestId{8}, 10)).size(), 1u);
+      last = read(BytesView(all).substr(at, kFrameHeaderBytes + kSmallPartBytes));
+    }
+    ASSERT_EQ(last.size(), 1u);
+    EXPECT_EQ(get_as<WriteRequest>(last[0].body).value, Bytes(size, 'x'));
+  }
+}
+
+TEST_F(Parts, SmallOnesAreRefusedFromClients) {
+  read(part(kPart, kSmallPartBytes));
+  EXPECT_TRUE(refused_);
+}
+
 TEST(PartsRefused, WhenTheyAreCutElsewhereOrComeFromStrangers) {
   const Bytes wrong[] = {
       part(kPart, 0),     part(kPart, kPartBytes - 1), part(kPart, kPartBytes + 1),
