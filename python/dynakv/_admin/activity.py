@@ -7,10 +7,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from dynakv._admin.bucket_changes import Steps
+from dynakv._admin.bucket_changes import Steps, ask_any_node
 from dynakv._common.exceptions import DynakvError
 from dynakv._common.reading import by_name, readable
 from dynakv._core import Layout
+from dynakv._server.status import seen_by_peers
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,11 +23,12 @@ class DatabaseStatus:
     name : str
     proposer : str or None
         The owner that orders its commands, or that would order the next. None without a majority.
+        Only owners that this client reaches are considered.
     keys : int or None
         The number of its keys. None if no owner has responded.
     owners : tuple of str
     lagging : tuple of str
-        The owners that have missed writes, reach no majority, or did not respond.
+        The owners that have missed writes, reach no majority, or are down.
     """
 
     name: str
@@ -85,7 +87,8 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
     replicas: defaultdict[bytes, dict[str, _Replica]] = defaultdict(dict)
     per_minute: Counter[tuple[bytes, bytes]] = Counter()
     down = set()
-    for member, answer in zip(layout.members, batch.take_statuses(), strict=True):
+    answers = batch.take_statuses()
+    for member, answer in zip(layout.members, answers, strict=True):
         if isinstance(answer, DynakvError):
             down.add(member.name)
             continue
@@ -97,6 +100,10 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
         is_database = layout.properties(bucket).get("single_partition")
         if is_database and down.issuperset(layout.owners(b"any", bucket)):
             replicas.setdefault(bucket, {})
+    if failed := {i: a for i, a in zip(ids, answers, strict=True) if isinstance(a, DynakvError)}:
+        (status,) = (yield ask_any_node).take_statuses()  # activity reports list no peers
+        seen = seen_by_peers([*failed, ""], [*failed.values(), status])
+        down -= {member.name for member in layout.members if member.id in seen}
     databases = (_database(latest(), bucket, held, down) for bucket, held in replicas.items())
     return Activity(
         tuple(sorted(databases, key=lambda database: by_name(database.name))),
@@ -109,7 +116,8 @@ def _database(
 ) -> DatabaseStatus:
     owners = tuple(layout.owners(b"any", bucket))
     if not held:
-        return DatabaseStatus(readable(bucket), None, None, owners, owners)
+        lagging = tuple(name for name in owners if name in down)
+        return DatabaseStatus(readable(bucket), None, None, owners, lagging)
     best = max((name for name in (*owners, *held) if name in held), key=held.__getitem__)
     behind = down | {name for name, replica in held.items() if replica.is_lagging}
     lagging = tuple(name for name in owners if name in behind)

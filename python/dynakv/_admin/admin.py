@@ -31,7 +31,7 @@ from dynakv._common.exceptions import DynakvError
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
 from dynakv._server.config import BucketChanges
-from dynakv._server.status import NodeStatus, Placement, members_near, node_status, placement
+from dynakv._server.status import NodeStatus, Placement, members_near, node_statuses, placement
 from dynakv._server.status import (
     PeerStatus as PeerStatus,  # pickles of release 8691680 name it here
 )
@@ -427,5 +427,4 @@ class Admin(BackupAdmin, BucketAdmin):
         limit = as_seconds("timeout", timeout)
         batch = self._connection.native.status([member.id for member in asked], b"", b"", limit, 0)
         batch.wait()
-        outcomes = batch.take_statuses()
-        return [node_status(m, outcome) for m, outcome in zip(asked, outcomes, strict=True)]
+        return node_statuses(asked, batch.take_statuses())

@@ -34,6 +34,7 @@ from dynakv._common.reading import counted
 from dynakv._core import Member
 from dynakv._data.ranges import may_have_items
 from dynakv._data.requests import reworded
+from dynakv._server.status import seen_by_peers
 
 Location = str | os.PathLike[str] | BackupStore
 Backups = Location | Iterable[str | os.PathLike[str]]
@@ -157,8 +158,17 @@ class BackupAdmin(UserAdmin):
 
         def finish() -> list[str]:
             still_up = self._members_up(list(up))
+            members = self.layout().members
+            missing = [each for each in members if each not in still_up]
+            if not missing:
+                return []
+            answers = probe(self._connection.native, members)
+            seen = seen_by_peers([each.id for each in members], answers)
             return [
-                f"{each.name} was down" for each in self.layout().members if each not in still_up
+                f"this client cannot reach {each.name}, so its hints were not awaited"
+                if each.id in seen
+                else f"{each.name} was down"
+                for each in missing
             ]
 
         with claim_backup(store, name, self.layout().cluster, resume=resume) as backup:

@@ -13,10 +13,13 @@ from typing import Any, TypeVar
 from dynakv import _core
 from dynakv._common.arguments import bucket_name, listed_bucket_name
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError, RequestTimeout
+from dynakv._common.item_keys import item_keyspace
+from dynakv._common.options import quorum_number
 from dynakv._common.sources import steady_now
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
 from dynakv._server.config import BucketChanges, property_texts
+from dynakv._server.status import seen_by_peers
 
 # Called with a client, a timeout in seconds and a tag.
 Question = Callable[[_core.Client, float, int], _core.Batch]
@@ -202,6 +205,7 @@ def _has_keys(layout: Layout, bucket: bytes) -> Steps[bool]:
     """Return whether some node has a key of the bucket; each of them must say so.
 
     After a drop, members may be missing if they are too few to have acknowledged a write alone.
+    Members that only their peers reach are asked by a scan.
     """
     dropped_in = layout.cleared_in(bucket)
     ids = [member.id for member in layout.members]
@@ -211,8 +215,17 @@ def _has_keys(layout: Layout, bucket: bytes) -> Steps[bool]:
         if len(ids) - len(responsive) <= may_miss:
             may_miss -= len(ids) - len(responsive)
             ids = responsive
-    batch = yield lambda native, timeout, tag: native.status(ids, bucket, b"", timeout, tag)
-    for answer in batch.take_statuses():
+    answers = (yield _ask_nodes(ids, bucket)).take_statuses()
+    if failures := sum(isinstance(answer, DynakvError) for answer in answers):
+        # A scan omits deleted keys, whose versions a strong bucket must keep.
+        may_scan = failures > may_miss and layout.properties(bucket)["conflict"] != "strong"
+        if may_scan and len(seen_by_peers(ids, answers)) == failures:
+            return (yield from any_owner_has_keys(bucket)) or (
+                yield from any_owner_has_keys(item_keyspace(bucket))
+            )
+        batch = yield lambda native, timeout, tag: native.status(ids, bucket, b"", timeout, tag)
+        answers = batch.take_statuses()
+    for answer in answers:
         if isinstance(answer, DynakvError):
             if may_miss == 0:
                 raise answer
@@ -222,12 +235,26 @@ def _has_keys(layout: Layout, bucket: bytes) -> Steps[bool]:
     return False
 
 
+def any_owner_has_keys(keyspace: bytes) -> Steps[bool]:
+    """Scan for one key. False means that all owners answered, on their coordinator's layout."""
+    cursor = b""
+    while True:
+        keys, cursor = (yield _ask_all_owners(keyspace, cursor)).take_scan()
+        if keys or not cursor:
+            return bool(keys)
+
+
+def _ask_all_owners(keyspace: bytes, cursor: bytes) -> Question:
+    question = keyspace, b"", cursor, 1, quorum_number("r", "all")
+    return lambda native, timeout, tag: native.scan(question, timeout, tag)
+
+
 def newest_layout(latest: Callable[[], Layout]) -> Steps[Layout]:
     """Ask the members how far the layout is; the client learns of a newer one by that."""
     begun = steady_now()
     while True:
         layout = latest()
-        batch = yield _ask_members(layout)
+        batch = yield _ask_nodes([member.id for member in layout.members])
         answers = [a for a in batch.take_statuses() if not isinstance(a, DynakvError)]
         if all(answer["layout_version"] <= layout.version for answer in answers):
             return layout
@@ -251,6 +278,5 @@ def ask_any_node(native: _core.Client, timeout: float, tag: int) -> _core.Batch:
     return native.status([_ANY_NODE], b"", b"", min(timeout, 1.0), tag)
 
 
-def _ask_members(layout: Layout) -> Question:
-    ids = [member.id for member in layout.members]
-    return lambda native, timeout, tag: native.status(ids, b"", b"", min(timeout, 1.0), tag)
+def _ask_nodes(ids: list[str], bucket: bytes = b"") -> Question:
+    return lambda native, timeout, tag: native.status(ids, bucket, b"", min(timeout, 1.0), tag)

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from dynakv import _core
 from dynakv._admin.bucket_changes import (
     Steps,
+    any_owner_has_keys,
     check_patience,
     propose,
     responsive_members,
@@ -15,7 +16,12 @@ from dynakv._admin.bucket_changes import (
 )
 from dynakv._admin.bucket_stats import ask_for_reports
 from dynakv._common.arguments import bucket_name
-from dynakv._common.exceptions import CorruptionError, QuorumUnavailable, RequestTimeout
+from dynakv._common.exceptions import (
+    CorruptionError,
+    DynakvError,
+    QuorumUnavailable,
+    RequestTimeout,
+)
 from dynakv._common.reading import by_name
 from dynakv._common.sources import steady_now
 from dynakv._core import Layout
@@ -24,6 +30,8 @@ _POLL_INTERVAL_MIN_S = 0.002
 _POLL_INTERVAL_MAX_S = 0.1
 # Enough for a member that is up although its peers have not noticed yet.
 _DOWN_MEMBER_TIMEOUT_S = 0.05
+# Any bucket without keys will do: its scan asks every owner and reads nothing.
+_EMPTY_BUCKET = b"dynakv-reachability-probe"
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +43,7 @@ class ClearResult:
     layout_version : int
         The layout that removed the data.
     pending : tuple of str
-        The members that did not respond. Each erases its data when it reconnects.
+        The members that did not respond. Each erases its data once it learns of the removal.
 
     Examples
     --------
@@ -86,7 +94,9 @@ class Clearing:
                 continue
             self._old_quorum = write_quorum(layout, self._bucket)
             silent = _names_without(layout, set(statuses))
-            if len(silent) >= self._old_quorum and not self._force:
+            if self._is_unsafe_without(silent):
+                silent = _names_without(layout, {*statuses, *(yield from self._reach_by_scan())})
+            if self._is_unsafe_without(silent):
                 raise QuorumUnavailable(
                     f"nothing was removed: {self._stale_quorum(silent)}; start them, or force the "
                     "operation if they are really down"
@@ -109,7 +119,11 @@ class Clearing:
                 self._note_report(node, status["report"], layout)
         unfinished = set(statuses) - self._finished
         uninformed = _names_without(layout, self._informed)
-        is_exposed = len(uninformed) >= self._old_quorum and not self._force
+        if self._is_unsafe_without(uninformed) and statuses and not unfinished:
+            # Every member that this client reaches, and so the coordinator, has the new layout.
+            self._informed |= yield from self._reach_by_scan()
+            uninformed = _names_without(layout, self._informed)
+        is_exposed = self._is_unsafe_without(uninformed)
         if self._finished and not unfinished and not is_exposed:
             return ClearResult(self._version, _names_without(layout, self._finished))
         if steady_now() - self._progress_at > timeout:
@@ -121,6 +135,22 @@ class Clearing:
             )
         self.interval = min(self.interval * 2, _POLL_INTERVAL_MAX_S)
         return None
+
+    def _is_unsafe_without(self, members: tuple[str, ...]) -> bool:
+        return len(members) >= self._old_quorum and not self._force
+
+    def _reach_by_scan(self) -> Steps[set[str]]:
+        """Return the IDs of members that answer a scan, and so have its coordinator's layout."""
+        layout = self._latest()
+        if len((yield from responsive_members(self._latest))) < len(layout.members):
+            return set()
+        try:
+            if (yield from any_owner_has_keys(_EMPTY_BUCKET)):
+                return set()
+        except DynakvError:
+            return set()
+        owned = layout.slots_owned(_EMPTY_BUCKET)
+        return {member.id for member in layout.members if owned.get(member.name)}
 
     def _note_report(self, node: str, report: _core.ReportFields, layout: Layout) -> None:
         self._informed.add(node)

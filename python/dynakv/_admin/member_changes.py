@@ -16,7 +16,7 @@ from dynakv._common.exceptions import ConfigError, DynakvError, QuorumTimeout, R
 from dynakv._common.sources import steady_now
 from dynakv._core import Layout, Member
 from dynakv._server.shards import machine_of
-from dynakv._server.status import NodeStatus, node_status
+from dynakv._server.status import NodeStatus, node_statuses
 
 
 def plan_change(
@@ -108,7 +108,7 @@ def unfinished_work(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]
     missing = []
     for status in statuses:
         if status.state != "up":
-            if layout.stage != "settled":
+            if layout.stage != "settled" and not status.seen_by_peers:
                 missing.append(f"{status.name} is not responding")
         elif status.layout_version != layout.version:
             missing.append(f"{status.name} has a different layout version")
@@ -205,7 +205,7 @@ def _statuses(layout: Layout) -> Steps[list[NodeStatus]]:
     members = layout.members
     ids = [member.id for member in members]
     batch = yield lambda native, timeout, tag: native.status(ids, b"", b"", min(timeout, 1.0), tag)
-    return [node_status(*each) for each in zip(members, batch.take_statuses(), strict=True)]
+    return node_statuses(members, batch.take_statuses())
 
 
 def _choose(layout: Layout, successor: Layout) -> Steps[Layout]:

@@ -52,6 +52,14 @@ def down_members(layout: Layout, statuses: Sequence[NodeStatus]) -> list[str]:
     return sorted((m.name for m in layout.members if m.id not in present), key=by_name)
 
 
+def unchecked_warning(statuses: Sequence[NodeStatus], consequence: str) -> list[str]:
+    """Return a warning if some running members could not be asked."""
+    names = [status.name for status in statuses if status.seen_by_peers]
+    if not names:
+        return []
+    return [f"this client cannot reach {listed(names)}, although the cluster can; {consequence}"]
+
+
 def spare_nodes(statuses: Sequence[NodeStatus]) -> dict[str, PeerStatus]:
     """Return the running nodes that know the cluster and are not members, by name."""
     return {

@@ -50,7 +50,7 @@ from dynakv._core import Layout
 from dynakv._data.loop import Wakeup
 from dynakv._data.requests import BucketProperties, Connection
 from dynakv._server.config import BucketChanges
-from dynakv._server.status import NodeStatus, Placement, members_near, node_status, placement
+from dynakv._server.status import NodeStatus, Placement, members_near, node_statuses, placement
 
 
 class _Connected(Protocol):
@@ -370,5 +370,4 @@ class AsyncAdmin:
         ids = [member.id for member in asked]
         batch = native.status(ids, b"", b"", limit, wakeup.next_tag())
         await wakeup.finished(batch)
-        outcomes = batch.take_statuses()
-        return [node_status(m, outcome) for m, outcome in zip(asked, outcomes, strict=True)]
+        return node_statuses(asked, batch.take_statuses())

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import combinations
 from typing import Literal
 
 from dynakv import _core
 from dynakv._common.arguments import bucket_name
-from dynakv._common.exceptions import DynakvError
+from dynakv._common.exceptions import DynakvError, NoNodesAvailable
 from dynakv._common.reading import readable
 from dynakv._core import Layout
 
@@ -90,7 +90,7 @@ class NodeStatus:
     name, id, address, zone : str
         As recorded in the layout.
     state : "up" or "down"
-        Whether the node responded.
+        Whether the node responded to this client; see `seen_by_peers`.
     error : str
         The error code, if the node did not respond.
     ready : bool
@@ -114,6 +114,9 @@ class NodeStatus:
         if the node has not reported them.
     symptom : "slow disk", "hung disk", "isolated" or ""
         The node's own diagnosis. An isolated node reaches no other member.
+    seen_by_peers : bool
+        True if this client cannot connect to the node, but the members that responded are in
+        contact with it. The node is then running, although `state` is "down".
     """
 
     name: str
@@ -132,6 +135,7 @@ class NodeStatus:
     incomplete_slots: frozenset[int] = frozenset()
     settings: Mapping[str, str] | None = None
     symptom: Symptom = ""
+    seen_by_peers: bool = False
 
     @property
     def hints_pending(self) -> int:
@@ -195,6 +199,34 @@ def node_status(member: _core.Member, outcome: _core.StatusFields | DynakvError)
     )
 
 
+def node_statuses(
+    members: Sequence[_core.Member], outcomes: Sequence[_core.StatusFields | DynakvError]
+) -> list[NodeStatus]:
+    """Return the statuses of members that were asked together."""
+    seen = seen_by_peers([member.id for member in members], outcomes)
+    statuses = (node_status(*each) for each in zip(members, outcomes, strict=True))
+    return [replace(each, seen_by_peers=True) if each.id in seen else each for each in statuses]
+
+
+def seen_by_peers(
+    ids: Sequence[str], outcomes: Sequence[_core.StatusFields | DynakvError]
+) -> set[str]:
+    """Return the IDs that the client cannot connect to, but that every responding node reaches."""
+    answers = [each for each in outcomes if not isinstance(each, DynakvError)]
+    seen = {i for i, each in zip(ids, outcomes, strict=True) if isinstance(each, NoNodesAvailable)}
+    if not seen or not answers:
+        return set()
+    for answer in answers:
+        seen &= {
+            peer["id"]
+            for peer in answer["peers"]
+            if peer["connected"]
+            and peer["state"] == "alive"
+            and peer["symptom"] not in ("unresponsive", "hung disk")
+        }
+    return seen
+
+
 def _slots_in(bits: bytes) -> frozenset[int]:
     return frozenset(
         8 * place + bit
@@ -242,6 +274,8 @@ def copies_left(
 ) -> dict[int, int]:
     """Count the slots by their number of complete, reachable replicas.
 
+    The replicas of a node that is only `NodeStatus.seen_by_peers` are assumed to be complete.
+
     Parameters
     ----------
     layout : Layout
@@ -261,7 +295,11 @@ def copies_left(
     >>> dynakv.copies_left(kv.layout, kv.admin.status())
     {3: 16384}
     """
-    lacking = {node.name: node.incomplete_slots for node in nodes if node.state == "up"}
+    lacking = {
+        node.name: node.incomplete_slots
+        for node in nodes
+        if node.state == "up" or node.seen_by_peers
+    }
     owners = layout.slot_owners(bucket_name(bucket))
     left = Counter(
         sum(name in lacking and slot not in lacking[name] for name in names)

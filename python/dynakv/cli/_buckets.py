@@ -92,7 +92,9 @@ def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = F
         _print(client.layout, as_json=as_json, stats=stats)
     partial = [name for name, each in (stats or {}).items() if each.coverage < 1]
     if partial and not as_json:
-        say("~ extrapolated: some owners are down, recovering or still counting", stderr=True)
+        say(
+            "~ extrapolated: some owners are unreachable, recovering or counting", stderr=True
+        )
 
 
 def stats_if_available(
@@ -290,7 +292,8 @@ def _report_removal(done: str, bucket: str, result: dynakv.ClearResult, *, as_js
         return
     say(f"{done} bucket '{printable(bucket)}'")
     if result.pending:
-        say(f"{', '.join(result.pending)} will erase the data after reconnecting", stderr=True)
+        names = ", ".join(result.pending)
+        say(f"{names} did not confirm, and will erase the data in the background", stderr=True)
 
 
 def _now_and_then(now: int, then: int) -> str:
@@ -356,7 +359,7 @@ def _report(client: dynakv.Client, layout: dynakv.Layout, timeout: float, *, as_
         if all(node.state == "down" for node in behind) or time.monotonic() > until:
             break
         time.sleep(_LOOK_EVERY_S)
-    without = sorted((node.name for node in behind), key=by_name)
+    without = sorted((node.name for node in behind if not node.seen_by_peers), key=by_name)
     _print(client.layout, as_json=as_json, without=without)
     if without and not as_json:
         say(f"{', '.join(without)} will receive the change after reconnecting", stderr=True)

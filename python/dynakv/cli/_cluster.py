@@ -15,6 +15,7 @@ from dynakv._admin.clock_health import wrong_clocks
 from dynakv._admin.disk_health import corruption, space_warning
 from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.mismatches import mismatches
+from dynakv._admin.obstacles import unchecked_warning
 from dynakv._admin.ownership import Ownership, fair_shares, ownership
 from dynakv._admin.sick_nodes import sick_nodes, symptom_of
 from dynakv._common.reading import by_name, counted, readable_size
@@ -37,6 +38,8 @@ def _health(node: dynakv.NodeStatus, nodes: Sequence[dynakv.NodeStatus] = ()) ->
     symptom = symptom_of(node, nodes)
     if symptom and (node.state == "up" or symptom != "unresponsive"):
         return f"sick ({symptom})"
+    if node.seen_by_peers:
+        return "up, seen by peers"
     if node.state == "down":
         peers = (peer for other in nodes for peer in other.peers if peer.id == node.id)
         seconds = max((peer.silent_for for peer in peers), default=0.0)
@@ -109,11 +112,11 @@ def _print_disks(nodes: list[dynakv.NodeStatus]) -> None:
         print_table(["disk of", ">live", ">reclaimable", ">free", ">reserve"], rows)
 
 
-def _print_databases(databases: Sequence[dynakv.DatabaseStatus]) -> None:
+def _print_databases(databases: Sequence[dynakv.DatabaseStatus], unasked: set[str]) -> None:
     rows = [
         [
             it.name,
-            it.proposer or "no majority",
+            "unknown" if unasked.intersection(it.owners) else it.proposer or "no majority",
             "-" if it.keys is None else f"{it.keys:,}",
             ", ".join(it.owners),
             ", ".join(it.lagging),
@@ -127,7 +130,7 @@ def _print_databases(databases: Sequence[dynakv.DatabaseStatus]) -> None:
 def _print_summary(
     layout: dynakv.Layout, nodes: list[dynakv.NodeStatus], pending: Sequence[str]
 ) -> None:
-    up = sum(node.state == "up" for node in nodes)
+    up = sum(node.state == "up" or node.seen_by_peers for node in nodes)
     full = sum(bool(node.counters.get("node.disk_full")) for node in nodes)
     hints = sum(node.hints_pending for node in nodes)
     disks = f", {full} with a full disk" if full else ""
@@ -167,7 +170,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         databases = client.admin.activity(timeout=timeout).databases if has_databases else ()
     version = layout.version
     copies = _copies_left(layout, nodes)
-    up = sum(node.state == "up" for node in nodes)
+    up = sum(node.state == "up" or node.seen_by_peers for node in nodes)
     pending = missing_moves(layout, nodes)
     findings = [
         *sick_nodes(nodes),
@@ -176,6 +179,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         *mismatches(layout, nodes),
     ]
     differing = [str(each) for each in findings]
+    differing += unchecked_warning(nodes, "replicas, disks and hints there were not checked")
     if as_json:
         members = [
             asdict(node)
@@ -223,7 +227,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         ],
     )
     _print_disks(nodes)
-    _print_databases(databases)
+    _print_databases(databases, {node.name for node in nodes if node.seen_by_peers})
     _print_summary(layout, nodes, pending)
     _print_front_ends(nodes)
     for warning in differing:

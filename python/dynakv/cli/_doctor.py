@@ -256,6 +256,7 @@ def check_settings(at: str | None, listen: str) -> Iterator[Finding]:
     from dynakv import DynakvError
     from dynakv._admin.disk_health import corruption, space_warning
     from dynakv._admin.mismatches import mismatches
+    from dynakv._admin.obstacles import unchecked_warning
     from dynakv._admin.sick_nodes import sick_nodes
     from dynakv.cli._connecting import connect
     from dynakv.cli._passwords import without_passwords
@@ -273,6 +274,8 @@ def check_settings(at: str | None, listen: str) -> Iterator[Finding]:
         return
     for corrupt in corruption(statuses):
         yield Finding("data", "fail", corrupt.problem, corrupt.remedy)
+    for unchecked in unchecked_warning(statuses, "such nodes were not checked"):
+        yield Finding("nodes", "warn", unchecked, "run this command in the cluster's network")
     for sick in sick_nodes(statuses):
         yield Finding("nodes", "warn", sick.problem, sick.remedy)
     for warning in filter(None, map(space_warning, statuses)):

@@ -18,7 +18,7 @@ import dynakv
 from dynakv._admin.data_loss import DataLossWarning
 from dynakv._admin.disk_use import DiskSpaceWarning, shortage_warning
 from dynakv._admin.member_changes import copy_bytes, plan_change, unfinished_work
-from dynakv._admin.obstacles import down_members, listed, obstacles
+from dynakv._admin.obstacles import down_members, listed, obstacles, unchecked_warning
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name
 from dynakv.cli._connecting import connect
@@ -145,6 +145,7 @@ def plan(
         may_be_absent=True,
     )
     (_print_as_data if as_json else _print)(planned)
+    _warn(unchecked_warning(statuses, "disk space and replicas there were not checked"))
     if _down_and_not_dead(planned, statuses):
         _tell(["warning: the change cannot finish while a member is down"])
         _tell(obstacles(layout, statuses)[:1])
@@ -279,6 +280,7 @@ def _wait(client: dynakv.Client, stall_timeout: float, *, tells: bool) -> None:
         layout, now = client.layout, monotonic()
         work = unfinished_work(layout, statuses)
         if not work:
+            _warn(unchecked_warning(statuses, "such nodes may still be copying data"))
             return
         causes = obstacles(layout, statuses)
         left = _total(statuses, "slots_to_copy")
@@ -317,6 +319,10 @@ def _total(statuses: Sequence[dynakv.NodeStatus], counter: str) -> int:
 def _tell(lines: Sequence[str]) -> None:
     for line in lines:
         say(line, stderr=True)
+
+
+def _warn(lines: Sequence[str]) -> None:
+    _tell([f"warning: {line}" for line in lines])
 
 
 def _consequences(planned: dynakv.Plan) -> list[str]:

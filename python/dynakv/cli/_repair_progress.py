@@ -56,7 +56,13 @@ class Progress:
         if not left or monotonic() - self._made_at >= _EVERY_S:
             self._made = self._sent(statuses) + self._differing(left)
             self._made_at = monotonic()
-        down = [f"{node.name} is down" for node in statuses if node.state == "down"]
+        down = [
+            f"this client cannot reach {node.name}"
+            if node.seen_by_peers
+            else f"{node.name} is down"
+            for node in statuses
+            if node.state == "down"
+        ]
         full = [node.name for node in statuses if left and node.counters.get("node.disk_full")]
         return down + [f"the disk of {name} is full" for name in full] + self._made
 

@@ -82,6 +82,8 @@ def rates(before: Statuses, after: Statuses, seconds: float) -> list[dict[str, A
     rows = []
     for node in sorted(after, key=lambda node: by_name(node.name)):
         row: dict[str, Any] = {"node": node.name, "state": node.state}
+        if node.seen_by_peers:
+            row["state"] = "unreachable"
         earlier = known.get(node.id)
         same_run = earlier is not None and earlier.incarnation == node.incarnation
         for name, counter in _RATES.items():
