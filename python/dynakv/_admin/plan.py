@@ -10,6 +10,7 @@ from dataclasses import dataclass, fields
 from dynakv import _core
 from dynakv._admin.data_loss import DataLoss, data_loss
 from dynakv._admin.disk_use import DiskUse
+from dynakv._admin.local_quorums import datacenter_of, local_quorum_warning
 from dynakv._admin.machines import Newcomer as Newcomer
 from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import replicas_max
@@ -96,6 +97,11 @@ class Plan:
         """The estimated number of bytes to move; 0 if the nodes were not queried."""
         return round(self.moved * self.copy_bytes)
 
+    @property
+    def local_quorum_warning(self) -> str:
+        """A warning with its remedy if a local quorum would be a single node; otherwise empty."""
+        return local_quorum_warning(self.after)
+
     def survival(self, bucket: str = "default") -> list[Loss]:
         """Return the effect of each kind of failure on a bucket after the change."""
         return survival_of(self.after, bucket)
@@ -107,6 +113,8 @@ class Plan:
         )
         moves = f"{self.moved:,} slot replicas to move"
         moves += "".join(f"; {disk}" for disk in self.disk_use if not disk.fits)
+        if warning := self.local_quorum_warning:
+            losses += f"; {warning}"
         return f"<Plan from {before} to {after} members: {moves}{losses}>"
 
 
@@ -282,11 +290,6 @@ def survival_of(layout: Layout, bucket: str) -> list[Loss]:
         loss("any zone", most_in_one(zones)),
         loss("any datacenter", most_in_one(datacenters)),
     ]
-
-
-def datacenter_of(zone: str) -> str:
-    """Return the first part of a zone."""
-    return zone.partition("/")[0]
 
 
 def _stand_in(layout: Layout, name: str, like: Member | None) -> Member:

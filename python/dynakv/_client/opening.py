@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from dynakv import _core
-from dynakv._admin.plan import datacenter_of
+from dynakv._admin.local_quorums import datacenter_of
 from dynakv._admin.users import login_of
 from dynakv._client.contact_points import parse_contact_points, split_login
 from dynakv._common.arguments import Seconds, as_seconds, check_number, utf8

@@ -11,6 +11,7 @@ import typer
 from rich.filesize import decimal
 
 import dynakv
+from dynakv._admin.local_quorums import local_quorum_warning
 from dynakv._admin.obstacles import obstacles
 from dynakv._common.escapes import printable
 from dynakv._common.names import name_bytes
@@ -92,9 +93,7 @@ def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = F
         _print(client.layout, as_json=as_json, stats=stats)
     partial = [name for name, each in (stats or {}).items() if each.coverage < 1]
     if partial and not as_json:
-        say(
-            "~ extrapolated: some owners are unreachable, recovering or counting", stderr=True
-        )
+        say("~ extrapolated: some owners are unreachable, recovering or counting", stderr=True)
 
 
 def stats_if_available(
@@ -138,6 +137,7 @@ def create(
     changes |= _given(single_partition=single_partition or None)
     with connect(at, timeout) as client:
         layout = client.admin.create_bucket(bucket, exist_ok=False, timeout=timeout, **changes)
+        _warn_about_n(layout, n)
         _report(client, layout, timeout, as_json=as_json)
 
 
@@ -162,6 +162,7 @@ def change(
     changes = _given(n=n, r=r, w=w, sloppy=sloppy, read_repair=read_repair)
     with connect(at, timeout) as client:
         layout = client.admin.set_bucket(bucket, timeout=timeout, **changes)
+        _warn_about_n(layout, n)
         _report(client, layout, timeout, as_json=as_json)
 
 
@@ -185,6 +186,7 @@ def defaults(
     changes = _given(n=n, r=r, w=w, sloppy=sloppy, read_repair=read_repair)
     with connect(at, timeout) as client:
         layout = client.admin.set_defaults(timeout=timeout, **changes)
+        _warn_about_n(layout, n)
         _report(client, layout, timeout, as_json=as_json)
 
 
@@ -348,6 +350,11 @@ def _print(
         rows = [[*row, *_size_cells(stats.get(row[0]))] for row in rows]
     defaults = ["(all others)", *_property_cells(layout, b"")]
     print_table(columns, [*rows, defaults + (_size_cells(None) if stats else [])])
+
+
+def _warn_about_n(layout: dynakv.Layout, n: int | None) -> None:
+    if n is not None and (warning := local_quorum_warning(layout)):
+        say(f"warning: {warning}", stderr=True)
 
 
 def _report(client: dynakv.Client, layout: dynakv.Layout, timeout: float, *, as_json: bool) -> None:

@@ -326,10 +326,12 @@ def _warn(lines: Sequence[str]) -> None:
 
 
 def _consequences(planned: dynakv.Plan) -> list[str]:
-    """Return what declaring members dead costs, and which disks are too small."""
+    """Return what declaring members dead costs, and which disks and quorums are too small."""
     lines = [f"{'DATA LOSS' if x.slots_lost else 'warning'}: {x}" for x in planned.data_loss]
     if shortage := shortage_warning(planned.disk_use):
         lines.append(f"warning: {shortage}")
+    if warning := planned.local_quorum_warning:
+        lines.append(f"warning: {warning}")
     if planned.cancels_change:
         lines.append(
             "this cancels the change in progress; afterwards, check dynakv ring and repeat "
@@ -341,7 +343,12 @@ def _consequences(planned: dynakv.Plan) -> list[str]:
 def _consequences_as_data(planned: dynakv.Plan) -> dict[str, object]:
     losses = [asdict(loss) | {"fraction_lost": loss.fraction_lost} for loss in planned.data_loss]
     disks = [asdict(disk) | {"fits": disk.fits} for disk in planned.disk_use]
-    return {"data_loss": losses, "cancels_change": planned.cancels_change, "disk_use": disks}
+    return {
+        "data_loss": losses,
+        "cancels_change": planned.cancels_change,
+        "disk_use": disks,
+        "local_quorum_warning": planned.local_quorum_warning,
+    }
 
 
 def _amount(planned: dynakv.Plan) -> str:
