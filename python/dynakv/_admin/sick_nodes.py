@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 
 from dynakv._admin.mismatches import Mismatch
@@ -18,21 +19,29 @@ _FINDINGS: dict[Symptom, tuple[str, str]] = {
 }
 
 
-def symptom_of(node: NodeStatus, statuses: Sequence[NodeStatus]) -> Symptom:
-    """Return the most specific symptom that any node reports for this one."""
-    # To a node that is cut off, the healthy ones seem unresponsive.
-    witnesses = (other for other in statuses if other.symptom != "isolated")
-    seen = {peer.symptom for other in witnesses for peer in other.peers if peer.id == node.id}
-    if sum(other.state == "up" for other in statuses) > 1 or node.symptom != "isolated":
-        seen.add(node.symptom)
-    return next((symptom for symptom in _FINDINGS if symptom in seen), "")
+def symptoms(statuses: Sequence[NodeStatus]) -> dict[str, Symptom]:
+    """Return the most specific symptom that any node reports for each member, by ID."""
+    seen: defaultdict[str, set[Symptom]] = defaultdict(set)
+    several_are_up = sum(node.state == "up" for node in statuses) > 1
+    for node in statuses:
+        if several_are_up or node.symptom != "isolated":
+            seen[node.id].add(node.symptom)
+        # To a node that is cut off, the healthy ones seem unresponsive.
+        if node.symptom != "isolated":
+            for peer in node.peers:
+                seen[peer.id].add(peer.symptom)
+    return {
+        node.id: next((symptom for symptom in _FINDINGS if symptom in seen[node.id]), "")
+        for node in statuses
+    }
 
 
 def sick_nodes(statuses: Sequence[NodeStatus]) -> list[Mismatch]:
     """Return a finding for each sick member."""
     found = []
+    by_id = symptoms(statuses)
     for node in sorted(statuses, key=lambda status: by_name(status.name)):
-        if symptom := symptom_of(node, statuses):
+        if symptom := by_id[node.id]:
             problem, remedy = _FINDINGS[symptom]
             found.append(Mismatch(f"{node.name} {problem}, so requests avoid it", remedy))
     return found

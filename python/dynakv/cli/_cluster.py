@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Annotated, Any
@@ -17,7 +18,7 @@ from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.mismatches import mismatches
 from dynakv._admin.obstacles import unchecked_warning
 from dynakv._admin.ownership import Ownership, fair_shares, ownership
-from dynakv._admin.sick_nodes import sick_nodes, symptom_of
+from dynakv._admin.sick_nodes import sick_nodes, symptoms
 from dynakv._common.reading import by_name, counted, readable_size
 from dynakv.cli._connecting import certificate_in_use, connect
 from dynakv.cli._doctor import examine
@@ -32,17 +33,26 @@ _BAR_COLUMNS = 30
 # The keys are stable values of the JSON output.
 _ROLE_LABELS = {"coming": "pending owner", "going": "previous owner"}
 
+# The other nodes' views of one node, each with the observer's name.
+_Views = Sequence[tuple[str, dynakv.PeerStatus]]
 
-def _health(node: dynakv.NodeStatus, nodes: Sequence[dynakv.NodeStatus] = ()) -> str:
+
+def _views_by_id(nodes: Sequence[dynakv.NodeStatus]) -> Mapping[str, _Views]:
+    views = defaultdict(list)
+    for node in nodes:
+        for peer in node.peers:
+            views[peer.id].append((node.name, peer))
+    return views
+
+
+def _health(node: dynakv.NodeStatus, symptom: str, views: _Views = ()) -> str:
     """Say how a node is; the others know for how long it is silent."""
-    symptom = symptom_of(node, nodes)
     if symptom and (node.state == "up" or symptom != "unresponsive"):
         return f"sick ({symptom})"
     if node.seen_by_peers:
         return "up, seen by peers"
     if node.state == "down":
-        peers = (peer for other in nodes for peer in other.peers if peer.id == node.id)
-        seconds = max((peer.silent_for for peer in peers), default=0.0)
+        seconds = max((peer.silent_for for _, peer in views), default=0.0)
         return f"down{f' for {_span(seconds)}' if seconds else ''} ({node.error})"
     if node.corrupt_files:
         return "corrupt data"
@@ -69,13 +79,11 @@ def _span(seconds: float) -> str:
     return f"{seconds:.0f} s"
 
 
-def _seen(nodes: list[dynakv.NodeStatus], node_id: str) -> str:
+def _seen(views: _Views) -> str:
     """Say what the nodes that answer think of one of them."""
     states: dict[str, list[str]] = {}
-    for node in nodes:
-        for peer in node.peers:
-            if peer.id == node_id:
-                states.setdefault(peer.state, []).append(node.name)
+    for observer, peer in views:
+        states.setdefault(peer.state, []).append(observer)
     if len(states) == 1:
         return next(iter(states))
     return "; ".join(f"{state} by {', '.join(names)}" for state, names in sorted(states.items()))
@@ -182,7 +190,8 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     differing += unchecked_warning(nodes, "replicas, disks and hints there were not checked")
     if as_json:
         members = [
-            asdict(node)
+            vars(node)
+            | {"peers": [vars(peer) for peer in node.peers]}
             | {"hints_pending": node.hints_pending, "incomplete_slots": len(node.incomplete_slots)}
             | {name: bool(node.counters.get(f"node.{name}")) for name in ("disk_full", "disk_low")}
             | {"corrupt_files": node.corrupt_files}
@@ -195,6 +204,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         warnings = [warning for warning in map(space_warning, nodes) if warning] + differing
         print_data(data | {"copies_left": copies, **change, "warnings": warnings})
         return
+    views, symptom = _views_by_id(nodes), symptoms(nodes)
     print_table(
         [
             "node",
@@ -212,8 +222,8 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
                 node.name,
                 node.address,
                 node.zone,
-                _health(node, nodes),
-                _seen(nodes, node.id),
+                _health(node, symptom[node.id], views[node.id]),
+                _seen(views[node.id]),
                 f"{node.hints_pending:,}" if node.state == "up" else "",
                 str(node.layout_version or ""),
                 str(node.incarnation or ""),
@@ -222,7 +232,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
             for node in nodes
         ]
         + [
-            [peer.name, peer.address, "", "non-member", _seen(nodes, peer.id), "", "", "", ""]
+            [peer.name, peer.address, "", "non-member", _seen(views[peer.id]), "", "", "", ""]
             for peer in _shown_others(nodes)
         ],
     )
@@ -369,7 +379,10 @@ def where(
     say(f"slot {place.slot:,} of bucket {place.bucket}")
     print_table(
         ["role", "node", "address", "state"],
-        [[_ROLE_LABELS.get(role, role), n.name, n.address, _health(n)] for role, n in roles],
+        [
+            [_ROLE_LABELS.get(role, role), n.name, n.address, _health(n, symptoms([n])[n.id])]
+            for role, n in roles
+        ],
     )
 
 

@@ -92,6 +92,7 @@ _StallTimeout = Annotated[
 
 _STALL_TIMEOUT_S = 30.0
 _LOOK_EVERY_S = 0.2
+_STATUSES_PER_S = 100  # each status lists all members, so large clusters are polled less often
 _TELL_EVERY_S = 1.0
 
 
@@ -309,7 +310,7 @@ def _wait(client: dynakv.Client, stall_timeout: float, *, tells: bool) -> None:
             if causes != told:
                 _tell(causes)
             told, told_at = causes, now
-        time.sleep(_LOOK_EVERY_S)
+        time.sleep(max(_LOOK_EVERY_S, len(statuses) / _STATUSES_PER_S))
 
 
 def _total(statuses: Sequence[dynakv.NodeStatus], counter: str) -> int:
