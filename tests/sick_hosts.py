@@ -36,6 +36,25 @@ def ip(*commands):
         subprocess.run(["ip", *command.split()], check=True)
 
 
+def create_switch():
+    """Create the bridge `switch`, to which this program is connected as 10.77.0.9."""
+    links = subprocess.check_output(["ip", "-o", "link", "show", "up"], text=True)
+    assert not links, "this is not a new network namespace"
+    subprocess.run(["mount", "-t", "tmpfs", "none", "/run"], check=True)
+    ip("link set lo up", "link add switch up type bridge", "addr add 10.77.0.9/24 dev switch")
+
+
+def add_host(i: int, address: str, switch: str = "switch"):
+    """Create the namespace h<i>, and connect it to a bridge through port<i>."""
+    ip(
+        f"netns add h{i}",
+        f"link add port{i} up master {switch} type veth peer eth0 netns h{i}",
+        f"-n h{i} addr add {address}/24 dev eth0",
+        f"-n h{i} link set eth0 up",
+        f"-n h{i} link set lo up",
+    )
+
+
 def slow_disk_library(home: Path) -> Path:
     """Preloaded, it delays syncs by 400 ms while `home` has a file `slow`; `hung` stops them."""
     library = home / "syncs.so"
@@ -46,19 +65,10 @@ def slow_disk_library(home: Path) -> Path:
 
 class SickHosts:
     def __init__(self, home: Path):
-        links = subprocess.check_output(["ip", "-o", "link", "show", "up"], text=True)
-        assert not links, "this is not a new network namespace"
+        create_switch()
         self.home, self._library = home, slow_disk_library(home)
-        subprocess.run(["mount", "-t", "tmpfs", "none", "/run"], check=True)
-        ip("link set lo up", "link add switch up type bridge", "addr add 10.77.0.9/24 dev switch")
         for i, host in enumerate(HOSTS):
-            ip(
-                f"netns add h{i}",
-                f"link add port{i} up master switch type veth peer eth0 netns h{i}",
-                f"-n h{i} addr add {host}/24 dev eth0",
-                f"-n h{i} link set eth0 up",
-                f"-n h{i} link set lo up",
-            )
+            add_host(i, host)
 
     def prefix(self, i: int) -> list[str]:
         """Return the words that run a command on a host."""

@@ -49,7 +49,7 @@ asan-seeds-short | all batch | asan-build | a few simulated clusters under ASan 
 strong-seeds-short | all batch | build | $STRONG_SEEDS_SHORT clusters that use strong buckets |
 seeds | all batch | build | $SEEDS simulated clusters |
 
-python-extended | nightly timed | package | Python tests marked extended, except the next seven | .
+python-extended | nightly timed | package | Python tests marked extended, except the next eight | .
 install | nightly timed | package | pip install of the wheel, the sdist and a git URL | .
 full-disks | nightly timed | package | servers on disks that fill up, and the runbook for it | .
 power-loss | nightly timed | package | servers on ext4 images that lose power | .
@@ -57,6 +57,7 @@ file-systems | nightly timed | package | servers on full and corrupt ext4, XFS a
 lab | nightly timed | package | the playground in JupyterLab, in a browser | .
 soak | nightly timed | package | a gigabyte under load, through restarts, moves and a restore | .
 kubernetes | nightly timed | package | the scaling controller on a Kubernetes control plane | .
+datacenters | nightly timed | package | two datacenters on a faulty link, slow DNS, and 50 nodes | .
 cpp-extended | nightly batch | build | C++ suites named *Extended |
 clang | nightly batch | build | Clang compiles each file alone, and simulates as GCC does |
 small-ring-build | nightly batch | setup | build the simulator with 256 slots | $CPP
@@ -148,6 +149,7 @@ stage_strong_seeds() { simulate_strong; }
 stage_strong_injected_bugs() { simulate_strong --inject all; }
 
 SERVER_TESTS=(tests/py/{admin,backup,protocols,server})
+DATACENTER_TESTS=(tests/py/server/test_{datacenters,many_nodes}.py)
 INSTALL_TESTS=tests/py/project/test_install.py
 FULL_DISK_TESTS=tests/py/server/test_full_disks.py
 FILE_SYSTEM_TESTS=tests/py/server/test_file_systems.py
@@ -164,7 +166,8 @@ stage_python_servers() {
 stage_python_extended() {
   python_tests "${PYTEST_WORKERS[@]}" -m extended --ignore="$INSTALL_TESTS" \
     --ignore="$FULL_DISK_TESTS" --ignore="$POWER_LOSS_TESTS" --ignore="$LAB_TESTS" \
-    --ignore="$SOAK_TESTS" --ignore="$KUBERNETES_TESTS" --ignore="$FILE_SYSTEM_TESTS"
+    --ignore="$SOAK_TESTS" --ignore="$KUBERNETES_TESTS" --ignore="$FILE_SYSTEM_TESTS" \
+    "${DATACENTER_TESTS[@]/#/--ignore=}"
 }
 stage_install() { python_tests -m extended "$INSTALL_TESTS"; }
 stage_soak() { python_tests -m extended --capture=no -o faulthandler_timeout=0 "$SOAK_TESTS"; }
@@ -174,6 +177,13 @@ stage_kubernetes() {
   [[ -x $folder/bin/kube-apiserver ]] || micromamba create -q -y -p "$folder" --override-channels \
     -c conda-forge kubernetes-server kubernetes-client etcd >/dev/null </dev/null
   PATH=$folder/bin:$PATH python_tests -m extended "$KUBERNETES_TESTS"
+}
+stage_datacenters() {
+  unshare --net --map-root-user --pid --fork --mount-proc test -w /dev/net/tun ||
+    cannot_run "this stage must create namespaces and TAP devices"
+  PACKAGES+=(iproute2)
+  cmd_setup
+  python_tests -m extended --capture=no -o faulthandler_timeout=0 "${DATACENTER_TESTS[@]}"
 }
 stage_lab() {
   (EXTRAS=(lab browser) SETUP_STAMP=$VENV/.setup-browser && cmd_setup)

@@ -35,7 +35,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {build: release, stages: python-extended install full-disks power-loss file-systems lab soak kubernetes}
+          - {build: release, stages: python-extended install full-disks power-loss file-systems lab soak kubernetes datacenters}
           - {build: packages, stages: wheels deb first-commands}
           - {build: gcc-and-clang, stages: cpp-extended clang}
           - {build: small-ring, stages: strong-seeds strong-injected-bugs}
