@@ -67,6 +67,14 @@ cmd_bench() {
       PYTHONPATH=$PWD/build/bench/site:$PWD/build/bench/cassandra/driver \
         "${isolated[@]}" "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
+    datacenters)
+      PACKAGES+=(iproute2)
+      cmd_setup
+      install_release_package >&2
+      PYTHONPATH=$PWD/build/bench/site:$PWD \
+        unshare --net --map-root-user --pid --kill-child --mount-proc \
+        "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
+      ;;
     large_database)
       PACKAGES+=(redis-server)
       cmd_setup
