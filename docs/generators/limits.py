@@ -327,7 +327,7 @@ INTERNAL = frozenset(
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
-    kReadOnlyReplyBytesMax kReadAheadBytesMax
+    kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax
     """.split()  # noqa: SIM905
 )
 

@@ -7,11 +7,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from dynakv._admin.bucket_changes import Steps, ask_any_node
+from dynakv._admin.bucket_changes import Steps, seen_by_any_node
 from dynakv._common.exceptions import DynakvError
 from dynakv._common.reading import by_name, readable
 from dynakv._core import Layout
-from dynakv._server.status import seen_by_peers
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,10 +99,8 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
         is_database = layout.properties(bucket).get("single_partition")
         if is_database and down.issuperset(layout.owners(b"any", bucket)):
             replicas.setdefault(bucket, {})
-    if failed := {i: a for i, a in zip(ids, answers, strict=True) if isinstance(a, DynakvError)}:
-        (status,) = (yield ask_any_node).take_statuses()  # activity reports list no peers
-        seen = seen_by_peers([*failed, ""], [*failed.values(), status])
-        down -= {member.name for member in layout.members if member.id in seen}
+    seen = yield from seen_by_any_node(ids, answers)
+    down -= {member.name for member in layout.members if member.id in seen}
     databases = (_database(latest(), bucket, held, down) for bucket, held in replicas.items())
     return Activity(
         tuple(sorted(databases, key=lambda database: by_name(database.name))),

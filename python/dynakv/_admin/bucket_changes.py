@@ -219,7 +219,7 @@ def _has_keys(layout: Layout, bucket: bytes) -> Steps[bool]:
     if failures := sum(isinstance(answer, DynakvError) for answer in answers):
         # A scan omits deleted keys, whose versions a strong bucket must keep.
         may_scan = failures > may_miss and layout.properties(bucket)["conflict"] != "strong"
-        if may_scan and len(seen_by_peers(ids, answers)) == failures:
+        if may_scan and len((yield from seen_by_any_node(ids, answers))) == failures:
             return (yield from any_owner_has_keys(bucket)) or (
                 yield from any_owner_has_keys(item_keyspace(bucket))
             )
@@ -254,7 +254,7 @@ def newest_layout(latest: Callable[[], Layout]) -> Steps[Layout]:
     begun = steady_now()
     while True:
         layout = latest()
-        batch = yield _ask_nodes([member.id for member in layout.members])
+        batch = yield _ask_briefly([member.id for member in layout.members])
         answers = [a for a in batch.take_statuses() if not isinstance(a, DynakvError)]
         if all(answer["layout_version"] <= layout.version for answer in answers):
             return layout
@@ -278,5 +278,21 @@ def ask_any_node(native: _core.Client, timeout: float, tag: int) -> _core.Batch:
     return native.status([_ANY_NODE], b"", b"", min(timeout, 1.0), tag)
 
 
-def _ask_nodes(ids: list[str], bucket: bytes = b"") -> Question:
+def seen_by_any_node(
+    ids: list[str], answers: list[_core.StatusFields | DynakvError]
+) -> Steps[set[str]]:
+    """Return `seen_by_peers` for answers that list no peers, by asking one node for its list."""
+    failed = {i: a for i, a in zip(ids, answers, strict=True) if isinstance(a, DynakvError)}
+    if not failed:
+        return set()
+    (status,) = (yield ask_any_node).take_statuses()
+    return seen_by_peers([*failed, ""], [*failed.values(), status])
+
+
+def _ask_briefly(ids: list[str]) -> Question:
+    """Request activity reports, which have the layout's version but list no peers."""
+    return lambda native, timeout, tag: native.activity(ids, min(timeout, 1.0), tag)
+
+
+def _ask_nodes(ids: list[str], bucket: bytes) -> Question:
     return lambda native, timeout, tag: native.status(ids, bucket, b"", min(timeout, 1.0), tag)

@@ -13,6 +13,7 @@ import typer
 
 import dynakv
 from dynakv._admin.clock_health import wrong_clocks
+from dynakv._admin.datacenter_lag import datacenter_lags
 from dynakv._admin.disk_health import corruption, space_warning
 from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.mismatches import mismatches
@@ -144,6 +145,9 @@ def _print_summary(
     disks = f", {full} with a full disk" if full else ""
     away = f"; {counted(hints, 'hint')} pending" if hints else ""
     say(f"{up} of {len(nodes)} nodes are up{disks}; layout {layout.version}{away}")
+    for name, lag in datacenter_lags(nodes).items():
+        doubt = " or more, since members elsewhere did not answer" if lag.is_lower_bound else ""
+        say(f"datacenter {name} is {lag.seconds:,.0f} s behind{doubt}")
     for warning in filter(None, map(space_warning, nodes)):
         say(warning)
     if pending:
@@ -165,9 +169,9 @@ def _copies_left(
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
     """Show the state of each node.
 
-    The output also reports sick nodes, strong databases, pending hints, disk use, corrupt files,
-    wrong clocks, membership changes in progress, under-replicated slots, and settings that differ
-    between members or from the cluster's.
+    The output also reports sick nodes, strong databases, pending hints, the lag of datacenters,
+    disk use, corrupt files, wrong clocks, membership changes in progress, under-replicated slots,
+    and settings that differ between members or from the cluster's.
     """
     with connect(at, timeout) as client:
         nodes = sorted(client.admin.status(timeout=timeout), key=lambda node: by_name(node.name))
@@ -201,6 +205,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         data = {"layout_version": version, "up": up, "members": members, "non_members": others}
         change = {"stage": layout.stage, "moves_left": pending}
         data["databases"] = [asdict(database) for database in databases]
+        data["datacenter_lag"] = {name: it._asdict() for name, it in datacenter_lags(nodes).items()}
         warnings = [warning for warning in map(space_warning, nodes) if warning] + differing
         print_data(data | {"copies_left": copies, **change, "warnings": warnings})
         return

@@ -52,7 +52,8 @@ TEST_F(LargeValueOnSharedLink, ReachesAClientOnceAfterManySmallReads) {
   for (const char* bucket : {"default", "strong"}) {
     const WriteOperation put{.bucket = bucket, .key = "k", .value = Bytes(kBytes, 'v')};
     EXPECT_EQ(copies_for(simulation, put, seconds(10)), 1U) << bucket;
-    for (int i = 0; i < 60; ++i) copies_for(simulation, GetOperation{bucket, "small"}, seconds(1) / 8);
+    for (int i = 0; i < 60; ++i)
+      copies_for(simulation, GetOperation{bucket, "small"}, seconds(1) / 8);
     EXPECT_EQ(copies_for(simulation, GetOperation{bucket, "k"}, seconds(10)), 1U) << bucket;
   }
 }

@@ -122,17 +122,14 @@ def costs(group, nodes, sim_cli, folder):
     return found
 
 
-PAGES_GROW = pytest.mark.xfail(raises=AssertionError, reason="scan pages grow with the cluster")
-
-
 # The slack, in virtual seconds, allows for the phase of gossip and of polls.
 @pytest.mark.extended
 @pytest.mark.parametrize(
     ("group", "nodes", "asks_all", "slack"),
     [
         (key_operations, 100, False, 0.01),
-        pytest.param(scans, 100, False, 0.1, marks=PAGES_GROW),
-        pytest.param(backups, 100, True, 1, marks=PAGES_GROW),
+        (scans, 100, False, 0.1),
+        (backups, 100, True, 1),
         (surveys, 100, True, 1),
         (moves, 40, True, 2),  # simulating them on 100 nodes takes minutes
     ],
@@ -145,6 +142,19 @@ def test_cost_follows_the_data(group, nodes, asks_all, slack, *, sim_cli, tmp_pa
             assert requests / nodes <= 2 * small[name][1] / 16 + 10, name
         else:
             assert requests <= 3 * small[name][1], name
+
+
+@pytest.mark.slow
+def test_answers_about_buckets_do_not_grow_with_the_cluster():
+    def bytes_per_answer(nodes):
+        sim = dynakv.Simulation(nodes, seed=1)
+        admin = sim.client().admin
+        sim.run_for(2)
+        before, requests = sim.bytes_sent, requests_of(sim)
+        admin.buckets(), admin.bucket_stats(), admin.explain_tombstone("k")
+        return (sim.bytes_sent - before) / (requests_of(sim) - requests)
+
+    assert bytes_per_answer(30) < 1.1 * bytes_per_answer(5)
 
 
 @pytest.mark.slow

@@ -115,6 +115,8 @@ def test_doubling_n_of_one_bucket_leaves_the_others_readable(sim_cli):
     it.cli("cluster change --join n3 --join n4 --join n5")
     it.cli("bucket defaults --n 6 --r quorum --w quorum")
     it.cli("cluster wait")
-    it.cli("bucket set votes --n 6 --r quorum --w quorum")
-    for _ in range(10):
-        it.work(0.2)
+    for node in range(6):  # so that the copies outlast a request
+        it.sim.slow_disk(node, 0.2)
+    it.app.admin.set_bucket("votes", n=6, r="quorum", w="quorum")
+    for key, value in it.model["default"].items():
+        assert it.app.get_value(key) == value

@@ -68,7 +68,7 @@ def test_a_lowered_limit_closes_connections_of_front_ends(server, wait_until):
 
 
 def test_clients_beyond_the_setting_are_told_so_and_peers_do_not_count():
-    with dynakv.LocalCluster(2, n=2, storage="memory", client_count_max=3) as cluster:
+    with dynakv.LocalCluster(2, n=2, client_count_max=3) as cluster:
         with ExitStack() as stack:
             kv = stack.enter_context(dynakv.connect(cluster.addresses))
             assert "limit of 3 clients" in connect_until_refused(stack, cluster.addresses[0])
@@ -79,14 +79,17 @@ def test_clients_beyond_the_setting_are_told_so_and_peers_do_not_count():
 
 
 @pytest.mark.slow
-def test_clients_leave_descriptors_for_a_new_peer(server):
+def test_clients_leave_descriptors_for_a_new_peer(server, tmp_path, wait_until):
     cluster, pid = server
     kv = cluster.client()
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (100, 100))
     with ExitStack() as stack:
         assert "ulimit -n" in connect_until_refused(stack, cluster.addresses[0])
-        cluster.add_node()
-        assert kv.admin.status()[0].connected
+        config = cluster.nodes[0].config.changed(
+            name="new", data_dir=str(tmp_path), listen="127.0.0.1:0", resp="", http_api=False
+        )
+        stack.enter_context(dynakv.Node(config.changed(contact_points=cluster.addresses)))
+        wait_until(lambda: any(peer.connected for peer in kv.admin.status()[0].peers))
 
 
 def connect_until_refused(stack, address):

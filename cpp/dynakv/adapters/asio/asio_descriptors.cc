@@ -68,7 +68,7 @@ bool DescriptorBudget::has_room_for(const ConnectionPool& pool) {
 bool DescriptorBudget::has_room_for_client(std::size_t peer_connection_count) {
   const std::size_t limit = descriptor_limit();
   const std::size_t reserve = descriptor_reserve(limit);
-  const std::size_t needed = reserve + std::max(reserve / 2, peer_connection_count);
+  const std::size_t needed = reserve + std::max(reserve / 4, peer_connection_count);
   return count_free_descriptors(limit, needed) == needed;
 }
 

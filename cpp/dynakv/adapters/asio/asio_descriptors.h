@@ -2,7 +2,8 @@
 //
 // It measures how many are free, so files, other ports, other nodes in the process and a changed
 // limit all count. Connections of peers leave one reserve free, those of native clients one and a
-// half, and those of front ends two. If less than half a reserve is free, connections are closed.
+// quarter, and those of front ends two. If less than half a reserve is free, connections are
+// closed.
 //
 // Threads: that of its reactor.
 #pragma once

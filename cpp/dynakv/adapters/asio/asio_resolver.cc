@@ -53,7 +53,11 @@ void HostResolver::start_lookups() {
     ++running_count_;
     try {
       std::thread([anchor = anchor_, lookup = lookup_, host = queued_.front()] {
-        post_answer(anchor, host, lookup(host));
+        try {
+          post_answer(anchor, host, lookup(host));
+        } catch (const std::exception& thrown) {
+          post_answer(anchor, host, fail(ErrorCode::no_nodes_available, thrown.what()));
+        }
       }).detach();
     } catch (const std::exception& thrown) {
       const std::string why = std::string("cannot look up the host name: ") + thrown.what();

@@ -71,6 +71,14 @@ void AttemptDeadlines::prepare(Now now, PendingOperation& pending, std::size_t q
   pending.attempt_deadline = std::min(now.steady + time, pending.deadline);
 }
 
+void AttemptDeadlines::prepare_strong(Instant now, PendingOperation& pending) {
+  const auto& write = std::get<WriteOperation>(pending.what);
+  if (write.value.size() <= kUnmeasuredBytesMax || write.is_read_only) return;
+  const Node* node = nodes_.find(pending.target);
+  pending.asks_clock = node != nullptr && !node->is_local &&
+                       (!node->read_at || now - *node->read_at > pending.deadline - now);
+}
+
 void AttemptDeadlines::refresh_clock(Instant now, const NodeId& id, Node& node, Outbox& out) const {
   if (now < node.refresh_at) return;
   node.refresh_at = now + base_ * kClockRefreshAge;

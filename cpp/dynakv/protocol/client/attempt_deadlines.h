@@ -29,6 +29,8 @@ class AttemptDeadlines {
   /// Sets `may_move`, `attempt_deadline` and `asks_clock` for an attempt at `pending.target`.
   /// `queued_bytes` are the values in flight to that node. REQUIRES: it is a write, and not strong.
   void prepare(Now now, PendingOperation& pending, std::size_t queued_bytes, Outbox& out);
+  /// A large strong write asks for a missing clock reading first, or it would be sent twice.
+  void prepare_strong(Instant now, PendingOperation& pending);
   void note_clock(Instant now, const NodeId& node, const ClockReading& clock);
   void note_report(Instant now, const NodeId& node, const HealthReport& report);
   void note_acknowledged(Instant now, const PendingOperation& pending) {

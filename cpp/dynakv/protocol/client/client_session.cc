@@ -385,6 +385,8 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
         !health_.sick().empty() && !pending.is_strong && selector_.skips_sick_owners(pending);
     if (pending.may_move) {
       attempts_.prepare(now, pending, pacer_.written_bytes(pending.target), out);
+    } else if (pending.is_strong) {
+      attempts_.prepare_strong(now.steady, pending);
     }
     pacer_.note_write_sent(pending.target, pending.request, {now.steady, pending.deadline},
                            pending.asks_clock ? 0 : write->value.size(),

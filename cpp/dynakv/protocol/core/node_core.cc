@@ -333,6 +333,8 @@ void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusReq
     return out.allow_early();
   }
   StatusReply reply = status(now);
+  // All members get such a question, so their lists of peers would grow with the square.
+  if (request.wants_report || request.wants_activity || !request.bucket.empty()) reply.peers = {};
   if (request.wants_report) {
     reply.has_report = view.has_layout();
     if (reply.has_report) reply.report = report(request);

@@ -160,6 +160,7 @@ struct NodeCore::Parts {
   Foreground foreground;
   CopyPacer copy_pacer{foreground, options.protocol.recovery.rate_max};
   SendWindows windows{view, options.protocol.hints.window_bytes};
+  LongLinks links{view, windows};
   EarlyMessages early;
   OperationRunner operations{options.interpreter, options.protocol.admission.value_bytes_max};
   strong::Promises promises{store};
@@ -204,7 +205,7 @@ struct NodeCore::Parts {
       },
       random.stream("gossip"));
   HealthMonitor& monitor =
-      add<HealthMonitor>(HealthMonitor::Dependencies{identity, view, health, store, syncs});
+      add<HealthMonitor>(HealthMonitor::Dependencies{identity, view, health, store, syncs, links});
   ClockKeeper& clock = add<ClockKeeper>(identity, view, store);
   PastCheck& past =
       add<PastCheck>(identity, EventSources{actors, hints}, view, options.protocol.past_check);
@@ -218,6 +219,7 @@ struct NodeCore::Parts {
       .fence = fence,
       .options = options.protocol.coordinators,
       .operations = operations,
+      .links = links,
   });
   MultiGetCoordinator& multi_gets = add<MultiGetCoordinator>(MultiGetCoordinator::Needs{
       .identity = identity,
@@ -255,6 +257,7 @@ struct NodeCore::Parts {
       .objects = objects,
       .fence = fence,
       .options = options.protocol.scans,
+      .links = links,
   });
   Replica& replica = add<Replica>(Replica::Needs{
       .identity = identity,
@@ -262,6 +265,7 @@ struct NodeCore::Parts {
       .objects = objects,
       .hints = hints,
       .fence = fence,
+      .links = links,
   });
   strong::Acceptor& acceptor = add<strong::Acceptor>(consensus, chores);
   strong::PageSource& page_source = add<strong::PageSource>(
@@ -310,7 +314,7 @@ struct NodeCore::Parts {
       .fence = fence,
       .foreground = foreground,
       .options = options.protocol.anti_entropy,
-      .backlog = replica.backlog(),
+      .links = links,
   });
   TreeInspector& tree_inspector =
       add<TreeInspector>(identity, view, trees, options.protocol.anti_entropy);

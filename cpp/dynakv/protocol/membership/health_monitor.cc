@@ -37,7 +37,9 @@ void HealthMonitor::handle_message(Now now, const NodeId& from, Message&& messag
     health_.note_report(now.steady, from, *report);
   } else if (holds_alternative<StatusReply>(message.body)) {
     health_.note_status(now.steady, from);
-  } else if (holds_alternative<TransferNotice>(message.body)) {
+  } else if (const auto* notice = get_if<TransferNotice>(&message.body)) {
+    links_.handle_notice(now.steady, from, *notice, out);
+    if (notice->is_backlog) return;
     health_.note_transfer(now.steady, from);
     view_.note_transfer(now.steady, from);
   }
@@ -73,7 +75,8 @@ HealthReport HealthMonitor::answer(Now now, const HealthProbe& probe, std::size_
           own_symptom(now.steady),
           syncs_.high_estimate(now.steady),
           static_cast<std::uint32_t>(request_count),
-          std::move(unresponsive)};
+          std::move(unresponsive),
+          request_count != 0 && links_.is_transferring(now.steady)};
 }
 
 void HealthMonitor::follow(Now now, Outbox& out) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/machine/sync_times.h"
 #include "dynakv/protocol/membership/node_health.h"
@@ -21,13 +22,15 @@ class HealthMonitor final : public Machine {
     NodeHealth& health;
     Store& store;
     const SyncTimes& syncs;
+    LongLinks& links;
   };
   explicit HealthMonitor(const Dependencies& dependencies)
       : identity_(dependencies.identity),
         view_(dependencies.view),
         health_(dependencies.health),
         store_(dependencies.store),
-        syncs_(dependencies.syncs) {}
+        syncs_(dependencies.syncs),
+        links_(dependencies.links) {}
 
   MachineInputs inputs() const override;
   void handle_peer_up(Now now, const Hello& hello, Outbox& out) override;
@@ -66,6 +69,7 @@ class HealthMonitor final : public Machine {
   NodeHealth& health_;
   Store& store_;
   const SyncTimes& syncs_;
+  LongLinks& links_;
   RequestIds ids_{Waiter::health_monitor};
   Instant timer_at_ = Instant::far_future();
   Symptom disk_ = Symptom::none;

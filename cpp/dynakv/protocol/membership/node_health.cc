@@ -138,6 +138,7 @@ void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport
   record.asked_at.reset();
   record.sync_time = report.sync_time;
   record.unresponsive = report.unresponsive;
+  record.awaits_transfer = report.awaits_transfer;
   note_heard(now, node);
   const bool is_measured = report.padding.empty() && sent_at - record.measured_at >= kInterval / 2;
   if (is_measured) {
@@ -317,6 +318,12 @@ bool NodeHealth::is_late(Instant now, const NodeId& node) const {
 bool NodeHealth::is_transferring(Instant now, const NodeId& node) const {
   const auto at = records_.find(node);
   return at != records_.end() && now - at->second.transfer_at < TransferNotice::kInterval * 3;
+}
+
+bool NodeHealth::awaits_transfer(Instant now, const NodeId& node) const {
+  const auto at = records_.find(node);
+  return at != records_.end() && at->second.awaits_transfer &&
+         now - at->second.measured_at < kMeasurementTtl;
 }
 
 bool NodeHealth::is_cut_off(Instant now, const NodeId& node, std::span<const NodeId> owners) const {

@@ -70,6 +70,8 @@ class NodeHealth {
   bool is_late(Instant now, const NodeId& node) const;
   /// A large message is on its way to or from the node.
   bool is_transferring(Instant now, const NodeId& node) const;
+  /// See HealthReport::awaits_transfer.
+  bool awaits_transfer(Instant now, const NodeId& node) const;
   /// The node should not propose for strong partitions in this slot or, without one, in any.
   bool is_poor_proposer(Instant now, const NodeId& node, std::optional<Slot> slot = {}) const {
     return is_sick(node) || view_.is_sick(node) || refusals_.contains(now, node, slot);
@@ -97,6 +99,7 @@ class NodeHealth {
     Duration round_trip;
     Duration sync_time;
     std::vector<NodeId> unresponsive;
+    bool awaits_transfer = false;
     /// Each of its reports since then has said that it is isolated.
     std::optional<Instant> isolated_at;
     bool is_doubted = false;

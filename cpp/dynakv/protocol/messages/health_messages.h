@@ -40,6 +40,8 @@ struct HealthReport {
   std::uint32_t request_count = 0;
   /// The peers that do not answer it.
   std::vector<NodeId> unresponsive;
+  /// Its requests may be waiting for data that is crossing a link to another datacenter.
+  bool awaits_transfer = false;
 };
 
 /// A message is arriving slowly, and others may be queued behind it. The receiver's driver tells
@@ -47,6 +49,9 @@ struct HealthReport {
 struct TransferNotice {
   static constexpr Duration kFirstAfter = milliseconds(10);
   static constexpr Duration kInterval = milliseconds(100);
+
+  /// Sent by a node instead: its writes are slow to reach another datacenter.
+  bool is_backlog = false;
 };
 
 /// A coordinator has stored a put that is overdue, or has a long deadline. If its client moves the

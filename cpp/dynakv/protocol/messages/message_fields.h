@@ -514,10 +514,12 @@ void serialize(Archive& ar, StatusRequest& v) {
 template <class Archive>
 void serialize(Archive& ar, HealthReport& v) {
   ar(v.sent_at, bounded(v.padding, kProbePaddingBytes), v.clock, v.symptom, v.sync_time,
-     v.request_count, v.unresponsive);
+     v.request_count, v.unresponsive, v.awaits_transfer);
 }
 template <class Archive>
-void serialize(Archive&, TransferNotice&) {}
+void serialize(Archive& ar, TransferNotice& v) {
+  ar(v.is_backlog);
+}
 template <class Archive>
 void serialize(Archive& ar, WriteNotice& v) {
   ar(v.request, v.dot);

@@ -169,7 +169,7 @@ void AntiEntropy::visit_next(Now now, Outbox& out) {
   auto next = neighbours_.end();
   for (auto at = neighbours_.begin(); at != neighbours_.end(); ++at) {
     if (at->second.due > now.steady || !view_.is_usable(at->first)) continue;
-    if (yields_to_hints(now, at->first)) continue;
+    if (spares_link(now, at->first)) continue;
     if (next == neighbours_.end() || at->second.due < next->second.due) next = at;
   }
   if (next == neighbours_.end()) return;
@@ -218,8 +218,9 @@ void AntiEntropy::handle_message(Now now, const Origin& from, const TreeRequest&
     return out.answer(from,
                       ReplicaError{{ErrorCode::not_ready, "the Merkle trees are not loaded yet"}});
   }
-  if (yields_to_hints(now, from.node)) {
-    return out.answer(from, ReplicaError{{ErrorCode::not_ready, "hints are being delivered"}});
+  if (spares_link(now, from.node)) {
+    return out.answer(from,
+                      ReplicaError{{ErrorCode::not_ready, "repair over this link is paused"}});
   }
   const SharedObjects shared = shared_with(from.node);
   TreeReply reply;

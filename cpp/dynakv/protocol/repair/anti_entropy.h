@@ -32,7 +32,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/foreground.h"
-#include "dynakv/protocol/machine/incoming_backlog.h"
+#include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/tree_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -52,7 +52,7 @@ class AntiEntropy final : public Machine {
     const ReapFence& fence;
     const Foreground& foreground;
     const AntiEntropyOptions& options;
-    const IncomingBacklog& backlog;
+    const LongLinks& links;
   };
   explicit AntiEntropy(const Needs& needs)
       : identity_(needs.identity),
@@ -62,7 +62,7 @@ class AntiEntropy final : public Machine {
         fence_(needs.fence),
         foreground_(needs.foreground),
         options_(needs.options),
-        backlog_(needs.backlog) {}
+        links_(needs.links) {}
 
   /// Finds the other owners, and reads the trees from the objects if that was not done yet. For a
   /// start, and a new layout.
@@ -136,8 +136,10 @@ class AntiEntropy final : public Machine {
   /// Goes on with crowded trees, and comes back as long as there are any.
   void grow_trees(Now now, Outbox& out);
   bool may_take_part(Now now) const;
-  bool yields_to_hints(Now now, const NodeId& other) const {
-    return backlog_.pauses_repair(now.steady) && view_.is_distant(other);
+  /// Repairs would use a long link for objects that are on their way, or would be refused.
+  bool spares_link(Now now, const NodeId& other) const {
+    return view_.is_distant(other) &&
+           (links_.pauses_anti_entropy(now.steady) || view_.is_full(other));
   }
   /// How long a difference from the visited owner must stand, at least and in this slot.
   Duration confirm_time() const;
@@ -182,7 +184,7 @@ class AntiEntropy final : public Machine {
   const ReapFence& fence_;
   const Foreground& foreground_;
   const AntiEntropyOptions& options_;
-  const IncomingBacklog& backlog_;
+  const LongLinks& links_;
   RequestIds ids_{Waiter::anti_entropy};
   /// All nodes that own something together with this one, in order, and those that it visits.
   std::vector<NodeId> sharing_;

@@ -21,6 +21,8 @@ constexpr std::int64_t kHintWindowFactorMax = 128;
 constexpr std::size_t kHintsPerAnswer = 2;
 /// The connections to a datacenter come back within about this time of each other.
 constexpr Duration kReconnectSpread = seconds(6);
+/// Larger objects are not sent over a long link to a full disk. Tombstones, which free space, fit.
+constexpr std::size_t kHintBytesToFullMax = 1024;
 
 }  // namespace
 
@@ -142,6 +144,9 @@ bool HintedHandoff::send(Now now, const NodeId& owner, Hint hint, Outbox& out) {
     hints_.erase_if_unchanged(now, owner, hint);
   }
   if (object.empty()) return false;
+  if (object.size() > kHintBytesToFullMax && view_.is_full(owner) && view_.is_distant(owner)) {
+    return true;
+  }
   const Origin message{owner, ids_.next(identity_.progress())};
   windows_.note_sent(now.steady, message, object.size());
   ReplicaPut put{

@@ -122,7 +122,8 @@ class HintedHandoff final : public Machine {
   /// Sends up to `count` hints, as far as the window allows.
   void fill(Now now, const NodeId& owner, std::size_t count, Outbox& out);
   bool has_room(Instant now, const NodeId& owner, const Delivery& delivery);
-  /// False if the hint has no object that could be sent.
+  /// False if the hint has no object that could be sent. One that is withheld from a full disk
+  /// counts as sent.
   bool send(Now now, const NodeId& owner, Hint hint, Outbox& out);
   /// Finds the owners to which this message can be relayed, and awaits their answers.
   std::vector<NodeId> add_relayed(Instant now, const Origin& message, const KeyRef& key);

@@ -46,20 +46,31 @@ void Recovery::add_to(Counters& counters) const {
 
 void Recovery::begin(Now now, Outbox& out) {
   if (!identity_.is_amnesic() || !view_.has_layout()) return;
-  sources_.clear();
   begun_at_ = nearby_progress_at_ = now.steady;
   identity_.incomplete().note_progress(now.steady);
-  const auto others = view_.ring().sharing_with(identity_.id(), view_.layout().copies_max());
-  for (std::size_t i = 0; i < others.size(); ++i) {
-    Source& source = sources_[others[i]];
-    source.timers = std::uint64_t{i + 1} << kTimerBits;
-    source.not_before = rest_until_;
-    source.is_nearby = !view_.is_distant(others[i]);
-  }
+  find_sources();
   arm(now, out);
   // Slots that the node does not own, or owns alone.
   finish(now, identity_.incomplete().slots(), out);
   fill(now, out);
+}
+
+void Recovery::find_sources() {
+  sources_.clear();
+  const Ring& ring = view_.ring();
+  const int n = view_.layout().copies_max();
+  std::vector<SlotSet> owned(ring.member_count());
+  for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
+    for (const auto member : ring.owners(static_cast<Slot>(slot), n)) owned[member].set(slot);
+    for (const auto member : ring.others(static_cast<Slot>(slot), n)) owned[member].set(slot);
+  }
+  for (const NodeId& id : ring.sharing_with(identity_.id(), n)) {
+    Source& source = sources_[id];
+    source.timers = std::uint64_t{sources_.size()} << kTimerBits;
+    source.not_before = rest_until_;
+    source.is_nearby = !view_.is_distant(id);
+    source.owned = owned[*ring.index_of(id)];
+  }
 }
 
 SlotSet Recovery::unreadable_slots() const {
@@ -96,7 +107,7 @@ void Recovery::arm(Now now, Outbox& out) {
 }
 
 SlotSet Recovery::wanted_of(const Source& source) const {
-  const SlotSet& incomplete = identity_.incomplete().slots();
+  const SlotSet incomplete = identity_.incomplete().slots() & source.owned;
   const SlotSet unmerged = incomplete & ~source.merged;
   return unmerged.any() || source.is_spoilt ? unmerged : incomplete & ~source.whole;
 }
@@ -107,7 +118,9 @@ SlotSet Recovery::finished_nearby(Now now) const {
   if (now.steady - nearby_progress_at_ >= options_.page_timeout * 2) return finished;
   const bool may_connect = now.steady - begun_at_ < options_.page_timeout;
   for (const auto& [id, source] : sources_) {
-    if (source.is_nearby && (may_connect || view_.is_usable(id))) finished &= source.merged;
+    if (source.is_nearby && (may_connect || view_.is_usable(id))) {
+      finished &= source.merged | ~source.owned;
+    }
   }
   return finished;
 }
@@ -270,7 +283,10 @@ void Recovery::handle_message(Now now, const Origin& from, RecoveryPage page, Ou
   for (const RecoveryRecord& record : page.records)
     bytes += record.key.size() + record.object.size();
   source.page_bytes = std::max(bytes, source.page_bytes / 2);
-  source.window.note_answer(bytes, delay, source.asked_count() * source.page_bytes);
+  // The delay of a repeated request says nothing about the link.
+  if (lane->question.at == lane->question.first_at) {
+    source.window.note_answer(bytes, delay, source.asked_count() * source.page_bytes);
+  }
   if (source.is_nearby && !page.next.key.empty()) nearby_progress_at_ = now.steady;
   skip_large_partition(lane->question.from, page.next);
   source.note_end(*lane, page.next);

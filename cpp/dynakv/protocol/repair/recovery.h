@@ -148,6 +148,8 @@ class Recovery final : public Machine {
     /// The ids of its timers begin here.
     std::uint64_t timers = 0;
     bool is_nearby = true;
+    /// It is asked only for these slots.
+    SlotSet owned;
     std::vector<Lane> lanes;
     std::deque<Arrived> arrived;
     /// Incomplete slots of which everything that it had was merged, and those where it lacked
@@ -179,6 +181,7 @@ class Recovery final : public Machine {
     Lane* lane_of(RequestId id);
   };
 
+  void find_sources();
   /// What was merged in slots that lost something since must come again (invariant 1).
   void forget_lost();
   void arm(Now now, Outbox& out);

@@ -104,6 +104,7 @@ void GetCoordinator::handle_message(Now now, const Origin& from, ReplicaGetReply
 
 void GetCoordinator::advance(Now now, Gets::iterator at, Outbox& out) {
   Get& get = at->second;
+  if (get.fan_out.has_deferred()) get.fan_out.fetch_deferred(now, get.read, out);
   const std::size_t joined = get.read.answers.bytes();
   const std::size_t kept = joined + get.repairs.bytes();
   if (get.is_replied()) {
@@ -242,6 +243,7 @@ void GetCoordinator::fail_get(Now now, Gets::iterator at, bool timed_out, Outbox
 
 void GetCoordinator::handle_message(Now now, const Origin& from, const ReplicaPutReply& reply,
                                     Outbox& out) {
+  repair_shared_.links.note_answered(now.steady, from);
   const auto at = gets_.find(from.request);
   if (at == gets_.end()) return;
   Get& get = at->second;
@@ -252,6 +254,7 @@ void GetCoordinator::handle_message(Now now, const Origin& from, const ReplicaPu
 
 void GetCoordinator::handle_message(Now now, const Origin& from, const ReplicaError& error,
                                     Outbox& out) {
+  repair_shared_.links.note_answered(now.steady, from);
   const auto at = gets_.find(from.request);
   if (at == gets_.end() || !at->second.read.is_asked(from.node)) return;
   Get& get = at->second;

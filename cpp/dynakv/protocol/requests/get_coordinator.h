@@ -43,6 +43,7 @@ class GetCoordinator final : public Machine {
     ReapFence& fence;
     const CoordinatorOptions& options;
     OperationRunner& operations;
+    LongLinks& links;
   };
   explicit GetCoordinator(const Needs& needs)
       : identity_(needs.identity),
@@ -50,8 +51,8 @@ class GetCoordinator final : public Machine {
         fence_(needs.fence),
         options_(needs.options),
         operations_(needs.operations),
-        fan_out_shared_{needs.identity, needs.peers, needs.objects, needs.hints},
-        repair_shared_{needs.identity, needs.objects, needs.fence} {}
+        fan_out_shared_{needs.identity, needs.peers, needs.objects, needs.hints, needs.links},
+        repair_shared_{needs.identity, needs.objects, needs.fence, needs.links} {}
 
   MachineInputs inputs() const override;
   /// REQUIRES: the request is valid, and this node is an owner of the key, or the quorum is sloppy

@@ -35,6 +35,7 @@ MachineInputs RangeCoordinator::inputs() const {
 }
 
 void RangeCoordinator::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
+  links_.note_answered(now.steady, {from, message.id});
   dispatch(*this, now, {from, message}, out);
 }
 
@@ -192,7 +193,7 @@ void RangeCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
     const auto at = reads_.find(id);
     if (at == reads_.end()) continue;
     if (at->second.has_replied) {
-      repair(at, out);
+      repair(now, at, out);
     } else {
       fail_read(now, at, quorum_error(at->second, true), out);
     }
@@ -203,7 +204,7 @@ void RangeCoordinator::advance(Now now, Reads::iterator at, Outbox& out) {
   Read& read = at->second;
   const bool awaits_owners = std::ranges::any_of(
       read.owners, [](const Owner& owner) { return owner.answer == Answer::pending; });
-  if (read.has_replied) return awaits_owners ? void() : repair(at, out);
+  if (read.has_replied) return awaits_owners ? void() : repair(now, at, out);
   const QuorumState state = read.count().state();
   if (state == QuorumState::waiting) return;
   if (state == QuorumState::failed) return fail_read(now, at, quorum_error(read, false), out);
@@ -222,7 +223,7 @@ void RangeCoordinator::advance(Now now, Reads::iterator at, Outbox& out) {
   const ReadRepair mode =
       asked == ReadRepair::bucket_default ? read.route.bucket.read_repair : asked;
   if (mode == ReadRepair::off) return void(forget(at));
-  if (!awaits_owners || replied_count_ >= options_.in_flight_max) return repair(at, out);
+  if (!awaits_owners || replied_count_ >= options_.in_flight_max) return repair(now, at, out);
   read.has_replied = true;
   ++replied_count_;
   deadlines_.remove(read.wake_at, at->first);
@@ -284,8 +285,7 @@ void RangeCoordinator::fail_read(Now now, Reads::iterator at, ErrorReply error, 
   out.answer(read.client, std::move(error));
 }
 
-void RangeCoordinator::repair(Reads::iterator at, Outbox& out) {
-  const RequestId id = at->first;
+void RangeCoordinator::repair(Now now, Reads::iterator at, Outbox& out) {
   const Read read = forget(at);
   const std::vector<const ReplicaItemPage*> pages = read.distinct_pages();
   if (pages.size() < 2) return;
@@ -301,6 +301,8 @@ void RangeCoordinator::repair(Reads::iterator at, Outbox& out) {
     for (const EncodedItem* item : stale_items(read.request.range, read.page_of(owner), *joined)) {
       const Bytes name = Bytes(head.key) + item->sort_key;
       const KeyRef key(head.bucket, name);
+      const RequestId id = ids_.next(identity_.progress());
+      if (!links_.admit_repair(now.steady, {owner.node, id}, item->object.size())) break;
       ++repaired_count_;
       if (owner.node != identity_.id()) {
         out.send(owner.node, id,

@@ -16,6 +16,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/deadlines.h"
+#include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/requests/range_replica.h"
@@ -34,6 +35,7 @@ class RangeCoordinator final : public Machine {
     ObjectTable& objects;
     const ReapFence& fence;
     const ScanOptions& options;
+    LongLinks& links;
   };
   explicit RangeCoordinator(const Dependencies& with)
       : identity_(with.identity),
@@ -41,7 +43,8 @@ class RangeCoordinator final : public Machine {
         replica_(with.replica),
         objects_(with.objects),
         fence_(with.fence),
-        options_(with.options) {}
+        options_(with.options),
+        links_(with.links) {}
 
   /// REQUIRES: Admission has admitted the request.
   void start_read(Now now, const Origin& client, ItemRangeRequest request, Outbox& out);
@@ -106,7 +109,7 @@ class RangeCoordinator final : public Machine {
   void fail_read(Now now, Reads::iterator at, ErrorReply error, Outbox& out);
   ErrorReply quorum_error(const Read& read, bool timed_out) const;
   /// Sends each owner that answered the items that it lacks, and ends the read.
-  void repair(Reads::iterator at, Outbox& out);
+  void repair(Now now, Reads::iterator at, Outbox& out);
   Read forget(Reads::iterator at);
 
   const Identity& identity_;
@@ -115,6 +118,7 @@ class RangeCoordinator final : public Machine {
   ObjectTable& objects_;
   const ReapFence& fence_;
   const ScanOptions& options_;
+  LongLinks& links_;
   RequestIds ids_{Waiter::range_coordinator};
   Reads reads_;
   Deadlines deadlines_{TimerKind::range_deadline};

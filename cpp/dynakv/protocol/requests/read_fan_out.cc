@@ -84,8 +84,33 @@ void ReadFanOut::add_reply(Now now, PendingRead& read, const NodeId& from, Repli
   if (reply.is_incomplete && !read.answers.is_incomplete(from)) ask_fallback(now, read, out);
   if (read.answers.add_reply(now, from, std::move(reply), read.explain)) {
     sometimes(Sometimes::digest_differed);
-    out.answer({from, read.id}, ReplicaGet{read.envelope(), false});
+    if (!shared_->links.is_distant(from)) {
+      out.answer({from, read.id}, ReplicaGet{read.envelope(), false});
+    } else if (std::ranges::count(deferred_, from) == 0) {
+      deferred_.push_back(from);
+    }
   }
+}
+
+void ReadFanOut::fetch_deferred(Now now, const PendingRead& read, Outbox& out) {
+  const bool only_repairs = has_quorum_ && read.repair != ReadRepair::blocking;
+  if (only_repairs && shared_->links.is_busy(now.steady)) return;
+  for (const NodeId& owner : std::vector(deferred_)) {
+    if (read.answers.is_fetching(owner)) {
+      if (is_on_its_way(now.steady, read, owner)) continue;
+      out.send(owner, read.id, ReplicaGet{read.envelope(), false});
+    }
+    std::erase(deferred_, owner);
+  }
+}
+
+bool ReadFanOut::is_on_its_way(Instant now, const PendingRead& read, const NodeId& owner) const {
+  const auto& fetching = read.answers.fetching();
+  return std::ranges::any_of(fetching, [&](const auto& each) {
+    const auto& [other, digest] = each;
+    return digest == fetching.at(owner) && std::ranges::count(deferred_, other) == 0 &&
+           (timed_out_ == 0 || shared_->peers.may_be_in_transit(now, other, now));
+  });
 }
 
 void ReadFanOut::ask_reserve(Now now, PendingRead& read, Outbox& out) {
@@ -130,6 +155,7 @@ void ReadFanOut::time_out(Now now, PendingRead& read, bool only_stalled, Outbox&
     read.explain.note(now.steady, ExplainKind::silent, node);
     ask_fallback(now, read, out);
   }
+  fetch_deferred(now, read, out);
 }
 
 bool ReadFanOut::is_exhausted(const PendingRead& read) const {

@@ -69,6 +69,8 @@ class ReadPhase {
   bool has_fallbacks() const { return tally_.asked().size() > owner_count_; }
   /// The owner has sent a digest, and its object is awaited.
   bool is_fetching(const NodeId& owner) const { return waiting_.contains(owner); }
+  /// All such owners, with their digests.
+  const std::map<NodeId, Hash128>& fetching() const { return waiting_; }
 
   QuorumState state() const;
   /// R is out of reach if so many of the owners that are waited for do not answer.

@@ -82,7 +82,12 @@ void ReadRepairer::send_final(Now now, PendingRead& read, Outbox& out) {
   // Hints that were read are in the join too, so agreement among owners alone is not enough.
   if (read.answers.is_unanimous()) return;
   const Bytes object = read.answers.joined_encoded();
-  send(now, read, plan_final(read.answers, object), object, out);
+  std::vector<NodeId> owners;
+  for (const NodeId& owner : plan_final(read.answers, object)) {
+    if (!shared_->links.admit_repair(now.steady, {owner, read.id}, object.size())) continue;
+    owners.push_back(owner);
+  }
+  send(now, read, std::move(owners), object, out);
 }
 
 std::vector<NodeId> ReadRepairer::plan_final(const ReadPhase& phase, BytesView joined) const {

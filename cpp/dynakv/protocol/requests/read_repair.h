@@ -18,6 +18,7 @@
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/bucket/joint_quorum.h"
 #include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/outbox.h"
 #include "dynakv/protocol/requests/pending_read.h"
 #include "dynakv/protocol/storage/object_table.h"
@@ -32,6 +33,7 @@ class ReadRepairer {
     Identity& identity;
     ObjectTable& objects;
     ReapFence& fence;
+    LongLinks& links;
     /// Owners that were sent what they lacked.
     std::uint64_t repaired_count = 0;
   };
@@ -51,7 +53,7 @@ class ReadRepairer {
 
   /// Adds the owners that are known to need the final repair to the decision record.
   static void explain_plan(Now now, PendingRead& read);
-  /// Sends the join to every owner that answered with less.
+  /// Sends the join to every owner that answered with less, except over a busy long link.
   void send_final(Now now, PendingRead& read, Outbox& out);
   bool has_sent_final() const { return stage_ == Stage::final; }
   bool is_finished() const { return has_sent_final() && unacknowledged_.empty(); }

@@ -109,7 +109,7 @@ void Replica::handle_message(Now now, const Origin& from, const ReplicaPut& put,
   const auto counter = store(from, {key, put.envelope.layout, put.object, put.actor}, out);
   if (!counter) return;
   const bool is_hint = RequestIds::waiter_of(from.request) == Waiter::hinted_handoff;
-  if (is_hint && view_.is_distant(from.node)) backlog_.note_hint(now.steady);
+  if (is_hint && view_.is_distant(from.node)) links_.note_backlog(now.steady);
   identity_.peers().note(from.node, put.progress);
   out.answer(from, ReplicaPutReply{*counter, identity_.promise_step()});
 }

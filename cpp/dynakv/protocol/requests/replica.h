@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "dynakv/protocol/identity/identity.h"
-#include "dynakv/protocol/machine/incoming_backlog.h"
+#include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -29,19 +29,20 @@ class Replica final : public Machine {
     ObjectTable& objects;
     HintTable& hints;
     const ReapFence& fence;
+    LongLinks& links;
   };
   explicit Replica(const Needs& needs)
       : identity_(needs.identity),
         view_(needs.view),
         objects_(needs.objects),
         hints_(needs.hints),
-        fence_(needs.fence) {}
+        fence_(needs.fence),
+        links_(needs.links) {}
 
   MachineInputs inputs() const override;
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
   void add_to(Counters& counters) const override;
   std::uint64_t put_count() const { return put_count_; }
-  const IncomingBacklog& backlog() const { return backlog_; }
 
   void handle_message(Now now, const Origin& from, const ReplicaGet& get, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaMultiGet& get, Outbox& out);
@@ -79,7 +80,7 @@ class Replica final : public Machine {
   HintTable& hints_;
   const ReapFence& fence_;
   std::vector<Message> deferred_;
-  IncomingBacklog backlog_;
+  LongLinks& links_;
   std::uint64_t get_count_ = 0;
   std::uint64_t put_count_ = 0;
   std::uint64_t hint_count_ = 0;

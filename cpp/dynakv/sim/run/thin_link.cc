@@ -37,7 +37,7 @@ SimulationOptions thin_link_options(Random& random) {
   options.seed = random.next();
   options.zones = {"near/r1", "far/r1"};
   options.defaults.n = 2 * kCopiesPerDatacenter;
-  options.defaults.r = options.defaults.w = QuorumSize::local_majority();
+  options.defaults.r = options.defaults.w = QuorumSize::majority();
   options.network.orders_simultaneous = true;
   options.network.distance = milliseconds(random.between(1, 100));
   options.network.shared_bytes_per_second = random.between(500'000, 1'500'000);
@@ -47,10 +47,7 @@ SimulationOptions thin_link_options(Random& random) {
 class ThinLinkRun {
  public:
   explicit ThinLinkRun(std::uint64_t seed)
-      : random_(Random(seed).stream("thin link")),
-        simulation_(thin_link_options(random_)),
-        event_(static_cast<LinkEvent>(random_.below(kLinkEvents.size()))),
-        value_bytes_(random_.between(10'000, 40'000)) {
+      : random_(Random(seed).stream("thin link")), simulation_(thin_link_options(random_)) {
     for (const int node : simulation_.node_hosts()) (node % 2 == 0 ? near_ : far_).push_back(node);
   }
 
@@ -126,7 +123,8 @@ class ThinLinkRun {
     begun_[simulation_.next_operation()] = simulation_.now();
     simulation_.start(0, WriteOperation{.bucket = Bytes(kDefaultBucket),
                                         .key = std::to_string(++key_count_),
-                                        .value = Bytes(static_cast<std::size_t>(bytes), 'v')});
+                                        .value = Bytes(static_cast<std::size_t>(bytes), 'v'),
+                                        .options = {.quorum = QuorumSize::local_majority()}});
   }
 
   void take(const Reply& reply) {
@@ -174,8 +172,8 @@ class ThinLinkRun {
 
   Random random_;
   Simulation simulation_;
-  LinkEvent event_;
-  std::int64_t value_bytes_;
+  LinkEvent event_ = static_cast<LinkEvent>(random_.below(kLinkEvents.size()));
+  std::int64_t value_bytes_ = random_.between(10'000, 40'000);
   std::vector<int> near_;
   std::vector<int> far_;
   std::map<OperationId, Instant> begun_;

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "dynakv/protocol/machine/incoming_backlog.h"
+#include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/storage/hint_age.h"
 
 namespace dynakv {
@@ -52,12 +52,14 @@ TEST_F(SendWindowsTest, AMessageIsInTransitWhileBytesFlowUnlessALaterOneHasArriv
   EXPECT_TRUE(windows_.has_room(now_ + SendWindows::kLostAfter, kPeer));
 }
 
-TEST(IncomingBacklogTest, EndlessHintsDoNotStopAntiEntropyForever) {
-  IncomingBacklog backlog;
+TEST(LongLinksTest, EndlessHintsDoNotStopAntiEntropyForever) {
+  const ClusterView view;
+  SendWindows windows(view, 1);
+  LongLinks links(view, windows);
   int paused_count = 0;
   for (Instant now; now < Instant{} + seconds(1200); now = now + seconds(1)) {
-    backlog.note_hint(now);
-    paused_count += backlog.pauses_repair(now) ? 1 : 0;
+    links.note_backlog(now);
+    paused_count += links.pauses_anti_entropy(now) ? 1 : 0;
   }
   EXPECT_EQ(paused_count, 960);
 }

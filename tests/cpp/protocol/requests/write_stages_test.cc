@@ -89,7 +89,8 @@ class WriteStages : public ::testing::Test {
   HintTable hints{store, Random(3), options.hints};
   OperationRunner operations{nullptr, 0};
   LocalWrite::Needs local_needs{identity, objects, actors, hints, options.coordinators, operations};
-  WriteCopies::Shared shared{identity, view, actors, fence, options.coordinators};
+  SendWindows windows{view, options.hints.window_bytes};
+  WriteCopies::Shared shared{identity, view, actors, fence, options.coordinators, windows};
   WriteCopies copies{shared};
   WriteRequest request;
   Route route;
