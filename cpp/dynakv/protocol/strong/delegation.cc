@@ -10,6 +10,7 @@ namespace {
 /// A failover costs one ballot, or two. After this many, requests are relayed for this time.
 constexpr int kRivalryLostCount = 3;
 constexpr Duration kRivalryTime = seconds(5);
+constexpr Duration kLackOfSpaceTime = seconds(2);
 
 }  // namespace
 
@@ -21,9 +22,13 @@ ForwardTarget Delegation::choose(Instant now, const Partition& partition,
     const NodeId other = other_proposer(now, partition, may_vote);
     if (!other.is_nil()) delegate = other;
   }
-  if (is_full(shared_.partitions.store())) {
+  const auto lack = lacks_space_until_.find(partition.head.slot());
+  const bool lacks_space = lack != lacks_space_until_.end() && now < lack->second;
+  if (lacks_space || is_full(shared_.partitions.store())) {
     const NodeId other = other_proposer(now, partition, false);
-    if (!other.is_nil() && (!shared_.view.is_full(other) || lags(partition.head))) delegate = other;
+    if (!other.is_nil() && (lacks_space || !shared_.view.is_full(other) || lags(partition.head))) {
+      delegate = other;
+    }
   }
   if (!delegate.is_nil()) return {delegate, partition.head.slot()};
   return {relay(now, partition), partition.head.slot(), true};
@@ -48,6 +53,10 @@ void Delegation::note_refusal(Instant now, Slot slot, Stamp ballot, const NodeId
   if (ballot == rivalry.last_ballot) return;
   const int before = now < rivalry.until ? std::min(rivalry.lost_count, kRivalryLostCount) : 0;
   rivalry = {before + 1, ballot, now + kRivalryTime, owner};
+}
+
+void Delegation::note_lack_of_space(Instant now, Slot slot) {
+  lacks_space_until_[slot] = now + kLackOfSpaceTime;
 }
 
 NodeId Delegation::relay(Instant now, const Partition& partition) const {

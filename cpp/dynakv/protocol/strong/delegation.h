@@ -28,6 +28,8 @@ class Delegation {
   NodeId other_proposer(Instant now, const Partition& partition, bool is_fit) const;
   /// Another owner has refused this node's ballot.
   void note_refusal(Instant now, Slot slot, Stamp ballot, const NodeId& owner);
+  /// This node could not store its own vote, so it leaves the slot to another owner for a while.
+  void note_lack_of_space(Instant now, Slot slot);
 
  private:
   /// Ballots that were lost in quick succession.
@@ -48,6 +50,7 @@ class Delegation {
   const PartitionCopier& copier_;
   const NodeHealth& health_;
   std::map<Slot, Rivalry> rivalries_;
+  std::map<Slot, Instant> lacks_space_until_;
 };
 
 }  // namespace dynakv::strong

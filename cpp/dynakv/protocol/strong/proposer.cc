@@ -370,6 +370,10 @@ void Proposer::propose(Now now, Active& partition, const Round& round, Bytes rec
   if (!has_space) {
     sometimes(StrongSometimes::own_vote_lacked_space);
     partition.has_garbage = false;
+    // The next read would depose the delegate, whose barrier makes the key's watchers read again.
+    if (!is_item_keyspace(partition.head.bucket)) {
+      delegation_.note_lack_of_space(now.steady, partition.head.slot());
+    }
     return give_way(
         now, partition,
         {ErrorCode::disk_full,
