@@ -98,7 +98,7 @@ class Run:
 
 
 def plain_tcp_seconds(network: Network, size: int, timeout: float) -> float:
-    """Return the time in which one new connection carries so many bytes from dc1 to dc2."""
+    """Return the time in which one new connection carries `size` bytes from dc1 to dc2."""
     host = network.add_host("dc2")
     with host.entered():
         listener = socket.create_server((host.ip, 0))

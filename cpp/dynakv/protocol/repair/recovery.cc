@@ -130,7 +130,7 @@ SlotSet Recovery::turn_of(Now now, const NodeId& id, const SlotSet& wanted) cons
   SlotSet under_way;
   for (const auto& [other, its] : sources_) {
     for (const Lane& lane : its.lanes) {
-      // One that does not answer holds up nobody for ever.
+      // An unresponsive source does not block the others indefinitely.
       const bool is_slow = now.steady - lane.question.first_at >= options_.patience_max;
       if (lane.is_asked() && (!is_slow || other == id)) under_way |= lane.question.slots;
     }
