@@ -16,6 +16,8 @@ constexpr Duration kUrgentProbeInterval = milliseconds(100);
 constexpr Duration kRepeatedProbeInterval = milliseconds(250);
 constexpr Duration kRareProbeInterval = seconds(1);
 constexpr Duration kMeasurementTtl = seconds(10);
+/// A slow node is compared again after this time, since the others may have slowed down too.
+constexpr Duration kComparisonTtl = seconds(2);
 constexpr std::size_t kReferenceCount = 4;
 /// A node that is cut off from a large cluster does not go on to probe all of it.
 constexpr std::ptrdiff_t kUnansweredProbesMax = 32;
@@ -162,17 +164,24 @@ void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport
 
 void NodeHealth::judge_delay(Instant now, const NodeId& node, Record& record, Duration delay) {
   std::vector<Duration> others;
+  Instant compared_at = kLongAgo;
   for (const auto& [other, its] : records_) {
     if (delay < kSlowAnswer) break;
     const bool is_current = is_sick(node) || its.asked_at || its.probed_at >= record.measured_at;
     if (other == node || !is_current || is_sick(other) || !view_.is_up(other)) continue;
-    if (view_.share_datacenter(node, other))
-      others.push_back(std::max(its.round_trip, its.silence(now)));
+    if (!view_.share_datacenter(node, other)) continue;
+    others.push_back(std::max(its.round_trip, its.silence(now)));
+    compared_at = std::max(compared_at, its.probed_at);
   }
   const std::optional<Duration> usual = median_duration(std::move(others));
   const bool is_slow = usual && delay >= *usual * kSlowAnswerFactor;
   if (is_slow && (is_sick(node) || ++record.slow_count >= kSlowAnswerCount)) {
-    return set_sick(now, node, record, {Symptom::slow, delay >= kStallTime});
+    // With jitter, a long probation would never end if each slow answer restarted it.
+    const int prompt_count = is_sick(node) ? std::max(record.prompt_count - kProbationMin, 0) : 0;
+    set_sick(now, node, record, {Symptom::slow, delay >= kStallTime});
+    if (!is_stalled(node)) record.prompt_count = prompt_count;
+    if (now - compared_at >= kComparisonTtl) record.is_compared = false;
+    return;
   }
   if (is_sick(node)) {
     ++record.prompt_count;

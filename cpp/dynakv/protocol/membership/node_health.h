@@ -109,7 +109,7 @@ class NodeHealth {
     bool is_compared = false;
     /// Slow answers less prompt ones.
     int slow_count = 0;
-    /// Prompt answers in a row while it is sick, and how many it needs.
+    /// Prompt answers while it is sick, less a penalty for slow ones, and how many it needs.
     int prompt_count = 0;
     int probation = 0;
     Instant recovered_at = kLongAgo;

@@ -31,6 +31,7 @@ class NodeHealthTest : public ::testing::Test {
   Peer& peer(std::size_t node) { return peers_[id(node)]; }
   NodeHealth& health() { return health_; }
   Instant now() const { return now_; }
+  void stop_requests() { has_requests_ = false; }
   void move_away(std::size_t node) {
     layout_.members.at(node).zone = "dc2/r0";
     peer(node).round_trip = milliseconds(300);
@@ -51,7 +52,9 @@ class NodeHealthTest : public ::testing::Test {
       const auto& [at, answer] = *answers_.begin();
       health_.note_report(at, answer.first, answer.second);
     }
-    for (const NodeId& node : view_.up()) health_.note_waiting(now_, node, now_ - seconds(1));
+    for (const NodeId& node : view_.up()) {
+      if (has_requests_) health_.note_waiting(now_, node, now_ - seconds(1));
+    }
     Outbox out;
     health_.advance(now_, RequestId{}, out);
     for (const Effect& effect : out.effects()) answer(std::get<Send>(effect));
@@ -70,6 +73,7 @@ class NodeHealthTest : public ::testing::Test {
   ClusterView view_;
   NodeHealth health_{view_, milliseconds(500)};
   Instant now_;
+  bool has_requests_ = true;
   std::map<NodeId, Peer> peers_;
   std::multimap<Instant, std::pair<NodeId, HealthReport>> answers_;
 };
@@ -159,6 +163,35 @@ TEST_F(NodeHealthTest, EachRelapseLengthensTheProbationUpToALimit) {
     peer(0).answers = true;
     EXPECT_EQ(run_until_sick(false).milliseconds() / 1000, expected);
   }
+}
+
+TEST_F(NodeHealthTest, ASlowNodeRecoversOnceTheOthersAreAsSlow) {
+  peer(0).round_trip = milliseconds(30);
+  run_until_sick(true);
+  stop_requests();
+  EXPECT_EQ(run_until_sick(false), seconds(60));
+  for (std::size_t node = 1; node < 4; ++node) peer(node).round_trip = milliseconds(20);
+  EXPECT_LE(run_until_sick(false), seconds(5));
+}
+
+TEST_F(NodeHealthTest, ALongProbationEndsDespiteOccasionalSlowAnswers) {
+  for (int relapse = 0; relapse < 5; ++relapse) {
+    run_until_sick(false);
+    peer(0).answers = false;
+    run_until_sick(true);
+    peer(0).answers = true;
+  }
+  const auto recovers_with_a_slow_answer_after = [this](Duration prompt_time) {
+    for (int round = 0; round < 100; ++round) {
+      peer(0).round_trip = milliseconds(30);
+      run_until_sick(false, milliseconds(250));
+      peer(0).round_trip = milliseconds(1);
+      run_until_sick(false, prompt_time);
+    }
+    return health().sick().empty();
+  };
+  EXPECT_FALSE(recovers_with_a_slow_answer_after(milliseconds(500)));
+  EXPECT_TRUE(recovers_with_a_slow_answer_after(seconds(3)));
 }
 
 }  // namespace
