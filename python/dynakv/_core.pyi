@@ -1,6 +1,6 @@
 """The native module. Not part of the public API, except Context, Layout and Member."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Literal, NotRequired, TypedDict, final
 
 from dynakv._common.exceptions import DynakvError
@@ -613,18 +613,21 @@ class Simulation:
 _LinkFault = tuple[str, int, int, float]
 
 @final
+class NodeOptions:
+    def __init__(self) -> None: ...
+    # The other attributes are set by name, from the fields of NodeConfig.
+    listen: str
+    http: str
+    resp: str
+    contact_points: list[str]
+    first_cluster: tuple[list[Member], dict[str, str], dict[bytes, dict[str, str]]]
+    cluster_on_disk: str
+    link_faults: list[_LinkFault]
+
+@final
 class Node:
     @staticmethod
-    def start(
-        *,
-        texts: Mapping[str, str | bytes],
-        contact_points: list[str],
-        switches: dict[str, bool],
-        limits: dict[str, int],
-        link_faults: list[_LinkFault],
-        first_cluster: tuple[list[Member], dict[str, str], dict[bytes, dict[str, str]]]
-        | None = None,
-    ) -> Node: ...
+    def start(options: NodeOptions) -> Node: ...
     @property
     def id(self) -> str: ...
     @property

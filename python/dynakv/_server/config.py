@@ -67,6 +67,9 @@ _SWITCHES = (
     "allow_spares",
 )
 _PATHS = ("data_dir", "backup_dir", "tls")
+_BUCKET_DEFAULTS = ("n", "r", "w", "conflict", "sloppy", "read_repair")
+# Every other field must be an attribute of the core's NodeOptions.
+_NOT_NATIVE = (*_BUCKET_DEFAULTS, "buckets", "members", "allow_spares", "shards")
 
 
 def property_texts(properties: BucketChanges) -> dict[str, str]:
@@ -439,10 +442,19 @@ class NodeConfig:
         is_spare = bool(self.members) and self.name not in self.members
         return tuple(self.members.values() if is_spare else self.contact_points)
 
+    def _native_options(self) -> _core.NodeOptions:
+        settings = self.to_fields() | {"advertise": self.advertised}
+        settings |= {name: os.fsencode(settings[name]) for name in _PATHS}  # whatever the locale is
+        options = _core.NodeOptions()
+        # A subclass may have further fields.
+        for each in fields(NodeConfig):
+            if each.name not in _NOT_NATIVE:
+                setattr(options, each.name, settings[each.name])
+        return options
+
     def default_properties(self) -> dict[str, str]:
         """Return the default bucket properties, with values as strings."""
-        names = ("n", "r", "w", "conflict", "sloppy", "read_repair")
-        return property_texts({name: getattr(self, name) for name in names})
+        return property_texts({name: getattr(self, name) for name in _BUCKET_DEFAULTS})
 
     def bucket_properties(self) -> dict[bytes, dict[str, str]]:
         """Return the properties of each bucket in `buckets`, with values as strings."""

@@ -6,7 +6,6 @@ import os
 import weakref
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from math import ceil
 from pathlib import Path
 from types import TracebackType
 from typing import Self
@@ -110,56 +109,19 @@ class Node:
         if config.storage != "memory":
             check_node_directory(Path(config.data_dir), config.name)
             check_not_second_cluster(Path(config.data_dir), self._listen)
-        bypasses_disk = config.storage == "memory" and directory
-        on_disk = cluster_on_disk(Path(directory), config.name) if bypasses_disk else ""
-        properties = config.default_properties(), config.bucket_properties()
+        options = config._native_options()
+        options.listen = self._listen
+        options.http = self._bound.get(("http", config.http), config.http)
+        options.resp = self._bound.get(("resp", config.resp), config.resp)
+        options.contact_points = list(contacts)
+        options.link_faults = link_faults = self._link_faults
+        if config.storage == "memory" and directory:
+            options.cluster_on_disk = cluster_on_disk(Path(directory), config.name)
+        if members:
+            properties = config.default_properties(), config.bucket_properties()
+            options.first_cluster = (_by_address(members), *properties)
         fill_standard_streams()
-        link_faults = self._link_faults
-        self._native = _core.Node.start(
-            texts={
-                "name": config.name,
-                "data_dir": os.fsencode(config.data_dir),  # whatever the locale is
-                "backup_dir": os.fsencode(config.backup_dir),
-                "listen": self._listen,
-                "advertise": config.advertised,
-                "http": self._bound.get(("http", config.http), config.http),
-                "resp": self._bound.get(("resp", config.resp), config.resp),
-                "tls": os.fsencode(config.tls),
-                "resp_consistency": config.resp_consistency,
-                "resp_advertise": config.resp_advertise,
-                "resp_service_name": config.resp_service_name,
-                "resp_quorum": config.resp_quorum,
-                "zone": config.zone,
-                "durability": config.durability,
-                "storage": config.storage,
-                "log_level": config.log_level,
-                "log_format": config.log_format,
-                "cluster_on_disk": on_disk,
-            },
-            contact_points=list(contacts),
-            first_cluster=(_by_address(members), *properties) if members else None,
-            switches={
-                "insecure": config.insecure,
-                "http_api": config.http_api,
-                "rejoin": config.rejoin,
-                "accept_backup": config.accept_backup,
-                "anti_entropy": config.anti_entropy,
-                "development": config.development,
-                "custom_memtable": config.custom_memtable,
-            },
-            limits={
-                "capacity_percent": round(config.capacity * 100),
-                "value_bytes_max": config.value_bytes_max,
-                "client_count_max": config.client_count_max,
-                "in_flight_bytes_max": config.in_flight_bytes_max,
-                "compaction_rate_max": config.compaction_rate_max,
-                "recovery_rate_max": config.recovery_rate_max,
-                "sibling_count_max": config.sibling_count_max,
-                "script_timeout_ms": ceil(config.script_timeout * 1000),
-                "slow_request_ms": ceil(config.slow_request * 1000),
-            },
-            link_faults=link_faults,
-        )
+        self._native = _core.Node.start(options)
         self._refusal = self._layout_version_at_start = None
         if self._link_faults is not link_faults:  # another thread has changed them meanwhile
             self._set_link_faults(self._link_faults)

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import dynakv
 import pytest
-from dynakv import _core
 
 from tests.resp_client import RespClient, encode, plain
 
@@ -123,14 +122,8 @@ def test_an_eventual_database_follows_the_setting(limit):
         assert client.value("STRLEN", "k") == limit
 
 
-def test_a_strong_key_gets_no_value_that_an_older_member_could_not_serve(monkeypatch):
-    start = _core.Node.start
-
-    def start_older(*, texts, limits, **others):
-        version = {"wire_version": 10} if texts["name"] == "n1" else {}
-        return start(texts=texts, limits=limits | version, **others)
-
-    monkeypatch.setattr(_core.Node, "start", start_older)
+def test_a_strong_key_gets_no_value_that_an_older_member_could_not_serve(older_nodes):
+    older_nodes({"n1"}, wire_version=10)
     with new_cluster(2, n=2) as cluster, cluster.client(via=0, options=PATIENT) as kv:
         with pytest.raises(dynakv.ValueTooLarge, match="n1 runs an older release"):
             kv.bucket("strong").put("k", bytes(4 << 20))

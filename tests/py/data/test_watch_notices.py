@@ -251,14 +251,8 @@ def test_watches_follow_their_keys_to_a_joined_node(follow, own_cluster, wait_un
 
 
 @pytest.mark.parametrize("older", [{"n0", "n1", "n2"}, {"n0"}], ids=["all", "one"])
-def test_older_nodes_are_polled(follow, own_cluster, monkeypatch, older, wait_until):
-    start = _core.Node.start
-
-    def start_older(*, texts, limits, **others):
-        version = {"wire_version": 7} if texts["name"] in older else {}
-        return start(texts=texts, limits=limits | version, **others)
-
-    monkeypatch.setattr(_core.Node, "start", start_older)
+def test_older_nodes_are_polled(follow, own_cluster, older_nodes, older, wait_until):
+    older_nodes(older, wire_version=7)
     cluster = own_cluster(3, storage="memory")
     reader = cluster.client()
     follower = follow(reader, "k", every=0.001)

@@ -130,6 +130,7 @@ def test_examples_run(name: str, cluster: dynakv.LocalCluster, kv: dynakv.Client
 
 
 # What pybind11 adds to each class: metaclass, constructors, comparison, pickling.
+# Most attributes of NodeOptions are set by name, and each start of a node checks them.
 STUBTEST_ALLOWED = r"""
 dynakv\._core\..*\.__init__
 dynakv\._core\..*\.__new__
@@ -138,6 +139,7 @@ dynakv\._core\..*\.__(lt|le|gt|ge|ne|setstate|getstate)__
 dynakv\._core\.(HoldingFields|ReportFields|PeerFields|RangeFields|SiblingFields|StatusFields)
 dynakv\._core\.(Batch|Client|Context|Got|Layout|Member|Node|SimSnapshot|Simulation)
 dynakv\._core\.(Completions|RestoreWrites|StoredCopies|Wrote)
+dynakv\._core\.NodeOptions.*
 """
 
 
