@@ -459,7 +459,12 @@ class Client:
     def reclaim_space(self, nodes: list[str], timeout: float) -> Batch: ...
     def backup(self, nodes: list[str], name: bytes, timeout: float) -> Batch: ...
     def scan(
-        self, question: tuple[bytes, bytes, bytes, int, int], timeout: float, tag: int
+        self,
+        question: tuple[bytes, bytes, bytes, int, int],
+        timeout: float,
+        tag: int,
+        *,
+        precedes_gets: bool = False,
     ) -> Batch: ...  # bucket, prefix, where the page begins, and the most names
     def change_layout(self, layout: Layout, timeout: float, tag: int) -> Batch: ...
     def set_corked(self, is_corked: bool) -> None: ...

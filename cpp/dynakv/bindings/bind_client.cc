@@ -343,11 +343,11 @@ SharedBatch reclaim_space(const SharedClient& client, const std::vector<std::str
 using Listed = std::tuple<py::bytes, py::bytes, py::bytes, std::uint32_t, std::int16_t>;
 
 SharedBatch scan(const SharedClient& client, const Listed& question, double timeout,
-                 std::uint64_t tag) {
+                 std::uint64_t tag, bool precedes_gets) {
   const auto& [bucket, prefix, from, count_max, r] = question;
   ScanOperation operation;
   operation.question = {Bytes(view_of(bucket)), Bytes(view_of(prefix)), Bytes(view_of(from)),
-                        count_max};
+                        count_max, precedes_gets};
   operation.options = options_from(timeout);
   operation.options.quorum = QuorumSize::from_number(r);
   std::vector<Operation> operations;
@@ -435,7 +435,8 @@ void bind_client(py::module_& module) {
       .def("merge", &merge, py::arg("objects"), py::arg("timeout"))
       .def("reclaim_space", &reclaim_space, py::arg("nodes"), py::arg("timeout"))
       .def("backup", &backup, py::arg("nodes"), py::arg("name"), py::arg("timeout"))
-      .def("scan", &scan, py::arg("question"), py::arg("timeout"), py::arg("tag"))
+      .def("scan", &scan, py::arg("question"), py::arg("timeout"), py::arg("tag"), py::kw_only(),
+           py::arg("precedes_gets") = false)
       .def("change_layout", &change_layout, py::arg("layout"), py::arg("timeout"), py::arg("tag"))
       .def("drain", &ClientHandle::drain)
       .def("set_corked", &ClientHandle::set_corked, py::arg("is_corked"))

@@ -111,25 +111,30 @@ class Requests:
         )
 
     def scan(
-        self, bucket: bytes, place: bytes, r: Quorum | None = None
+        self, bucket: bytes, place: bytes, r: Quorum | None = None, *, precedes_gets: bool = False
     ) -> Pending[bytes, tuple[list[bytes], bytes]]:
         """Ask for one page of keys, and the place of the next."""
 
         def start(places: Sequence[bytes]) -> _core.Batch:
             question = bucket, b"", places[0], self.batch_size, quorum_number("r", r)
-            return self._native.scan(question, self.timeout, 0)
+            return self._native.scan(question, self.timeout, 0, precedes_gets=precedes_gets)
 
         return Pending(self, [place], start, _take_page)
 
     def pages(
-        self, bucket: bytes, place: bytes = b"", r: Quorum | None = None
+        self,
+        bucket: bytes,
+        place: bytes = b"",
+        r: Quorum | None = None,
+        *,
+        precedes_gets: bool = False,
     ) -> Iterator[list[bytes]]:
         """Yield the keys of a bucket; the next page is fetched while the caller has one."""
-        page = self.scan(bucket, place, r)
+        page = self.scan(bucket, place, r, precedes_gets=precedes_gets)
         while True:
             ((names, place),) = page.wait()
             if place:
-                page = self.scan(bucket, place, r)
+                page = self.scan(bucket, place, r, precedes_gets=precedes_gets)
             yield names
             if not place:
                 return

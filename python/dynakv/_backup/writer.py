@@ -151,7 +151,8 @@ def _read_bucket(
         ahead = 0 if len(page) > _LARGE_PAGE_BYTES else min(ahead + 1, _PAGES_AHEAD)
         return page, count, keys[-1]
 
-    for keys in requests.pages(bucket, _core.place_behind(bucket, after) if after else b"", r):
+    place = _core.place_behind(bucket, after) if after else b""
+    for keys in requests.pages(bucket, place, r, precedes_gets=True):
         if keys:
             reads.append((keys, requests.read(bucket, keys, r)))
         while len(reads) > ahead:

@@ -346,7 +346,9 @@ class BucketBase(Generic[V]):
 
     def _start_scan(self, scan: Scan, place: bytes, tag: int) -> _core.Batch:
         question = (self._name, scan.prefix, place, scan.page_size, scan.options._r_number)
-        return self._connection.native.scan(question, self._time(scan.options), tag)
+        return self._connection.native.scan(
+            question, self._time(scan.options), tag, precedes_gets=True
+        )
 
     def _place_behind(self, key: Key | None) -> bytes:
         """Where a scan begins that goes on behind a key."""

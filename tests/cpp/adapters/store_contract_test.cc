@@ -313,7 +313,7 @@ TEST(RocksDbStore, ScansTakeWhatWasReadAheadOnce) {
 TEST(RocksDbStore, SaysWhichObjectsWaitForTheDisk) {
   const TempDirectory directory;
   auto store = open_or_die(small_options(directory.path()));
-  store->put(Space::objects, "a", "old");
+  store->put(Space::objects, "a", Bytes(100'000, 'v'));  // too large for PageCacheReader
   EXPECT_FALSE(store->is_slow("a")) << "it is in the pending step";
   ASSERT_TRUE(store->write_step());
   EXPECT_FALSE(store->is_slow("a")) << "it is in a memtable";

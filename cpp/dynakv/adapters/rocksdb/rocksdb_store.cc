@@ -14,6 +14,7 @@
 #include "dynakv/adapters/rocksdb/memtable/rocksdb_memtable.h"
 #include "dynakv/adapters/rocksdb/platform/rocksdb_private_env.h"
 #include "dynakv/adapters/rocksdb/platform/system_platform.h"
+#include "dynakv/adapters/rocksdb/reads/rocksdb_page_cache.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_read_ahead.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_scan.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_table_env.h"
@@ -106,6 +107,8 @@ struct RocksDbStore::Parts {
     std::optional<Bytes> object;
   };
   std::optional<Probed> probed;
+  PageCacheReader page_cache;
+  std::atomic<std::uint64_t> fetched_count{0};
   PendingChanges pending;
   /// Of the pending batch, where it changes each key once.
   std::size_t pending_bytes = 0;
@@ -288,17 +291,20 @@ bool RocksDbStore::is_slow(BytesView object_key) {
   stop_counting_on_this_thread();
   if (parts_->probed && parts_->probed->key == object_key) return false;
   rocksdb::ReadOptions in_memory = read_options();
-  in_memory.read_tier = rocksdb::kBlockCacheTier;
+  if (!parts_->page_cache.is_ready()) in_memory.read_tier = rocksdb::kBlockCacheTier;
+  const PageCacheReader::Scope scope(parts_->page_cache);
   Bytes value;
   const rocksdb::Status status =
       parts_->db->Get(in_memory, &parts_->family(Space::objects), slice_of(object_key), &value);
   if (status.ok()) parts_->probed = {Bytes(object_key), std::move(value)};
   if (status.IsNotFound()) parts_->probed = {Bytes(object_key), std::nullopt};
-  return status.IsIncomplete();
+  if (status.IsIncomplete()) parts_->page_cache.note_skipped();
+  return !status.ok() && !status.IsNotFound();
 }
 
 std::size_t RocksDbStore::fetch(std::span<const Bytes> object_keys) {
   if (object_keys.empty()) return 0;
+  parts_->fetched_count += object_keys.size();
   stop_counting_on_this_thread();
   // The first one is waited for in any case, so it is looked up only once.
   std::vector<BytesView> awaited{object_keys.front()};
@@ -333,6 +339,7 @@ bool RocksDbStore::has_pending() const { return !parts_->pending.is_empty(); }
 Status RocksDbStore::write_step() {
   // Also when nothing is written: whoever wanted an answer has had it by now, and it may be large.
   parts_->probed.reset();
+  parts_->page_cache.begin_step();
   RocksDbHealth& health = *parts_->health;
   if (const auto failure = health.failure()) return fail(*failure);
   if (!has_pending()) return {};
@@ -443,6 +450,8 @@ std::map<std::string, std::uint64_t> RocksDbStore::gauges() const {
     if (parts_->db->GetAggregatedIntProperty(property, &value)) found[name] = value;
   }
   found["store_block_cache_bytes"] = parts_->block_cache->GetUsage();
+  found["store_page_cache_reads"] = parts_->page_cache.read_count();
+  found["store_fetches"] = parts_->fetched_count;
   found["disk_reserve_bytes"] = parts_->disk_space.budget().reserve_bytes();
   for (const auto& [name, value] : parts_->upkeep->gauges()) found[name] = value;
   return found;

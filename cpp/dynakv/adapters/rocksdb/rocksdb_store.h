@@ -100,7 +100,7 @@ class RocksDbStore final : public DurableStore {
   /// May be called from another thread.
   void finish_reads() override;
   bool is_on_disk() const override { return true; }
-  /// True also for what the system has in its cache of files: only RocksDB's own is looked at.
+  /// False also for an object in the page cache, within the limits of PageCacheReader.
   bool is_slow(BytesView object_key) override;
   /// Asks the disk for all of them before it waits for any. May be called from other threads.
   std::size_t fetch(std::span<const Bytes> object_keys) override;

@@ -91,9 +91,11 @@ struct ObjectTableOptions {
   std::size_t cache_bytes = 64u << 20;
   /// Objects larger than this are not kept in that memory.
   std::size_t cache_item_bytes_max = 4096;
-  /// An object larger than this that has no room there leaves its version (VersionMap). Those take
-  /// up to half of `cache_bytes` more. That of a smaller one would save little.
+  /// An object larger than this that has no room there leaves its version (VersionMap). That of a
+  /// smaller one would save little.
   std::size_t small_bytes_max = 512;
+  /// Of those versions, and at most half of `cache_bytes`.
+  std::size_t version_bytes = 32u << 20;
 };
 
 /// How a restarted node's past is checked (PastCheck).

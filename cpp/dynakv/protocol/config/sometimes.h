@@ -85,6 +85,9 @@ namespace dynakv {
   X(damaged_copy_replaced,        "what came for the key of a damaged copy took its place")       \
   X(put_needed_no_read,           "a coordinator knew the version of what a put replaced")        \
   X(copy_replaced_unread,         "a replica knew the version of what it replaced")               \
+  X(delete_needed_no_read,        "a coordinator knew the version of what a delete removed")      \
+  X(read_needed_only_version,     "a context or a digest came from the version map")              \
+  X(scan_cached_object,           "a scan kept an object for the get that follows")               \
   X(object_evicted,               "the memory of objects dropped one for another")                \
   /* identity and actors */                                                                       \
   X(rollback_found_by_peer,       "a peer's word showed a node that its past was lost")           \

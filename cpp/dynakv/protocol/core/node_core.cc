@@ -631,6 +631,8 @@ Counters NodeCore::Parts::counters() const {
   const InFlight all = in_flight();
   Counters counters{{"in_flight", all.requests},
                     {"in_flight_bytes", all.bytes},
+                    {"cache_hits", objects.hit_count()},
+                    {"cache_misses", objects.miss_count()},
                     {"object_bytes", disk.object_bytes()}};
   for (const auto& machine : machines) machine->add_to(counters);
   return counters;

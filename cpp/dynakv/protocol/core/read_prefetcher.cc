@@ -9,6 +9,7 @@
 #include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/repair/recovery_source.h"
+#include "dynakv/protocol/requests/pending_read.h"
 #include "dynakv/protocol/requests/range_replica.h"
 #include "dynakv/protocol/requests/scan_replica.h"
 #include "dynakv/protocol/requests/write_event.h"
@@ -41,14 +42,16 @@ std::optional<KeyRef> object_read_by(const Body& body) {
   }
 }
 
-/// Whether this is a put that replaces an object without reading it, or asks only for its digest.
+/// Whether the message replaces an object without reading it, or asks only for its version.
 bool needs_only_version(const Body& body, const KeyRef& key, const ObjectTable& objects) {
   if (!objects.has_version_of(key)) return false;
   if (const auto* get = get_if<ReplicaGet>(&body)) return get->digest_only;
+  if (const auto* get = get_if<GetRequest>(&body)) return need_of(*get) == ReadNeed::version;
   if (const auto* write = get_if<WriteRequest>(&body)) {
     if (write->precondition != Precondition::none) return false;
     const auto version = objects.version_of(key);
-    return version && replaces_all(*write, write->context, *version);
+    return version && (replaces_all(*write, write->context, *version) ||
+                       removes_all(*write, write->context, *version));
   }
   const ReplicaPut* put = get_if<ReplicaPut>(&body);
   if (put == nullptr) put = get_if<RelayedPut>(&body);
@@ -70,7 +73,7 @@ bool ReadPrefetcher::needs_object(const Message& message, Bytes& store_key) cons
   const auto key = object_read_by(message.body);
   if (!key) return false;
   prefetch_slot(message.body, key->slot());  // overlaps with the cache miss of the next lookup
-  if (has_in_memory(*key)) return false;
+  if (has_in_memory(*key, ReadNeed::values)) return false;
   if (needs_only_version(message.body, *key, objects_)) return false;
   write_object_key(*key, store_key);
   return true;
@@ -96,13 +99,13 @@ void ReadPrefetcher::prefetch(const MultiGet& request) {
   objects_.expect(keys);
 }
 
-bool ReadPrefetcher::has_in_memory(const KeyRef& key) const {
-  return objects_.recent(key) != nullptr;
+bool ReadPrefetcher::has_in_memory(const KeyRef& key, ReadNeed need) const {
+  return objects_.recent(key, need) != nullptr;
 }
 
-Whereabouts ReadPrefetcher::look_for(const KeyRef& key) {
+Whereabouts ReadPrefetcher::look_for(const KeyRef& key, ReadNeed need) {
   view_.expect(key.slot());
-  return objects_.look_for(key);
+  return objects_.look_for(key, need);
 }
 
 std::optional<ReadAhead> ReadPrefetcher::reads_of(Now now, const NodeId& from,

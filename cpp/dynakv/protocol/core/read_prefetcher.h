@@ -50,9 +50,9 @@ class ReadPrefetcher {
   std::optional<ReadAhead> reads_of(Now now, const NodeId& from, const Message& message) const;
   /// Whether the message reads one object that is not cached. If so, sets `store_key` to its key.
   bool needs_object(const Message& message, Bytes& store_key) const;
-  bool has_in_memory(const KeyRef& key) const;
+  bool has_in_memory(const KeyRef& key, ReadNeed need) const;
   /// See ObjectTable::look_for().
-  Whereabouts look_for(const KeyRef& key);
+  Whereabouts look_for(const KeyRef& key, ReadNeed need);
 
  private:
   /// Loads the per-slot state that the message uses into the CPU caches.

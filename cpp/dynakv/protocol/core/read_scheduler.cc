@@ -9,6 +9,7 @@
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/messages/multi_get_messages.h"
 #include "dynakv/protocol/messages/multi_put_messages.h"
+#include "dynakv/protocol/requests/pending_read.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
@@ -18,11 +19,11 @@ namespace {
 /// the first objects are found on disk, all other uncached ones are assumed to be there too.
 class ObjectSearch {
  public:
-  explicit ObjectSearch(ReadPrefetcher& prefetcher) : prefetcher_(prefetcher) {}
+  ObjectSearch(ReadPrefetcher& prefetcher, ReadNeed need) : prefetcher_(prefetcher), need_(need) {}
 
   Whereabouts look_for(const KeyRef& key) {
-    if (lead_ >= kLeadEnough && !prefetcher_.has_in_memory(key)) return {.is_on_disk = true};
-    const Whereabouts found = prefetcher_.look_for(key);
+    if (lead_ >= kLeadEnough && !prefetcher_.has_in_memory(key, need_)) return {.is_on_disk = true};
+    const Whereabouts found = prefetcher_.look_for(key, need_);
     lead_ += found.is_on_disk ? 1 : -1;
     return found;
   }
@@ -31,6 +32,7 @@ class ObjectSearch {
   static constexpr int kLeadEnough = 2;
 
   ReadPrefetcher& prefetcher_;
+  ReadNeed need_;
   /// Objects found on disk, minus those found elsewhere.
   int lead_ = 0;
 };
@@ -50,7 +52,7 @@ std::vector<Bytes> ReadScheduler::slow_objects_of(const ReplicaMultiGet& request
   constexpr std::size_t kLeadMax = 2;
   std::vector<Bytes> slow;
   std::size_t others = 0;
-  ObjectSearch search(prefetcher_);
+  ObjectSearch search(prefetcher_, ReadNeed::version);
   for (const AskedKey& each : request.keys) {
     const KeyRef key(request.bucket, each.name);
     if (search.look_for(key).is_on_disk) {
@@ -106,7 +108,7 @@ void ReadScheduler::split_gets(const Step& step, const NodeId& from, MultiGet&& 
     wait_for(std::exchange(keys, {}), from, {{}, MultiGet{request.terms, std::exchange(cold, {})}});
   };
   prefetcher_.prefetch(request);
-  ObjectSearch search(prefetcher_);
+  ObjectSearch search(prefetcher_, need_of(request.terms));
   std::erase_if(request.gets, [&](SingleGet& get) {
     const KeyRef key(request.terms.head.bucket, get.key);
     const Whereabouts object = search.look_for(key);

@@ -330,6 +330,7 @@ template <class Archive>
 void serialize(Archive& ar, ScanQuestion& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.prefix, kKeyBytesMax),
      bounded(v.from, kPlaceBytesMax), v.count_max);
+  if (has_version(ar, 12)) ar(v.precedes_gets);
 }
 template <class Archive>
 void serialize(Archive& ar, ListedName& v) {

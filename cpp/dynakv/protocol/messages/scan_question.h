@@ -18,6 +18,8 @@ struct ScanQuestion {
   Bytes from;
   /// The most keys that one page may bring.
   std::uint32_t count_max = 0;
+  /// The client will get the listed keys, so the owners cache the objects that they pass.
+  bool precedes_gets = false;
 };
 
 }  // namespace dynakv

@@ -350,8 +350,9 @@ bool GetCoordinator::answer_alone(Now now, const RoutedRequest& routed, Outbox& 
     return false;
   }
   const KeyRef key = route.key_in(request.head.bucket, request.head.key);
-  const RecentObject* own =
-      route.is_owner(identity_.id()) ? fan_out_shared_.plain_replica(key, route) : nullptr;
+  const RecentObject* own = route.is_owner(identity_.id())
+                                ? fan_out_shared_.plain_replica(key, route, need_of(request))
+                                : nullptr;
   if (own == nullptr) return false;
   sometimes(Sometimes::read_needed_nobody_else);
   Bytes object = request.context_only ? without_values(own->encoded()) : Bytes(own->encoded());

@@ -97,14 +97,21 @@ Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   const KeyRef key = input.key();
   ObjectTable::Place place = needs_->objects.find(key);
   const bool is_usual = written_kind_ == SimpleObject::kKind && !base_;
+  // Stands for the stored object if this write deletes its value.
+  Bytes valueless;
   if (place.recent == nullptr && is_usual && needs_->objects.has_version_of(key)) {
     auto version = needs_->objects.version_of(key);
     if (version && replaces_all(input.request, input.seen, *version)) {
       sometimes(Sometimes::put_needed_no_read);
       return replace_as_owner(now, input, place, *version);
     }
+    if (version && removes_all(input.request, input.seen, *version)) {
+      sometimes(Sometimes::delete_needed_no_read);
+      valueless = encode_object(*version);
+    }
   }
-  const Result<BytesView> stored = needs_->objects.view(place);
+  const Result<BytesView> stored =
+      valueless.empty() ? needs_->objects.view(place) : Result<BytesView>(valueless);
   SimpleObject simple;
   if (stored && is_usual && decode_simple_object(*stored, simple) &&
       replaces_all(input.request, input.seen, simple)) {
@@ -128,6 +135,7 @@ Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   if (!added) return fail(added.error());
   // A merged object may also be ahead of this node's actor.
   if (!added->dot) needs_->actors.check_against(slot, object.context());
+  DYNAKV_CHECK(valueless.empty() || object.siblings().empty());
   Bytes encoded = encode_object(object);
   // A delete of an absent key by a writer that had seen nothing leaves no state.
   if (!object.is_absent()) needs_->objects.save(place, object, encoded);

@@ -8,6 +8,7 @@
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/multi_get_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/requests/pending_read.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv {
@@ -58,7 +59,7 @@ std::vector<MultiGetCoordinator::Question>::iterator MultiGetCoordinator::questi
 bool MultiGetCoordinator::add(Flight& flight, SingleGet& get) {
   const Ring& ring = view_.ring();
   const KeyRef key(flight.terms.head.bucket, get.key);
-  RecentObject* object = objects_.at_hand(key);
+  RecentObject* object = objects_.at_hand(key, need_of(flight.terms));
   if (object == nullptr || !identity_.copy_counts(key.slot())) return false;
   // No Route is made: of all that it has, only the owners matter here.
   const auto owners = ring.owners(key.slot(), static_cast<int>(flight.owner_count));
@@ -200,13 +201,13 @@ void MultiGetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
   for (Get& get : flight.gets) {
     if (!has_quorum(get)) continue;
     const KeyRef& key = *next_key++;
-    RecentObject* object = objects_.recent(key);
+    RecentObject* object = objects_.recent(key, need_of(flight.terms));
     // A write came in between, or the object left the memory.
     if (object == nullptr || object->digest() != get.digest) {
       leave_alone(now, flight, get);
       continue;
     }
-    object->note_use();
+    objects_.note_hit(*object);
     get.stage = Stage::replied;
     SingleGetReply& single = replies.replies.emplace_back();
     single.id = get.request.id;

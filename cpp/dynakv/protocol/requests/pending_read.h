@@ -7,8 +7,16 @@
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/requests/read_phase.h"
 #include "dynakv/protocol/routing/route.h"
+#include "dynakv/protocol/storage/recent_objects.h"
 
 namespace dynakv {
+
+/// The read before an overwrite or a delete needs no values, unless it has to repair with them.
+inline ReadNeed need_of(const GetRequest& request) {
+  const bool needs_values =
+      !request.context_only || request.read_repair != ReadRepair::off || request.head.explain;
+  return needs_values ? ReadNeed::values : ReadNeed::version;
+}
 
 struct PendingRead {
   PendingRead(RequestId number, GetRequest&& asked, Route&& way, int required)

@@ -10,12 +10,13 @@
 
 namespace dynakv {
 
-RecentObject* ReadFanOut::Shared::plain_replica(const KeyRef& key, const Route& route) const {
-  RecentObject* own = objects.recent(key);
+RecentObject* ReadFanOut::Shared::plain_replica(const KeyRef& key, const Route& route,
+                                                ReadNeed need) const {
+  RecentObject* own = objects.recent(key, need);
   if (!own || !own->is_plain(route.bucket.kind) || !identity.copy_counts(key.slot())) {
     return nullptr;
   }
-  own->note_use();
+  objects.note_hit(*own);
   return own;
 }
 
@@ -28,7 +29,9 @@ void ReadFanOut::prepare(Now now, PendingRead& read) {
 bool ReadFanOut::read_local(Now now, PendingRead& read) {
   const Route& route = read.route;
   if (read.answers.is_asked(self())) {
-    RecentObject* own = read.explain.is_on() ? nullptr : shared_->plain_replica(read.key(), route);
+    RecentObject* own = read.explain.is_on()
+                            ? nullptr
+                            : shared_->plain_replica(read.key(), route, need_of(read.request));
     if (own != nullptr) {
       read.answers.add_plain_local(self(), own->encoded(), own->digest());
       return true;

@@ -32,7 +32,7 @@ class ReadFanOut {
     const LongLinks& links;
 
     /// This node's replica if it is cached, counts towards R and needs no conversion; else null.
-    RecentObject* plain_replica(const KeyRef& key, const Route& route) const;
+    RecentObject* plain_replica(const KeyRef& key, const Route& route, ReadNeed need) const;
   };
 
   /// REQUIRES: `shared` outlives this object.

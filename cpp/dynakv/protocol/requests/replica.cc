@@ -71,8 +71,9 @@ void Replica::handle_message(Now, const Origin& from, const ReplicaMultiGet& get
   for (const AskedKey& each : get.keys) keys.emplace_back(get.bucket, each.name);
   objects_.expect(keys);
   for (const KeyRef& key : keys) {
-    RecentObject* object = identity_.copy_counts(key.slot()) ? objects_.at_hand(key) : nullptr;
-    if (object != nullptr) object->note_use();
+    RecentObject* object =
+        identity_.copy_counts(key.slot()) ? objects_.at_hand(key, ReadNeed::version) : nullptr;
+    if (object != nullptr) objects_.note_hit(*object);
     reply.digests.push_back(object != nullptr ? object->digest() : Hash128{});
   }
   out.answer(from, std::move(reply));

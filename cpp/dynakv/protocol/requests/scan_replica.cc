@@ -91,6 +91,8 @@ class Lister {
     skip_unwanted();
   }
 
+  void cache_in(ObjectTable& objects) { cache_ = &objects; }
+
   bool is_done() const {
     return limit_.is_reached() || steps_left_ == 0 || slot_of_place(place_) >= slot_end_;
   }
@@ -175,6 +177,8 @@ class Lister {
     const bool is_head = is_collection_head(shown->parts.bucket, shown->parts.key);
     if ((shown->is_shown || is_head) && shown->parts.key.starts_with(question_.prefix)) {
       names_.push_back({Bytes(shown->parts.key)});
+      if (cache_ != nullptr && !is_head)
+        cache_->note_scanned({question_.bucket, shown->parts.key}, record.second);
     }
     return {};
   }
@@ -233,6 +237,8 @@ class Lister {
   }
 
   Scanner& store_;
+  /// Receives the listed objects; may be null.
+  ObjectTable* cache_ = nullptr;
   const ScanQuestion question_;
   const std::uint32_t slot_end_;
   WantedSlots wanted_;
@@ -272,6 +278,7 @@ Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& reque
     return fail(ErrorCode::invalid_argument, "invalid slot range for a scan");
   }
   Lister lister(store_, {request, {objects_.census(), request.question}}, options_, now.wall);
+  if (request.question.precedes_gets) lister.cache_in(objects_);
   SlotSet incomplete;
   while (!lister.is_done()) {
     const Status listed = lister.step();

@@ -64,6 +64,10 @@ bool replaces_all(const WriteRequest& request, const Context& seen, const Simple
          (seen.covers(old->dot) && (request.write_id == 0 || old->write_id != request.write_id));
 }
 
+bool removes_all(const WriteRequest& request, const Context& seen, const SimpleObject& object) {
+  return request.kind == WriteKind::remove && (!object.sibling || seen.covers(object.sibling->dot));
+}
+
 void replace_all(Now now, const WriteRequest& request, const Dot& dot, SimpleObject& object) {
   DYNAKV_CHECK(object.context.highest_counter_of(dot.actor) < dot.counter);
   object.context.advance(dot);

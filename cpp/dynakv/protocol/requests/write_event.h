@@ -45,6 +45,8 @@ Result<Context> check_precondition(const WriteRequest& request, const Object& fo
 /// Whether the write is a new put that has seen the object's value, if there is one. Most writes
 /// are: they leave nothing of the object but its context, and cannot be refused.
 bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object);
+/// The same for a delete.
+bool removes_all(const WriteRequest& request, const Context& seen, const SimpleObject& object);
 
 /// Does to the object what EventMaker::add() does, without a copy of the old value or the new one.
 /// The object then refers to the request. REQUIRES: replaces_all(), and the object's context has

@@ -1,5 +1,6 @@
 #include "dynakv/protocol/storage/object_table.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/base/check.h"
@@ -44,7 +45,8 @@ ObjectTable::ObjectTable(const Needs& needs)
       tombstones_(needs.tombstones),
       recent_(needs.options.cache_bytes, needs.options.cache_item_bytes_max,
               [this](RecentObject& object) { versions_.note(object); }),
-      versions_(needs.options.cache_bytes / 2, needs.options.small_bytes_max),
+      versions_(std::min(needs.options.version_bytes, needs.options.cache_bytes / 2),
+                needs.options.small_bytes_max),
       census_(needs.store, needs.summaries) {}
 
 ObjectTable::Place ObjectTable::find(const KeyRef& key) {
@@ -56,7 +58,7 @@ ObjectTable::Place ObjectTable::find(const KeyRef& key) {
 
 Result<BytesView> ObjectTable::view(Place& place) {
   if (place.recent == nullptr) return read(place);
-  place.recent->note_use();
+  note_hit(*place.recent);
   return place.recent->encoded();
 }
 
@@ -71,6 +73,7 @@ Result<BytesView> ObjectTable::read(Place& place) {
     return fail(stored.error());
   }
   if (*stored) read = std::move(**stored);
+  miss_count_ += read.empty() ? 0 : 1;
   last_read_key_ = place.store_key;
   last_digest_ = digest_of_object(read);
   last_shape_ = shape_of(read);
@@ -108,15 +111,37 @@ bool ObjectTable::merge_needs_disk(const KeyRef& key, BytesView encoded) {
   return store_.is_slow(place.store_key);
 }
 
-Whereabouts ObjectTable::look_for(const KeyRef& key) {
-  if (RecentObject* known = recent(key); known != nullptr || recent_.is_off()) return {known};
+RecentObject* ObjectTable::recent_version(const KeyRef& key) {
+  RecentObject* version = versions_.find_encoded(key);
+  sometimes(Sometimes::read_needed_only_version, version != nullptr);
+  return version;
+}
+
+Whereabouts ObjectTable::look_for(const KeyRef& key, ReadNeed need) {
+  if (RecentObject* known = recent(key, need); known != nullptr || recent_.is_off()) return {known};
+  // It would only be read twice.
+  if (recent_.is_too_large(versions_.find_shape(key).value_or(ObjectShape{}).bytes)) return {};
   Place place = find(key);
   if (store_.is_slow(place.store_key)) return {.is_on_disk = true};
   // Whoever reads the object alone meets the error, if there is one.
-  (void)view(place);
+  (void)read(place);
+  RecentObject* found = place.recent != nullptr ? place.recent : recent(key, need);
+  if (found == nullptr) return {};
+  found->note_prefetch();
   // It is needed again when the answers come.
-  if (place.recent != nullptr) place.recent->note_use();
-  return {place.recent};
+  found->note_use();
+  return {found};
+}
+
+void ObjectTable::note_scanned(const KeyRef& key, BytesView encoded) {
+  Place place = find(key);
+  if (place.recent != nullptr) return;
+  if (recent_.is_too_large(encoded.size()) && has_version_of(key)) return;
+  remember(place, encoded, {});
+  if (place.recent == nullptr) return;
+  sometimes(Sometimes::scan_cached_object);
+  ++miss_count_;
+  place.recent->note_prefetch();
 }
 
 Result<Bytes> ObjectTable::load_encoded(const KeyRef& key) {
@@ -129,7 +154,10 @@ Result<Bytes> ObjectTable::load_encoded(const KeyRef& key) {
 Result<Hash128> ObjectTable::digest(const KeyRef& key) {
   Place place = find(key);
   if (place.recent == nullptr && !versions_.is_empty()) {
-    if (const auto version = versions_.find(key)) return version->digest;
+    if (RecentObject* version = versions_.find_encoded(key)) {
+      note_hit(*version);
+      return version->digest();
+    }
   }
   const auto stored = view(place);
   if (!stored) return fail(stored.error());
@@ -259,6 +287,7 @@ Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded
     before = last_digest_;
   } else if (const auto version = versions_.find(place.key)) {
     before = version->digest;
+    ++hit_count_;
   } else if (const auto stored = store_.get(Space::objects, place.store_key); !stored) {
     // Nobody can say any more what the trees have counted.
     trees_.read_anew(place.key.slot());

@@ -131,11 +131,27 @@ class ObjectTable {
   void set_save_observer(SaveObserver observer) { save_observer_ = std::move(observer); }
 
   /// The object, if it is in memory: null says nothing. Valid until another one is read or saved.
-  RecentObject* recent(const KeyRef& key) { return recent_.find(key); }
+  /// For ReadNeed::version, only the result's context and digest may be used.
+  RecentObject* recent(const KeyRef& key, ReadNeed need = ReadNeed::values) {
+    RecentObject* object = recent_.find(key);
+    return object != nullptr || need == ReadNeed::values ? object : recent_version(key);
+  }
   /// The same, and if the store need not wait for the disk, it is read into memory first.
-  RecentObject* at_hand(const KeyRef& key) { return look_for(key).recent; }
+  RecentObject* at_hand(const KeyRef& key, ReadNeed need = ReadNeed::values) {
+    return look_for(key, need).recent;
+  }
   /// The same, with the reason where there is none.
-  Whereabouts look_for(const KeyRef& key);
+  Whereabouts look_for(const KeyRef& key, ReadNeed need);
+  /// A request is answered from this result of recent().
+  void note_hit(RecentObject& object) {
+    object.note_use();
+    hit_count_ += object.take_prefetch() ? 0 : 1;
+  }
+  /// Caches an object for the get that follows a scan. REQUIRES: the store has just returned it.
+  void note_scanned(const KeyRef& key, BytesView encoded);
+  std::uint64_t hit_count() const { return hit_count_; }
+  /// Absent keys do not count, since no cache holds them.
+  std::uint64_t miss_count() const { return miss_count_; }
   /// These will soon be read. Lookups that are made together wait for memory together.
   void expect(std::span<const KeyRef> keys);
   /// An object of the slot will soon be saved.
@@ -173,6 +189,7 @@ class ObjectTable {
     Demand demand = Demand::soon;
   };
 
+  RecentObject* recent_version(const KeyRef& key);
   /// A read has met damage.
   void meet_damage(const KeyRef& key, BytesView store_key);
   [[gnu::noinline]] Result<BytesView> read(Place& place);
@@ -217,6 +234,8 @@ class ObjectTable {
   Bytes last_read_key_;
   Hash128 last_digest_;
   ObjectShape last_shape_;
+  std::uint64_t hit_count_ = 0;
+  std::uint64_t miss_count_ = 0;
 };
 
 }  // namespace dynakv

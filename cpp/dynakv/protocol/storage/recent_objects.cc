@@ -19,6 +19,8 @@ namespace {
 constexpr std::size_t kSegmentBytesMax = 64u << 10;
 /// In a small memory too, a sweep takes only a small part of the objects.
 constexpr std::size_t kSegmentCountMin = 16;
+/// Of one insertion. Otherwise it could pass over a gigabyte in which every object is in use.
+constexpr std::size_t kSweepCountMax = 1024;
 /// One head may take this part of the memory, and keeps a block of up to this size.
 constexpr std::size_t kHeadShare = 3;
 constexpr std::size_t kSpareHeadBytes = 256u << 10;
@@ -109,6 +111,7 @@ RecentObject* RecentObjects::set(RecentObject* known, const KeyRef& key, BytesVi
   make_room(block_bytes);
   Segment& newest = segments_.back();
   char* block = newest.memory.get() + std::exchange(newest.end, newest.end + block_bytes);
+  newest.has_slot(to_number(key.slot())) = true;
   auto* object = new (block) RecentObject(object_key_hash(key), store_key_, room);
   object->assign(encoded, digest);
   object->is_used_ = is_known;
@@ -127,6 +130,7 @@ void RecentObjects::erase(RecentObject* object) {
 std::vector<RecentObject*> RecentObjects::all_of(Slot slot) const {
   std::vector<RecentObject*> objects;
   for (const Segment& segment : segments_) {
+    if (!segment.has_slot(to_number(slot))) continue;
     for (std::size_t at = 0; at < segment.end; at += segment.at(at)->block_bytes()) {
       RecentObject* object = segment.at(at);
       if (object->is_erased_ || slot_of_place(object->store_key()) != to_number(slot)) continue;
@@ -150,13 +154,14 @@ void RecentObjects::erase_buckets(const std::set<Bytes, std::less<>>& buckets) {
 void RecentObjects::make_room(std::size_t block_bytes) {
   const std::size_t size =
       std::max(block_bytes, std::min(kSegmentBytesMax, bytes_max_ / kSegmentCountMin));
-  for (;;) {
+  for (std::size_t count = 0;; ++count) {
+    const bool is_patient = count < kSweepCountMax;
     const bool fits =
         !segments_.empty() && segments_.back().end + block_bytes <= segments_.back().size;
-    if (!fits && hole_bytes_ > segment_bytes_ / 4) {
+    if (!fits && is_patient && hole_bytes_ > segment_bytes_ / 4) {
       sweep(Unused::stay);
     } else if (bytes() + kIndexBytes + (fits ? 0 : size) > bytes_max_) {
-      sweep(Unused::go);
+      sweep(is_patient ? Unused::go : Unused::go_with_used);
     } else if (fits) {
       return;
     } else {
@@ -172,6 +177,7 @@ void RecentObjects::sweep(Unused unused) {
   Segment segment = std::move(segments_.front());
   segments_.pop_front();
   const std::size_t end = std::exchange(segment.end, 0);
+  segment.slots.reset();
   // Their cells have long been out of the processor's caches.
   for (std::size_t at = 0; at < end; at += segment.at(at)->block_bytes()) {
     index_.expect(segment.at(at)->hash_);
@@ -179,7 +185,8 @@ void RecentObjects::sweep(Unused unused) {
   for (std::size_t at = 0; at < end;) {
     RecentObject* object = segment.at(at);
     const std::size_t block_bytes = object->block_bytes();
-    if (unused == Unused::go && !object->is_erased_ && !std::exchange(object->is_used_, false)) {
+    if (unused == Unused::go_with_used) object->is_used_ = false;
+    if (unused != Unused::stay && !object->is_erased_ && !std::exchange(object->is_used_, false)) {
       sometimes(Sometimes::object_evicted);
       if (farewell_) farewell_(*object);
       erase(object);
@@ -187,6 +194,7 @@ void RecentObjects::sweep(Unused unused) {
     if (object->is_erased_) {
       hole_bytes_ -= block_bytes;
     } else {
+      segment.has_slot(slot_of_place(object->store_key())) = true;
       if (segment.end != at) {
         index_.erase(object->hash_, object);
         std::memmove(segment.memory.get() + segment.end, object, block_bytes);

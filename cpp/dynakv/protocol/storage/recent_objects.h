@@ -12,6 +12,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -44,6 +45,9 @@ class RecentObject {
   void note_outline(const ObjectOutline& outline);
   /// It is not among the next to go.
   void note_use() { is_used_ = true; }
+  /// It was read from the store for a request that has yet to use it. That use is no cache hit.
+  void note_prefetch() { is_prefetched_ = true; }
+  bool take_prefetch() { return std::exchange(is_prefetched_, false); }
 
  private:
   friend class RecentObjects;
@@ -71,6 +75,7 @@ class RecentObject {
   std::uint32_t room_;
   std::uint16_t key_size_;
   bool is_used_ = false;
+  bool is_prefetched_ = false;
   /// Its block is a hole in its segment.
   bool is_erased_ = false;
   /// What its outline says; unknown until somebody asks or tells.
@@ -79,6 +84,9 @@ class RecentObject {
   /// Valid while the content is plain.
   ObjectKind kind_{};
 };
+
+/// What a reader needs of an object. A version (VersionMap) has its context and its digest.
+enum class ReadNeed : std::uint8_t { values, version };
 
 /// Where an object is. In neither place: it is absent, too large to be kept, or damaged.
 struct Whereabouts {
@@ -97,6 +105,7 @@ class RecentObjects {
       : bytes_max_(bytes_max), item_bytes_max_(item_bytes_max), farewell_(std::move(farewell)) {}
   /// There is no room for any object.
   bool is_off() const { return bytes_max_ < sizeof(RecentObject); }
+  bool is_too_large(std::size_t bytes) const { return bytes > item_bytes_max_; }
   RecentObjects(const RecentObjects&) = delete;
   RecentObjects& operator=(const RecentObjects&) = delete;
 
@@ -114,7 +123,7 @@ class RecentObjects {
   /// It takes time for each object of any bucket.
   void erase_buckets(const std::set<Bytes, std::less<>>& buckets);
 
-  /// In no order that means anything. It looks at those of all slots; erase() keeps them valid.
+  /// In no order that means anything. erase() keeps them valid.
   std::vector<RecentObject*> all_of(Slot slot) const;
   std::size_t count() const { return count_; }
   /// What counts against `bytes_max`.
@@ -125,13 +134,17 @@ class RecentObjects {
 
   struct Segment {
     RecentObject* at(std::size_t offset) const;
+    auto has_slot(std::size_t slot) { return slots[slot % slots.size()]; }
+    bool has_slot(std::size_t slot) const { return slots[slot % slots.size()]; }
 
     std::unique_ptr<char[]> memory;
     std::size_t size = 0;
     /// Behind its last block.
     std::size_t end = 0;
+    /// The slots of its objects, modulo the size. all_of() skips most segments by it.
+    std::bitset<2048> slots;
   };
-  enum class Unused : std::uint8_t { stay, go };
+  enum class Unused : std::uint8_t { stay, go, go_with_used };
 
   /// Afterwards the newest segment has room for such a block. REQUIRES: `bytes_max` has.
   void make_room(std::size_t block_bytes);

@@ -49,6 +49,7 @@ void VersionMap::replace(const KeyRef& key, BytesView encoded, const Hash128& di
   }
   if (object.sibling) {
     object.sibling->value = object.sibling->content_type = {};
+    object.sibling->expires_at_ms = 0;
     object.sibling->written_at.packed = encoded.size();
   }
   versions_.set(known, key, encode_object(object),

@@ -23,7 +23,7 @@ namespace dynakv {
 class VersionMap {
  public:
   struct Version {
-    /// Its value and content type are empty, and `written_at` holds the size of the whole one.
+    /// It has no value, content type or expiry, and `written_at` holds the size of the whole one.
     SimpleObject object;
     /// digest_of_object() the whole one.
     Hash128 digest;
@@ -36,6 +36,8 @@ class VersionMap {
   bool contains(const KeyRef& key) const { return !is_empty() && versions_.find(key) != nullptr; }
   /// Empty says nothing about the key.
   std::optional<Version> find(const KeyRef& key) const;
+  /// The same in its encoded form; null says nothing. Valid until the next change.
+  RecentObject* find_encoded(const KeyRef& key) const { return versions_.find(key); }
   /// shape_of() the whole object, if its version is here.
   std::optional<ObjectShape> find_shape(const KeyRef& key) const;
 
@@ -46,7 +48,6 @@ class VersionMap {
   /// The same of an object that leaves the memory.
   void note(RecentObject& object);
   void forget(const KeyRef& key) { note(key, {}, {}); }
-  /// It takes time for each version of any slot.
   void forget(Slot slot);
   void forget(const std::set<Bytes, std::less<>>& buckets) { versions_.erase_buckets(buckets); }
 

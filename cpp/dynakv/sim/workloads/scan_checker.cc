@@ -37,6 +37,7 @@ void ScanChecker::begin(int client, const Bytes& bucket, bool is_last) {
 void ScanChecker::ask(Scan scan) {
   const OperationId id = simulation_.next_operation();
   ScanOperation page{{scan.bucket, {}, scan.from, kPageCount}, {}};
+  page.question.precedes_gets = to_number(id) % 2 == 0;
   if (scan.is_last) page.options.timeout = kPageTime;
   const int client = scan.client;
   pending_.emplace(id, std::move(scan));

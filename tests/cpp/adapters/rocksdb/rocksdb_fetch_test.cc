@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/adapters/rocksdb/reads/rocksdb_page_cache.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_system_table.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_table_env.h"
 #include "dynakv/base/random.h"
@@ -214,6 +215,67 @@ TEST(ReadsWithoutWaiting, TakeWhatTheSystemHasInItsCache) {
   };
   EXPECT_EQ(read(4), can_read_without_waiting(path) ? "3456" : "");
   EXPECT_EQ(read(20), "") << "a part is not taken for all";
+}
+
+/// The same on the system's own files.
+class ObjectsInThePageCache : public ObjectsTogether {
+ protected:
+  void SetUp() override {
+    store_ = open_or_die(options_);
+    if (!can_read_without_waiting(directory_.path() + "/CURRENT")) GTEST_SKIP() << "no RWF_NOWAIT";
+  }
+  void flush() { ASSERT_TRUE(store_->write_step() && store_->flush()); }
+};
+
+TEST_F(ObjectsInThePageCache, AreReadOnceAndAtOnceUnlessTheirBlockIsLarge) {
+  put("a", PageCacheReader::kBlockBytes - 1000);
+  put("b", PageCacheReader::kBlockBytes);
+  // Its block is small on disk.
+  put("c");
+  store_->put(Space::objects, "d", model_["d"] = Bytes(1 << 20, '\0'));
+  flush();
+  EXPECT_TRUE(!store_->is_slow("a") && reads_rightly("a"));
+  for (const char* key : {"b", "c", "d"}) EXPECT_TRUE(store_->is_slow(key)) << key;
+  for (const char* key : {"b", "c", "d"}) EXPECT_TRUE(reads_rightly(key)) << key;
+  EXPECT_EQ(store_->gauges().at("store_page_cache_reads"), 1U);
+}
+
+TEST_F(ObjectsInThePageCache, AreReadUpToALimitInEachStep) {
+  constexpr std::size_t kBytes = 60'000;
+  for (int i = 0; i < 100; ++i) put(std::to_string(i), kBytes);
+  flush();
+  std::size_t count = 0;
+  while (count < 100 && !store_->is_slow(std::to_string(count))) ++count;
+  EXPECT_EQ(count, PageCacheReader::kStepBytes / kBytes + 1);
+  ASSERT_TRUE(store_->write_step());
+  EXPECT_FALSE(store_->is_slow(std::to_string(count)));
+}
+
+TEST_F(ObjectsInThePageCache, I20AreNotTakenForAbsentIfCorrupt) {
+  put("k");
+  flush();
+  const std::string table = find_file(directory_.path(), "", ".sst");
+  for (const char filler : {'\0', '\xff', '\4'}) {
+    write_file(table, Bytes(read_file(table).size(), filler));
+    (void)store_->is_slow("k");
+    const auto read = store_->get(Space::objects, "k");
+    EXPECT_TRUE(!read && read.error().code == ErrorCode::corruption);
+  }
+}
+
+TEST(PageCacheReader, SeldomTriesWhileItOnlyMisses) {
+  PageCacheReader reader;
+  std::string block(100, ' ');
+  int attempts = 0;
+  for (int lookup = 0; lookup < 6400; ++lookup) {
+    if (reader.is_ready()) {
+      ++attempts;
+      EXPECT_FALSE(reader.read(nullptr, 0, block));
+    } else {
+      reader.note_skipped();
+    }
+  }
+  EXPECT_NEAR(attempts, 105, 5);
 }
 
 TEST(RocksDbSystemTable, ReadsUpToItsEndAndSaysWhatFails) {

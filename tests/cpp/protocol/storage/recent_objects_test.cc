@@ -65,6 +65,18 @@ TEST(RecentObjects, I23MoveWithoutHarmAndStayWithinTheirBound) {
   }
 }
 
+TEST(RecentObjects, OneInsertionDoesNotPassOverAllOfALargeCache) {
+  std::vector<Bytes> evicted;
+  RecentObjects objects(128U << 20, 64U << 10, [&evicted](RecentObject& object) {
+    evicted.emplace_back(object.store_key());
+  });
+  const Bytes whole_segment(50'000, 'v');
+  for (int i = 0; evicted.empty(); ++i) {
+    set_recent(objects, std::to_string(i), whole_segment)->note_use();
+  }
+  EXPECT_EQ(evicted, std::vector{object_key({"b", "1024"})});
+}
+
 TEST(RecentObjects, HolesNeitherTakeMoreMemoryNorPushOthersOut) {
   RecentObjects objects(64u << 20, kRecentItemBytesMax);
   for (int i = 0; i < 1000; ++i) set_recent(objects, std::to_string(i), "never used again");

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/adapters/rocksdb/reads/rocksdb_page_cache.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_system_table.h"
 #include "dynakv/adapters/rocksdb/rocksdb_status.h"
 
@@ -28,6 +29,11 @@ class TableFile final : public rocksdb::RandomAccessFileWrapper {
 
   rocksdb::Status Read(std::uint64_t offset, std::size_t bytes, rocksdb::Slice* result,
                        char* scratch) const override {
+    if (PageCacheReader* reader = PageCacheReader::of_this_thread()) {
+      const bool is_read = reader->read(of_system_, offset, {scratch, bytes});
+      *result = {scratch, is_read ? bytes : 0};
+      return is_read ? rocksdb::Status::OK() : rocksdb::Status::TryAgain();
+    }
     if (ReadsWithoutWaiting* reads = reads_without_waiting) {
       if (of_system_ != nullptr && of_system_->read_at_once(offset, bytes, scratch)) {
         *result = {scratch, bytes};
