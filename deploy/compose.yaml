@@ -19,6 +19,7 @@ x-node: &node
     - --http=0.0.0.0:7480
     - --http-api
     - --insecure
+    - --memory=1GiB
     - --member=n1=n1:7400
     - --member=n2=n2:7400
     - --member=n3=n3:7400

@@ -80,6 +80,8 @@ spec:
             # Job queues need lists and transactions, which only strong databases have.
             - --resp-consistency=strong
             - --log-format=json
+            # The rest of the container's limit is for the page cache and for long commands.
+            - --memory=1GiB
             - --member=dynakv-0=dynakv-0.dynakv:7400
             - --member=dynakv-1=dynakv-1.dynakv:7400
             - --member=dynakv-2=dynakv-2.dynakv:7400

@@ -22,6 +22,8 @@ data:
     resp_consistency = "strong"
     log_format = "json"
     allow_spares = true
+    # The rest of the container's limit is for the page cache and for long commands.
+    memory = "1GiB"
 
     [members]
     dynakv-0 = "dynakv-0.dynakv.dynakv.svc:7400"

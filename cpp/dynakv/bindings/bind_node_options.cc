@@ -117,6 +117,25 @@ void bind_protocol_settings(OptionsClass& add) {
   });
 }
 
+/// These follow from the setting `memory`.
+void bind_memory_sizes(OptionsClass& add) {
+  const auto protocol = &NodeOptions::protocol;
+  const auto objects = &ProtocolOptions::objects;
+  add.field("object_cache_bytes", protocol, objects, &ObjectTableOptions::cache_bytes);
+  add.field("version_bytes", protocol, objects, &ObjectTableOptions::version_bytes);
+  add.field("block_cache_bytes", &NodeOptions::block_cache_bytes);
+  add.field("memtable_bytes", &NodeOptions::memtable_bytes);
+  add.setter<std::size_t>("queue_bytes", [](NodeOptions& options, std::size_t bytes) {
+    options.unsynced_bytes_max = bytes;
+    options.protocol.strong.held_reply_bytes = bytes;
+  });
+  add.setter<std::size_t>("index_bytes", [](NodeOptions& options, std::size_t bytes) {
+    StrongOptions& strong = options.protocol.strong;
+    strong.recent_name_bytes = strong.records.range_cache_bytes = bytes;
+    options.protocol.reaping.candidate_bytes = bytes;
+  });
+}
+
 /// These are no fields of NodeConfig.
 void bind_start_conditions(OptionsClass& add) {
   using First = std::tuple<std::vector<Member>, py::dict, py::dict>;
@@ -150,6 +169,7 @@ void bind_node_options(py::module_& module) {
   OptionsClass options(module);
   bind_node_settings(options);
   bind_protocol_settings(options);
+  bind_memory_sizes(options);
   bind_start_conditions(options);
 }
 

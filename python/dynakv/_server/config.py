@@ -23,6 +23,7 @@ from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._common.options import Quorum, ReadRepair, check_read_repair, check_sloppy
 from dynakv._common.paths import absolute_path
 from dynakv._server.config_file import read_config_file
+from dynakv._server.memory import IN_FLIGHT_BYTES, MemorySizes, divide_memory, parse_memory
 from dynakv._server.shards import check_shard_count, shard_zone
 
 BucketChanges = Mapping[str, str | int]
@@ -69,7 +70,14 @@ _SWITCHES = (
 _PATHS = ("data_dir", "backup_dir", "tls")
 _BUCKET_DEFAULTS = ("n", "r", "w", "conflict", "sloppy", "read_repair")
 # Every other field must be an attribute of the core's NodeOptions.
-_NOT_NATIVE = (*_BUCKET_DEFAULTS, "buckets", "members", "allow_spares", "shards")
+_NOT_NATIVE = (*_BUCKET_DEFAULTS, "buckets", "members", "allow_spares", "shards", "memory")
+
+
+class _Derived(int):
+    """A size that the user has not set, so that it follows the setting ``memory``."""
+
+
+_DEFAULT_IN_FLIGHT = _Derived(IN_FLIGHT_BYTES)
 
 
 def property_texts(properties: BucketChanges) -> dict[str, str]:
@@ -241,13 +249,17 @@ class NodeConfig:
         failure.
     storage : "rocksdb" or "memory"
         The storage engine. "memory" does not persist data.
+    memory : str or int, optional
+        The memory budget, such as "4GiB" or "600MB", or a number of bytes. The sizes of caches,
+        memtables and buffers follow from it, and shards divide it equally. Without it, a node has
+        160 MiB of caches, and may use about 1 GiB under overload.
     value_bytes_max : int
         The maximum size of a value in bytes, from 1 byte to 16 MiB. Larger values are rejected with
         `ValueTooLarge`.
     in_flight_bytes_max : int
         The memory limit in bytes, at least 34 MiB, for in-flight data: pending requests, values in
         transit and responses that have not been read. At the limit, the node rejects requests with
-        `Overloaded` and clients try other nodes.
+        `Overloaded` and clients try other nodes. Unless it is set, it follows from `memory`.
     client_count_max : int
         The maximum number of native clients, each of which connects to every node. With 0, the
         node accepts as many as its limit on open files allows. Peers do not count, and some file
@@ -316,7 +328,7 @@ class NodeConfig:
     durability: Literal["group", "os"] = "group"
     storage: Literal["rocksdb", "memory"] = "rocksdb"
     value_bytes_max: int = 8 << 20
-    in_flight_bytes_max: int = 512 << 20
+    in_flight_bytes_max: int = _DEFAULT_IN_FLIGHT
     client_count_max: int = 0
     sibling_count_max: int = 100
     compaction_rate_max: int = 64_000_000
@@ -332,9 +344,14 @@ class NodeConfig:
     resp_advertise: str = ""
     resp_service_name: str = "mymaster"
     allow_spares: bool = False
+    memory: str | int | None = None
 
     def __post_init__(self) -> None:
         self.validate()
+        if isinstance(self.in_flight_bytes_max, _Derived):
+            sizes = self._memory_sizes(self.shards)
+            in_flight = sizes.in_flight_bytes_max if sizes else IN_FLIGHT_BYTES
+            object.__setattr__(self, "in_flight_bytes_max", _Derived(in_flight))
         for name in _PATHS:
             if os.fspath(getattr(self, name)):
                 object.__setattr__(self, name, absolute_path(name, getattr(self, name)))
@@ -383,6 +400,7 @@ class NodeConfig:
             raise ConfigError(
                 "compaction_rate_max must be 0 (no limit) or at least 1000000 bytes per second"
             )
+        self._memory_sizes(self.shards)
         check_sloppy(self.sloppy)
         check_read_repair(self.read_repair)
         check_real("capacity", self.capacity, 0.01, 16)
@@ -442,6 +460,17 @@ class NodeConfig:
         is_spare = bool(self.members) and self.name not in self.members
         return tuple(self.members.values() if is_spare else self.contact_points)
 
+    def _memory_sizes(self, shards: int | None) -> MemorySizes | None:
+        if self.memory is None:
+            return None
+        is_derived = isinstance(self.in_flight_bytes_max, _Derived)
+        return divide_memory(
+            self.memory,
+            shards=shards or 1,
+            value_bytes=self.value_bytes_max,
+            in_flight=None if is_derived else self.in_flight_bytes_max,
+        )
+
     def _native_options(self) -> _core.NodeOptions:
         settings = self.to_fields() | {"advertise": self.advertised}
         settings |= {name: os.fsencode(settings[name]) for name in _PATHS}  # whatever the locale is
@@ -450,6 +479,9 @@ class NodeConfig:
         for each in fields(NodeConfig):
             if each.name not in _NOT_NATIVE:
                 setattr(options, each.name, settings[each.name])
+        if sizes := self._memory_sizes(1):
+            for name, size in sizes._asdict().items():
+                setattr(options, name, size)
         return options
 
     def default_properties(self) -> dict[str, str]:
@@ -534,6 +566,7 @@ class NodeConfig:
         content = {each.name: getattr(self, each.name) for each in fields(self)}
         content |= {name: os.fspath(getattr(self, name)) for name in _PATHS}
         content["buckets"] = {name: dict(changes) for name, changes in self.buckets.items()}
+        content["in_flight_bytes_max"] = int(self.in_flight_bytes_max)
         content["members"] = dict(self.members)
         content["contact_points"] = list(self.contact_points)
         return content
@@ -541,10 +574,10 @@ class NodeConfig:
     def for_shards(self, count: int | None = None) -> list[NodeConfig]:
         """Return one configuration per shard, for running several nodes on this machine.
 
-        Shards get consecutive ports, separate subdirectories of `data_dir`, and a zone that names
-        this machine as their host. `members` and `contact_points` refer to machines, and every
-        machine in `members` must run the same number of shards. `count` defaults to `shards`, or to
-        1 if that is not set.
+        Shards get consecutive ports, separate subdirectories of `data_dir`, equal parts of
+        `memory`, and a zone that names this machine as their host. `members` and `contact_points`
+        refer to machines, and every machine in `members` must run the same number of shards.
+        `count` defaults to `shards`, or to 1 if that is not set.
 
         Raises
         ------
@@ -560,6 +593,7 @@ class NodeConfig:
         """
         count = (self.shards or 1) if count is None else count
         _check_shards(count)
+        self._memory_sizes(count)
         if self.storage != "memory":
             is_joining = bool(self._contacts)
             check_shard_count(Path(self.data_dir), self.name, count, is_joining=is_joining)
@@ -582,6 +616,7 @@ class NodeConfig:
                 members=members,
                 zone=shard_zone(self.zone, self.name),
                 shards=None,
+                memory=None if self.memory is None else parse_memory(self.memory) // count,
             )
             for index in range(count)
         ]

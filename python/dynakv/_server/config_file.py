@@ -92,6 +92,8 @@ def _expected(name: str, default: object) -> tuple[tuple[type, ...], str]:
         return (dict,), _TABLES[name]
     if name in ("n", "r", "w"):
         return (int, str), "a number" if name == "n" else 'a number, "quorum" or "all"'
+    if name == "memory":
+        return (str, int), 'a size in quotes, such as "4GiB"'
     if name in _ADDRESSES:
         return (str,), 'an address in quotes, such as "127.0.0.1:7400"'
     if isinstance(default, bool):

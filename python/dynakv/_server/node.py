@@ -18,6 +18,7 @@ from dynakv._common.lifecycle import close_at_exit, fill_standard_streams
 from dynakv._core import Member
 from dynakv._server.config import NodeConfig
 from dynakv._server.formation import check_not_second_cluster, rejoin_former_cluster
+from dynakv._server.memory_limits import check_machine_has
 from dynakv._server.removed_store import check_for_removal, return_as_spare
 from dynakv._server.shards import check_node_directory, cluster_on_disk, machine_of
 from dynakv._server.status import NodeStatus, node_status
@@ -109,6 +110,7 @@ class Node:
         if config.storage != "memory":
             check_node_directory(Path(config.data_dir), config.name)
             check_not_second_cluster(Path(config.data_dir), self._listen)
+        check_machine_has(config.memory)
         options = config._native_options()
         options.listen = self._listen
         options.http = self._bound.get(("http", config.http), config.http)

@@ -415,17 +415,21 @@ def doctor(
             "if there is one.",
         ),
     ] = None,
+    memory: Annotated[
+        str | None,
+        typer.Option(metavar="SIZE", help="Memory budget to check. Default: a node without one."),
+    ] = None,
     as_json: Json = False,
 ) -> None:
     """Check whether this machine can run a node.
 
-    Checks the installation, free disk space, fsync latency, the open file limit, the port and clock
-    synchronisation. With dynakv --tls DIR doctor, it also checks the certificate. If a cluster is
-    running, it compares the nodes' settings, and reports their full disks and corrupt files. The
-    exit code is 1 if a check fails.
+    Checks the installation, free disk space, fsync latency, the limits on memory and open files,
+    the port and clock synchronisation. With dynakv --tls DIR doctor, it also checks the
+    certificate. If a cluster is running, it compares the nodes' settings, and reports their full
+    disks and corrupt files. The exit code is 1 if a check fails.
     """
     directory = directory or Path(tempfile.gettempdir())
-    findings = examine(directory, listen, certificate_in_use(), at)
+    findings = examine(directory, listen, certificate_in_use(), at, memory)
     if as_json:
         fit = all(finding.state != "fail" for finding in findings)
         print_data({"fit": fit, "checks": [asdict(finding) for finding in findings]})

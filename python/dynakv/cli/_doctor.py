@@ -47,7 +47,11 @@ class Finding:
 
 
 def examine(
-    directory: Path, listen: str, certificate: str | None = None, at: str | None = None
+    directory: Path,
+    listen: str,
+    certificate: str | None = None,
+    at: str | None = None,
+    memory: str | None = None,
 ) -> list[Finding]:
     """Run all checks.
 
@@ -61,6 +65,8 @@ def examine(
         Directory with its certificate.
     at : str, optional
         A node of its cluster. Default: `listen`, if that is in use.
+    memory : str, optional
+        Its memory budget.
 
     Returns
     -------
@@ -74,6 +80,7 @@ def examine(
         ("extras", check_extras),
         ("disk", lambda: check_space(directory)),
         ("fsync", lambda: check_sync(directory)),
+        ("memory", lambda: check_memory(memory)),
         ("open files", check_open_files),
         ("port", lambda: check_port(listen)),
         ("clock", check_clock),
@@ -213,6 +220,24 @@ def _file_system(directory: Path) -> str:
         return ""
     below = [(len(at), kind) for _, at, kind, *_ in mounts if path.is_relative_to(at)]
     return max(below)[1] if below else ""
+
+
+def check_memory(memory: str | None) -> Iterator[Finding]:
+    """A node with this budget, or with the default sizes, fits into this process's cgroup."""
+    from dynakv import ConfigError
+    from dynakv._server import memory_limits
+
+    try:
+        memory_limits.check_machine_has(memory)
+    except ConfigError as error:
+        yield Finding("memory", "fail", error.message, "correct --memory")
+        return
+    if warning := memory_limits.memory_warning(memory):
+        yield Finding("memory", "warn", *warning)
+    elif limit := memory_limits.cgroup_limit():
+        yield Finding("memory", "ok", f"the cgroup's limit is {limit >> 20}MiB")
+    else:
+        yield Finding("memory", "ok", f"{memory_limits.machine_memory() >> 20}MiB, no cgroup limit")
 
 
 def check_open_files() -> Iterator[Finding]:

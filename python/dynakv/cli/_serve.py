@@ -14,6 +14,7 @@ import typer
 import dynakv
 from dynakv._server.allocator import release_large_blocks
 from dynakv._server.formation import form_cluster, join_other_shards, rejoin_former_cluster
+from dynakv._server.memory_limits import check_machine_has, memory_warning
 from dynakv._server.removed_store import kept_stores, removal_notice, return_as_spare
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._node_settings import (
@@ -38,6 +39,14 @@ def _beside(first: dynakv.Node, shard: dynakv.NodeConfig) -> dynakv.NodeConfig:
     if first.layout is None or shard.members or not shard.listen.endswith(":0"):
         return shard
     return shard.changed(contact_points=(*shard.contact_points, first.address))
+
+
+def _check_memory(settings: dynakv.NodeConfig) -> None:
+    check_machine_has(settings.memory)
+    warning = memory_warning(settings.memory, settings.shards or 1, settings.in_flight_bytes_max)
+    if warning:
+        with unheard_is_fine():
+            say(f"warning: {'; '.join(warning)}", stderr=True)
 
 
 def _start_without_peers(nodes: list[dynakv.Node], settings: dynakv.NodeConfig) -> None:
@@ -242,6 +251,14 @@ def serve(
             "--allow-spares", help="If this node is not an initial member, wait as a spare."
         ),
     ] = False,
+    memory: Annotated[
+        str | None,
+        typer.Option(
+            metavar="SIZE",
+            help="Memory budget of all shards together, such as 4GiB. Default: small caches, and "
+            "about 1 GiB for each shard under overload.",
+        ),
+    ] = None,
     as_json: Json = False,
 ) -> None:
     """Run a node until Ctrl-C or SIGTERM.
@@ -268,6 +285,7 @@ def serve(
         "n": n,
         "zone": zone,
         "shards": shards,
+        "memory": memory,
         "capacity": capacity,
         "durability": durability,
         "storage": storage,
@@ -281,6 +299,7 @@ def serve(
     settings = node_config(config, given)
     explicit = explicit_settings(config, given)
     configs = [settings] if settings.shards is None else settings.for_shards()
+    _check_memory(settings)
     release_large_blocks()
     with told_to_stop() as stop, ExitStack() as running:
         nodes = [running.enter_context(dynakv.Node(configs[0]))]

@@ -1,0 +1,74 @@
+"""Compares the memory that nodes may use with what their machine and their cgroup allow."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+from dynakv._common.exceptions import ConfigError
+from dynakv._server.memory import IN_FLIGHT_BYTES, MIB, in_mib, parse_memory
+
+# What a node without a budget uses under overload, beside the data in flight.
+_DEFAULT_BYTES = 512 * MIB
+_LIMIT_FILES = {"cgroup2": "memory.max", "cgroup": "memory.limit_in_bytes"}
+
+
+def machine_memory() -> int:
+    return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+
+
+def check_machine_has(memory: int | str | None) -> None:
+    """Refuse a budget beyond the machine: the block cache allocates its table at the start."""
+    if memory is not None and parse_memory(memory) > machine_memory():
+        raise ConfigError(
+            f"memory is {memory!r}, but this machine has only {machine_memory() // MIB}MiB"
+        )
+
+
+def cgroup_limit(process: Path = Path("/proc/self")) -> int | None:
+    """Return the lowest limit of the process's cgroup and of those above it, if there is one."""
+    texts = (_text_of(path).strip() for path in _limit_files(process))
+    limits = (int(text) for text in texts if text.isdecimal())
+    # Version 1 writes a huge number for "no limit".
+    return min((limit for limit in limits if limit < 1 << 62), default=None)
+
+
+def memory_warning(
+    memory: int | str | None, shards: int = 1, in_flight: int = IN_FLIGHT_BYTES
+) -> tuple[str, str] | None:
+    """Return the problem and its remedy if the nodes may exceed their cgroup's limit."""
+    needed = shards * (_DEFAULT_BYTES + in_flight) if memory is None else parse_memory(memory)
+    limit = cgroup_limit()
+    if limit is None or needed <= limit:
+        return None
+    user = f"{shards} shards" if shards > 1 else "a node"
+    return (
+        f"{user} may use {in_mib(needed)} of memory, but the cgroup's limit is {limit // MIB}MiB",
+        f'set memory to at most "{limit // MIB}MiB", or raise the limit',
+    )
+
+
+def _limit_files(process: Path) -> Iterator[Path]:
+    groups = {}
+    for line in _text_of(process / "cgroup").splitlines():
+        controllers, _, path = line.partition(":")[2].partition(":")
+        if not controllers or "memory" in controllers.split(","):
+            groups["cgroup" if controllers else "cgroup2"] = Path(path)
+    for line in _text_of(process / "mountinfo").splitlines():
+        mount, _, system = line.partition(" - ")
+        kind = system.partition(" ")[0]
+        if kind not in groups:
+            continue
+        # A container mounts only its own part of the hierarchy.
+        root, mounted_at = mount.split(" ")[3:5]
+        if groups[kind].is_relative_to(root):
+            own = groups[kind].relative_to(root)
+            yield from (mounted_at / each / _LIMIT_FILES[kind] for each in (own, *own.parents))
+
+
+def _text_of(path: Path) -> str:
+    try:
+        return os.fsdecode(path.read_bytes())
+    except OSError:
+        return ""
