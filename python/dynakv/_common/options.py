@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Literal, TypedDict
 
 from dynakv import _core
@@ -128,7 +128,15 @@ class RequestOptions:
                 f"unknown option {', '.join(sorted(unknown))}; valid options are: "
                 + ", ".join(self.__dataclass_fields__)
             )
+        try:
+            return _replaced(self, **changes)
+        except TypeError:  # a value cannot be hashed
+            pass
         return replace(self, **changes)
+
+
+# Programs pass the same few options again and again. True must not be taken for 1.
+_replaced: Callable[..., RequestOptions] = lru_cache(256, typed=True)(replace)
 
 
 class _OwnerOptions(RequestOptions):

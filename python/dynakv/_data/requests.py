@@ -361,7 +361,7 @@ class BucketBase(Generic[V]):
         for _, got in self._got_many(keys, batch):
             if isinstance(got, DynakvError):
                 raise got
-            if got.exists and (not scan.only_siblings or len(got.siblings) > 1):
+            if got.exists and (not scan.only_siblings or got.in_conflict):
                 self._hand_over((got,))
                 yield got
 

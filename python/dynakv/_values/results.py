@@ -21,7 +21,7 @@ from dynakv._common.log import warn
 from dynakv._common.portable import PortableGot, PortableWrote, no_resolver, portable
 from dynakv._core import Context
 from dynakv._values.codecs import Codec
-from dynakv._values.siblings import Dot, Sibling, expiry_field
+from dynakv._values.siblings import NOT_DECODED, Dot, Sibling, expiry_field
 
 V = TypeVar("V")
 
@@ -98,7 +98,17 @@ class GetResult(Generic[V]):
         Seconds from this read until `expires_at`, by the client's clock.
     """
 
-    __slots__ = ("_codec", "_content", "_context", "_got", "_key", "_resolver", "_siblings")
+    __slots__ = (
+        "_codec",
+        "_content",
+        "_context",
+        "_got",
+        "_key",
+        "_raw",
+        "_resolver",
+        "_siblings",
+        "_value",
+    )
 
     def __init__(
         self,
@@ -114,6 +124,9 @@ class GetResult(Generic[V]):
         self._siblings: tuple[Sibling[V], ...] | None = None
         self._context: Context | None = None
         self._content: tuple[str | None, object, int] | None = None
+        # The only value, until a Sibling is made for it.
+        self._raw: bytes | None = None
+        self._value: V = NOT_DECODED
 
     @staticmethod
     def _made(
@@ -146,7 +159,7 @@ class GetResult(Generic[V]):
 
     def __deepcopy__(self, memo: dict[int, Any]) -> GetResult[V]:
         twin = GetResult(self._key, self._got, self._codec, self._resolver)
-        twin._siblings = copy.deepcopy(self._siblings, memo)
+        twin._siblings = copy.deepcopy(self._siblings if self._raw is None else self.siblings, memo)
         twin._context = self._context
         twin._content = copy.deepcopy(self._content, memo)
         return twin
@@ -155,9 +168,17 @@ class GetResult(Generic[V]):
     def key(self) -> bytes:
         return self._key
 
+    def _is_single(self) -> bool:
+        """Whether there is one value that can be used without `siblings`, which is costly."""
+        if self._siblings is not None or not isinstance(self._got, _core.Got):
+            return False
+        if self._raw is None:
+            self._raw = self._got.only_value()
+        return self._raw is not None
+
     @property
     def exists(self) -> bool:
-        return bool(self.siblings)
+        return self._is_single() or bool(self.siblings)
 
     def __bool__(self) -> bool:
         # Programs rely on this to tell a result from None.
@@ -170,7 +191,7 @@ class GetResult(Generic[V]):
 
     @property
     def in_conflict(self) -> bool:
-        return len(self.siblings) > 1
+        return not self._is_single() and len(self.siblings) > 1
 
     @property
     def siblings(self) -> tuple[Sibling[V], ...]:
@@ -179,7 +200,10 @@ class GetResult(Generic[V]):
             fields = self._got.siblings() if isinstance(self._got, _core.Got) else []
             if fields and not fields[0][0] and self._typed and self._typed[0] in CONTAINER_TYPES:
                 codec = _CONTAINER_CODEC
-            self._siblings = tuple(Sibling._from_core(field, key, codec) for field in fields)
+            siblings = tuple(Sibling._from_core(field, key, codec) for field in fields)
+            if self._raw is not None:
+                siblings[0]._raw, siblings[0]._value = self._raw, self._value
+            self._siblings = siblings
         return self._siblings
 
     @property
@@ -271,7 +295,7 @@ class GetResult(Generic[V]):
 
     @property
     def values(self) -> list[V]:
-        return [sibling.value for sibling in self.siblings]
+        return [self.value] if self._is_single() else [each.value for each in self.siblings]
 
     @property
     def value(self) -> V:
@@ -287,6 +311,10 @@ class GetResult(Generic[V]):
             If the key holds a set, map, list, sorted set or stream.
         """
         if self._siblings is None and isinstance(self._got, _core.Got):  # most reads want only this
+            if self._raw is not None:
+                if self._value is NOT_DECODED:
+                    self._value = self._codec.load(self._raw, self._key)
+                return self._value
             raw = self._got.only_value()
             if raw is not None:
                 return self._codec.load(raw, self._key)
@@ -318,7 +346,7 @@ class GetResult(Generic[V]):
         SiblingsError
             If there is no resolver, or the resolver cannot merge the siblings.
         """
-        if len(self.siblings) == 1:
+        if self._is_single() or len(self.siblings) == 1:
             return self
         value = self._reconciled(resolver or self._resolver)
         raw = self._codec.dump(value, self._key)

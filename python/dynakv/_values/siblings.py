@@ -30,7 +30,7 @@ class _NotDecoded:
     """Stands for a value that nobody has asked for; a class, because pickle keeps its identity."""
 
 
-_NOT_DECODED: Any = _NotDecoded
+NOT_DECODED: Any = _NotDecoded
 
 
 class Sibling(Generic[V_co]):
@@ -94,7 +94,7 @@ class Sibling(Generic[V_co]):
     def _from_core(fields: _core.SiblingFields, key: bytes, codec: Codec[V]) -> Sibling[V]:
         raw, (actor, counter), context, written_at, content_type, write_id, expires_at_ms = fields
         sibling: Sibling[V] = Sibling(
-            _NOT_DECODED,
+            NOT_DECODED,
             raw=raw,
             dot=Dot(actor, counter),
             context=context,
@@ -119,7 +119,7 @@ class Sibling(Generic[V_co]):
 
     @property
     def value(self) -> V_co:
-        if self._value is _NOT_DECODED and self._codec is not None:
+        if self._value is NOT_DECODED and self._codec is not None:
             self._value = self._codec.load(self._raw, self._key)
         return cast(V_co, self._value)
 
@@ -161,7 +161,7 @@ class Sibling(Generic[V_co]):
 
     def _shown(self) -> object:
         """For people: the value, or its bytes if it has not been decoded yet."""
-        return self._raw if self._value is _NOT_DECODED else self._value
+        return self._raw if self._value is NOT_DECODED else self._value
 
     def __repr__(self) -> str:
         return f"Sibling({self._shown()!r}, dot={self._dot}{expiry_field(self.expires_at)})"
