@@ -94,7 +94,6 @@ int main(int argc, char** argv) {
   dynakv::bench::run_shard_rows(report);
   dynakv::bench::run_anti_entropy_rows(report);
   dynakv::bench::run_move_rows(report);
-  dynakv::bench::run_disk_rows(report);
   dynakv::bench::run_load_rows(report);
   dynakv::bench::run_large_rows(report);
   dynakv::bench::run_overload_rows(report);

@@ -45,6 +45,9 @@ class Workload(NamedTuple):
     in_flight: int
 
 
+SUSTAINED = Workload("put", 10_000, IN_FLIGHT)
+
+
 class Figures(NamedTuple):
     rate: float
     median_ms: float
@@ -191,12 +194,24 @@ def print_row(load: Workload, ours: list[Figures], theirs: list[Figures]) -> Non
     print(f"| {' | '.join(cells)} |", flush=True)
 
 
+def print_sustained() -> None:
+    """Short rounds would leave out the compactions, which are much of the cost."""
+    with ExitStack() as stack:
+        store, puts = DynaKV(stack), requests_of(*SUSTAINED[:2])
+        store.fill(puts)
+        print(measure(store, SUSTAINED, itertools.cycle(puts), 60))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=3, help="of each round")
     parser.add_argument("--warm-up", type=float, default=600, help="seconds of load on Cassandra")
+    parser.add_argument("--sustained", action="store_true", help="only DynaKV's 10 KB puts")
     arguments = parser.parse_args()
+    if arguments.sustained:
+        print_sustained()
+        return
     loads = list(map(Workload._make, itertools.product(("put", "get"), SIZES, (1, IN_FLIGHT))))
     requests = {(verb, size): requests_of(verb, size) for verb in ("put", "get") for size in SIZES}
     endless = {kind: itertools.cycle(each) for kind, each in requests.items()}
@@ -217,6 +232,7 @@ def main() -> None:
             + "|---" * 8
             + "|"
         )
+        loads.remove(SUSTAINED)
         for load in loads:
             sides = (partial(run, store, load) for store in (ours, theirs))
             print_row(load, *alternate(*sides, arguments.rounds))

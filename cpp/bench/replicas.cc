@@ -68,9 +68,8 @@ std::vector<double> ratios_of(std::vector<double> values, const std::vector<doub
   return values;
 }
 
-Foreground::Foreground(std::vector<std::string> contact_points, What what)
-    : what_(what),
-      client_(good(Client::connect(std::move(contact_points), {}, kPatience), "no client")),
+Foreground::Foreground(std::vector<std::string> contact_points)
+    : client_(good(Client::connect(std::move(contact_points), {}, kPatience), "no client")),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
 double Foreground::p99() {
@@ -84,7 +83,7 @@ void Foreground::run(const std::stop_token& stop) {
     const Bytes key = "foreground" + std::to_string(i / 2 % 1000);
     std::vector<Operation> operations;
     // The get comes first, or each of these clients would leave one more sibling.
-    if (i % 2 == 1 && what_ == What::puts_and_gets) {
+    if (i % 2 == 1) {
       operations.emplace_back(WriteOperation{.bucket = Bytes(kDefaultBucket),
                                              .key = key,
                                              .value = "v",
@@ -226,8 +225,8 @@ double Replicas::seconds_until_reaped(std::uint64_t keys) const {
   return wall_seconds_now() - begun;
 }
 
-double Replicas::p99_at_rest(Foreground::What what) const {
-  Foreground foreground(addresses(), what);
+double Replicas::p99_at_rest() const {
+  Foreground foreground(addresses());
   std::this_thread::sleep_for(std::chrono::seconds(5));
   return foreground.p99();
 }

@@ -50,8 +50,7 @@ std::vector<double> ratios_of(std::vector<double> values, const std::vector<doub
 /// operation that fails ends the benchmark.
 class Foreground {
  public:
-  enum class What : std::uint8_t { puts_and_gets, gets };
-  explicit Foreground(std::vector<std::string> contact_points, What what = What::puts_and_gets);
+  explicit Foreground(std::vector<std::string> contact_points);
 
   /// Ends it. The 99th percentile of its latencies, milliseconds.
   double p99();
@@ -59,7 +58,6 @@ class Foreground {
  private:
   void run(const std::stop_token& stop);
 
-  const What what_;
   std::unique_ptr<Client> client_;
   std::vector<float> latencies_;
   std::jthread thread_;
@@ -94,7 +92,7 @@ class Replicas {
   double seconds_until_equal() const;
   double seconds_until_reaped(std::uint64_t keys) const;
   /// Of the foreground, milliseconds, while the nodes have nothing else to do.
-  double p99_at_rest(Foreground::What what = Foreground::What::puts_and_gets) const;
+  double p99_at_rest() const;
 
   enum class What : std::uint8_t { values, tombstones };
   /// Writes objects past the nodes, which are stopped. Each has seen so many events.

@@ -21,9 +21,6 @@ void run_anti_entropy_rows(Report& report);
 /// A node joins three others with a million keys. Only when asked for: --only moves.
 void run_move_rows(Report& report);
 
-/// Three nodes with a million keys that are not in memory. Only when asked for: --only disk.
-void run_disk_rows(Report& report);
-
 /// Thirty million small keys. Only when asked for: --only load.
 void run_load_rows(Report& report);
 

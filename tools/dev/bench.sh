@@ -25,6 +25,10 @@ install_peers() {
   if [[ $1 == client_failover ]]; then
     add_example_packages && cmd_setup
     return
+  elif [[ $1 == python ]]; then
+    "$PYTHON" -m pip install -q --disable-pip-version-check --upgrade --target build/bench/site \
+      hiredis </dev/null
+    return
   fi
   configure_and_build release dynakv_bench dynakv_socket_load
   [[ $1 == peers || $1 == strong ]] || return 0
@@ -49,11 +53,10 @@ cmd_bench() {
   mkdir -p build/bench
   case ${1-} in
     python | ranges | data_types | peers | protocols | databases | failover | client_failover | \
-      strong)
-      [[ $1 != python ]] || PACKAGES+=(redis-server)
+      strong | large_data)
       cmd_setup
       install_release_package >&2
-      [[ $1 == python || $1 == ranges || $1 == data_types ]] || install_peers "$1" >&2
+      [[ $1 == large_data || $1 == ranges || $1 == data_types ]] || install_peers "$1" >&2
       PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
         "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
@@ -94,7 +97,7 @@ cmd_bench() {
       unshare --mount --map-root-user "$PYTHON" cpp/bench/disk_space.py \
         "$PWD/build/upgrade/$LAST_RELEASE/venv/bin/python" "${@:2}" | tee "$kept.$1.txt"
       ;;
-    disk | large | load | overload | wide)
+    large | load | overload | wide)
       run_program dynakv_bench --only "$@" | tee "$kept.$1.txt"
       ;;
     instructions) # of the build that users get, beside the goals
