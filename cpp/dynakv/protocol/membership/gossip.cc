@@ -238,7 +238,10 @@ void Gossip::review(Now now, Outbox& out) {
 }
 
 void Gossip::ask_for_layout(Now now, const NodeId& from, Outbox& out) {
-  if (now.steady - layout_asked_at_ < options_.protocol.gossip.interval / 2) return;
+  // Local requests wait for the layout, so a nearby node is asked even if a distant one just was.
+  const bool is_nearer = has_asked_distant_ && !view_.is_distant(from);
+  if (!is_nearer && now.steady - layout_asked_at_ < options_.protocol.gossip.interval / 2) return;
+  has_asked_distant_ = view_.is_distant(from);
   layout_asked_at_ = now.steady;
   const RequestId id = ids_.next(identity_.progress());
   layouts_awaited_.add(from, id);

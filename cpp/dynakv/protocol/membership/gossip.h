@@ -162,6 +162,7 @@ class Gossip final : public Machine {
   Instant suspicion_at_ = Instant::far_future();
   /// Since the last new layout.
   Instant layout_asked_at_ = kNeverAsked;
+  bool has_asked_distant_ = false;
   std::uint64_t peers_revision_ = 1;
   /// Of the connected nodes that were not members when they connected.
   std::map<NodeId, DiskSize> disks_;

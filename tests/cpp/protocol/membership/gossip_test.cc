@@ -306,6 +306,22 @@ TEST(Gossip, ANewerLayoutOfTheClusterIsFetchedAndStored) {
   }
 }
 
+TEST(Gossip, ANearbyNodeIsAskedForItsLayoutWhileADistantOneOwesTheAnswer) {
+  CoreCluster cluster(std::vector<std::string>{"a/r1", "a/r1", "b/r1"});
+  Layout next = cluster.layout;
+  next.version = static_cast<LayoutVersion>(2);
+  const auto is_asked = [&](int node) {
+    Outbox out;
+    cluster.core(0).handle_message(cluster.now, cluster.id(node),
+                                   {RequestId{1}, GossipDigest{head_of(next), {}}}, out);
+    return holds_alternative<LayoutRequest>(std::get<Send>(out.effects().front()).message.body);
+  };
+  EXPECT_TRUE(is_asked(2));
+  EXPECT_FALSE(is_asked(2));
+  EXPECT_TRUE(is_asked(1));
+  EXPECT_FALSE(is_asked(1));
+}
+
 // Anybody may come as a node that is no member. One that came with a layout of its own destroyed a
 // cluster beyond restart.
 TEST(Gossip, ANodeThatIsNoMemberSpeaksForItselfAlone) {
