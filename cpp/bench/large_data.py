@@ -15,7 +15,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Any
 
@@ -71,7 +71,7 @@ class Loads:
 def read_tables(cluster: dynakv.LocalCluster, *, is_cached: bool) -> None:
     """Put the SST files into the page cache, or remove them from it."""
     for path in cluster.data_dir.rglob("*.sst"):
-        with path.open("rb") as table:
+        with suppress(FileNotFoundError), path.open("rb") as table:
             while is_cached and table.read(1 << 20):
                 pass
             if not is_cached:
