@@ -28,6 +28,8 @@ constexpr int kSlowAnswerFactor = 8;
 constexpr int kSlowAnswerCount = 5;
 /// The delay that each pending request excuses. Otherwise the owner of a hot key would be sick.
 constexpr Duration kDelayPerRequest = milliseconds(1);
+/// Other replies excuse a missing answer to a probe only for this long. They may be just as late.
+constexpr Duration kExcusedProbeDelay = seconds(3);
 /// No timeout is shorter than this many round trips.
 constexpr int kRoundTripsPerTimeout = 4;
 
@@ -102,7 +104,10 @@ void NodeHealth::note_heard(Instant now, const NodeId& node) {
   const auto at = records_.find(node);
   if (view_.is_up(node)) all_asked_at_.reset();
   if (at == records_.end()) return;
-  at->second.heard_at = now;
+  Record& record = at->second;
+  if (now - std::max(record.asked_at.value_or(now), record.transfer_at) > kExcusedProbeDelay)
+    return;
+  record.heard_at = now;
   const auto sick = sick_.find(node);
   if (sick != sick_.end() && sick->second.symptom == Symptom::unresponsive) {
     sick->second.is_stalled = false;

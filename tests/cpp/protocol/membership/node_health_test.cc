@@ -134,6 +134,16 @@ TEST_F(NodeHealthTest, LoadIsNoSickness) {
   EXPECT_EQ(run_until_sick(true), seconds(60));
 }
 
+TEST_F(NodeHealthTest, RepliesToOldRequestsExcuseALateProbeOnlyBriefly) {
+  peer(0).round_trip = seconds(10);
+  for (int reply = 0; reply < 40; ++reply) {
+    run_until_sick(true, milliseconds(100));
+    health().note_reply(now(), id(0));
+    EXPECT_TRUE(reply > 30 || health().sick().empty());
+  }
+  EXPECT_TRUE(health().is_stalled(id(0)));
+}
+
 TEST_F(NodeHealthTest, ALargeTransferIsNoSickness) {
   peer(0).answers = false;
   for (int notice = 0; notice < 100; ++notice) {
