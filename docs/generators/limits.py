@@ -229,8 +229,8 @@ LIMITS = {
     ],
     "Redis protocol": [
         Limit("Connections", count, "node/resp/connection/session.h", "kConnectionCountMax",
-              "The largest are closed if all hold a quarter of `in_flight_bytes_max`. The HTTP "
-              "API has an equal budget."),
+              "The largest are closed if all hold a quarter of `in_flight_bytes_max`, or their "
+              "share of `memory`. The HTTP API has an equal budget."),
         Limit("Words in a command", count, _RESP_PARSER, "kRespArgumentCountMax",
               "Each has at most `value_bytes_max` bytes."),
         Limit("Command, or all commands after MULTI", size, _RESP_PARSER, "kRespCommandBytesMax"),

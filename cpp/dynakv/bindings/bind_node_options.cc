@@ -125,6 +125,7 @@ void bind_memory_sizes(OptionsClass& add) {
   add.field("version_bytes", protocol, objects, &ObjectTableOptions::version_bytes);
   add.field("block_cache_bytes", &NodeOptions::block_cache_bytes);
   add.field("memtable_bytes", &NodeOptions::memtable_bytes);
+  add.field("frontend_bytes_min", &NodeOptions::frontend_bytes_min);
   add.setter<std::size_t>("queue_bytes", [](NodeOptions& options, std::size_t bytes) {
     options.unsynced_bytes_max = bytes;
     options.protocol.strong.held_reply_bytes = bytes;

@@ -65,7 +65,7 @@ def cluster_config(
     content: dict[str, Any] = {"data_dir": "/"}  # each node gets its own
     if config is not None:
         content |= config.to_fields()
-        content["in_flight_bytes_max"] = config.in_flight_bytes_max  # it may still follow memory
+        content["in_flight_bytes_max"] = config._in_flight_for_copy()
     else:
         n = fields.get("n", min(3, count))
         small = min(2, n) if isinstance(n, int) else 2

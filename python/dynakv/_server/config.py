@@ -23,7 +23,13 @@ from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._common.options import Quorum, ReadRepair, check_read_repair, check_sloppy
 from dynakv._common.paths import absolute_path
 from dynakv._server.config_file import read_config_file
-from dynakv._server.memory import IN_FLIGHT_BYTES, MemorySizes, divide_memory, parse_memory
+from dynakv._server.memory import (
+    IN_FLIGHT_BYTES,
+    VALUE_BYTES,
+    MemorySizes,
+    divide_memory,
+    parse_memory,
+)
 from dynakv._server.shards import check_shard_count, shard_zone
 
 BucketChanges = Mapping[str, str | int]
@@ -327,7 +333,7 @@ class NodeConfig:
     shards: int | None = None
     durability: Literal["group", "os"] = "group"
     storage: Literal["rocksdb", "memory"] = "rocksdb"
-    value_bytes_max: int = 8 << 20
+    value_bytes_max: int = VALUE_BYTES
     in_flight_bytes_max: int = _DEFAULT_IN_FLIGHT
     client_count_max: int = 0
     sibling_count_max: int = 100
@@ -350,8 +356,8 @@ class NodeConfig:
         self.validate()
         if isinstance(self.in_flight_bytes_max, _Derived):
             sizes = self._memory_sizes(self.shards)
-            in_flight = sizes.in_flight_bytes_max if sizes else IN_FLIGHT_BYTES
-            object.__setattr__(self, "in_flight_bytes_max", _Derived(in_flight))
+            in_flight = _Derived(sizes.in_flight_bytes_max) if sizes else IN_FLIGHT_BYTES
+            object.__setattr__(self, "in_flight_bytes_max", in_flight)
         for name in _PATHS:
             if os.fspath(getattr(self, name)):
                 object.__setattr__(self, name, absolute_path(name, getattr(self, name)))
@@ -623,4 +629,12 @@ class NodeConfig:
 
     def changed(self, **changes: Any) -> NodeConfig:
         """Return a copy with some fields replaced."""
+        if isinstance(changes.get("in_flight_bytes_max"), _Derived):
+            changes["in_flight_bytes_max"] = int(changes["in_flight_bytes_max"])
+        changes.setdefault("in_flight_bytes_max", self._in_flight_for_copy())
         return replace(self, **changes)
+
+    def _in_flight_for_copy(self) -> int:
+        """A default value follows the copy's budget."""
+        is_default = self.memory is None and self.in_flight_bytes_max == IN_FLIGHT_BYTES
+        return _DEFAULT_IN_FLIGHT if is_default else self.in_flight_bytes_max

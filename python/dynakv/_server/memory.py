@@ -11,6 +11,7 @@ from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 
 MIB = 1 << 20
 IN_FLIGHT_BYTES = 512 * MIB
+VALUE_BYTES = 8 * MIB
 
 _SIZE = re.compile(r"([0-9]{1,20}(?:\.[0-9]{1,20})?)\s*(?:([kmgt])(i?))?b?", re.I | re.ASCII)
 # The interpreter, the libraries, the threads and the tables of all slots.
@@ -30,6 +31,7 @@ class MemorySizes(NamedTuple):
 
     in_flight_bytes_max: int
     queue_bytes: int  # of the replies that wait for a sync or a vote; they count as in flight
+    frontend_bytes_min: int  # of the Redis port, and of the HTTP port; they count as in flight
     memtable_bytes: int
     index_bytes: int  # of each index of tombstones or strong partitions
     object_cache_bytes: int
@@ -78,16 +80,23 @@ def divide_memory(
     """
     if sizes := _fit(parse_memory(memory) // shards, value_bytes, in_flight):
         return sizes
-    least = bisect_left(
-        range(1 << 45), 1, key=lambda mib: bool(_fit(mib * MIB, value_bytes, in_flight))
-    )
     causes = [f"value_bytes_max = {value_bytes}"]
     causes += [f"in_flight_bytes_max = {in_flight}"] if in_flight else []
     causes += [f"shards = {shards}"] if shards > 1 else []
     given = f"{memory} bytes" if str(memory).isdecimal() else repr(memory)
+    could_fit = parse_memory(memory) >= least_memory(1)
+    other_remedy = f", or lower {'one of these' if causes[1:] else 'that setting'}"
     raise ConfigError(
         f"memory is {given}, which is too small for {' and '.join(causes)}; use at least "
-        f'"{least * shards}MiB", or lower {"one of these" if causes[1:] else "that setting"}'
+        f'"{in_mib(least_memory(value_bytes, in_flight) * shards)}"'
+        + (other_remedy if could_fit else "")
+    )
+
+
+def least_memory(value_bytes: int, in_flight: int | None = None) -> int:
+    """Return the smallest budget of one shard."""
+    return MIB * bisect_left(
+        range(1 << 45), 1, key=lambda mib: bool(_fit(mib * MIB, value_bytes, in_flight))
     )
 
 
@@ -109,6 +118,7 @@ def _fit(budget: int, value_bytes: int, in_flight: int | None) -> MemorySizes | 
     objects = min((caches - blocks) * 8 // 9, _OBJECT_CACHE_BYTES_MAX)
     versions = min(caches - blocks - objects, _VERSION_BYTES_MAX)
     queue = min(in_flight // 4, 64 * MIB)
-    return MemorySizes(
-        in_flight, queue, memtable, index, objects, versions, caches - objects - versions
-    )
+    # The usual quarter would not hold one command of the maximum size.
+    frontend = min(in_flight * 3 // 4, IN_FLIGHT_BYTES // 4)
+    blocks = caches - objects - versions
+    return MemorySizes(in_flight, queue, frontend, memtable, index, objects, versions, blocks)

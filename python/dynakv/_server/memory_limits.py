@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
 from dynakv._common.exceptions import ConfigError
-from dynakv._server.memory import IN_FLIGHT_BYTES, MIB, in_mib, parse_memory
+from dynakv._server.memory import (
+    IN_FLIGHT_BYTES,
+    MIB,
+    VALUE_BYTES,
+    in_mib,
+    least_memory,
+    parse_memory,
+)
 
 # What a node without a budget uses under overload, beside the data in flight.
 _DEFAULT_BYTES = 512 * MIB
-_LIMIT_FILES = {"cgroup2": "memory.max", "cgroup": "memory.limit_in_bytes"}
+_LIMIT_FILES = {"cgroup2": ("memory.max", "memory.high"), "cgroup": ("memory.limit_in_bytes",)}
 
 
 def machine_memory() -> int:
@@ -35,7 +43,10 @@ def cgroup_limit(process: Path = Path("/proc/self")) -> int | None:
 
 
 def memory_warning(
-    memory: int | str | None, shards: int = 1, in_flight: int = IN_FLIGHT_BYTES
+    memory: int | str | None,
+    shards: int = 1,
+    in_flight: int = IN_FLIGHT_BYTES,
+    value_bytes: int = VALUE_BYTES,
 ) -> tuple[str, str] | None:
     """Return the problem and its remedy if the nodes may exceed their cgroup's limit."""
     needed = shards * (_DEFAULT_BYTES + in_flight) if memory is None else parse_memory(memory)
@@ -43,9 +54,11 @@ def memory_warning(
     if limit is None or needed <= limit:
         return None
     user = f"{shards} shards" if shards > 1 else "a node"
+    advised = max(limit // 2, shards * least_memory(value_bytes))
+    setting = f'set memory to "{in_mib(advised)}"'
     return (
         f"{user} may use {in_mib(needed)} of memory, but the cgroup's limit is {limit // MIB}MiB",
-        f'set memory to at most "{limit // MIB}MiB", or raise the limit',
+        f"{setting}, {'or' if advised <= limit else 'and'} raise the limit",
     )
 
 
@@ -61,10 +74,16 @@ def _limit_files(process: Path) -> Iterator[Path]:
         if kind not in groups:
             continue
         # A container mounts only its own part of the hierarchy.
-        root, mounted_at = mount.split(" ")[3:5]
+        root, mounted_at = map(_unescaped, mount.split(" ")[3:5])
         if groups[kind].is_relative_to(root):
             own = groups[kind].relative_to(root)
-            yield from (mounted_at / each / _LIMIT_FILES[kind] for each in (own, *own.parents))
+            for group in (own, *own.parents):
+                yield from (mounted_at / group / name for name in _LIMIT_FILES[kind])
+
+
+def _unescaped(path: str) -> str:
+    """The kernel writes spaces and backslashes in mountinfo as octal escapes."""
+    return re.sub(r"\\([0-7]{3})", lambda escape: chr(int(escape[1], 8)), path)
 
 
 def _text_of(path: Path) -> str:

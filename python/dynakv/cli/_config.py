@@ -40,7 +40,7 @@ def show(
 ) -> None:
     """Validate a configuration file and show each setting with its source.
 
-    The checks are the same as those of dynakv serve -c FILE.
+    The checks are those of dynakv serve -c FILE that do not depend on the machine.
     """
     named = dynakv.NodeConfig.read_toml(path)
     config = node_config(path, {})

@@ -224,10 +224,11 @@ def _file_system(directory: Path) -> str:
 
 def check_memory(memory: str | None) -> Iterator[Finding]:
     """A node with this budget, or with the default sizes, fits into this process's cgroup."""
-    from dynakv import ConfigError
+    from dynakv import ConfigError, NodeConfig
     from dynakv._server import memory_limits
 
     try:
+        NodeConfig(storage="memory", memory=memory)
         memory_limits.check_machine_has(memory)
     except ConfigError as error:
         yield Finding("memory", "fail", error.message, "correct --memory")

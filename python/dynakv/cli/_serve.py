@@ -43,7 +43,12 @@ def _beside(first: dynakv.Node, shard: dynakv.NodeConfig) -> dynakv.NodeConfig:
 
 def _check_memory(settings: dynakv.NodeConfig) -> None:
     check_machine_has(settings.memory)
-    warning = memory_warning(settings.memory, settings.shards or 1, settings.in_flight_bytes_max)
+    warning = memory_warning(
+        settings.memory,
+        settings.shards or 1,
+        settings.in_flight_bytes_max,
+        settings.value_bytes_max,
+    )
     if warning:
         with unheard_is_fine():
             say(f"warning: {'; '.join(warning)}", stderr=True)

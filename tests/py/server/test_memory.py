@@ -13,6 +13,7 @@ import dynakv
 import pytest
 from dynakv._server import memory_limits
 from dynakv._server.memory import MIB, divide_memory, parse_memory
+from dynakv.cli._doctor import check_memory
 
 
 def config_with(**settings):
@@ -64,8 +65,11 @@ def test_only_an_explicit_setting_outlasts_a_change_of_the_budget():
     assert dynakv.NodeConfig.from_fields(json.loads(json.dumps(derived.to_fields()))) == derived
     shards = [(each.memory, each.in_flight_bytes_max) for each in derived.for_shards(2)]
     assert shards == [(1024 * MIB, 96 * MIB)] * 2
-    explicit = config_with(in_flight_bytes_max=512 * MIB).changed(memory="2GiB")
+    explicit = config_with(in_flight_bytes_max=512 * MIB, memory="4GiB").changed(memory="2GiB")
     assert explicit.in_flight_bytes_max == 512 * MIB
+    kept = derived.changed(in_flight_bytes_max=derived.in_flight_bytes_max, memory="4GiB")
+    assert kept.in_flight_bytes_max == 160 * MIB
+    assert type(config_with().in_flight_bytes_max) is int  # YAML refuses subclasses
 
 
 def test_a_budget_beyond_the_machine_is_refused():
@@ -79,6 +83,8 @@ def test_a_budget_beyond_the_machine_is_refused():
         ("0::/", "/ cgroup2", {"memory.max": 500}, 500),
         ("0::/", "/ cgroup2", {"memory.max": "max"}, None),
         ("0::/a/b", "/ cgroup2", {"a/memory.max": 300, "a/b/memory.max": 400}, 300),
+        ("0::/", "/ cgroup2", {"memory.max": 500, "memory.high": 400}, 400),
+        (r"0::/a\x2db", r"/a\134x2db cgroup2", {"memory.max": 500}, 500),
         ("0::/a", "/ cgroup2", {"b/memory.max": 300}, None),
         ("5:cpu:/\n4:memory:/pod/1", "/pod/1 cgroup", {"memory.limit_in_bytes": 200}, 200),
         ("4:memory:/", "/ cgroup", {"memory.limit_in_bytes": (1 << 63) - 4096}, None),
@@ -99,15 +105,16 @@ def test_the_limit_of_a_cgroup(tmp_path, groups, mount, files, expected):
     "command", [["serve", "--storage=memory"], ["doctor", "--listen=127.0.0.1:0"]]
 )
 @pytest.mark.parametrize(
-    ("limit", "options", "warns"),
+    ("limit", "options", "advice"),
     [
-        (1023, [], True),
-        (1024, [], False),
-        (512, ["--memory=512MiB"], False),
-        (511, ["--memory=512MiB"], True),
+        (1023, [], '"512MiB", or'),
+        (1024, [], None),
+        (512, ["--memory=512MiB"], None),
+        (511, ["--memory=512MiB"], '"480MiB", or'),
+        (256, [], '"480MiB", and'),
     ],
 )
-def test_serve_and_doctor_warn_of_a_small_cgroup(run_python, command, limit, options, warns):
+def test_serve_and_doctor_warn_of_a_small_cgroup(run_python, command, limit, options, advice):
     # Without a cluster, serve ends by itself.
     done = run_python(
         "from dynakv._server import memory_limits\n"
@@ -117,7 +124,11 @@ def test_serve_and_doctor_warn_of_a_small_cgroup(run_python, command, limit, opt
     )
     output = " ".join((done.stdout + done.stderr).split())
     assert "no cluster is configured" in output or "open files" in output
-    assert (f'set memory to at most "{limit}MiB"' in output) == warns
+    assert re.findall("set memory to (.*?) raise", output) == ([advice] if advice else [])
+
+
+def test_doctor_refuses_a_budget_that_serve_would_refuse():
+    assert "too small" in str(next(check_memory("100MiB")))
 
 
 @pytest.mark.slow
@@ -145,6 +156,18 @@ def test_every_port_takes_the_largest_value_on_a_small_budget(machines):
     url = f"http://{machines.http('a')}/v1/buckets/default/keys/k"
     assert httpx.put(url, content=value, timeout=60).is_success
     assert httpx.get(url, timeout=60).content == value
+
+
+@pytest.mark.slow
+def test_a_gibibyte_serves_large_redis_replies_and_concurrent_large_values(machines):
+    redis = pytest.importorskip("redis")
+    machines.configure("a", "a", n=1, memory="1GiB", resp=machines.resp("a"))
+    machines.start("a")
+    keys, value = [f"k{number}" for number in range(32)], os.urandom(MIB)
+    client = redis.Redis.from_url(f"redis://{machines.resp('a')}", socket_timeout=60)
+    with client, ThreadPoolExecutor(len(keys)) as threads:
+        assert all(threads.map(lambda key: client.set(key, value), keys))
+        assert client.mget(keys) == [value] * len(keys)
 
 
 def peak_mib(process):

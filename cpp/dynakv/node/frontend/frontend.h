@@ -4,6 +4,7 @@
 // Threads: every call in both directions is made on the node's thread, or before it starts.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -50,7 +51,7 @@ struct FrontendContext {
 
 /// The memory that one front end may hold for its connections. Beyond it, the largest are closed.
 inline std::size_t frontend_budget(const NodeOptions& options) {
-  return options.protocol.admission.in_flight_bytes_max / 4;
+  return std::max(options.protocol.admission.in_flight_bytes_max / 4, options.frontend_bytes_min);
 }
 
 /// The port of a bound address.

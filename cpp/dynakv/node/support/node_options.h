@@ -121,6 +121,8 @@ struct NodeOptions {
   std::size_t unsynced_effect_count_max = 65536;
   /// The same, in bytes of keys and values.
   std::size_t unsynced_bytes_max = 64u << 20;
+  /// Raises frontend_budget() where `in_flight_bytes_max` is small.
+  std::size_t frontend_bytes_min = 0;
 
   /// How long a node that is stopped lets its requests go on; what is not done then is left to
   /// hints. Longer than the hint timeout, so that others can keep them.
