@@ -89,6 +89,15 @@ def test_each_read_of_a_replica_is_a_hit_or_a_miss(cluster, bucket, is_batched):
         assert 0 <= total(cluster, "cache_hits") - 900 * rounds_cached < 600
 
 
+def test_digests_from_the_version_map_are_no_hits(cluster, bucket):
+    before = total(cluster, "cache_hits")
+    fill(bucket, LARGE)
+    assert all(each.exists for each in bucket.get_many(KEYS).values())
+    written = bucket.put_many(dict.fromkeys(KEYS, bytes(LARGE)), overwrite=True)
+    assert len(written) == len(list(bucket.scan())) == len(KEYS)
+    assert total(cluster, "cache_hits") == before
+
+
 @pytest.mark.parametrize("first", ["exists", "values", "in_conflict"])
 def test_a_result_decodes_its_value_once(cluster, key, first):
     with cluster.client() as kv:

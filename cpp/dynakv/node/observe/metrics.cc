@@ -146,7 +146,7 @@ constexpr MetricRow kRows[] = {
     {"node.store_block_cache_bytes", "dynakv_store_block_cache_bytes",
      "Memory used by the RocksDB block cache, in bytes."},
     {"cache_hits", "dynakv_cache_hits_total",
-     "Reads of objects that the object cache or the version map answered."},
+     "Reads of objects that the object cache answered."},
     {"cache_misses", "dynakv_cache_misses_total", "Objects that had to be read from the store."},
     {"node.store_page_cache_reads", "dynakv_store_page_cache_reads_total",
      "Blocks that the block cache lacked, and that were read from the page cache at once."},

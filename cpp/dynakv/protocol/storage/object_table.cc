@@ -114,6 +114,8 @@ bool ObjectTable::merge_needs_disk(const KeyRef& key, BytesView encoded) {
 RecentObject* ObjectTable::recent_version(const KeyRef& key) {
   RecentObject* version = versions_.find_encoded(key);
   sometimes(Sometimes::read_needed_only_version, version != nullptr);
+  // Only the object cache has hits. Otherwise digests would hide that every value is a miss.
+  if (version != nullptr) version->note_prefetch();
   return version;
 }
 
@@ -136,11 +138,11 @@ Whereabouts ObjectTable::look_for(const KeyRef& key, ReadNeed need) {
 void ObjectTable::note_scanned(const KeyRef& key, BytesView encoded) {
   Place place = find(key);
   if (place.recent != nullptr) return;
+  ++miss_count_;
   if (recent_.is_too_large(encoded.size()) && has_version_of(key)) return;
   remember(place, encoded, {});
   if (place.recent == nullptr) return;
   sometimes(Sometimes::scan_cached_object);
-  ++miss_count_;
   place.recent->note_prefetch();
 }
 
@@ -155,7 +157,7 @@ Result<Hash128> ObjectTable::digest(const KeyRef& key) {
   Place place = find(key);
   if (place.recent == nullptr && !versions_.is_empty()) {
     if (RecentObject* version = versions_.find_encoded(key)) {
-      note_hit(*version);
+      version->note_use();
       return version->digest();
     }
   }
@@ -287,7 +289,6 @@ Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded
     before = last_digest_;
   } else if (const auto version = versions_.find(place.key)) {
     before = version->digest;
-    ++hit_count_;
   } else if (const auto stored = store_.get(Space::objects, place.store_key); !stored) {
     // Nobody can say any more what the trees have counted.
     trees_.read_anew(place.key.slot());
