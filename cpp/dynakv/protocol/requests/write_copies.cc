@@ -221,8 +221,9 @@ void WriteCopies::send_past_relays(const PendingWrite& write, std::span<const No
 bool WriteCopies::send_again(PendingWrite& write, const NodeId& to, std::uint64_t reap_epoch,
                              Outbox& out) {
   const NodeId owner = copies_.owner_awaited_at(to);
+  if (owner.is_nil()) return false;
   auto object = write.current_object();
-  if (owner.is_nil() || !object) return false;
+  if (!object) return false;
   sometimes(Sometimes::write_passed_fence_again);
   // This node holds the write, so its key cannot be reaped under an epoch that it goes to now.
   shared_->fence.follow(reap_epoch);
