@@ -116,7 +116,7 @@ def test_doubling_n_of_one_bucket_leaves_the_others_readable(sim_cli):
     it.cli("bucket defaults --n 6 --r quorum --w quorum")
     it.cli("cluster wait")
     for node in range(6):  # so that the copies outlast a request
-        it.sim.slow_disk(node, 0.2)
+        it.sim.slow_disk(node, 0.3)
     it.app.admin.set_bucket("votes", n=6, r="quorum", w="quorum")
     for key, value in it.model["default"].items():
         assert it.app.get_value(key) == value
