@@ -212,6 +212,8 @@ std::size_t Proposer::advance(Now now, Active& partition, Outbox& out) {
 }
 
 Ballots::Held* Proposer::take_ballot(const Active& partition) {
+  // Any read may have found the head corrupt, and erased it. It must not then pass for absent.
+  follow_losses();
   return ballots_.take(partition.head.slot(), shared_.view.version(),
                        shared_.options.batch_size_max + kOwnStampCount);
 }
@@ -271,7 +273,6 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
 
 // A draft takes its stamps from the slot's ballot, and the partition is open only under its own.
 bool Proposer::is_still_valid(const Active& partition, Stamp ballot) {
-  follow_losses();
   const Ballots::Held* held = take_ballot(partition);
   bool has_ballot = held != nullptr && held->ballot() == ballot;
   if (canary(StrongCanary::draft_outlives_ballot)) has_ballot = true;
