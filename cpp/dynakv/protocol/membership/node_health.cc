@@ -26,6 +26,8 @@ constexpr std::ptrdiff_t kUnansweredProbesMax = 32;
 constexpr Duration kSlowAnswer = milliseconds(20);
 constexpr int kSlowAnswerFactor = 8;
 constexpr int kSlowAnswerCount = 5;
+/// No distance explains a longer round trip.
+constexpr Duration kFarthestAnswer = seconds(2);
 /// The delay that each pending request excuses. Otherwise the owner of a hot key would be sick.
 constexpr Duration kDelayPerRequest = milliseconds(1);
 /// Other replies excuse a missing answer to a probe only for this long. They may be just as late.
@@ -168,17 +170,19 @@ void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport
 }
 
 void NodeHealth::judge_delay(Instant now, const NodeId& node, Record& record, Duration delay) {
-  std::vector<Duration> others;
+  std::vector<Duration> near;
+  std::vector<Duration> distant;
   Instant compared_at = kLongAgo;
   for (const auto& [other, its] : records_) {
     if (delay < kSlowAnswer) break;
     const bool is_current = is_sick(node) || its.asked_at || its.probed_at >= record.measured_at;
     if (other == node || !is_current || is_sick(other) || !view_.is_up(other)) continue;
-    if (!view_.share_datacenter(node, other)) continue;
-    others.push_back(std::max(its.round_trip, its.silence(now)));
+    const bool is_near = view_.share_datacenter(node, other);
+    if (!is_near && delay < kFarthestAnswer) continue;
+    (is_near ? near : distant).push_back(std::max(its.round_trip, its.silence(now)));
     compared_at = std::max(compared_at, its.probed_at);
   }
-  const std::optional<Duration> usual = median_duration(std::move(others));
+  const std::optional<Duration> usual = median_duration(std::move(near.empty() ? distant : near));
   const bool is_slow = usual && delay >= *usual * kSlowAnswerFactor;
   if (is_slow && (is_sick(node) || ++record.slow_count >= kSlowAnswerCount)) {
     // With jitter, a long probation would never end if each slow answer restarted it.

@@ -144,6 +144,20 @@ TEST_F(NodeHealthTest, RepliesToOldRequestsExcuseALateProbeOnlyBriefly) {
   EXPECT_TRUE(health().is_stalled(id(0)));
 }
 
+TEST_F(NodeHealthTest, TheOnlyNodeOfADatacenterIsSlowWhenNoDistanceExplainsItsAnswers) {
+  move_away(0);
+  // Each rise is too small to pass for silence.
+  for (const int round_trip : {300, 900, 1900}) {
+    peer(0).round_trip = milliseconds(round_trip);
+    EXPECT_EQ(run_until_sick(true), seconds(60)) << round_trip;
+  }
+  peer(0).round_trip = milliseconds(2100);
+  EXPECT_LE(run_until_sick(true), seconds(10));
+  EXPECT_EQ(run_until_sick(false), seconds(60));
+  peer(0).round_trip = milliseconds(300);
+  EXPECT_LE(run_until_sick(false), seconds(10));
+}
+
 TEST_F(NodeHealthTest, ALargeTransferIsNoSickness) {
   peer(0).answers = false;
   for (int notice = 0; notice < 100; ++notice) {
