@@ -1,7 +1,7 @@
 """Reads and writes the keys of a single-partition bucket in parts, so that they may have any size.
 
-The parts of a write collect in a hidden upload (protocol/strong/upload.h), which replaces the key
-with the last part. An upload that is abandoned expires.
+The parts of a write collect in a hidden upload (protocol/strong/execution/upload.h), which replaces
+the key with the last part. An upload that is abandoned expires.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@
 #include "dynakv/node/http/json_page.h"
 #include "dynakv/node/observe/activity_report.h"
 #include "dynakv/node/support/json_text.h"
-#include "dynakv/protocol/strong/database_replicas.h"
+#include "dynakv/protocol/strong/catch_up/database_replicas.h"
 
 namespace dynakv {
 namespace {

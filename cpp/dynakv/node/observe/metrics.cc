@@ -8,7 +8,7 @@
 
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/protocol/messages/peer_state.h"
-#include "dynakv/protocol/strong/database_replicas.h"
+#include "dynakv/protocol/strong/catch_up/database_replicas.h"
 
 namespace dynakv {
 namespace {

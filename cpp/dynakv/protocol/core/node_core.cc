@@ -14,7 +14,7 @@
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/storage/store_scan.h"
 #include "dynakv/protocol/strong/canary.h"
-#include "dynakv/protocol/strong/database_replicas.h"
+#include "dynakv/protocol/strong/catch_up/database_replicas.h"
 
 namespace dynakv {
 namespace {

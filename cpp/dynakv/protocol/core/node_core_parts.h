@@ -52,10 +52,10 @@
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/storage/summary_keeper.h"
 #include "dynakv/protocol/storage/tombstone_slots.h"
-#include "dynakv/protocol/strong/lag_check.h"
-#include "dynakv/protocol/strong/page_source.h"
-#include "dynakv/protocol/strong/proposer.h"
-#include "dynakv/protocol/strong/slot_copier.h"
+#include "dynakv/protocol/strong/catch_up/lag_check.h"
+#include "dynakv/protocol/strong/catch_up/page_source.h"
+#include "dynakv/protocol/strong/catch_up/slot_copier.h"
+#include "dynakv/protocol/strong/proposer/proposer.h"
 
 namespace dynakv {
 

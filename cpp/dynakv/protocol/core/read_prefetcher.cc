@@ -17,7 +17,7 @@
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
-#include "dynakv/protocol/strong/page_source.h"
+#include "dynakv/protocol/strong/catch_up/page_source.h"
 
 namespace dynakv {
 namespace {

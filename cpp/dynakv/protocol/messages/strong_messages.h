@@ -35,7 +35,7 @@ struct StrongAsk {
   /// The ballot, or the ID of decided effects.
   strong::Stamp stamp = 0;
   /// To open: the stamp of the proposer's own head. An answer omits a head that is not newer.
-  /// To confirm: unless zero, the ask is a probe (protocol/strong/vote_space.h).
+  /// To confirm: unless zero, the ask is a probe (protocol/strong/acceptor/vote_space.h).
   strong::Stamp known = 0;
   /// To accept.
   Bytes record;

@@ -4,7 +4,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
-#include "dynakv/protocol/strong/applied_table.h"
+#include "dynakv/protocol/strong/replica/applied_table.h"
 
 namespace dynakv {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/routing/replication.h"
-#include "dynakv/protocol/strong/voter_state.h"
+#include "dynakv/protocol/strong/replica/voter_state.h"
 
 namespace dynakv {
 

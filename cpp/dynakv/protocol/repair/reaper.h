@@ -57,7 +57,7 @@
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/storage/tombstone_slots.h"
 #include "dynakv/protocol/strong/chores.h"
-#include "dynakv/protocol/strong/partition_store.h"
+#include "dynakv/protocol/strong/replica/partition_store.h"
 
 namespace dynakv {
 

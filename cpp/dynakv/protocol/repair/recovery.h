@@ -50,7 +50,7 @@
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/storage/store_scan.h"
-#include "dynakv/protocol/strong/voter_state.h"
+#include "dynakv/protocol/strong/replica/voter_state.h"
 
 namespace dynakv {
 

@@ -1,4 +1,4 @@
-#include "dynakv/protocol/strong/accepted_losses.h"
+#include "dynakv/protocol/strong/replica/accepted_losses.h"
 
 #include <gtest/gtest.h>
 

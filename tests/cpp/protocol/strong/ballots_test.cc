@@ -1,5 +1,5 @@
 // The ballots of a proposer.
-#include "dynakv/protocol/strong/ballots.h"
+#include "dynakv/protocol/strong/proposer/ballots.h"
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,7 @@
 
 #include "dynakv/protocol/containers/sorted_set.h"
 #include "dynakv/protocol/containers/stream.h"
-#include "dynakv/protocol/strong/draft.h"
+#include "dynakv/protocol/strong/execution/draft.h"
 #include "tests/cpp/support/strong_table.h"
 
 namespace dynakv::strong {

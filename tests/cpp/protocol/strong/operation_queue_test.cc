@@ -1,5 +1,5 @@
 // A proposer begins rounds for as long as its queue says that it has work.
-#include "dynakv/protocol/strong/operation_queue.h"
+#include "dynakv/protocol/strong/execution/operation_queue.h"
 
 #include <gtest/gtest.h>
 
