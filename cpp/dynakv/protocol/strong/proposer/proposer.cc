@@ -18,7 +18,6 @@ namespace dynakv::strong {
 namespace {
 
 constexpr TimerId kTickTimer{TimerKind::proposer, 0};
-constexpr TimerId kSliceTimer{TimerKind::proposer, 1};
 constexpr Duration kTickInterval = milliseconds(20);
 /// Asks are repeated after this, doubled each time, and sooner if an owner has deferred its answer.
 constexpr Duration kFirstResendAfter = milliseconds(200);
@@ -33,7 +32,6 @@ constexpr int kBackoffDoublingsMax = 6;
 /// Of one proposal, beside those of its operations: for garbage, and for the head.
 constexpr std::uint64_t kOwnStampCount = 2;
 constexpr Duration kChoreTimeout = seconds(5);
-constexpr std::ptrdiff_t kConcurrentExecutionCount = 4;
 
 ErrorReply data_loss_error(BytesView keyspace) {
   const std::string bucket = printable(bucket_of_keyspace(keyspace), kBucketNameBytesMax);
@@ -112,9 +110,8 @@ void Proposer::flush(Now now, Outbox& out) {
     Active& partition = activate(std::move(chore.partition));
     partition.operations.add({}, {}, std::move(chore.name)).deadline = now.steady + kChoreTimeout;
   }
-  if (std::exchange(is_slice_due_, false) && !suspended_.empty()) resume(now, out);
+  if (const auto name = slices_.take_turn()) resume(now, active_.at(*name), out);
   for (std::size_t work = 0; !ready_.empty() && work < shared_.options.step_work;) {
-    follow_losses();
     Active& partition = *ready_.front();
     ready_.pop_front();
     partition.is_ready = false;
@@ -139,9 +136,7 @@ void Proposer::flush(Now now, Outbox& out) {
     stop(now, out);
     succession_.hand_over(now.steady, replies_.delegated);
   }
-  if (!suspended_.empty() && !std::exchange(is_slice_timer_armed_, true)) {
-    out.set_timer(kSliceTimer, now.steady);
-  }
+  slices_.arm(now.steady, out);
   if (active_.empty() && snapshots_.empty()) return;
   const Instant due = now.steady + (!ready_.empty()   ? Duration{}
                                     : active_.empty() ? seconds(1)
@@ -266,9 +261,7 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
                                      collects_garbage};
   partition.execution =
       std::make_unique<Execution>(uses, source, std::move(current), now, std::move(fiber));
-  const std::size_t work = run_slice(now, partition, out);
-  if (partition.execution) suspended_.push_back(&partition);
-  return work;
+  return run_slice(now, partition, out);
 }
 
 // A draft takes its stamps from the slot's ballot, and the partition is open only under its own.
@@ -279,32 +272,33 @@ bool Proposer::is_still_valid(const Active& partition, Stamp ballot) {
   return has_ballot && !shared_.partitions.is_applying(partition.head);
 }
 
-void Proposer::resume(Now now, Outbox& out) {
-  Active& partition = *suspended_.front();
-  suspended_.pop_front();
+void Proposer::resume(Now now, Active& partition, Outbox& out) {
   if (is_still_valid(partition, partition.execution->ballot())) {
     run_slice(now, partition, out);
   } else {
     discard_execution(partition);
     back_off(now, partition);
   }
-  if (!partition.execution) return mark_ready(partition);
-  const auto place = std::min(std::ssize(suspended_), kConcurrentExecutionCount - 1);
-  suspended_.insert(suspended_.begin() + place, &partition);
+  if (partition.execution) return;
+  slices_.remove(partition.name);
+  mark_ready(partition);
 }
 
 std::optional<TimerId> Proposer::slice_timer() const {
-  return suspended_.empty() ? std::nullopt : std::optional(kSliceTimer);
+  return slices_.empty() ? std::nullopt : std::optional(SliceScheduler::kTimer);
 }
 
 void Proposer::discard_execution(Active& partition) {
   partition.execution.reset();
   partition.operations.requeue();
-  std::erase(suspended_, &partition);
+  slices_.remove(partition.name);
 }
 
 std::size_t Proposer::run_slice(Now now, Active& partition, Outbox& out) {
-  if (!partition.execution->advance()) return partition.execution->draft().work();
+  if (!partition.execution->advance()) {
+    slices_.note_suspended(partition.name);
+    return partition.execution->draft().work();
+  }
   const std::unique_ptr<Execution> execution = std::move(partition.execution);
   if (!spare_fiber_) spare_fiber_ = execution->take_fiber();
   const Draft& draft = execution->draft();
@@ -630,11 +624,7 @@ void Proposer::cancel_waits_of(const NodeId& origin) {
 
 void Proposer::handle_timer(Now now, TimerId timer, Outbox& out) {
   if (timer == kTickTimer) return tick(now, out);
-  if (timer == kSliceTimer) {
-    is_slice_timer_armed_ = false;
-    is_slice_due_ = true;
-    return;
-  }
+  if (timer == SliceScheduler::kTimer) return slices_.handle_timer();
   for (const StrongAnswer& answer : asks_.take_durable(timer))
     handle_answer(now, self(), answer, out);
 }
@@ -682,7 +672,7 @@ void Proposer::refuse_everything(const Error& error, Outbox& out) {
     if (!canary(StrongCanary::stop_announces_nothing)) announce(name, partition.unannounced);
     partition.operations.refuse_all(refused(error), out);
   }
-  suspended_.clear();
+  slices_.clear();
   ready_.clear();
   rounds_.clear();
   active_.clear();

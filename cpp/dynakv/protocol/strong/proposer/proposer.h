@@ -32,6 +32,7 @@
 #include "dynakv/protocol/strong/proposer/ask_queue.h"
 #include "dynakv/protocol/strong/proposer/ballots.h"
 #include "dynakv/protocol/strong/proposer/delegation.h"
+#include "dynakv/protocol/strong/proposer/slice_scheduler.h"
 #include "dynakv/protocol/strong/proposer/succession.h"
 #include "dynakv/protocol/strong/voters.h"
 
@@ -134,8 +135,8 @@ class Proposer final : public Machine {
   bool may_propose(Now now, Active& partition, Outbox& out);
   std::size_t execute(Now now, Active& partition, HeadRecord current, Ballots::Held& held,
                       Outbox& out);
-  /// Runs a slice of the next suspended execution.
-  void resume(Now now, Outbox& out);
+  /// Runs a slice of the partition's suspended execution.
+  void resume(Now now, Active& partition, Outbox& out);
   /// Runs a slice of the partition's execution, and after the last one begins its round.
   std::size_t run_slice(Now now, Active& partition, Outbox& out);
   /// Its operations return to the queue.
@@ -190,11 +191,8 @@ class Proposer final : public Machine {
   std::map<PartitionName, Active> active_;
   std::map<RequestId, Active*> rounds_;
   std::deque<Active*> ready_;
-  /// Those with an execution. The first few take turns, which bounds their memory.
-  std::deque<Active*> suspended_;
+  SliceScheduler slices_;
   std::unique_ptr<Fiber> spare_fiber_;
-  bool is_slice_timer_armed_ = false;
-  bool is_slice_due_ = false;
   /// VoterState::revision() under which the ballots were taken.
   std::uint64_t revision_ = 0;
   Instant tick_at_ = Instant::far_future();
