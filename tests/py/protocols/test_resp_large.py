@@ -1,6 +1,7 @@
 """Long commands and scripts on large keys of a strong database."""
 
 import select
+from contextlib import ExitStack
 
 import dynakv
 import pytest
@@ -68,6 +69,22 @@ def test_another_database_runs_scripts_during_a_long_one(endless_script):
     assert other.value("EVAL", "return redis.call('incr', 'n')", 0) == 2
     assert select.select([busy.socket], [], [], 0)[0] == []
     cluster.kill(0)
+
+
+def test_a_long_read_ends_before_the_scripts_of_five_other_databases():
+    settings = {"resp": True, "resp_consistency": "strong"}
+    with dynakv.LocalCluster(1, storage="memory", **settings) as cluster, ExitStack() as stack:
+        reader, *busy = (stack.enter_context(RespClient(*cluster.resp_addresses)) for _ in range(6))
+        for database, client in enumerate([reader, *busy]):
+            client.value("SELECT", database)
+            client.value("RPUSH", "list", *range(5000))
+        before = cluster.nodes[0].metrics()["writes"]
+        for client in busy:
+            client.send("EVAL", "redis.call('incr', 'n') while true do end", 0)
+        cluster.wait_until(lambda: cluster.nodes[0].metrics()["writes"] >= before + len(busy))
+        assert len(reader.value("LRANGE", "list", 0, -1)) == 5000
+        assert select.select([client.socket for client in busy], [], [], 0)[0] == []
+        cluster.kill(0)
 
 
 def test_the_layout_can_change_during_a_long_script(endless_script):

@@ -55,7 +55,9 @@ class Budget : public ScriptClock {
   void refund(std::size_t bytes) { used_ -= bytes; }
 
   std::size_t used_bytes() const { return used_; }
-  std::size_t script_bytes() const { return used_ > used_at_start_ ? used_ - used_at_start_ : 0; }
+  std::size_t script_bytes() const final {
+    return used_ > used_at_start_ ? used_ - used_at_start_ : 0;
+  }
   AbortReason reason() const { return reason_; }
   const std::exception_ptr& exception() const { return exception_; }
 

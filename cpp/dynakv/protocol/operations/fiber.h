@@ -2,6 +2,7 @@
 // its caller's thread, and only during start() and resume().
 #pragma once
 
+#include <cstddef>
 #include <functional>
 
 namespace dynakv {
@@ -32,6 +33,8 @@ class ScriptClock {
   /// The time between these two does not count.
   virtual void pause() = 0;
   virtual void resume() = 0;
+  /// The memory that the script holds.
+  virtual std::size_t script_bytes() const = 0;
 };
 
 }  // namespace dynakv

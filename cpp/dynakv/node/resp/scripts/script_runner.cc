@@ -41,6 +41,7 @@ class ScriptTimer final : public ScriptClock {
     start_ = now();
     limit_->resume();
   }
+  std::size_t script_bytes() const override { return limit_->script_bytes(); }
 
  private:
   Instant now() const {

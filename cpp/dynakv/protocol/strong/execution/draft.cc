@@ -121,6 +121,12 @@ void Draft::suspend() {
   if (clock_ != nullptr) clock_->resume();
 }
 
+std::size_t Draft::held_bytes() const {
+  constexpr std::size_t kBytesPerRecord = 64;
+  return record_count_ * kBytesPerRecord + read_bytes_ + written_bytes_ +
+         (clock_ != nullptr ? clock_->script_bytes() : 0);
+}
+
 Stamp Draft::open_snapshot() {
   snapshots().open(partition(), stamp(), now_.steady);
   return stamp();

@@ -105,6 +105,9 @@ class Draft final : public Records {
   std::size_t read_bytes() const { return read_bytes_; }
   /// A measure of the time spent, in small records.
   std::size_t work() const { return record_count_ + (read_bytes_ + written_bytes_) / kUnitBytes; }
+  /// An estimate of its operations' memory, for which all that they have read counts as kept.
+  std::size_t held_bytes() const;
+  bool is_in_script() const { return clock_ != nullptr; }
   std::size_t change_count() const { return changed_.size(); }
   std::size_t written_bytes() const { return written_bytes_; }
   /// By how much the present operation has made the effects grow, about.

@@ -295,13 +295,13 @@ void Proposer::discard_execution(Active& partition) {
 }
 
 std::size_t Proposer::run_slice(Now now, Active& partition, Outbox& out) {
+  const Draft& draft = partition.execution->draft();
   if (!partition.execution->advance()) {
-    slices_.note_suspended(partition.name);
-    return partition.execution->draft().work();
+    slices_.note_suspended(partition.name, draft.held_bytes(), draft.is_in_script());
+    return draft.work();
   }
   const std::unique_ptr<Execution> execution = std::move(partition.execution);
   if (!spare_fiber_) spare_fiber_ = execution->take_fiber();
-  const Draft& draft = execution->draft();
   const Stamp ballot = execution->ballot();
   OperationQueue& operations = partition.operations;
   partition.has_garbage = execution->has_garbage();
