@@ -10,6 +10,7 @@
 #endif
 
 #include <memory>
+#include <type_traits>
 
 namespace dynakv {
 
@@ -34,5 +35,16 @@ class RocksDbOutPtr {
   rocksdb::DB* opened_ = nullptr;
 #endif
 };
+
+/// ReadOptions::table_filter is a function, and since 11.9 a pointer to one. The filter must
+/// outlive the iterator.
+template <typename Options, typename Filter>
+void set_table_filter(Options& options, Filter& filter) {
+  if constexpr (std::is_pointer_v<decltype(options.table_filter)>) {
+    options.table_filter = &filter;
+  } else {
+    options.table_filter = filter;
+  }
+}
 
 }  // namespace dynakv

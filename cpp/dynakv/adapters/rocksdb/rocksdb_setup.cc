@@ -11,6 +11,7 @@
 
 #include "dynakv/adapters/rocksdb/memtable/rocksdb_memtable.h"
 #include "dynakv/adapters/rocksdb/platform/rocksdb_platform.h"
+#include "dynakv/adapters/rocksdb/reads/rocksdb_large_records.h"
 #include "dynakv/adapters/rocksdb/rocksdb_compat.h"
 
 namespace dynakv {
@@ -74,6 +75,7 @@ rocksdb::ColumnFamilyOptions family_options(const RocksDbOptions& store, std::si
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   table.block_restart_interval = kRestartInterval;
   rocksdb::ColumnFamilyOptions options;
+  isolate_large_records(table, options);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.write_buffer_size = std::max(memtable_bytes, kMemtableBytesMin);
   // With more than three, RocksDB slows writes down before it stops them for a flush.

@@ -155,8 +155,8 @@ Status RocksDbStore::Parts::open_database() {
   block_cache = new_block_cache(options.block_cache_bytes);
   std::vector<rocksdb::ColumnFamilyDescriptor> spaces = column_families(options, block_cache);
   for (const Space space : {Space::objects, Space::hints}) {
-    spaces[static_cast<std::size_t>(space)].options.table_properties_collector_factories = {
-        rocksdb::NewCompactOnDeletionCollectorFactory(2 * kDeletionRun, kDeletionRun)};
+    spaces[static_cast<std::size_t>(space)].options.table_properties_collector_factories.push_back(
+        rocksdb::NewCompactOnDeletionCollectorFactory(2 * kDeletionRun, kDeletionRun));
   }
   if (options.compaction_rate_max > 0) {
     pace = std::make_shared<RocksDbPace>(options.compaction_rate_max);
@@ -251,7 +251,7 @@ Result<ScanResult> RocksDbStore::scan(Space space, BytesView first, BytesView la
     next = parts_->ahead->take(first, last, found);
   }
   if (!next) return found;
-  // A seek reads a block of each level, which may hold megabytes from outside the range.
+  // A seek reads a block of each level, and the next page of the range needs the same ones.
   RocksDbCursor cursor(*parts_->db, parts_->family(space), 0, CacheUse::fill);
   if (space == Space::objects) cursor.use_empty_ranges(parts_->empty_ranges, true);
   const Status scanned =

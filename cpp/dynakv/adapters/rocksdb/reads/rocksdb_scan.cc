@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "dynakv/adapters/rocksdb/reads/rocksdb_large_records.h"
+#include "dynakv/adapters/rocksdb/rocksdb_compat.h"
 #include "dynakv/adapters/rocksdb/rocksdb_setup.h"
 #include "dynakv/adapters/rocksdb/rocksdb_status.h"
 
@@ -35,15 +37,24 @@ class MarkerCount {
 
 }  // namespace
 
-rocksdb::ReadOptions RocksDbCursor::options() const {
+rocksdb::ReadOptions RocksDbCursor::options() {
   rocksdb::ReadOptions chosen = scan_options();
   chosen.readahead_size = bytes_at_a_time_;
   chosen.fill_cache = cache_ == CacheUse::fill;
   if (cache_ == CacheUse::only) chosen.read_tier = rocksdb::kBlockCacheTier;
+  set_table_filter(chosen, table_filter_);
   return chosen;
 }
 
+bool RocksDbCursor::reads_table(const rocksdb::TableProperties& table) {
+  const bool is_skipped = lies_in_gap(table, wanted_);
+  has_skipped_table_ = has_skipped_table_ || is_skipped;
+  return !is_skipped;
+}
+
 void RocksDbCursor::seek(BytesView first, BytesView last) {
+  wanted_ = {first, last};
+  if (std::exchange(has_skipped_table_, false)) stored_.reset();
   const bool is_usable = stored_ && stored_->status().ok() && end_.empty() == last.empty();
   end_ = slice_of(last);
   if (!is_usable) {
@@ -109,6 +120,7 @@ Status RocksDbCursor::scan(RecordScan wanted, ChangeRange changes, ScanResult& f
 }
 
 Status RocksDbCursor::scan_backward(RecordScan wanted, ChangeRange changes, ScanResult& found) {
+  wanted_ = wanted;
   const rocksdb::Slice first = slice_of(wanted.first);
   const rocksdb::Slice last = slice_of(wanted.last);
   rocksdb::ReadOptions bounded = options();

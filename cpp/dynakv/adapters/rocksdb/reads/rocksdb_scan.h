@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -50,7 +51,8 @@ class RocksDbCursor {
   Status scan_backward(RecordScan wanted, ChangeRange changes, ScanResult& found);
 
  private:
-  rocksdb::ReadOptions options() const;
+  rocksdb::ReadOptions options();
+  bool reads_table(const rocksdb::TableProperties& table);
   void seek(BytesView first, BytesView last);
   /// Moves to the next record. `last` is the end of the scan.
   void next(BytesView last);
@@ -65,6 +67,11 @@ class RocksDbCursor {
   const CacheUse cache_;
   RocksDbEmptyRanges* empty_ranges_ = nullptr;
   bool learns_ = false;
+  /// The range of the present scan. An iterator that has skipped a table for it serves no other.
+  RecordScan wanted_;
+  bool has_skipped_table_ = false;
+  std::function<bool(const rocksdb::TableProperties&)> table_filter_ =
+      [this](const rocksdb::TableProperties& table) { return reads_table(table); };
   /// The iterator points to this. RocksDB lets it change before a seek (IterReseekNewUpperBound).
   rocksdb::Slice end_;
   std::unique_ptr<rocksdb::Iterator> stored_;
