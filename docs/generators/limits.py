@@ -81,7 +81,7 @@ LIMITS = {
     ],
     "Clusters and buckets": [
         Limit("Members", count, _LAYOUT, "kMemberCountMax",
-              "Each shard counts. Also bounds the known node IDs, removed ones included."),
+              "Each shard and each spare counts, but no removed node."),
         Limit("Slots", lambda bits: count(2**bits), "base/types.h", r"SLOT_BITS;  // (\d+)"),
         Limit("Replicas (N)", count, _BUCKET, "kReplicasMax", "At most the number of members."),
         Limit("Buckets with their own properties", count, "domain/layout/next_layout.h",

@@ -16,6 +16,8 @@ constexpr std::uint8_t kDiskFullFlag = 2;
 constexpr std::uint8_t kRecoveringFlag = 4;
 constexpr std::uint8_t kLeftoversFlag = 8;
 constexpr std::uint8_t kFlagsMax = 15;
+constexpr std::uint64_t kRecentLayoutCount = 8;
+constexpr std::size_t kRoomForNewIds = 64;
 
 bool wins_over(const MemberState& state, const MemberState& known) {
   const bool same_age = !state.at.is_newer_than(known.at) && !known.at.is_newer_than(state.at);
@@ -73,6 +75,9 @@ Membership::News Membership::merge(const MembershipDelta& delta) {
 void Membership::merge_state(const MemberState& state, News& news) {
   const NodeId& id = state.at.id;
   MemberState* known = states_.find(id);
+  if (known == nullptr && state.has_left() && std::pair(state.at.version, id) <= forgotten_until_) {
+    return;
+  }
   const bool is_full = known == nullptr && states_.size() >= kMemberCountMax;
   if (is_full || (state.at.incarnation > kIncarnationMax && !state.has_left())) {
     ++dropped_count_;
@@ -192,6 +197,24 @@ Membership::News Membership::mark_left(const NodeId& id) {
   MemberState left;
   left.at = {.id = id, .incarnation = kLeftIncarnation};
   return merge({left});
+}
+
+std::vector<NodeId> Membership::forget_left(const Retention& retention) {
+  std::vector<std::pair<std::uint64_t, NodeId>> removals;
+  for (const auto& [id, state] : states_) {
+    if (state.has_left() && !retention.is_needed(id)) removals.emplace_back(state.at.version, id);
+  }
+  std::ranges::sort(removals);
+  std::vector<NodeId> forgotten;
+  for (const auto& removal : removals) {
+    const bool is_kept = removals.size() - forgotten.size() <= retention.count ||
+                         removal.first + kRecentLayoutCount > to_number(retention.present);
+    if (is_kept && states_.size() + kRoomForNewIds <= kMemberCountMax) break;
+    forgotten_until_ = std::max(forgotten_until_.value_or(removal), removal);
+    states_.erase(forgotten.emplace_back(removal.second));
+    has_lines_ = false;
+  }
+  return forgotten;
 }
 
 const MemberState* Membership::find(const NodeId& id) const { return states_.find(id); }

@@ -5,12 +5,13 @@
 // keeps, for each id, the greatest state in the order (incarnation, version, bytes). So merging the
 // same states in any order, any number of times, gives the same membership (I16), and a late
 // message from an old life changes nothing (B38). A removed id has the greatest incarnation there
-// is.
+// is, and as its version that of the layout under which it was removed.
 //
 // A heartbeat is smaller than a state: it says that a member's state, unchanged since version
 // `changed`, is still true at a higher version.
 //
-// Invariant 1: an id that has left never returns (B37). Invariant 2: a name belongs to one id: to
+// Invariant 1: an id that has left never returns (B37); once it is forgotten here, NodeGreeter
+// ensures that. Invariant 2: a name belongs to one id: to
 // the layout's member of that name, else to the smallest id that has not left. States of other ids
 // are kept, so that the order of messages does not matter, but is_refused() says so. Invariant 3:
 // at most kMemberCountMax ids are known; further ones are dropped and counted.
@@ -20,8 +21,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -114,6 +117,18 @@ class Membership {
   /// Removes the id for ever, whether it is known or not.
   News mark_left(const NodeId& id);
 
+  /// Which of the ids that have left are remembered.
+  struct Retention {
+    /// The latest ones.
+    std::size_t count = 0;
+    /// While there is room, also those of the last layouts: their old states may still circulate.
+    LayoutVersion present{};
+    /// In any case.
+    std::function<bool(const NodeId&)> is_needed;
+  };
+  /// Returns the others, of whose removal later merges take no notice.
+  std::vector<NodeId> forget_left(const Retention& retention);
+
   const MemberState* find(const NodeId& id) const;
   /// True when the state's name belongs to another id.
   bool is_refused(const NodeId& id) const;
@@ -151,6 +166,8 @@ class Membership {
   /// layout are left out.
   std::map<Bytes, std::set<NodeId>> ids_by_name_;
   std::uint64_t left_count_ = 0;
+  /// The version and id of the latest removal that was forgotten.
+  std::optional<std::pair<std::uint64_t, NodeId>> forgotten_until_;
   std::uint64_t dropped_count_ = 0;
 };
 

@@ -156,6 +156,7 @@ void Links::send_hello(Link& link) {
   if (out == nullptr) return;
   Hello hello = handler_.greeter().hello_for(link.peer());
   HelloPadding padding{wire_version_, login_};
+  padding.standing = decode_padding(hello.padding).standing;
   handler_.complete_padding(padding, link.is_client);
   hello.padding = encode_padding(padding);
   (void)encode_message({RequestId{}, std::move(hello)}, *out, kMessageBytesMax, kWireVersionOldest);

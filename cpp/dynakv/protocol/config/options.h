@@ -283,6 +283,8 @@ struct GossipOptions {
   FailureDetectorOptions detector;
   /// After this long, a suspect that is not connected is reported as dead. Only status shows it.
   Duration dead_after = seconds(15);
+  /// Removed nodes that are remembered. Each costs a line in every digest.
+  std::size_t left_count = 256;
 };
 
 /// How the members choose a new layout (LayoutElection).

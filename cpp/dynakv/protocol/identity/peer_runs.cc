@@ -87,6 +87,12 @@ void PeerRuns::note_all() {
   }
 }
 
+void PeerRuns::forget(const NodeId& peer) {
+  runs_.erase(peer);
+  unsaved_.erase(peer);
+  store_.erase(Space::node_state, peer_key(peer));
+}
+
 std::vector<Progress> PeerRuns::of(const NodeId& peer) const {
   std::vector<Progress> seen;
   if (const Runs* runs = runs_.find(peer)) {

@@ -44,6 +44,9 @@ class PeerRuns {
   /// Stores everything that was heard, with this step.
   void note_all();
 
+  /// Erases the record of a peer that will never return.
+  void forget(const NodeId& peer);
+
   /// The last step of each run, the oldest first.
   std::vector<Progress> of(const NodeId& peer) const;
 

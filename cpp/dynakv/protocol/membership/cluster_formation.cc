@@ -137,8 +137,8 @@ void ClusterFormation::handle_peer_up(Now, const Hello& hello, Outbox&) {
   const auto member = std::ranges::find(first_.members, hello.name, &Member::name);
   if (member == first_.members.end() || hello.name == options_.name) return;
   member->id = hello.sender;
-  // The driver adds the padding, so a Hello that did not cross a wire has none.
-  const bool is_older = !hello.padding.empty() && decode_padding(hello.padding).settings.empty();
+  const bool is_older =
+      has_crossed_wire(hello.padding) && decode_padding(hello.padding).settings.empty();
   reports_[hello.name] = {hello.zone, hello.capacity_percent, hello.cluster, is_older};
   has_new_reports_ = true;
 }

@@ -58,6 +58,7 @@ MachineInputs Gossip::inputs() const {
 Status Gossip::start(Now now, Outbox& out) {
   if (view_.has_layout()) follow_layout(now);
   if (const Status loaded = load(); !loaded) return loaded;
+  forget_left();
   for (const auto& [id, state] : membership_.states()) watch(id, now.steady);
   const Duration interval = options_.protocol.gossip.interval;
   // Nodes that were started together do not gossip together.
@@ -95,10 +96,23 @@ void Gossip::handle_new_layout(Now now, const LayoutNews& news, Outbox& out) {
 
 void Gossip::remove(Now now, const std::vector<NodeId>& ids) {
   MembershipDelta removed;
+  const std::uint64_t version = to_number(view_.version());
   for (const NodeId& id : ids) {
-    removed.states.push_back({.at = {.id = id, .incarnation = kLeftIncarnation}});
+    removed.states.push_back({.at = {id, kLeftIncarnation, version, version}});
   }
   merge(now, std::move(removed));
+}
+
+void Gossip::forget_left() {
+  const auto is_needed = [this](const NodeId& id) {
+    return id == identity_.id() || view_.has_member(id) || view_.is_up(id);
+  };
+  const std::size_t count = options_.protocol.gossip.left_count;
+  if (membership_.left_count() == 0) return;
+  for (const NodeId& id : membership_.forget_left({count, view_.version(), is_needed})) {
+    store_.erase(Space::node_state, member_key(id));
+    identity_.peers().forget(id);
+  }
 }
 
 void Gossip::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
@@ -339,6 +353,7 @@ void Gossip::merge(Now now, MembershipDelta delta) {
     ++peers_revision_;
   }
   detector_.heartbeats(news.beating, now.steady);
+  if (!news.changed.empty()) forget_left();
   if (view_.suspects().empty()) return;
   for (const NodeId& id : news.beating) {
     if (view_.is_suspect(id) && !detector_.is_suspect(id, now.steady)) {

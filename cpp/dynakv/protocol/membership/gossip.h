@@ -55,7 +55,7 @@ class Gossip final : public Machine {
   /// Of `options`, name, address, contact points and protocol.
   struct Needs {
     const NodeCoreOptions& options;
-    const Identity& identity;
+    Identity& identity;
     Store& store;
     ClusterView& view;
     Membership& membership;
@@ -135,12 +135,14 @@ class Gossip final : public Machine {
   void merge(Now now, MembershipDelta delta);
   /// These ids have left for good.
   void remove(Now now, const std::vector<NodeId>& ids);
+  /// Bounds the records of removed nodes.
+  void forget_left();
   void watch(const NodeId& id, Instant now);
   /// The version that this life of the node has reached.
   MemberVersion own_version() const;
 
   const NodeCoreOptions& options_;
-  const Identity& identity_;
+  Identity& identity_;
   Store& store_;
   ClusterView& view_;
   Membership& membership_;

@@ -27,6 +27,9 @@ Hello NodeGreeter::hello_for(const NodeId& peer) const {
   hello.directory = identity.directory();
   hello.reap_epoch = fence.epoch();
   hello.reap_sealed = fence.sealed();
+  const MemberState* self = membership.find(identity.id());
+  const bool has_joined = view.has_member(identity.id()) || (self != nullptr && self->has_left());
+  hello.padding = encode_padding({.standing = has_joined ? Standing::joined : Standing::spare});
   return hello;
 }
 
@@ -73,15 +76,37 @@ bool NodeGreeter::believes(const NodeId& peer) const {
   return !known_.view.has_layout() || peer.is_nil() || known_.view.has_member(peer);
 }
 
-Status NodeGreeter::check_life(const Hello& hello) const {
+bool NodeGreeter::was_removed(const Hello& hello) const {
+  const ClusterView& view = known_.view;
   const MemberState* known = known_.membership.find(hello.sender);
-  if (known == nullptr) return {};
-  if (known->has_left()) {
+  if (known != nullptr && known->has_left()) return true;
+  // A spare may have kept a layout that the members gave up when their snapshots were restored.
+  if (!view.has_member(known_.identity.id())) return false;
+  // Layouts form one chain, and an ID that is missing from a later one never joins again.
+  return hello.cluster == view.layout().cluster && hello.layout <= view.version() &&
+         !view.has_member(hello.sender) &&
+         decode_padding(hello.padding).standing == Standing::joined;
+}
+
+bool NodeGreeter::may_be_forgotten(const Hello& hello) const {
+  return known_.membership.left_count() >= known_.options.protocol.gossip.left_count &&
+         !hello.cluster.is_nil() && !is_node(hello.sender) &&
+         decode_padding(hello.padding).standing == Standing::unknown;
+}
+
+Status NodeGreeter::check_life(const Hello& hello) const {
+  if (was_removed(hello)) {
     return fail(ErrorCode::auth,
                 "'" + printable(hello.name) +
                     "' was removed from this cluster; it needs a new store to join again");
   }
-  if (known->directory.is_nil() || hello.directory.is_nil() ||
+  if (may_be_forgotten(hello)) {
+    return fail(ErrorCode::version_mismatch,
+                "'" + printable(hello.name) +
+                    "' may have been removed from this cluster long ago; upgrade that node");
+  }
+  const MemberState* known = known_.membership.find(hello.sender);
+  if (known == nullptr || known->directory.is_nil() || hello.directory.is_nil() ||
       known->directory == hello.directory) {
     return {};
   }
@@ -124,8 +149,7 @@ IdentityClaim NodeGreeter::claim_for(const Hello& hello) const {
   const ClusterView& view = known_.view;
   IdentityClaim claim;
   if (!view.has_layout() || hello.role == Role::client) return claim;
-  const MemberState* sender = known_.membership.find(hello.sender);
-  if (sender != nullptr && sender->has_left()) {
+  if (was_removed(hello)) {
     claim.by = known_.identity.id();
     claim.cluster = view.layout().cluster;
     claim.node = hello.sender;

@@ -21,6 +21,7 @@ Bytes encode_padding(const HelloPadding& said) {
   out.string(said.first_cluster);
   out.varint(said.disk.total_bytes);
   out.varint(said.disk.free_bytes);
+  out.fixed(static_cast<std::uint8_t>(said.standing));
   padding.resize(std::max(padding.size(), kHelloPaddingBytes), '\0');
   return padding;
 }
@@ -40,7 +41,13 @@ HelloPadding decode_padding(BytesView padding) {
   said.first_cluster = Bytes(in.string());
   said.disk = {in.varint(), in.varint()};
   if (!in.ok()) return {said.wire_version, said.login};
+  if (!in.at_end()) said.standing = static_cast<Standing>(in.fixed<std::uint8_t>());
   return said;
+}
+
+bool has_crossed_wire(BytesView padding) {
+  const HelloPadding said = decode_padding(padding);
+  return !padding.empty() && (said.wire_version != 0 || said.standing == Standing::unknown);
 }
 
 }  // namespace dynakv

@@ -295,13 +295,13 @@ Status Admission::admit(ItemRangeRequest& request, const InFlight& in_flight) {
 }
 
 void Admission::handle_peer_up(Now, const Hello& hello, Outbox&) {
-  // The driver adds the padding, so a Hello that did not cross a wire has none.
-  if (!hello.padding.empty() && decode_padding(hello.padding).wire_version < kCollectionsSince) {
+  if (has_crossed_wire(hello.padding) &&
+      decode_padding(hello.padding).wire_version < kCollectionsSince) {
     outdated_.insert(hello.sender);
   } else {
     outdated_.erase(hello.sender);
   }
-  if (!hello.padding.empty() &&
+  if (has_crossed_wire(hello.padding) &&
       decode_padding(hello.padding).wire_version < kLargeStrongValuesSince) {
     small_value_nodes_.insert(hello.sender);
   } else {

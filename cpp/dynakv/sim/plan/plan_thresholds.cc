@@ -75,6 +75,7 @@ void lower_other_thresholds(ProtocolOptions& options, ThresholdDraw lower) {
   lower(options.reaping.listed_object_count, 1);
   lower(options.reaping.candidate_bytes, kFewBytes * 10);
   lower(options.scans.owner_count, 4);
+  lower(options.gossip.left_count, 0, 0);
 }
 
 }  // namespace

@@ -195,6 +195,24 @@ TEST(Membership, TheNumberOfIdsIsBounded) {
   EXPECT_EQ(membership.find({0, 1})->at.incarnation, 2u);
 }
 
+TEST(Membership, RemovedIdsNeverFillTheTable) {
+  // Spares replace each other without a new layout.
+  for (const std::uint64_t layouts_per_removal : {1, 0}) {
+    Membership membership;
+    const auto is_needed = [](const NodeId& id) { return id.low == 1; };
+    for (std::uint64_t id = 1; id <= kMemberCountMax + 100; ++id) {
+      const std::uint64_t version = id * layouts_per_removal;
+      membership.merge({state_of(id, kLeftIncarnation, version, "n")});
+      if (id % 4 == 0) membership.forget_left({20, LayoutVersion{version}, is_needed});
+    }
+    EXPECT_EQ(membership.dropped_count(), 0U);
+    EXPECT_EQ(membership.digest().size(), layouts_per_removal == 1 ? 21 : kMemberCountMax - 64);
+    EXPECT_NE(membership.find({0, 1}), nullptr);
+    membership.merge({state_of(2, kLeftIncarnation, 2 * layouts_per_removal, "n")});
+    EXPECT_EQ(membership.find({0, 2}), nullptr);
+  }
+}
+
 TEST(Membership, DigestsInAnyOrderAreTaken) {
   Membership membership;
   membership.merge({state_of(1, 1, 1, "a"), state_of(2, 1, 1, "b"), state_of(3, 1, 1, "c")});

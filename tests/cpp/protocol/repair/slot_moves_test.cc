@@ -9,6 +9,7 @@
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/protocol/messages/handover_messages.h"
+#include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/messages/layout_messages.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
@@ -601,6 +602,41 @@ TEST_F(SlotMovesTest, ThePlacesOfADeadMemberAreFilledFromTheOthers) {
   const Status checked = cluster_.core(0).check_hello(hello);
   ASSERT_FALSE(checked);
   EXPECT_NE(checked.error().message.find("was removed from this cluster"), std::string::npos);
+}
+
+TEST_F(SlotMovesTest, ARemovedMemberIsForgottenAndStillCannotReturn) {
+  cluster_.protocol.gossip.left_count = 0;
+  cluster_.restart_cleanly(0);
+  const NodeId dead = cluster_.id(2);
+  const auto is_stored = [&](const Bytes& name) {
+    return cluster_.node(0).store->get(Space::node_state, name)->has_value();
+  };
+  cluster_.crash(2);
+  for (int i = 0; i < 10; ++i) cluster_.advance(seconds(1));
+  call_dead({dead});
+  for (int i = 0; i < 8; ++i) {
+    EXPECT_TRUE(is_stored(member_key(dead)) && is_stored(peer_key(dead)));
+    cluster_.finish(begin_change(cluster_, 0, with_own_properties(layout(), key(i))));
+  }
+  // The other members still tell it of the removal.
+  for (int i = 0; i < 5; ++i) cluster_.advance(seconds(1));
+  ASSERT_EQ(cluster_.core(0).membership().find(dead), nullptr);
+  EXPECT_FALSE(is_stored(member_key(dead)) || is_stored(peer_key(dead)));
+
+  cluster_.start(2);
+  Hello hello = cluster_.core(2).hello_for(cluster_.id(0));
+  const Status checked = cluster_.core(0).check_hello(hello);
+  ASSERT_FALSE(checked);
+  EXPECT_TRUE(cluster_.core(0).refusal_for(hello, checked.error()).claim.has_left);
+
+  const auto is_admitted = [&](Standing standing) {
+    hello.padding = encode_padding({.standing = standing});
+    return cluster_.core(0).check_hello(hello).has_value();
+  };
+  EXPECT_FALSE(is_admitted(Standing::unknown));
+  EXPECT_TRUE(is_admitted(Standing::spare));
+  hello.layout = LayoutVersion{to_number(layout().version) + 1};
+  EXPECT_TRUE(is_admitted(Standing::joined));
 }
 
 TEST_F(SlotMovesTest, WhoAnswersIsNotDead) {
