@@ -12,7 +12,6 @@
 #include "dynakv/protocol/requests/bucket_statistics.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
-#include "dynakv/protocol/storage/store_scan.h"
 #include "dynakv/protocol/strong/canary.h"
 #include "dynakv/protocol/strong/catch_up/database_replicas.h"
 
@@ -325,6 +324,26 @@ void NodeCore::Parts::handle_range(Now now, const Origin& from, ItemRangeRequest
   follow_request(now, out);
 }
 
+StatusReporter NodeCore::Parts::reporter() {
+  return {options,
+          identity,
+          view,
+          store,
+          objects,
+          hints,
+          windows,
+          health,
+          monitor,
+          gossip,
+          anti_entropy,
+          recovery,
+          reaper,
+          eraser,
+          voter,
+          lag_check,
+          [this] { return keys_in_flight(); }};
+}
+
 void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusRequest& request,
                                     Outbox& out) {
   if (request.is_probe) {
@@ -332,34 +351,7 @@ void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusReq
     out.answer(from, monitor.answer(now, request.probe, in_flight().requests, out));
     return out.allow_early();
   }
-  StatusReply reply = status(now);
-  // All members get such a question, so their lists of peers would grow with the square.
-  if (request.wants_report || request.wants_activity || !request.bucket.empty()) reply.peers = {};
-  if (request.wants_report) {
-    reply.has_report = view.has_layout();
-    if (reply.has_report) reply.report = report(request);
-  } else if (!request.key.empty() && view.has_layout()) {
-    reply.holding = reaper.holding_of(now, {request.bucket, request.key}, keys_in_flight());
-  } else if (!request.bucket.empty()) {
-    const auto counted = objects.census().has_objects_of(request.bucket);
-    const auto has_any = counted ? Result<bool>(*counted) : has_objects_of(store, request.bucket);
-    reply.holding.copy = !has_any   ? CopyState::damaged
-                         : *has_any ? CopyState::value
-                                    : CopyState::none;
-  }
-  out.answer(from, std::move(reply));
-}
-
-BucketReport NodeCore::Parts::report(const StatusRequest& request) {
-  SlotSet partial = objects.census().uncounted();
-  // Recovery leaves the items of large strong partitions to a later copy.
-  for (const auto& [bucket, backlog] : voter.backlogs()) {
-    if (!request.bucket.empty() && request.bucket != bucket) continue;
-    partial |= backlog.lacking & objects.census().slots_of(item_keyspace_of(bucket));
-  }
-  BucketReport counted = report_buckets(objects.census(), view, identity, partial, request);
-  eraser.add_to(counted, request.bucket);
-  return counted;
+  out.answer(from, reporter().answer(now, request, counters()));
 }
 
 void NodeCore::Parts::turn_away(Now now, const NodeId& from, Message& message, Outbox& out) {
@@ -488,22 +480,7 @@ std::vector<Member> NodeCore::peers() const { return contacts_of(parts_->known()
 std::uint64_t NodeCore::peers_revision() const { return parts_->gossip.peers_revision(); }
 
 std::vector<PeerStatus> NodeCore::peer_statuses(Now now) const {
-  return parts_->peer_statuses(now);
-}
-
-std::vector<PeerStatus> NodeCore::Parts::peer_statuses(Now now) const {
-  std::vector<PeerStatus> statuses = gossip.statuses(now.steady);
-  for (PeerStatus& status : statuses) {
-    const auto ago = anti_entropy.equal_ago(now, status.node);
-    if (status.connected && health.is_sick(status.node)) {
-      status.symptom = health.sick().at(status.node).symptom;
-    }
-    status.lag = std::max(hints.oldest_age(now.steady, status.node),
-                          windows.oldest_age(now.steady, status.node));
-    status.was_equal = ago.has_value();
-    status.equal_ago = ago.value_or(Duration{});
-  }
-  return statuses;
+  return parts_->reporter().peer_statuses(now);
 }
 
 std::map<NodeId, PeerState> NodeCore::states_of_doubted(Now now,
@@ -652,20 +629,6 @@ std::optional<LiveBytes> NodeCore::live_bytes() const {
 
 std::vector<CountedBucket> NodeCore::top_buckets(std::size_t count) const {
   return dynakv::top_buckets(parts_->objects.census(), count);
-}
-
-StatusReply NodeCore::Parts::status(Now now) const {
-  StatusReply reply;
-  reply.node = identity.id();
-  reply.name = options.name;
-  reply.layout = view.version();
-  reply.incarnation = identity.incarnation();
-  reply.ready = view.has_layout() && identity.may_make_events() && lag_check.has_caught_up();
-  reply.symptom = monitor.own_symptom(now.steady);
-  reply.peers = peer_statuses(now);
-  reply.incomplete_slots = bits_of(recovery.unreadable_slots());
-  for (const auto& [name, value] : counters()) reply.counters.emplace_back(name, value);
-  return reply;
 }
 
 }  // namespace dynakv

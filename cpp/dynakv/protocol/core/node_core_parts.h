@@ -10,6 +10,7 @@
 
 #include "dynakv/domain/membership/membership.h"
 #include "dynakv/protocol/core/node_core.h"
+#include "dynakv/protocol/core/status_reporter.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/identity/past_check.h"
 #include "dynakv/protocol/identity/rollback_detector.h"
@@ -124,9 +125,7 @@ struct NodeCore::Parts {
   InFlight in_flight() const;
   KeySet keys_in_flight() const;
   Counters counters() const;
-  std::vector<PeerStatus> peer_statuses(Now now) const;
-  StatusReply status(Now now) const;
-  BucketReport report(const StatusRequest& request);
+  StatusReporter reporter();
 
   /// See NodeCore::note_waiting_bytes().
   std::size_t waiting_bytes = 0;
