@@ -14,6 +14,8 @@ struct GivenProperties {
   BucketMap buckets;
 };
 
+PropertyList property_list(const pybind11::dict& given);
+
 /// From {"n": "3", …} and {b"bucket": {"conflict": "lww"}}. Throws ConfigError.
 GivenProperties properties_from(const pybind11::dict& defaults, const pybind11::dict& buckets);
 
