@@ -156,6 +156,17 @@ std::shared_ptr<LayoutView> layout_with_users(const LayoutView& view, const Save
   return std::make_shared<LayoutView>(std::make_shared<const Layout>(std::move(next)));
 }
 
+/// The bytes, content type and expiry time of an object's single sibling.
+py::tuple only_value_fields(BytesView encoded) {
+  const Object object = unwrap(decode_object(encoded));
+  if (object.siblings().size() != 1) {
+    raise_error({ErrorCode::corruption, "an object of the largest size must have one value"});
+  }
+  const Payload& payload = object.siblings().front().payload;
+  return py::make_tuple(py::bytes(payload.value), py::bytes(payload.content_type),
+                        payload.expires_at_ms);
+}
+
 }  // namespace
 
 void bind_backup(py::module_& module) {
@@ -164,6 +175,7 @@ void bind_backup(py::module_& module) {
              py::arg("count_max"));
   module.def("join_stored", &join_stored, py::arg("conflict"), py::arg("replicas"),
              py::arg("wall_ms"));
+  module.def("only_value", &only_value_fields, py::arg("encoded"));
   module.def("layout_with_users", &layout_with_users, py::arg("layout"), py::arg("users"));
   py::class_<RestoreWrites>(module, "RestoreWrites", py::is_final())
       .def(py::init<std::uint64_t, bool>(), py::arg("seed"), py::arg("overwrite"))

@@ -14,6 +14,7 @@
 #include "dynakv/domain/strong/container_part.h"
 #include "dynakv/domain/strong/head.h"
 #include "dynakv/domain/strong/lock_request.h"
+#include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/domain/strong/record.h"
 #include "dynakv/domain/strong/transaction.h"
 #include "dynakv/protocol/containers/shown.h"
@@ -207,6 +208,20 @@ py::list entry_words(BytesView value) {
   return words;
 }
 
+/// What a record of a single-partition bucket holds, and the keyspace and key by which it is known.
+py::tuple database_record(const Target& stored) {
+  const auto& [keyspace, key] = stored;
+  const Bytes name = strong::locate_record(keyspace, key).name;
+  const py::bytes bucket(bucket_of_keyspace(keyspace));
+  if (name.starts_with(strong::kKeyTag))
+    return py::make_tuple("key", bucket, py::bytes(name.substr(1)));
+  if (name.starts_with(strong::kItemTag)) {
+    return py::make_tuple("item", py::bytes(keyspace), py::bytes(name.substr(1)));
+  }
+  return py::make_tuple(name.starts_with(strong::kElementTag) ? "element" : "internal", bucket,
+                        py::bytes(name));
+}
+
 /// The version in a key's record, and if it is a container, its number of elements and the bounds
 /// of their records' names. Those of a packed one are empty.
 py::tuple stored_key(BytesView record) {
@@ -242,6 +257,7 @@ void bind_strong(py::module_& module) {
   module.def("encode_elements", &encode_elements, py::arg("type_name"), py::arg("elements"));
   module.def("encode_entry_words", &encode_entry_words, py::arg("words"));
   module.def("entry_words", &entry_words, py::arg("value"));
+  module.def("database_record", &database_record, py::arg("stored"));
   module.def("stored_key", &stored_key, py::arg("record"));
   module.def("stored_part", &stored_part, py::arg("record"), py::arg("offset"),
              py::arg("elements"));

@@ -9,12 +9,10 @@ from dynakv import _core
 from dynakv._admin.stored_containers import StoredContainers
 from dynakv._backup.format import Record, Settings
 from dynakv._backup.source import Selection
-from dynakv._common.item_keys import KeyName, item_keyspace
+from dynakv._common.item_keys import KeyName
 
 # A keyspace, a key, and the distinct replicas of its record.
 Replicas = tuple[bytes, bytes, list[bytes]]
-
-_KEY_TAG, _ITEM_TAG, _ELEMENT_TAG = b"k", b"c", b"e"
 
 
 def _with_effects(records: Iterable[Replicas], settings: Settings) -> Iterator[Replicas]:
@@ -48,24 +46,21 @@ def client_records(
     with closing(StoredContainers()) as containers:
         for keyspace, key, replicas in _with_effects(records, settings):
             properties = settings.properties(keyspace)
-            conflict, tag = properties["conflict"], b""
-            if conflict == "strong" and not (name := KeyName.from_stored(keyspace, key)).key:
+            conflict, kind = properties["conflict"], ""
+            if conflict == "strong" and not KeyName.from_stored(keyspace, key).key:
                 flushed_at = _core.flushed_at(replicas)
                 continue
             if properties.get("single_partition"):
-                tag, key = name.key[:1], name.key[1:]
-                if tag not in (_KEY_TAG, _ITEM_TAG, _ELEMENT_TAG):
-                    continue
-                keyspace = item_keyspace(name.bucket) if tag == _ITEM_TAG else name.bucket
-            if tag != _ELEMENT_TAG and not selection.has_key(keyspace, key):
+                kind, keyspace, key = _core.database_record((keyspace, key))
+            if kind == "internal" or (kind != "element" and not selection.has_key(keyspace, key)):
                 continue
             if len(replicas) == 1 and conflict != "strong":
                 yield keyspace, key, replicas[0]
             elif not (joined := _core.join_stored(conflict, replicas, now_ms)):
                 continue
-            elif tag == _ELEMENT_TAG:
-                containers.add_element(keyspace, tag + key, joined)
-            elif tag != _KEY_TAG:
+            elif kind == "element":
+                containers.add_element(keyspace, key, joined)
+            elif kind != "key":
                 yield keyspace, key, joined
             elif (stored := _core.stored_key(joined))[0] < flushed_at:
                 continue
