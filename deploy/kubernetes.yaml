@@ -90,12 +90,13 @@ spec:
             - {name: http, containerPort: 7480}
             - {name: resp, containerPort: 6379}
           # The port requires a client certificate, which an httpGet probe cannot present.
+          # A full node stays in the clients' Service, through which they must delete data.
           readinessProbe:
             periodSeconds: 5
             timeoutSeconds: 3
             exec:
               command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
-                --key tls.key https://$POD_NAME:7480/health/ready']
+                --key tls.key "https://$POD_NAME:7480/health/ready?allow=full"']
           livenessProbe:
             initialDelaySeconds: 30
             periodSeconds: 10

@@ -58,6 +58,7 @@ def test_health_metrics_status_and_log_follow_the_disk(tmp_path):
             usage = shutil.disk_usage(sys.argv[1])
             os.posix_fallocate(filler, 0, usage.free - usage.total * free_percent // 100)
             seen = {"ready": page(node, "/health/ready"), "live": page(node, "/health/live")[0]}
+            seen["balanced"] = page(node, "/health/ready?allow=full")[0]
             seen["metrics"] = page(node, "/metrics")[1]
             seen["status"] = json.loads(page(node, "/status")[1])
             seen["counters"] = dict(kv.admin.status()[0].counters)
@@ -75,7 +76,11 @@ def test_health_metrics_status_and_log_follow_the_disk(tmp_path):
         metrics = dict(re.findall(r"^dynakv_(\w+) (\d+)$", seen["metrics"], re.MULTILINE))
         value = {name: int(text) for name, text in metrics.items()}
         assert seen["put"] == seen["status"]["ready"] == value["ready"] == (not full)
-        assert (seen["ready"][0], seen["live"]) == (503 if full else 200, 200)
+        assert (seen["ready"][0], seen["live"], seen["balanced"]) == (
+            503 if full else 200,
+            200,
+            200,
+        )
         assert ("disk is full" in seen["ready"][1]) == seen["status"]["disk_full"] == full
         assert (value["disk_low"], value["disk_full"]) == (low, full)
         assert (seen["counters"]["node.disk_low"], seen["counters"]["node.disk_full"]) == (

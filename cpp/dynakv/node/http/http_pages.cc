@@ -23,7 +23,7 @@ constexpr char kIndex[] =
     "/               live cluster dashboard\n"
     "/metrics        Prometheus metrics\n"
     "/health/live    200 while the node runs\n"
-    "/health/ready   200 when it accepts writes\n"
+    "/health/ready   200 when it accepts writes; with ?allow=full, also on a full disk\n"
     "/health/redis   200 when it also serves every Redis database\n"
     "/status         JSON: node status, peers, buckets and counters\n"
     "/databases      JSON: the proposer, size and lagging owners of each strong database\n"
@@ -94,8 +94,8 @@ PageJson status_json(const NodeStatus& status, const Layout* layout) {
   return page;
 }
 
-HttpAnswer readiness(const NodeStatus& status) {
-  if (is_disk_full(status)) {
+HttpAnswer readiness(const NodeStatus& status, bool allows_full) {
+  if (is_disk_full(status) && !allows_full) {
     return {503, "not ready: the disk is full; puts are refused until space is freed\n"};
   }
   if (status.symptom == Symptom::hung_disk) return {503, "not ready: the disk does not respond\n"};
@@ -112,10 +112,10 @@ HttpAnswer readiness(const NodeStatus& status) {
                           : "not ready: the node has not joined a cluster yet\n"};
 }
 
-HttpAnswer redis_readiness(const NodeStatus& status) {
+HttpAnswer redis_readiness(const NodeStatus& status, bool allows_full) {
   const auto serving = status.counters.find("node.resp_serving");
   if (serving == status.counters.end()) return {503, "not ready: the node has no Redis port\n"};
-  if (!status.ready || serving->second != 0) return readiness(status);
+  if (!status.ready || serving->second != 0) return readiness(status, allows_full);
   return {503, "not ready: a Redis database has no quorum at this node, or the node is leaving\n"};
 }
 
@@ -178,15 +178,17 @@ HttpAnswer owners_page(const std::string& path, const NodeCore& core) {
   return json_page(page);
 }
 
-HttpAnswer http_page(const std::string& path, const NodeStatus& status,
+HttpAnswer http_page(const HttpRequest& request, const NodeStatus& status,
                      const RequestMeter& requests, const NodeCore& core) {
+  const std::string& path = request.path;
+  const bool allows_full = request.query == "allow=full";
   if (path == "/metrics") {
     return {200, metrics_text(status, requests) + database_metrics_text(core),
             "text/plain; version=0.0.4; charset=utf-8"};
   }
   if (path == "/health/live") return {200, "alive\n"};
-  if (path == "/health/ready") return readiness(status);
-  if (path == "/health/redis") return redis_readiness(status);
+  if (path == "/health/ready") return readiness(status, allows_full);
+  if (path == "/health/redis") return redis_readiness(status, allows_full);
   if (path == "/status") return json_page(status_json(status, core.layout()));
   if (path == "/") return {200, live_page(), "text/html; charset=utf-8"};
   return {404, std::string("page not found; available pages:\n") + kIndex};

@@ -48,7 +48,7 @@ std::optional<HttpAnswer> refuse_look(const HttpRequest& request,
 HttpAnswer owners_page(const std::string& path, const NodeCore& core);
 
 /// Any other page.
-HttpAnswer http_page(const std::string& path, const NodeStatus& status,
+HttpAnswer http_page(const HttpRequest& request, const NodeStatus& status,
                      const RequestMeter& requests, const NodeCore& core);
 
 }  // namespace dynakv

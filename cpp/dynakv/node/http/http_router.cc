@@ -122,7 +122,7 @@ std::optional<HttpAnswer> HttpRouter::page(const HttpCall& call) {
     return conditional_page(request, owners_page(path, host.core()));
   }
   if (!path.starts_with(kVersionsPath) && path != kDatabasesPath) {
-    return conditional_page(request, http_page(path, host.status(), with_.meter, host.core()));
+    return conditional_page(request, http_page(request, host.status(), with_.meter, host.core()));
   }
   queued_reads_.push_back({call.request,
                            {call.connection, {}},
