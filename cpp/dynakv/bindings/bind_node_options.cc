@@ -86,6 +86,8 @@ void bind_node_settings(OptionsClass& add) {
              {{"eventual", false}, {"strong", true}});
   add.choice("resp_quorum", &NodeOptions::resp_uses_local_quorum,
              {{"bucket", false}, {"local_quorum", true}});
+  add.choice("resp_master", &NodeOptions::resp_agrees_on_master,
+             {{"agreed", true}, {"self", false}});
   add.choice("durability", &NodeOptions::durability,
              {{"group", Durability::group}, {"os", Durability::os}});
   add.choice("storage", &NodeOptions::storage,

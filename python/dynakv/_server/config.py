@@ -38,6 +38,7 @@ _CHOICES = {
     "durability": ("group", "os"),
     "storage": ("rocksdb", "memory"),
     "resp_consistency": ("eventual", "strong"),
+    "resp_master": ("agreed", "self"),
     "resp_quorum": ("bucket", "local_quorum"),
     "conflict": ("siblings", "lww", "crdt", "strong"),
     "log_level": ("debug", "info", "warning", "error", "off"),
@@ -171,7 +172,12 @@ class NodeConfig:
         `resp` or, if that is a wildcard, its port at the advertised host.
     resp_service_name : str
         The name of the master that Sentinel clients ask for, 1 to 255 bytes. Give all nodes the
-        same value.
+        same value. Clients cannot read the event ``+switch-master`` if the name has a space.
+    resp_master : "agreed" or "self"
+        The master that this node names to Sentinel clients. With "agreed", the nodes of a
+        datacenter name the same node, and announce each change. With "self", a healthy node names
+        itself and announces nothing, which spreads clients over the nodes but does not work with
+        Jedis, Lettuce or Redisson. Give all nodes the same value.
     resp_consistency : "eventual" or "strong"
         The kind of a Redis database that is created by a write through this node. An eventual one
         is a ``crdt`` bucket, and needs any R or W nodes. A strong one needs a majority of its
@@ -351,6 +357,7 @@ class NodeConfig:
     resp_service_name: str = "mymaster"
     allow_spares: bool = False
     memory: str | int | None = None
+    resp_master: Literal["agreed", "self"] = "agreed"
 
     def __post_init__(self) -> None:
         self.validate()

@@ -250,6 +250,13 @@ def serve(
             metavar="NAME", help="Master that Sentinel clients ask for. Default: mymaster."
         ),
     ] = None,
+    resp_master: Annotated[
+        Literal["agreed", "self"] | None,
+        typer.Option(
+            help="Master that Sentinel clients are told: one for the whole datacenter (agreed), "
+            "or this node (self). Default: agreed."
+        ),
+    ] = None,
     allow_spares: Annotated[
         bool,
         typer.Option(
@@ -283,6 +290,7 @@ def serve(
         "resp_quorum": resp_quorum,
         "resp_advertise": resp_advertise,
         "resp_service_name": resp_service_name,
+        "resp_master": resp_master,
         "allow_spares": allow_spares or None,
         "tls": tls,
         "members": parse_members(member or []),

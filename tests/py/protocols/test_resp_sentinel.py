@@ -24,21 +24,90 @@ def health(cluster, page, node=0):
         return probe.getresponse().status
 
 
-def three_nodes(**buckets):
-    return dynakv.LocalCluster(3, storage="memory", resp=True, http_api=True, buckets=buckets)
+def three_nodes(resp_master="agreed", storage="memory", **buckets):
+    settings = {"resp": True, "http_api": True, "resp_master": resp_master}
+    return dynakv.LocalCluster(3, storage=storage, buckets=buckets, **settings)
+
+
+def owners_of_db0(cluster):
+    return [int(name[1:]) for name in cluster.layout().owners(b"k", b"db0")]
+
+
+def all_name(cluster, nodes, master):
+    addresses = cluster.resp_addresses
+    return lambda: {master_at(addresses[node]) for node in nodes} == {addresses[master]}
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_each_node_names_itself_and_lists_the_others(served_strong, protocol):
+def test_a_node_names_a_master_and_lists_the_other_sentinels(served_strong, protocol):
     first, *others = map(host_and_port, served_strong.resp_addresses)
     sentinel = redis.Sentinel(
         [first], min_other_sentinels=3, sentinel_kwargs={"protocol": protocol}
     )
     with sentinel.sentinels[0] as asked:
-        assert sentinel.discover_master("mymaster") == first
+        assert sentinel.discover_master("mymaster") == host_and_port(
+            master_at(served_strong.resp_addresses[1])
+        )
         assert sentinel.discover_slaves("mymaster") == []
         listed = asked.execute_command("SENTINEL SENTINELS", "mymaster")
         assert {(it["ip"], it["port"]) for it in listed} == set(others)
+
+
+@pytest.mark.parametrize("fault", ["killed", pytest.param("cut off", marks=pytest.mark.thorough)])
+def test_subscribers_learn_of_each_change_of_the_master(fault, wait_until):
+    def await_switch(before, after):
+        event = f"mymaster {addresses[before]} {addresses[after]}".replace(":", " ").encode()
+        for subscriber in subscribers:
+            while plain(subscriber.read())[-2:] != [b"+switch-master", event]:
+                pass
+
+    with three_nodes(storage="rocksdb", db0=STRONG) as cluster, ExitStack() as stack:
+        addresses, (first, *others) = cluster.resp_addresses, owners_of_db0(cluster)
+        wait_until(all_name(cluster, range(3), first))
+        subscribers = [stack.enter_context(RespClient(addresses[it])) for it in others]
+        subscribers[0].value("SUBSCRIBE", "+switch-master")
+        subscribers[1].value("PSUBSCRIBE", "*")
+        cluster.kill(first) if fault == "killed" else cluster.partition([first], others)
+        await_switch(first, others[0])
+        cluster.restart(first) if fault == "killed" else cluster.heal()
+        addresses = cluster.resp_addresses
+        await_switch(others[0], first)
+
+
+@pytest.mark.thorough
+def test_a_node_names_a_master_that_only_the_others_reach(wait_until):
+    with three_nodes(db0=STRONG) as cluster:
+        first, second, _ = owners_of_db0(cluster)
+        cluster.partition([first], [second])
+        status = cluster.nodes[second].status
+        wait_until(lambda: any(peer.state != "alive" for peer in status().peers), timeout_s=60)
+        assert all_name(cluster, [second, *range(3)], first)()
+
+
+@pytest.mark.thorough
+def test_a_node_that_is_cut_off_calls_no_client_away_from_the_master(wait_until):
+    with three_nodes(db0=STRONG) as cluster:
+        first, second, last = owners_of_db0(cluster)
+        wait_until(all_name(cluster, range(3), first))
+        with RespClient(cluster.resp_addresses[last]) as subscriber:
+            subscriber.value("SUBSCRIBE", "+switch-master")
+            cluster.partition([last], [first, second])
+            with pytest.raises(ConnectionError):
+                subscriber.read()
+
+
+@pytest.mark.thorough
+def test_each_datacenter_has_a_master_of_its_own(wait_until):
+    settings = {"zones": ["dc1/r1", "dc2/r1"], "buckets": {"db0": STRONG | {"n": 4}}}
+    with dynakv.LocalCluster(4, storage="memory", resp=True, **settings) as cluster:
+        for datacenter in (0, 1):
+            nodes = [node for node in owners_of_db0(cluster) if node % 2 == datacenter]
+            wait_until(all_name(cluster, nodes, nodes[0]))
+
+
+def test_a_setting_makes_each_node_name_itself():
+    with three_nodes("self", db0=STRONG) as cluster:
+        assert [master_at(it) for it in cluster.resp_addresses] == list(cluster.resp_addresses)
 
 
 def test_wrong_questions_get_the_replies_of_redis(strong):
@@ -64,15 +133,21 @@ def test_the_name_and_the_address_are_settings(given, told):
 
 @pytest.mark.parametrize(
     "setting",
-    [{"resp_advertise": "0.0.0.0:1"}, {"resp_advertise": "h:0"}, {"resp_service_name": ""}],
+    [
+        {"resp_advertise": "0.0.0.0:1"},
+        {"resp_advertise": "h:0"},
+        {"resp_service_name": ""},
+        {"resp_master": "n0"},
+    ],
 )
 def test_unusable_settings_are_refused(setting):
     with pytest.raises(dynakv.ConfigError, match=next(iter(setting))):
         dynakv.NodeConfig(storage="memory", **setting)
 
 
-def test_a_cut_off_node_answers_then_closes_and_retries_nothing_later(wait_until):
-    with three_nodes(db0=STRONG) as cluster, ExitStack() as stack:
+@pytest.mark.parametrize("naming", ["agreed", pytest.param("self", marks=pytest.mark.thorough)])
+def test_a_cut_off_node_answers_then_closes_and_retries_nothing_later(naming, wait_until):
+    with three_nodes(naming, db0=STRONG) as cluster, ExitStack() as stack:
         own, *others = cluster.resp_addresses
         idle, writer, waiter, subscriber = (stack.enter_context(RespClient(own)) for _ in range(4))
         writer.value("SET", "k", "first")
@@ -92,7 +167,8 @@ def test_a_cut_off_node_answers_then_closes_and_retries_nothing_later(wait_until
         moved = stack.enter_context(RespClient(master_at(own)))
         moved.value("SET", "k", "second")
         cluster.heal()
-        wait_until(lambda: master_at(own) == own and health(cluster, "ready") == 200, timeout_s=60)
+        is_back = all_name(cluster, [0], 0 if naming == "self" else owners_of_db0(cluster)[0])
+        wait_until(lambda: is_back() and health(cluster, "ready") == 200, timeout_s=60)
         assert stack.enter_context(RespClient(own)).value("GET", "k") == b"second"
 
 
@@ -118,7 +194,8 @@ def test_a_database_that_no_node_can_serve_sends_no_client_to_a_dead_node(wait_u
         cluster.kill(owner)
         with RespClient(other) as client:
             wait_until(lambda: client("SENTINEL", "CKQUORUM", "mymaster")[0] == "-", timeout_s=60)
-        wait_until(lambda: master_at(other) == other)
+        survivors = [node for node in owners_of_db0(cluster) if node != owner]
+        wait_until(all_name(cluster, survivors, survivors[0]))
 
 
 @pytest.mark.slow
@@ -130,7 +207,7 @@ def test_a_graceful_stop_loses_no_popped_element(wait_until):
 
     popped, count = [], 20_000
     with ThreadPoolExecutor(16) as pool, three_nodes(db0=STRONG) as cluster:
-        first, own, last = (int(it[1:]) for it in cluster.layout().owners(b"k", b"db0"))
+        first, own, last = owners_of_db0(cluster)
         with RespClient(cluster.resp_addresses[last]) as observer:
             observer.value("RPUSH", "jobs", *range(count))
             cluster.delay(own, first, 0.02)

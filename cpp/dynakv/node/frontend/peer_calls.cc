@@ -9,6 +9,8 @@ namespace dynakv {
 
 bool PeerCalls::Call::await_suspend(std::coroutine_handle<> caller) {
   ShortList<NodeId> peers = calls_.network_.peers();
+  const auto is_other = [this](const NodeId& peer) { return !only_.is_nil() && peer != only_; };
+  peers.erase(std::remove_if(peers.begin(), peers.end(), is_other), peers.end());
   if (peers.empty()) return false;
   for (const NodeId& peer : peers) {
     if (!calls_.network_.is_suspect(peer)) awaited_.push_back(peer);

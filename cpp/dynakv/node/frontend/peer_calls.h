@@ -33,7 +33,8 @@ class PeerCalls {
   /// Yields the answers that are not empty.
   class Call {
    public:
-    Call(PeerCalls& calls, BytesView payload) : calls_(calls), payload_(payload) {}
+    Call(PeerCalls& calls, BytesView payload, const NodeId& only)
+        : calls_(calls), payload_(payload), only_(only) {}
 
     bool await_ready() const noexcept { return !calls_.network_.peers; }
     bool await_suspend(std::coroutine_handle<> caller);
@@ -44,6 +45,8 @@ class PeerCalls {
 
     PeerCalls& calls_;
     BytesView payload_;
+    /// Nil for all peers.
+    NodeId only_;
     ShortList<NodeId> awaited_;
     std::vector<Bytes> answers_;
     Instant deadline_;
@@ -55,7 +58,8 @@ class PeerCalls {
 
   // For a front end. Its coroutine is resumed from advance().
 
-  Call ask_all(BytesView payload) { return {*this, payload}; }
+  Call ask_all(BytesView payload) { return {*this, payload, {}}; }
+  Call ask(const NodeId& peer, BytesView payload) { return {*this, payload, peer}; }
   /// The handler takes any bytes.
   void set_handler(std::function<Bytes(BytesView)> handler) { handler_ = std::move(handler); }
 

@@ -79,6 +79,8 @@ struct NodeOptions {
   /// of `advertise`.
   std::string resp_advertise;
   std::string resp_service_name = "mymaster";
+  /// Otherwise it names itself as the master, and announces no change.
+  bool resp_agrees_on_master = true;
   /// The first write to a Redis database creates it as a strong bucket instead of a `crdt` one.
   bool creates_strong_databases = false;
   /// R and W of the Redis port's commands in `crdt` databases are a majority in one datacenter.

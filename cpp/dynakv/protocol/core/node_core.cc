@@ -496,6 +496,11 @@ std::map<NodeId, Symptom> NodeCore::symptoms(Now now) const {
   return parts_->monitor.symptoms(now.steady);
 }
 
+bool NodeCore::is_healthy(Now now, const NodeId& node) const {
+  if (node == id()) return parts_->monitor.own_symptom(now.steady) == Symptom::none;
+  return parts_->view.is_usable(node) && !parts_->health.is_sick(node);
+}
+
 SyncTimes& NodeCore::sync_times() { return parts_->syncs; }
 
 Status NodeCore::check_hello(const Hello& hello) const { return parts_->greeter().check(hello); }
@@ -553,6 +558,18 @@ std::vector<NodeId> NodeCore::owners_of(const KeyRef& key) const {
   const BucketProperties& bucket = view.layout().properties_of(key.bucket);
   return view.owners(bucket.is_single_partition ? strong::slot_of_database(key.bucket) : key.slot(),
                      bucket.n);
+}
+
+std::vector<NodeId> NodeCore::near_members(Slot slot) const {
+  const ClusterView& view = parts_->view;
+  if (!view.has_layout()) return {};
+  const std::vector<NodeId> preferred = view.walk(slot);
+  std::vector<NodeId> members = preferred;
+  for (const Member& member : view.layout().members) {
+    if (std::ranges::count(preferred, member.id) == 0) members.push_back(member.id);
+  }
+  std::erase_if(members, [&](const NodeId& member) { return view.is_distant(member); });
+  return members;
 }
 
 bool NodeCore::is_ready() const {

@@ -101,6 +101,8 @@ class NodeCore {
 
   /// The nodes that requests avoid, and this node if it finds itself sick.
   std::map<NodeId, Symptom> symptoms(Now now) const;
+  /// It is this node or a connected one, and neither suspect nor sick.
+  bool is_healthy(Now now, const NodeId& node) const;
   /// The driver records its syncs here.
   SyncTimes& sync_times();
 
@@ -174,6 +176,8 @@ class NodeCore {
   std::map<NodeId, std::uint32_t> slots_owned() const;
   /// The nodes that hold a key, in the order of preference; nobody before the first layout.
   std::vector<NodeId> owners_of(const KeyRef& key) const;
+  /// The members of this datacenter: first those in the slot's preference list, then the rest.
+  std::vector<NodeId> near_members(Slot slot) const;
   /// It fetches copies from other owners: what it lost, or what slots brought that came to it.
   bool is_recovering() const;
   /// It lost something: some of its copies do not count in R until they are complete again.

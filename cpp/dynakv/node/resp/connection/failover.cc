@@ -25,6 +25,13 @@ bool has_given_up_slots(const Layout& layout, const NodeId& self) {
 
 }  // namespace
 
+std::vector<std::string> ip_and_port(const std::string& address) {
+  const std::size_t colon = std::min(address.rfind(':'), address.size());
+  std::string host = address.substr(0, colon);
+  std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
+  return {std::move(host), address.substr(std::min(colon + 1, address.size()))};
+}
+
 DatabaseSet Failover::with_quorum(const NodeCore& core) const {
   const Availability availability = core.availability();
   DatabaseSet found = ~DatabaseSet();
@@ -94,6 +101,11 @@ void Failover::note_peer(const NodeCore& core, const NodeId& id, std::string add
                   [&](const auto& each) { return core.membership().find(each.first) == nullptr; });
   }
   addresses_[id] = std::move(address);
+}
+
+bool Failover::lacks_port(const NodeId& id) const {
+  const auto at = addresses_.find(id);
+  return at != addresses_.end() && at->second.empty();
 }
 
 std::vector<Failover::Peer> Failover::peers(Now now, const NodeCore& core) const {

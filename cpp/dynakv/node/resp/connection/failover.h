@@ -20,6 +20,9 @@ namespace dynakv::resp {
 
 using DatabaseSet = std::bitset<kDatabaseCount>;
 
+/// The two parts of an address, as Sentinel writes them.
+std::vector<std::string> ip_and_port(const std::string& address);
+
 class Failover {
  public:
   /// The databases whose connections must be closed now.
@@ -55,6 +58,7 @@ class Failover {
 
   /// An empty address: the peer has no Redis port.
   void note_peer(const NodeCore& core, const NodeId& id, std::string address);
+  bool lacks_port(const NodeId& id) const;
   /// Those with a Redis port that this node has been connected to, the most recently heard first.
   std::vector<Peer> peers(Now now, const NodeCore& core) const;
 

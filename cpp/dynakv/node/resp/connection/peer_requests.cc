@@ -63,6 +63,10 @@ Bytes answer_peer(Server& server, BytesView request) {
       out.varint(server.failover.served(server.context.host.core()).count());
       answer += server.address;
       break;
+    case PeerRequest::own_offer:
+      return server.master.answer_as_candidate();
+    case PeerRequest::witnessed_offer:
+      return server.master.answer_as_witness();
     case PeerRequest::flush_scripts:
       server.scripts.clear();
       break;

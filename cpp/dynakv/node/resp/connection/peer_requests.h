@@ -28,6 +28,9 @@ enum class PeerRequest : char {
   clients = 'k',
   /// -> databases:varint address:byte*
   count_served = 's',
+  /// -> offer (master_choice.h); these two go to single members
+  own_offer = 'o',
+  witnessed_offer = 'w',
 };
 
 inline Bytes peer_request(PeerRequest kind, BytesView content) {

@@ -77,6 +77,7 @@ void RespFrontend::handle_peer_up(const NodeId& peer, const NodeSettings& settin
 
 void RespFrontend::begin_stop() {
   is_stopping_ = true;
+  server_.master.begin_stop();
   for (const auto& [connection, client] : clients_) wake(connection);
 }
 
@@ -187,6 +188,7 @@ void RespFrontend::shed(const resp::Failover::Shedding& shedding) {
 
 void RespFrontend::serve() {
   shed(server_.failover.follow(server_.context.service.now().steady, server_.context.host.core()));
+  server_.master.follow();
   if (is_encrypted_ && logins_.follow(server_.context.service.layout())) close_revoked_logins();
   // A client that has more to do joins the end of the queue, so all take turns.
   for (std::size_t count = ready_.size(); count > 0; --count) {
@@ -304,7 +306,8 @@ void RespFrontend::run_timers(Instant now) {
 
 Instant RespFrontend::next_timer() const {
   if (!ready_.empty()) return now_().steady;
-  const Instant next = std::min(login_deadlines_.next(), wake_times_.next());
+  const Instant next =
+      std::min({login_deadlines_.next(), wake_times_.next(), server_.master.next_timer()});
   return clients_.empty() ? next : std::min(next, server_.failover.next_timer());
 }
 

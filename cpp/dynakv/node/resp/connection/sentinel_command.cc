@@ -1,5 +1,4 @@
-// SENTINEL. Every node serves every key, so a node names itself as the master for as long as it
-// can.
+// SENTINEL. MasterChoice decides which node it names.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -7,58 +6,16 @@
 #include <vector>
 
 #include "dynakv/node/resp/connection/handlers.h"
-#include "dynakv/node/resp/connection/peer_requests.h"
 
 namespace dynakv::resp {
 namespace {
 
-/// A node that is cut off names each of the others for this long, since any may be down.
-constexpr Duration kMasterGuessTime = seconds(10);
-
 using SentinelFields = std::vector<std::pair<BytesView, std::string>>;
-
-std::vector<std::string> ip_and_port(const std::string& address) {
-  const std::size_t colon = std::min(address.rfind(':'), address.size());
-  std::string host = address.substr(0, colon);
-  std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
-  return {std::move(host), address.substr(std::min(colon + 1, address.size()))};
-}
 
 std::vector<Failover::Peer> other_sentinels(const Server& server) {
   auto peers = server.failover.peers(server.context.service.now(), server.context.host.core());
   std::erase_if(peers, [](const Failover::Peer& peer) { return !peer.is_member; });
   return peers;
-}
-
-/// The address of the node that serves the most databases, as far as this one can tell.
-Task<std::optional<std::string>> choose_master(Server& server) {
-  const NodeCore& core = server.context.host.core();
-  const std::size_t wanted = Failover::existing(core).count();
-  std::size_t served = server.failover.served(core).count();
-  std::string best = server.address;
-  if (served == wanted) co_return best;
-  const Bytes request = peer_request(PeerRequest::count_served, {});
-  std::vector<Bytes> answers = co_await server.context.service.peers().ask_all(request);
-  // Clients take another address for a failover, so the order of arrival must not matter.
-  std::ranges::sort(answers);
-  for (const Bytes& answer : answers) {
-    ByteReader in(answer);
-    if (const std::size_t count = in.varint(); count > served) {
-      served = count;
-      best = in.raw(in.left());
-    }
-  }
-  const bool has_majority = core.layout() != nullptr && core.availability().reaches_majority();
-  if (served >= wanted || has_majority) co_return best;
-  std::vector<std::string> guesses;
-  for (Failover::Peer& peer : other_sentinels(server)) {
-    if (!peer.is_reachable) guesses.push_back(std::move(peer.address));
-  }
-  if (served > 0) guesses.push_back(best);
-  if (guesses.empty()) co_return std::nullopt;
-  const Duration outage = server.failover.outage_time(server.context.service.now().steady);
-  const auto turn = static_cast<std::size_t>(outage.nanoseconds / kMasterGuessTime.nanoseconds);
-  co_return guesses[turn % guesses.size()];
 }
 
 void write_instance(const std::string& name, const std::string& address, const SentinelFields& more,
@@ -119,10 +76,10 @@ Task<> sentinel(Call& call) {
   RespWriter& reply = call.reply;
   if (is_subcommand(call, "get-master-addr-by-name", 3, 3)) {
     if (!names_service(call)) co_return reply.null_array();
-    const std::optional<std::string> master = co_await choose_master(server);
+    const std::optional<std::string> master = co_await server.master.name();
     master ? reply.bulks(ip_and_port(*master)) : reply.null_array();
   } else if (is_subcommand(call, "masters", 2, 2) || asks_of_service(call, "master")) {
-    const std::optional<std::string> master = co_await choose_master(server);
+    const std::optional<std::string> master = co_await server.master.name();
     if (call.arguments.size() == 2) reply.array(1);
     write_master(server, master, reply);
   } else if (asks_of_service(call, "sentinels")) {

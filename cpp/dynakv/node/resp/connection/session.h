@@ -16,6 +16,7 @@
 #include "dynakv/node/resp/command_table.h"
 #include "dynakv/node/resp/connection/command_stats.h"
 #include "dynakv/node/resp/connection/failover.h"
+#include "dynakv/node/resp/connection/master_choice.h"
 #include "dynakv/node/resp/connection/resp_writer.h"
 #include "dynakv/node/resp/connection/worker_hosts.h"
 #include "dynakv/node/resp/execution/database.h"
@@ -59,6 +60,7 @@ struct Server {
   WorkerHosts worker_hosts;
   SharedPrograms shared_programs;
   Failover failover{context.options.resp_uses_local_quorum};
+  MasterChoice master{*this};
   /// One CLIENT LIST at a time collects the clients of all nodes, which bounds its memory.
   bool is_listing_clients = false;
   /// Connections whose command may be waiting for keys.

@@ -122,6 +122,13 @@ std::size_t Broker::deliver(const Publication& publication,
   return receivers.size();
 }
 
+bool Broker::has_subscribers(BytesView channel) const {
+  return subscriber_count(SubscriptionKind::channel, channel) != 0 ||
+         std::ranges::any_of(topics_of(SubscriptionKind::pattern), [channel](const auto& each) {
+           return each.second.glob && each.second.glob->matches(channel);
+         });
+}
+
 std::vector<BytesView> Broker::names(SubscriptionKind kind, const Glob& filter) const {
   std::vector<BytesView> found;
   for (const auto& topic : topics_of(kind)) {

@@ -80,6 +80,8 @@ class Broker {
   std::vector<BytesView> names(SubscriptionKind kind, const Glob& filter) const;
   std::size_t name_count(SubscriptionKind kind) const { return topics_of(kind).size(); }
   std::size_t subscriber_count(SubscriptionKind kind, BytesView name) const;
+  /// By its name or by a pattern.
+  bool has_subscribers(BytesView channel) const;
 
  private:
   struct Topic {
