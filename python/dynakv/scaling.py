@@ -15,7 +15,7 @@ from typing import Literal, Protocol
 
 from dynakv._admin.admin import Admin
 from dynakv._admin.member_changes import missing_moves
-from dynakv._admin.obstacles import listed, obstacles, replicas_max
+from dynakv._admin.obstacles import down_members, listed, obstacles, replicas_max
 from dynakv._admin.plan import Plan
 from dynakv._common.arguments import check_number
 from dynakv._common.clock import monotonic
@@ -32,6 +32,8 @@ _START_TIMEOUT_S = 60.0
 _REQUEST_TIMEOUT_S = 5.0
 # A controller that was killed may have started the node just before.
 _RESTART_DELAY_S = 10.0
+# After a shrink, each node must have space for its data to grow by this share.
+_HEADROOM = 0.25
 
 
 class Platform(Protocol):
@@ -133,6 +135,10 @@ class Controller:
         if self._platform.node_count() < count:
             self._platform.set_node_count(count)
         self._started_nodes.difference_update(range(count))
+        if desired >= count and self._is_leave_stuck(layout, statuses):
+            self._admin.give_up(timeout=_REQUEST_TIMEOUT_S)
+            message = f"{self._name(count - 1)} stays, because its leave was stuck"
+            return Progress("moving", message, count, is_copying=True)
         if unsettled := _unsettled(layout, statuses):
             return unsettled
         if self._platform.has_marked_volume(count):
@@ -158,6 +164,16 @@ class Controller:
             f"the members must be numbered from {self._name(0)} without a gap, but they include "
             f"{listed([*names - expected])} and lack {listed([*expected - names])}; correct that "
             "with dynakv cluster change"
+        )
+
+    def _is_leave_stuck(self, layout: Layout, statuses: Sequence[NodeStatus]) -> bool:
+        """Whether a leave that a controller has begun cannot go on, and can still be cancelled."""
+        last = len(layout.members) - 1
+        return (
+            layout.stage == "moving"
+            and bool(obstacles(layout, statuses))
+            and len(down_members(layout, statuses)) * 2 < len(layout.members)
+            and self._platform.has_marked_volume(last)
         )
 
     def _set_node_count(self, count: int) -> None:
@@ -212,7 +228,7 @@ class Controller:
         planned = self._admin.plan(leave=[last], timeout=_REQUEST_TIMEOUT_S)
         if planned.before.version != layout.version:
             return Progress("moving", "the layout is changing", count)
-        if shortage := _shortage(planned):
+        if shortage := _shortage(planned) or _lack_of_headroom(planned):
             return shortage
         self._platform.mark_volume(count - 1, marked=True)
         self._admin.commit(planned)
@@ -223,6 +239,18 @@ def _shortage(planned: Plan) -> Progress | None:
     if short := "; ".join(str(disk) for disk in planned.disk_use if not disk.fits):
         return Progress("waiting", f"the data would not fit: {short}", len(planned.before.members))
     return None
+
+
+def _lack_of_headroom(leave: Plan) -> Progress | None:
+    count = len(leave.before.members)
+    # When one of `count` members leaves, each other receives that fraction of its later data.
+    short = "; ".join(
+        str(disk)
+        for disk in leave.disk_use
+        if (disk.peak - disk.before) * count * _HEADROOM > max(0, disk.limit - disk.peak)
+    )
+    reason = f"the data would have no space to grow by {_HEADROOM:.0%}: {short}"
+    return Progress("waiting", reason, count) if short else None
 
 
 def _unsettled(layout: Layout, statuses: Sequence[NodeStatus]) -> Progress | None:

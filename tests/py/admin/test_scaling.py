@@ -130,15 +130,34 @@ def test_it_keeps_as_many_members_as_the_largest_n():
     assert (progress.members, "n=4" in progress.message) == (4, True)
 
 
-def test_it_waits_if_the_data_would_not_fit(monkeypatch):
+@pytest.mark.parametrize(
+    ("before", "message"),
+    [(81, "would not fit: n0 receives"), (71, "no space to grow by 25%: n0"), (70, "is leaving")],
+)
+def test_it_shrinks_only_if_the_data_fits_and_can_grow(monkeypatch, before, message):
     scaled, plan = Scaled(4), dynakv.Admin.plan
+    scaled.run(4)
     # Simulated nodes do not report their disks.
-    disks = (dynakv.DiskUse("n0", total=100, before=80, after=99, peak=99, limit=90),)
+    disks = (dynakv.DiskUse("n0", 100, before, after=before + 10, peak=before + 10, limit=90),)
     monkeypatch.setattr(
         dynakv.Admin, "plan", lambda *it, **how: replace(plan(*it, **how), disk_use=disks)
     )
-    assert "would not fit: n0 receives" in scaled.run(3, until="waiting").message
-    assert (scaled.sim.layout.version, scaled.platform.marked) == (1, set())
+    assert message in scaled.step(3).message
+    assert (scaled.sim.layout.version > 1) == bool(scaled.platform.marked) == (before == 70)
+
+
+def test_it_gives_up_a_stuck_leave_once_the_count_has_risen():
+    scaled = Scaled(4)
+    members = scaled.sim.layout.members
+    scaled.platform.kills = lambda: scaled.sim.crash(0)
+    scaled.run(3, until="moving")
+    scaled.platform.kills = lambda: False
+    scaled.run(3, until="waiting")
+    assert scaled.sim.layout.stage == "moving"
+    assert scaled.step(4).message == "n3 stays, because its leave was stuck"
+    scaled.sim.restart(0)
+    scaled.check(4)
+    assert (scaled.sim.layout.members, scaled.platform.marked) == (members, set())
 
 
 def test_a_node_that_does_not_start_holds_up_only_the_later_ones():
