@@ -30,6 +30,8 @@ metadata:
   name: dynakv
 spec:
   maxUnavailable: 1
+  # A pod that is not ready may need a restart to become so.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app: dynakv}
 ---
@@ -42,6 +44,8 @@ spec:
   replicas: 3
   # No pod of a new cluster is ready until all initial members have connected.
   podManagementPolicy: Parallel
+  # A rolling update would stop a pod while another is down. deploy/restart.sh waits instead.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {app: dynakv}
   template:

@@ -63,7 +63,9 @@ metadata:
   name: dynakv
   namespace: dynakv
 spec:
-  maxUnavailable: 1
+  # The controller sets minAvailable, and narrows the selector to the members.
+  # A pod that is not ready may need a restart to become so.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app: dynakv}
 ---
@@ -76,6 +78,8 @@ spec:
   serviceName: dynakv
   # No pod of a new cluster is ready until all initial members have connected.
   podManagementPolicy: Parallel
+  # A rolling update would stop a pod while another is down. deploy/restart.sh waits instead.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   # The volume of a stopped node holds its snapshots, and any data that it could not hand over.
   persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector:
@@ -184,6 +188,10 @@ rules:
     verbs: [patch]
   - apiGroups: [apps]
     resources: [statefulsets/scale]
+    resourceNames: [dynakv]
+    verbs: [get, patch]
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
     resourceNames: [dynakv]
     verbs: [get, patch]
   - apiGroups: [""]

@@ -8,7 +8,8 @@ import subprocess
 from dynakv._server.certificates import certify, make_authority
 
 CONTROLLERS = (
-    "statefulset,deployment,replicaset,serviceaccount,pvc-protection,horizontalpodautoscaling"
+    "statefulset,deployment,replicaset,serviceaccount,pvc-protection,horizontalpodautoscaling,"
+    "disruption"
 )
 
 

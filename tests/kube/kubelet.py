@@ -46,7 +46,9 @@ class Kubelet:
             else:
                 self.events.append(f"stopped {name}")
                 self._plane.kubectl("delete", "pod", name, "--force", "--wait=false")
-        elif is_running or name in self.unschedulable:
+        elif is_running:
+            self._probe(pod)
+        elif name in self.unschedulable:
             return
         elif "nodeName" not in pod["spec"]:
             binding = {"apiVersion": "v1", "kind": "Binding", "metadata": {"name": name}}
@@ -54,10 +56,22 @@ class Kubelet:
         elif uid != started_uid or time.monotonic() > started_at + RESTART_DELAY_S:
             self._start(pod, claims)
             self._started[name] = uid, time.monotonic()
-            status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
-            self._plane.attempt(
-                "patch", "pod", name, "--subresource=status", "-p", json.dumps({"status": status})
-            )
+
+    def _probe(self, pod):
+        """Run the readiness probe until it has succeeded once."""
+        name, (container,) = pod["metadata"]["name"], pod["spec"]["containers"]
+        if pod["status"]["phase"] == "Running":
+            return
+        if probe := container.get("readinessProbe"):
+            *shell, script = probe["exec"]["command"]
+            script += f" --connect-to ::{self._machines.http(name)}"
+            environment = {"POD_NAME": name, "DYNAKV_TLS": self.root(name) / "tls"}
+            if subprocess.run([*shell, script], env=environment, capture_output=True).returncode:
+                return
+        status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+        self._plane.attempt(
+            "patch", "pod", name, "--subresource=status", "-p", json.dumps({"status": status})
+        )
 
     def root(self, name):
         return self._machines.directory / "pods" / name

@@ -81,6 +81,8 @@ def controller(
         while not stop.wait(_STEP_INTERVAL_S):
             try:
                 progress = steps.step(platform.read_desired_count())
+                if progress.members:
+                    platform.protect_members(progress.members)
                 now = monotonic()
                 moved_at = now if progress.is_copying else moved_at
                 platform.report(progress, suspends_autoscaler=now - moved_at <= cooldown)

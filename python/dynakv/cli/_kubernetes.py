@@ -16,6 +16,7 @@ from dynakv.scaling import Platform, Progress
 API_ERRORS = (client.ApiException, urllib3.exceptions.HTTPError)
 _GROUP, _VERSION, _PLURAL = "scaling.dynakv.internal", "v1", "dynakvclusters"
 _TIMEOUT_S = 10
+_POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
 
 
 def describe_error(error: Exception) -> str:
@@ -54,7 +55,7 @@ class KubernetesPlatform(Platform):
         self._name, self._namespace = name, namespace
         self._resource = (_GROUP, _VERSION, namespace, _PLURAL, name)
         self._apps, self._core = client.AppsV1Api(), client.CoreV1Api()
-        self._custom = client.CustomObjectsApi()
+        self._custom, self._policy = client.CustomObjectsApi(), client.PolicyV1Api()
         self._status: dict[str, Any] = {}
         self._generation = 0
 
@@ -74,6 +75,27 @@ class KubernetesPlatform(Platform):
             selector="" if suspends_autoscaler else f"app={self._name}",
             observedGeneration=self._generation,
         )
+
+    def protect_members(self, count: int) -> None:
+        """Let evictions stop one member at a time, whatever the state of the spares.
+
+        A budget with maxUnavailable counts every pod of the StatefulSet. The manifests of release
+        0.3.0 have such a budget, and give no right to it, so it stays as it is.
+        """
+        place = self._name, self._namespace
+        try:
+            spec = _call(self._policy.read_namespaced_pod_disruption_budget, *place).spec
+        except client.ApiException as error:
+            if error.status in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
+                return
+            raise
+        pods = [f"{self.prefix}{number}" for number in range(count)]
+        selected = [each.values for each in spec.selector.match_expressions or ()]
+        if spec.max_unavailable is None and (spec.min_available, selected) != (count - 1, [pods]):
+            members = {"key": _POD_NAME_LABEL, "operator": "In", "values": pods}
+            selector = {"matchLabels": spec.selector.match_labels, "matchExpressions": [members]}
+            change = {"spec": {"minAvailable": count - 1, "selector": selector}}
+            _call(self._policy.patch_namespaced_pod_disruption_budget, *place, change)
 
     def node_count(self) -> int:
         scale = _call(self._apps.read_namespaced_stateful_set_scale, self._name, self._namespace)

@@ -142,6 +142,33 @@ def test_an_autoscaler_sets_the_count_and_a_lost_pod_removes_no_member(deploymen
     deployment.check_data()
 
 
+def test_a_restart_waits_for_every_member_but_for_no_spare(deployment):
+    def stopped():
+        return sorted(set(deployment.kubelet.events))
+
+    deployment.kubelet.unschedulable.update(["dynakv-0", "dynakv-3"])
+    deployment.scale(4)
+    deployment.reach(3, "starting")
+    deployment.kubectl("delete", "pod/dynakv-0", "--wait=false")
+    deployment.wait(stopped)
+    deployment.kubectl("rollout", "restart", "sts/dynakv")
+    log = deployment.directory / "restart.log"
+    with ExitStack() as stack:
+        restart = subprocess.Popen(
+            [ROOT / "deploy/restart.sh", "-n", "dynakv"],
+            env=deployment.plane.environment(),
+            stdout=stack.enter_context(log.open("w")),
+        )
+        stack.callback(stack.enter_context(restart).kill)
+        deployment.wait(lambda: "waiting" in log.read_text())
+        assert "deletionTimestamp" not in str(deployment.plane.get("pod/dynakv-1", "pod/dynakv-2"))
+        assert stopped() == ["stopped dynakv-0"]
+        deployment.kubelet.unschedulable.remove("dynakv-0")
+        deployment.wait(lambda: restart.poll() is not None)
+    assert (restart.returncode, stopped()) == (0, [f"stopped dynakv-{it}" for it in range(3)])
+    deployment.check_data()
+
+
 def test_rights_and_keys_are_confined(deployment):
     attempt = deployment.plane.attempt
     for words in (
