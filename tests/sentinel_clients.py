@@ -14,11 +14,13 @@ from typing import NamedTuple
 
 from tests.resp_client import RespClient
 
+JAVA = ["java", "-XX:TieredStopAtLevel=1", "-cp", ".:jars/*", "SentinelWriter"]
 COMMANDS = {
     "redis-py": [sys.executable, "sentinel_redis_py.py"],
     "Celery": [sys.executable, "sentinel_celery.py"],
     "ioredis": ["node", "sentinel_ioredis.mjs"],
     "go-redis": ["./sentinel_go_redis"],
+    **{name: [*JAVA, name] for name in ("Jedis", "Lettuce", "Redisson")},
 }
 WORKER = [sys.executable, "-mcelery", "-Asentinel_celery", "worker", "-c1", "--without-mingle"]
 WORKER += ["--without-gossip", "--without-heartbeat"]
@@ -44,6 +46,9 @@ def install(directory):
         "go mod init sentinel_go_redis",
         "go get github.com/redis/go-redis/v9@v9.7.3",
         "go build",
+        "mvn -q -B -f sentinel_java.pom -DoutputDirectory=jars "
+        "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies",
+        "javac -cp jars/* sentinel_java.java",
     ):
         subprocess.run(command.split(), cwd=directory, check=True, capture_output=True)
 
@@ -98,9 +103,12 @@ def fail_over(directory, sentinels, survivor, cause_fault, limit_s):
 
     with ExitStack() as stack:
         Client(stack, WORKER, directory, sentinels)
-        clients = {name: Client(stack, it, directory, sentinels) for name, it in COMMANDS.items()}
-        wait(lambda: all(len(it.written) >= WRITES_TO_RESUME for it in clients.values()), 90)
-        assert all(it.written for it in clients.values()), (directory / "log").read_text()
+        clients = {}
+        # One by one, or their start would take the time that their timeouts allow.
+        for name, command in COMMANDS.items():
+            clients[name] = Client(stack, command, directory, sentinels)
+            wait(lambda: all(len(it.written) >= WRITES_TO_RESUME for it in clients.values()), 90)
+            assert clients[name].written, (directory / "log").read_text()
         cause_fault()
         since = time.monotonic()
         wait(lambda: all(it.pause for it in outcomes().values()), limit_s)

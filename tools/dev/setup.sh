@@ -135,6 +135,8 @@ add_example_packages() {
   PACKAGES+=(ruby-sidekiq uwsgi-core uwsgi-plugin-python3)
   command -v npm >/dev/null || PACKAGES+=(nodejs npm)
   command -v go >/dev/null || PACKAGES+=(golang-go)
+  command -v mvn >/dev/null || PACKAGES+=(maven)
+  command -v javac >/dev/null || PACKAGES+=(default-jdk-headless)
 }
 
 add_clang_packages() { PACKAGES+=("clang-$CLANG_VERSION" "libclang-rt-$CLANG_VERSION-dev"); }

@@ -9,7 +9,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.extended]
 
 @pytest.mark.parametrize("fault", sentinel_clients.DYNAKV_FAULTS)
 def test_each_library_resumes_and_loses_nothing(failover, program, tmp_path, fault):
-    program("npm"), program("go")
+    program("npm"), program("go"), program("mvn"), program("javac")
     sentinel_clients.install(tmp_path)
     cluster, own = failover.cluster, failover.proposer()
     sentinels = cluster.resp_addresses[own:] + cluster.resp_addresses[:own]
