@@ -184,7 +184,7 @@ class Simulation(SimFaults):
         for _ in range(nodes):
             hosts.add_node()
         setup = Setup(arguments, timeout_s, hostile, tuple(zones))
-        self._become(native, Face(setup, hosts, FaultLedger(), Random(seed)))
+        self._become(native, Face(Simulation, setup, hosts, FaultLedger(), Random(seed)))
         if not self._native.run_until_ready(_START_LIMIT):
             raise InternalError(
                 f"the nodes did not connect to each other within {_START_LIMIT:g} s"
@@ -382,7 +382,14 @@ class Simulation(SimFaults):
     def snapshot(self) -> Snapshot:
         """Return a cheap snapshot from which the current state can be recreated."""
         hosts, random = copy.deepcopy(self._hosts), copy.copy(self._sources.random)
-        face = Face(self._setup, hosts, copy.deepcopy(self._faults), random, self._numbers.upcoming)
+        face = Face(
+            Simulation,
+            self._setup,
+            hosts,
+            copy.deepcopy(self._faults),
+            random,
+            self._numbers.upcoming,
+        )
         return Snapshot(self._native.snapshot(), face)
 
     @property

@@ -39,6 +39,7 @@ class Numbers(Iterator[int]):
 class Face(NamedTuple):
     """What the native simulation does not know."""
 
+    forked_type: type[Simulation]
     setup: Setup
     hosts: Hosts
     faults: FaultLedger
@@ -87,9 +88,7 @@ class Snapshot:
         InternalError
             If the replay diverged from the original run, which indicates a bug.
         """
-        from dynakv._sim.simulation import Simulation
-
-        fork = Simulation.__new__(Simulation)
+        fork = object.__new__(self._face.forked_type)
         fork._become(self._native.fork(), self._face)
         return fork
 
