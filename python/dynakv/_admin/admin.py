@@ -17,6 +17,7 @@ from dynakv._admin.bucket_changes import (
 )
 from dynakv._admin.member_changes import (
     begin_change,
+    database_shares,
     give_up_move,
     missing_moves,
     plan_change,
@@ -183,9 +184,11 @@ class Admin(BackupAdmin, BucketAdmin):
         <Plan from 3 to 3 members: ... slot replicas to move>
         """
         layout = self._run(newest_layout(self.layout), timeout)
+        statuses = self.status(timeout=timeout)
         return plan_change(
             layout,
-            self.status(timeout=timeout),
+            statuses,
+            self._run(database_shares(layout, statuses), timeout),
             join=join,
             leave=leave,
             replace=replace,

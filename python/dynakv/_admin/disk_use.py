@@ -36,6 +36,8 @@ class DiskUse:
         The space in use during the change. A node copies its new slots before it frees any.
     limit : int
         The use at which the node stops taking data.
+    data : int
+        The part of `after` that is the node's own data.
     """
 
     name: str
@@ -44,6 +46,7 @@ class DiskUse:
     after: int
     peak: int
     limit: int
+    data: int = 0
 
     @property
     def fits(self) -> bool:
@@ -57,37 +60,47 @@ class DiskUse:
         )
 
 
+def object_bytes(status: NodeStatus) -> int:
+    """Return the size of a node's replicas on its disk."""
+    # RocksDB's own estimate misses the tables that overlap others.
+    live = status.counters.get("node.store_live_bytes", 0)
+    return max(status.counters["object_bytes"], live - status.counters["hints_pending_bytes"])
+
+
 def disk_use(
-    moves: Mapping[tuple[str, str], int], copy_bytes: float, statuses: Sequence[NodeStatus]
+    moved_bytes: Mapping[tuple[str, str], int], statuses: Sequence[NodeStatus]
 ) -> tuple[DiskUse, ...]:
-    """Estimate the use of each disk that is known, from the moves of slot replicas."""
+    """Estimate the use of each disk that is known, from what each node gives to each other."""
     gets: Counter[str] = Counter()
     gives: Counter[str] = Counter()
-    for (giver, taker), slots in moves.items():
-        gives[machine_of(giver)] += slots
-        gets[machine_of(taker)] += slots
+    for (giver, taker), size in moved_bytes.items():
+        gives[machine_of(giver)] += size
+        gets[machine_of(taker)] += size
     disks = {
         machine_of(name): (peer.disk_total_bytes, peer.disk_free_bytes)
         for name, peer in spare_nodes(statuses).items()
-        if gets[machine_of(name)]
+        if machine_of(name) in gets
     }
     reclaimable: Counter[str] = Counter()
+    stored: Counter[str] = Counter()
     reserves: Counter[str] = Counter()
     for status in statuses:
         name, counters = machine_of(status.name), status.counters
         if "node.disk_total_bytes" in counters:
             disks[name] = (counters["node.disk_total_bytes"], counters["node.disk_free_bytes"])
+            stored[name] += object_bytes(status)
         reclaimable[name] += counters.get("node.store_reclaimable_bytes", 0)
         reserves[name] = max(reserves[name], counters.get("node.disk_reserve_bytes", 0))
     found = []
     for name in sorted(disks, key=by_name):
         total, free = disks[name]
         before = max(0, total - free - reclaimable[name])
-        peak = before + round(gets[name] * copy_bytes)
-        after = max(0, peak - round(gives[name] * copy_bytes))
+        peak = before + gets[name]
+        after = max(0, peak - gives[name])
+        data = max(0, stored[name] + gets[name] - gives[name])
         reserve = max(reserves[name], min(round(total * _RESERVE_SHARE), _RESERVE_BYTES_MAX))
         if total:
-            found.append(DiskUse(name, total, before, after, peak, total - reserve))
+            found.append(DiskUse(name, total, before, after, peak, total - reserve, data))
     return tuple(found)
 
 

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import warnings
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace as replace_fields
 
 from dynakv._admin.bucket_changes import LAYOUT_PATIENCE_S, Steps, newest_layout, propose
+from dynakv._admin.bucket_stats import bucket_stats
 from dynakv._admin.data_loss import DataLossWarning, data_loss
-from dynakv._admin.disk_use import DiskSpaceWarning, disk_use, shortage_warning
+from dynakv._admin.disk_use import DiskSpaceWarning, disk_use, object_bytes, shortage_warning
 from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import down_members, listed, obstacles, spare_nodes
 from dynakv._admin.plan import Newcomer, Plan, name_of, plan
@@ -22,6 +25,7 @@ from dynakv._server.status import NodeStatus, node_statuses
 def plan_change(
     layout: Layout,
     statuses: Iterable[NodeStatus],
+    databases: Mapping[bytes, float],
     *,
     join: Iterable[Newcomer] = (),
     leave: Iterable[str] = (),
@@ -33,7 +37,8 @@ def plan_change(
 ) -> Plan:
     """Plan a change in which newcomers are nodes that run, as the members know them.
 
-    With `may_be_absent`, other newcomers are assumed, and the plan cannot be committed.
+    `databases` is the result of `database_shares`. With `may_be_absent`, other newcomers are
+    assumed, and the plan cannot be committed.
     """
     statuses = list(statuses)
     known = {
@@ -68,16 +73,31 @@ def plan_change(
     change["join"] = [find(newcomer) for newcomer in change["join"]]
     change["replace"] = {old: find(newcomer) for old, newcomer in change["replace"].items()}
     planned = plan(layout, **change)
-    return with_statuses(planned, statuses)
+    return with_statuses(planned, statuses, databases)
 
 
-def with_statuses(planned: Plan, statuses: Sequence[NodeStatus]) -> Plan:
+def database_shares(layout: Layout, statuses: Sequence[NodeStatus]) -> Steps[dict[bytes, float]]:
+    """Return each single-partition bucket's share of all stored bytes; nothing if it is unknown."""
+    names = [name.encode() for name in layout.buckets]
+    names = [name for name in names if layout.properties(name).get("single_partition")]
+    sizes = {}
+    if names and all(status.state == "up" for status in statuses):
+        with suppress(DynakvError):
+            for text, stats in (yield from bucket_stats(lambda: layout, None)).items():
+                name = text.encode(errors="replace")
+                sizes[name] = stats.bytes * layout.properties(name)["n"]
+    return {name: sizes[name] / sum(sizes.values()) for name in names if sizes.get(name)}
+
+
+def with_statuses(
+    planned: Plan, statuses: Sequence[NodeStatus], databases: Mapping[bytes, float]
+) -> Plan:
     """Add what only the nodes know to a plan: sizes, disk use and incomplete replicas."""
     layout, losses = planned.before, planned.data_loss
     if any(status.incomplete_slots for status in statuses):
         losses = data_loss(layout, [member.name for member in planned.dead], statuses)
     size = copy_bytes(layout, statuses)
-    disks = disk_use(planned.moves, size, statuses)
+    disks = disk_use(_moved_bytes(planned, size, databases), statuses)
     return replace_fields(planned, copy_bytes=size, data_loss=losses, disk_use=disks)
 
 
@@ -87,13 +107,21 @@ def copy_bytes(layout: Layout, statuses: Iterable[NodeStatus]) -> float:
     up = [status for status in statuses if status.state == "up"]
     whole = [s for s in up if not s.counters["slots_to_copy"] and not _strong_slots(layout, s)]
     slots = sum(owned.get(status.name, 0) for status in whole)
-    return sum(_object_bytes(s) for s in whole if owned.get(s.name)) / max(slots, 1)
+    return sum(object_bytes(s) for s in whole if owned.get(s.name)) / max(slots, 1)
 
 
-def _object_bytes(status: NodeStatus) -> int:
-    # RocksDB's own estimate misses the tables that overlap others.
-    live = status.counters.get("node.store_live_bytes", 0)
-    return max(status.counters["object_bytes"], live - status.counters["hints_pending_bytes"])
+def _moved_bytes(
+    planned: Plan, slot_bytes: float, databases: Mapping[bytes, float]
+) -> Counter[tuple[str, str]]:
+    """A single-partition bucket moves whole or not at all. The other data is spread evenly."""
+    spread_bytes = slot_bytes * (1 - sum(databases.values()))
+    moved = Counter({way: round(slots * spread_bytes) for way, slots in planned.moves.items()})
+    total = slot_bytes * sum(planned.before.slots_owned().values())
+    for name, share in databases.items():
+        before, after = (set(each.owners(b"key", name)) for each in (planned.before, planned.after))
+        for way in zip(before - after, after - before, strict=False):
+            moved[way] += round(total * share / len(before))
+    return moved
 
 
 def missing_moves(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]:

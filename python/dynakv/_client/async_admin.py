@@ -24,6 +24,7 @@ from dynakv._admin.bucket_clears import Clearing, ClearResult
 from dynakv._admin.bucket_stats import BucketStats, bucket_stats
 from dynakv._admin.member_changes import (
     begin_change,
+    database_shares,
     give_up_move,
     missing_moves,
     plan_change,
@@ -140,9 +141,11 @@ class AsyncAdmin:
     ) -> Plan:
         """Plan a membership change; see `Admin.plan`."""
         layout = await self._run(newest_layout(self.layout), timeout)
+        statuses = await self.status(timeout=timeout)
         return plan_change(
             layout,
-            await self.status(timeout=timeout),
+            statuses,
+            await self._run(database_shares(layout, statuses), timeout),
             join=join,
             leave=leave,
             replace=replace,

@@ -17,7 +17,7 @@ from rich.filesize import decimal
 import dynakv
 from dynakv._admin.data_loss import DataLossWarning
 from dynakv._admin.disk_use import DiskSpaceWarning, shortage_warning
-from dynakv._admin.member_changes import copy_bytes, plan_change, unfinished_work
+from dynakv._admin.member_changes import copy_bytes, database_shares, plan_change, unfinished_work
 from dynakv._admin.obstacles import down_members, listed, obstacles, unchecked_warning
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name
@@ -134,9 +134,11 @@ def plan(
     with connect(at, timeout) as client:
         statuses = client.admin.status()
         layout = client.layout
+        databases = client.admin._run(database_shares(layout, statuses), timeout)
     planned = plan_change(
         layout,
         statuses,
+        databases,
         join=join or (),
         leave=leave or (),
         replace=_pairs("--replace OLD=NEW", replace, str),

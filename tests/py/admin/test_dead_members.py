@@ -194,7 +194,7 @@ def test_an_incomplete_replica_does_not_count_as_a_survivor(kv):
     layout = layout_of(3, n=2)
     slots = [s for s, owners in enumerate(layout.slot_owners()) if set(owners) == {"n0", "n1"}]
     recovering = replace(kv.admin.status()[0], name="n1", incomplete_slots=frozenset(slots[:7]))
-    (loss,) = with_statuses(dynakv.plan(layout, dead=["n0"]), [recovering]).data_loss
+    (loss,) = with_statuses(dynakv.plan(layout, dead=["n0"]), [recovering], {}).data_loss
     assert loss.slots_lost == 7
 
 
