@@ -137,9 +137,10 @@ class Controller:
         self._started_nodes.difference_update(range(count))
         if desired >= count and self._is_leave_stuck(layout, statuses):
             self._admin.give_up(timeout=_REQUEST_TIMEOUT_S)
+            self._platform.mark_volume(count - 1, marked=False)
             message = f"{self._name(count - 1)} stays, because its leave was stuck"
             return Progress("moving", message, count, is_copying=True)
-        if unsettled := _unsettled(layout, statuses):
+        if unsettled := _unsettled(layout, statuses, is_growing=desired > count):
             return unsettled
         if self._platform.has_marked_volume(count):
             return self._stop_removed(count, was_stopped=was_stopped)
@@ -243,21 +244,33 @@ def _shortage(planned: Plan) -> Progress | None:
 
 def _lack_of_headroom(leave: Plan) -> Progress | None:
     count = len(leave.before.members)
-    # When one of `count` members leaves, each other receives that fraction of its later data.
+    staying = {member.name for member in leave.after.members}
     short = "; ".join(
         str(disk)
         for disk in leave.disk_use
-        if (disk.peak - disk.before) * count * _HEADROOM > max(0, disk.limit - disk.peak)
+        if disk.name in staying and disk.peak + disk.data * _HEADROOM > disk.limit
     )
     reason = f"the data would have no space to grow by {_HEADROOM:.0%}: {short}"
     return Progress("waiting", reason, count) if short else None
 
 
-def _unsettled(layout: Layout, statuses: Sequence[NodeStatus]) -> Progress | None:
+def _handover_awaits_space(layout: Layout, statuses: Sequence[NodeStatus]) -> bool:
+    return (
+        layout.stage in ("settled", "leaving")
+        and any(status.counters.get("leftovers") for status in statuses)
+        and any(peer.disk_full and peer.in_layout for s in statuses for peer in s.peers)
+    )
+
+
+def _unsettled(
+    layout: Layout, statuses: Sequence[NodeStatus], *, is_growing: bool
+) -> Progress | None:
     """Say why no change may begin now. A full disk is no reason, since growing is its remedy."""
     count = len(statuses)
     work = "; ".join(missing_moves(layout, statuses))
-    if layout.stage != "settled":
+    if is_growing and _handover_awaits_space(layout, statuses):
+        work = ""
+    elif layout.stage != "settled":
         return Progress(
             "waiting" if obstacles(layout, statuses) else "moving", work, count, is_copying=True
         )

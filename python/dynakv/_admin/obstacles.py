@@ -15,6 +15,9 @@ def obstacles(layout: Layout, statuses: Sequence[NodeStatus]) -> list[str]:
     up = [status for status in statuses if status.state == "up"]
     down = down_members(layout, statuses)
     full = {status.name for status in up if status.counters.get("node.disk_full")}
+    # Simulated nodes lack that counter.
+    uncounted = {status.id for status in up if "node.disk_full" not in status.counters}
+    full.update(p.name for s in up for p in s.peers if p.disk_full and p.id in uncounted)
     # A node whose disk is full to the last byte runs, but cannot answer.
     stalled = {
         p.name for s in up for p in s.peers if p.name in down and p.disk_full and p.connected

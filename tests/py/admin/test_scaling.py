@@ -138,7 +138,7 @@ def test_it_shrinks_only_if_the_data_fits_and_can_grow(monkeypatch, before, mess
     scaled, plan = Scaled(4), dynakv.Admin.plan
     scaled.run(4)
     # Simulated nodes do not report their disks.
-    disks = (dynakv.DiskUse("n0", 100, before, after=before + 10, peak=before + 10, limit=90),)
+    disks = (dynakv.DiskUse("n0", 100, before, before + 10, before + 10, limit=90, data=40),)
     monkeypatch.setattr(
         dynakv.Admin, "plan", lambda *it, **how: replace(plan(*it, **how), disk_use=disks)
     )
@@ -158,6 +158,41 @@ def test_it_gives_up_a_stuck_leave_once_the_count_has_risen():
     scaled.sim.restart(0)
     scaled.check(4)
     assert (scaled.sim.layout.members, scaled.platform.marked) == (members, set())
+
+
+@pytest.mark.parametrize("stage", ["moving", "leaving"])
+def test_it_grows_although_full_disks_hold_up_a_leave(stage):
+    scaled = Scaled(4)
+    sim = scaled.sim
+    scaled.kv.put_many({str(key): b"v" * 9000 for key in range(100)})
+    scaled.run(3, until="moving")
+    while stage == "leaving" and scaled.kv.admin.moves_left() != ["the layout is moving"]:
+        assert sim.layout.stage == "moving"
+    for node in range(3):
+        sim.disk_full(node)
+    # Only the leaving node stores these.
+    scaled.kv.put_many({f"late{key}": b"v" * 9000 for key in range(20)}, w=1, timeout=0.5)
+    sim.run_for(30)
+    assert sim.layout.stage == stage
+    for count in (5, 6):
+        assert any(scaled.step(count).members == count for _ in range(100))
+    for node in range(3):
+        sim.disk_full(node, on=False)
+    scaled.check(6)
+
+
+def test_a_plan_charges_a_strong_database_to_its_new_owner_alone(wait_until):
+    def received(leaver):
+        disks = kv.admin.plan(leave=[leaver], timeout=30).disk_use
+        return sorted(round((disk.peak - disk.before) / 4e6) for disk in disks)
+
+    buckets = {"db": {"conflict": "strong", "single_partition": True}}
+    with dynakv.LocalCluster(5, buckets=buckets) as cluster, cluster.client() as kv:
+        for key in range(40):
+            kv.bucket("db").put(str(key), random.Random(key).randbytes(100_000))
+        owner = cluster.layout().owners(b"any", b"db")[0]
+        wait_until(lambda: any(received(owner)), timeout_s=60)
+        assert received(owner)[:-1] == [0] * 4
 
 
 def test_a_node_that_does_not_start_holds_up_only_the_later_ones():

@@ -14,12 +14,10 @@ constexpr Duration kQuorumCheckInterval = milliseconds(100);
 constexpr Duration kFirstSheddingAfter = milliseconds(1500);
 constexpr Duration kSheddingInterval = seconds(30);
 
-bool has_given_up_slots(const Layout& layout, const NodeId& self) {
-  if (layout.move.stage == MoveStage::settled || layout.move.stage == MoveStage::moving)
-    return false;
+bool is_without_slots(const Layout& layout, const NodeId& self) {
   const std::vector<NodeId>& members = layout.assignment.members;
   const auto at = std::ranges::find(members, self);
-  return at != members.end() &&
+  return at == members.end() ||
          !owners_in(layout.assignment)[static_cast<std::size_t>(at - members.begin())];
 }
 
@@ -59,8 +57,12 @@ Failover::Shedding Failover::follow(Instant now, const NodeCore& core) {
   Shedding shedding;
   const Layout* layout = core.layout();
   if (layout == nullptr) return shedding;
-  if (std::exchange(layout_, layout->version) != layout->version && !is_leaving_) {
-    shedding.is_leaving = is_leaving_ = has_given_up_slots(*layout, core.id());
+  if (std::exchange(layout_, layout->version) != layout->version) {
+    // A later move can give it slots again.
+    const bool has_switched =
+        layout->move.stage == MoveStage::switched && layout->find(core.id()) != nullptr;
+    const bool is_leaving = (is_leaving_ || has_switched) && is_without_slots(*layout, core.id());
+    shedding.is_leaving = !std::exchange(is_leaving_, is_leaving) && is_leaving;
   }
   if (now < checks_at_) return shedding;
   checks_at_ = now + kQuorumCheckInterval;
