@@ -72,6 +72,8 @@ class CausalityChecker final : public Checker {
                                : std::vector<const Write*>{};
       const auto& superseders = event == past.events.end() ? unknown : event->second.superseders;
       for (const Write* superseder : superseders) {
+        // The dots of earlier tries do not show that a later try of the same write was applied.
+        if (superseder->value == sibling.payload.value) continue;
         const auto& dots = superseder->dots;
         if (std::any_of(dots.begin(), dots.end(), [&](const Dot& dot) {
               return dot != sibling.dot && object.context().covers(dot);
