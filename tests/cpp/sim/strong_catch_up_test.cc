@@ -54,6 +54,23 @@ TEST(StrongCatchUp, PrecedesReadinessWithoutAnyRequest) {
   EXPECT_EQ(owners.core(2).partitions_behind(), 0U);
 }
 
+TEST(StrongCatchUp, LeavesASickSourceForAHealthyOne) {
+  StrongOwners owners(kCollection);
+  owners.write(0, "a", "1");
+  owners.holds = isolating(2);
+  for (const char* item : {"b", "c", "d"}) owners.write(0, item, "1");
+  // Its heartbeats keep the first owner from being suspected.
+  owners.holds = [](int, int to, const Body& body) {
+    return to == 0 && !holds_alternative<GossipDigest>(body) &&
+           !holds_alternative<GossipDelta>(body);
+  };
+  owners.report_first_as_late(2);
+  owners.write(1, "e", "1");
+  owners.wait(seconds(5));
+  EXPECT_EQ(owners.core(2).counters().at("strong_partitions_behind"), 0U);
+  EXPECT_EQ(owners.record_of(2, "b"), owners.record_of(1, "b"));
+}
+
 TEST(StrongCatchUp, DoesNotHoldUpTheStartOfAWholeCluster) {
   StrongOwners owners(kCollection, 3, 0, {.large_item_count = 10});
   miss_three_writes(owners);

@@ -17,6 +17,7 @@
 #include "dynakv/protocol/containers/key_table.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
 #include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/messages/strong_messages.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/messages/write_request.h"
@@ -148,6 +149,10 @@ class StrongOwners {
     cluster_.run();
   }
   const NodeCore& core(int owner) { return cluster_.core(node(owner)); }
+  /// As a client does whose request waits at the first owner.
+  void report_first_as_late(int to) {
+    send(to, StatusRequest{.is_probe = true, .probe = {.suspect = ids_.front()}});
+  }
   void wipe(int owner) {
     testing::wipe(cluster_, node(owner), {node(0)});
     wait(seconds(10));

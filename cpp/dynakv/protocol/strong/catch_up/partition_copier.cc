@@ -193,6 +193,15 @@ void PartitionCopier::handle_peer_down(Now, const NodeId& peer, Outbox&) {
   }
 }
 
+void PartitionCopier::avoid_sick_source(Copy& copy) const {
+  const ClusterView& view = shared_.view;
+  if (!copy.from.empty() || !view.is_sick(copy.sources.back())) return;
+  const auto healthy =
+      std::find_if(copy.sources.rbegin(), copy.sources.rend(),
+                   [&](const NodeId& node) { return view.is_usable(node) && !view.is_sick(node); });
+  if (healthy != copy.sources.rend()) std::swap(*healthy, copy.sources.back());
+}
+
 void PartitionCopier::handle_timer(Now now, TimerId, Outbox& out) {
   is_armed_ = false;
   follow_losses();
@@ -210,6 +219,7 @@ void PartitionCopier::handle_timer(Now now, TimerId, Outbox& out) {
         (is_overdue && copy.timeout >= kPageTimeoutMax)) {
       end_source(now, at, false, out);
     } else if (is_overdue) {
+      avoid_sick_source(copy);
       copy.timeout = copy.timeout * 2;
       ask(now, at, false, out);
     }

@@ -74,6 +74,8 @@ class PartitionCopier final : public Machine {
   void begin_source(Now now, Copies::iterator copy, Outbox& out);
   void end_source(Now now, Copies::iterator copy, bool has_answered, Outbox& out);
   void handle_page(Now now, Copies::iterator copy, const StrongPage& page, Outbox& out);
+  /// Only before the first page, since another source starts from the beginning.
+  void avoid_sick_source(Copy& copy) const;
   void follow_losses();
 
   const Shared& shared_;
