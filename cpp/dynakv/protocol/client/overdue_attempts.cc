@@ -1,5 +1,7 @@
 #include "dynakv/protocol/client/overdue_attempts.h"
 
+#include <algorithm>
+
 #include "dynakv/protocol/client/strong_requests.h"
 #include "dynakv/protocol/config/canary.h"
 
@@ -26,6 +28,12 @@ bool OverdueAttempts::is_given_up(Now now, const PendingOperation& pending) cons
   if (!retries.may_try_again(pending)) return false;
   if (pending.is_read()) {
     if (is_stalled) return waited >= timeout;
+    // After this many, the read itself is slow, and no further attempt would be faster.
+    constexpr int kAbandonedReads = 3;
+    if (std::ranges::count(pending.node_errors, ErrorCode::timeout, &NodeError::code) >=
+        kAbandonedReads) {
+      return false;
+    }
     // A node that answers, and owes much, is busy with this client's own burst (B48). The longer
     // timeout lets the probes reach their verdict first.
     return !pacer.is_busy(target) &&

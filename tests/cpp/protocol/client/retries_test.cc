@@ -51,6 +51,28 @@ TEST(Client, AReadThatIsOutForTooLongIsTriedElsewhereAndLaterOnesGoThereAtOnce) 
   EXPECT_EQ(asked_silent, 2);
 }
 
+TEST(Client, AReadThatIsSlowAtEveryHealthyNodeIsAwaitedHoweverManyAttemptsAreAllowed) {
+  CoreCluster cluster(3);
+  cluster.client_options.attempts_max = 20;
+  cluster.put(0, "k", "v");
+  std::multimap<Instant, CoreCluster::Envelope> delayed;
+  bool is_due = false;
+  cluster.filter = [&](const NodeId& from, const NodeId& to, const Message& message) {
+    if (!holds_alternative<GetReply>(message.body) || std::exchange(is_due, false)) return true;
+    delayed.insert({cluster.now.steady + seconds(1), {from, to, message}});
+    return false;
+  };
+  const OperationId get = cluster.begin_get(0, "k");
+  while (!cluster.replies.contains(get)) {
+    cluster.advance(milliseconds(50));
+    if (delayed.empty() || delayed.begin()->first > cluster.now.steady) continue;
+    cluster.queue.push_front(delayed.extract(delayed.begin()).mapped());
+    is_due = true;
+    cluster.run();
+  }
+  EXPECT_EQ(CoreCluster::error_of(cluster.finish(get)), std::nullopt);
+}
+
 // I13: "not applied" of the second try is no word about the first.
 TEST(Client, ARefusalAfterALostTryIsInDoubt) {
   CoreCluster cluster(3);
