@@ -453,11 +453,10 @@ bool AntiEntropy::has_same_part(const LeafRequest& request, const SharedObjects&
 }
 
 void AntiEntropy::fetch_unreadable(Now now, Slot slot) {
-  const auto [at, is_first] = fetched_at_.try_emplace(slot, now.steady);
-  if (!is_first && now.steady - at->second < options_.fetch_pause) {
-    return objects_.note_damage(slot);
-  }
-  at->second = now.steady;
+  Fetch& last = fetches_.try_emplace(slot, Fetch{now.steady, {}}).first->second;
+  if (now.steady - last.at < last.pause) return objects_.note_damage(slot);
+  // The first pauses are short, since a hint may soon bring the object to another owner.
+  last = {now.steady, std::clamp(last.pause * 2, options_.fetch_pause / 8, options_.fetch_pause)};
   objects_.lose(slot);
 }
 

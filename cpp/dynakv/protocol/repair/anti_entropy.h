@@ -191,7 +191,11 @@ class AntiEntropy final : public Machine {
   std::map<NodeId, Neighbour> neighbours_;
   std::map<NodeId, Instant> equal_at_;
   /// When slots were last given to Recovery because of damage.
-  std::map<Slot, Instant> fetched_at_;
+  struct Fetch {
+    Instant at;
+    Duration pause;
+  };
+  std::map<Slot, Fetch> fetches_;
   std::optional<Visit> visit_;
   std::uint64_t compared_count_ = 0;
   std::uint64_t wrong_tree_count_ = 0;

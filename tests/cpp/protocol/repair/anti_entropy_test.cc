@@ -162,6 +162,49 @@ TEST_F(Comparisons, B47GoOnBehindDamageOnEitherSide) {
   }
 }
 
+/// Scans fail over one key, also after it has been written again.
+class CorruptBlock final : public MemoryStore {
+ public:
+  CorruptBlock(const MemoryStore& store, Bytes key) : MemoryStore(store), key_(std::move(key)) {}
+
+  Result<ScanResult> scan(Space space, BytesView first, BytesView last, ScanLimit limit) override {
+    if (space == Space::objects && first <= key_ && (last.empty() || key_ < last)) {
+      return fail(ErrorCode::corruption, "a checksum is wrong");
+    }
+    return MemoryStore::scan(space, first, last, limit);
+  }
+
+ private:
+  Bytes key_;
+};
+
+TEST_F(Comparisons, I20FetchACorruptSlotAgainSoonAndThenLessOften) {
+  protocol_.anti_entropy.fetch_pause = seconds(240);
+  start();
+  const KeyRef key("default", "k");
+  const int last =
+      cluster().index_of(Ring::build(cluster().layout).preference_list(key.slot(), 3).back());
+  const auto record_at = [&](int node) {
+    return cluster().node(node).store->get(Space::objects, object_key(key)).value();
+  };
+  cluster().crash(last);
+  cluster().node(last).store =
+      std::make_shared<CorruptBlock>(*cluster().node(last).store, object_key(key));
+  cluster().start(last);
+  cluster().connect(last);
+  run_for(seconds(5));
+  const auto arrives_within = [&](const Bytes& value, Duration time) {
+    write_at_one("k", value);
+    stop_losing();
+    run_for(time);
+    return record_at(last) == record_at((last + 1) % 3);
+  };
+  EXPECT_TRUE(arrives_within("1", seconds(15)));
+  EXPECT_TRUE(arrives_within("2", seconds(30)));
+  EXPECT_FALSE(arrives_within("3", seconds(30)));
+  EXPECT_TRUE(arrives_within("4", seconds(30)));
+}
+
 TEST_F(Comparisons, I19BetweenEqualOwnersSendNoObjects) {
   start();
   for (int i = 0; i < 200; ++i) {
