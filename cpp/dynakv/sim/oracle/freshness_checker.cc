@@ -50,10 +50,8 @@ class FreshnessChecker final : public Checker {
     if (cluster().was_resized(started.key.bucket) && !started.planned.quorum.is_default()) return;
     // A local quorum whose coordinator is no owner is a majority of all owners.
     int counted = r == 0 && in.empty() ? n / 2 + 1 : r;
-    // Without an overlap, R may have been lowered by a layout that the simulation does not record.
-    if (r != 0 && cluster().was_resized(started.key.bucket) && !has_overlap(started.key.bucket)) {
+    if (r != 0 && may_lower_r(started.key.bucket))
       counted = static_cast<int>(reply.answered.size());
-    }
     for (const Shown& shown : shown_[started.key]) {
       const bool must_include =
           shown.in.empty() ? in.empty() && counted >= shown.r : have_common(shown.in, in);
@@ -170,6 +168,12 @@ class FreshnessChecker final : public Checker {
     const int default_w = first.w.resolve(first.n).value_or(first.n);
     const int default_r = first.r.resolve(first.n).value_or(first.n);
     return default_w + default_r > first.n;
+  }
+
+  /// The simulation does not record such layouts. A change of N lowers R only without an overlap.
+  bool may_lower_r(const Bytes& bucket) const {
+    return std::ranges::any_of(plan().layout_changes, &PlannedChange::is_quorum_step) ||
+           (cluster().was_resized(bucket) && !has_overlap(bucket));
   }
 
   /// The acknowledged writes that a strict read with this reply must reflect.
