@@ -158,6 +158,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
     if (frontends_) frontends_->end_process(node);
   };
   simulation_.on_send = [this](int from, int to, const Message& message) {
+    strong_.follow_layout_of(from);
     typed_.message_sent(from, to, message);
     const BytesView bucket = written_bucket_of(message.body);
     if (bucket == kClearedBucket) return oracle_.cleared_message_sent(message);

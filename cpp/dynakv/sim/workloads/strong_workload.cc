@@ -178,8 +178,21 @@ void StrongWorkload::accept_losses() {
   }
 }
 
+void StrongWorkload::follow_layout_of(int host) {
+  if (host >= simulation_.node_count() || !simulation_.node(host).has_layout()) return;
+  const Layout& next = *simulation_.node(host).core().layout();
+  Layout& last = layouts_[host];
+  if (next.version == last.version) return;
+  const bool is_member = last.find(simulation_.node(host).id()) != nullptr;
+  if (is_member && to_number(next.version) > to_number(last.version) + 1 &&
+      next.move.begun_from >= last.version && !missing_members(last, next).empty()) {
+    missed_removal_.insert(host);
+  }
+  last = {.version = next.version, .members = next.members};
+}
+
 bool StrongWorkload::may_have_lost_majority() const {
-  std::set<int> losers;
+  std::set<int> losers = missed_removal_;
   for (const PlannedFault& fault : plan_.faults) {
     // With `os` durability, a failed sync loses steps that peers know of, as a rollback does.
     const bool rolls_back =
@@ -187,17 +200,11 @@ bool StrongWorkload::may_have_lost_majority() const {
     if (loses_data(fault.kind) || rolls_back) losers.insert(fault.a);
   }
   int n = plan_.strong_copies;
-  const Layout* before = nullptr;
-  bool has_dead = false;
   for (const auto& [layout, ring] : simulation_.placements()) {
-    has_dead = has_dead || (before != nullptr && !missing_members(*before, layout).empty());
-    before = &layout;
     n = std::min(
         {n, layout.properties_of(kStrongBucket).n, layout.properties_of(kSinglePartitionBucket).n});
     if (plan_.has_strong_database()) n = std::min(n, layout.properties_of(kStrongDatabase).n);
   }
-  // A member that misses both a move and the removal of a dead one cannot vouch for its slots.
-  if (has_dead && !losers.empty() && to_number(before->move.begun_from) > 2) losers.insert(-1);
   return std::ssize(losers) > (n - 1) / 2;
 }
 

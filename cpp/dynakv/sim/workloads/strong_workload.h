@@ -8,6 +8,8 @@
 
 #include <deque>
 #include <functional>
+#include <map>
+#include <set>
 
 #include "dynakv/sim/workloads/strong_bank.h"
 #include "dynakv/sim/workloads/strong_keys.h"
@@ -23,6 +25,8 @@ class StrongWorkload {
   void schedule();
   /// True when the reply is that of one of its operations.
   bool take(const Reply& reply) { return caller_.take(reply); }
+  /// Whenever the host sends a message.
+  void follow_layout_of(int host);
   /// After the faults: runs until the clients have their outcomes.
   void let_requests_end();
   /// When everything has healed. `delete_others` does the same for the Redis database as this does
@@ -55,6 +59,10 @@ class StrongWorkload {
   StrongCaller caller_;
   StrongKeys keys_{caller_};
   std::deque<StrongBank> banks_;
+  std::map<int, Layout> layouts_;
+  /// Members that skipped layouts with a move and a removal. They cannot tell a leave from a death,
+  /// and so cannot vouch for the slots that they may have inherited.
+  std::set<int> missed_removal_;
   int retries_left_ = 0;
   bool has_deleted_all_ = false;
 };
