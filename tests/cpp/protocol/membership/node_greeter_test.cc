@@ -1,6 +1,7 @@
 // Whom a node lets in, what it tells those whom it refuses, and to whom it connects.
 #include "dynakv/protocol/membership/node_greeter.h"
 
+#include "dynakv/protocol/messages/hello_padding.h"
 #include "tests/cpp/support/machine_state.h"
 
 namespace dynakv::testing {
@@ -114,6 +115,19 @@ TEST_F(NodeGreeterTest, ARemovedIdStaysOut) {
   adopt(2);
   state_.membership.mark_left(MachineState::other(7));
   EXPECT_EQ(refusal_of(state_.hello_of(7)), ErrorCode::auth);
+}
+
+TEST_F(NodeGreeterTest, OnlyAMemberRefusesAFormerMemberByItsOwnLayout) {
+  adopt(3);
+  Hello hello = state_.hello_of(7);
+  hello.cluster = state_.view.layout().cluster;
+  hello.padding = encode_padding({.standing = Standing::joined});
+  EXPECT_EQ(refusal_of(hello), ErrorCode::auth);
+  Layout as_spare = state_.view.layout();
+  std::erase_if(as_spare.members,
+                [this](const Member& it) { return it.id == state_.identity.id(); });
+  state_.view.adopt(as_spare);
+  EXPECT_TRUE(is_let_in(hello));
 }
 
 TEST_F(NodeGreeterTest, ARefusalSaysWhomTheNameBelongsToAndWhetherThatOneIsGone) {
