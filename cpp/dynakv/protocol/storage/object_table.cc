@@ -191,11 +191,11 @@ void ObjectTable::note_damage(Slot slot) {
   sometimes(Sometimes::actor_retired_by_read_error);
   actors_.retire(slot);
   trees_.doubt(slot);
-  // A recovery that is under way may be past the damaged object: note_recovered() looks.
   const bool is_noted = incomplete_.contains(slot) && damaged_[to_number(slot)];
   if (is_noted || given_up_[to_number(slot)]) return;
   damaged_.set(to_number(slot));
-  incomplete_.add(slot);
+  // A recovery that is under way may be past the corrupt object.
+  incomplete_.lose(slot);
   // What is remembered would hide the damage from whatever comes to mend it.
   for (const RecentObject* recent : recent_.all_of(slot)) {
     store_.put(Space::objects, recent->store_key(), recent->encoded());

@@ -303,6 +303,15 @@ TEST_F(Objects, I20DamageThatAScanMeetsDuringARecoveryIsLookedForAtItsEnd) {
   EXPECT_FALSE(trees.is_complete()) << "its tree must differ from those of owners that have it";
 }
 
+TEST_F(Objects, I20CorruptionThatAScanMeetsDuringARecoveryRestartsItOnce) {
+  start(1 << 20);
+  incomplete.add(slot("k"));
+  table->note_damage(slot("k"));
+  EXPECT_TRUE(incomplete.take_lost()[to_number(slot("k"))]);
+  table->note_damage(slot("k"));
+  EXPECT_FALSE(incomplete.has_lost());
+}
+
 // A hint that stood for a damaged copy was tried every second (seed 8960438).
 TEST_F(Objects, I15ReadingADamagedObjectAgainDoesNotHoldUpItsRecovery) {
   start(1 << 20);
