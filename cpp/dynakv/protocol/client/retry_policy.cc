@@ -18,6 +18,7 @@ namespace {
 constexpr int kRefusalDoublingsMax = 6;
 constexpr int kStrongDoublingsMax = 3;
 constexpr std::size_t kStrongFailuresKept = 8;
+constexpr Duration kSpacePause = milliseconds(250);
 
 ErrorReply behind_its_flow() {
   sometimes(Sometimes::read_went_stale);
@@ -111,6 +112,14 @@ RetryPolicy::Verdict RetryPolicy::after_error(Instant now, PendingOperation& pen
     if (pending.waits_for_layout) return options_.silent_after;
     const int doublings = std::min(pending.attempts - 1, kRefusalDoublingsMax);
     return options_.retry_pause * (std::int64_t{1} << doublings);
+  }
+  // Such a read rewrites its value, and compactions soon return the space that earlier ones took.
+  if (code == ErrorCode::disk_full && pending.is_strong && options_.attempts_max > 1 &&
+      std::holds_alternative<GetOperation>(pending.what) &&
+      now + kSpacePause * 2 < pending.deadline) {
+    pending.last_error = std::make_unique<ErrorReply>(std::move(error));
+    pending.failed_targets.clear();
+    return kSpacePause;
   }
   pending.admit_doubt(error);
   error.node_errors.insert(error.node_errors.begin(), pending.node_errors.begin(),

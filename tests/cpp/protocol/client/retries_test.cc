@@ -73,6 +73,26 @@ TEST(Client, AReadThatIsSlowAtEveryHealthyNodeIsAwaitedHoweverManyAttemptsAreAll
   EXPECT_EQ(CoreCluster::error_of(cluster.finish(get)), std::nullopt);
 }
 
+TEST(Client, AStrongReadWaitsForTheSpaceToRewriteItsValue) {
+  BucketProperties strong;
+  strong.kind = ObjectKind::strong;
+  strong.mode = QuorumMode::strict;
+  CoreCluster cluster(3, {}, {{"default", strong}});
+  ASSERT_EQ(CoreCluster::error_of(cluster.put(0, "k", Bytes(50'000, 'v'))), std::nullopt);
+  for (int i = 0; i < 3; ++i) {
+    cluster.crash(i);
+    cluster.start(i, 7 + i);
+    cluster.connect(i);
+    cluster.run();
+    cluster.node(i).store->set_condition(StoreCondition::disk_full, {0, 0});
+  }
+  EXPECT_EQ(CoreCluster::error_of(cluster.get(0, "k")), ErrorCode::disk_full);
+  const OperationId get = cluster.begin_get(0, "k");
+  for (int i = 0; i < 20; ++i) cluster.advance(milliseconds(50));
+  for (int i = 0; i < 3; ++i) cluster.node(i).store->set_condition(StoreCondition::healthy);
+  EXPECT_EQ(CoreCluster::error_of(cluster.finish(get)), std::nullopt);
+}
+
 // I13: "not applied" of the second try is no word about the first.
 TEST(Client, ARefusalAfterALostTryIsInDoubt) {
   CoreCluster cluster(3);
