@@ -241,6 +241,8 @@ void ClockKeeper::handle_message(Now now, const NodeId& from, Message&& message,
 }
 
 void ClockKeeper::review(Now now, Outbox& out) {
+  // The rest takes time for each member, and cannot end a poll that lacks a majority.
+  if (2 * (clock_.answer_count() + 1) <= machine_count_) return;
   if (clock_.decide(now, is_member(), machine_count_)) {
     is_confirmed_ = true;
     takes_answers_ = false;

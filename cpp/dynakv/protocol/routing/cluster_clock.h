@@ -56,6 +56,7 @@ class ClusterClock {
   /// A `wall` of zero comes from a release that reports no time, and does not vote.
   void note_answer(const NodeId& member, const ClockAnswer& answer) { answers_[member] = answer; }
   bool has_answered(const NodeId& member) const { return answers_.contains(member); }
+  std::size_t answer_count() const { return answers_.size(); }
   /// The clocks that vote. This node's is one of them if it is a member.
   std::vector<std::int64_t> votes(Now now, bool is_member) const;
   /// Adopts the time of a majority. Returns false if there is none.
