@@ -128,7 +128,14 @@ def test_members_that_are_down(machines, fires):
     ):
         machines.kill("n3")
         with machines.connect("n1") as kv:
-            kv.put_many(dict.fromkeys("abcdefghijklmnop", b"v"))
+
+            def leaves_hints_at_first():
+                # The client may avoid n1 at first, and only a coordinator keeps hints.
+                kv.put_many(dict.fromkeys("abcdefghijklmnop", b"v"))
+                samples = scrape(first, None).items()
+                return any(value for (name, _), value in samples if name == "dynakv_hints_pending")
+
+            machines.wait(leaves_hints_at_first)
             kv.delete("a")
     with (
         fires(
