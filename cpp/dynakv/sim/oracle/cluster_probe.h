@@ -19,6 +19,8 @@ struct Started {
   Bytes value;
   FlowId flow{};
   Instant at;
+  /// The request overrides the read repair of its bucket.
+  bool repairs_in_background = false;
 };
 
 /// A set of datacenter numbers.

@@ -241,7 +241,8 @@ class QuorumChecker final : public Checker {
     const auto allows = [&](const Simulation::Placement& at) {
       const BucketProperties& bucket = at.layout.properties_of(started.key.bucket);
       const QuorumSize r = started.planned.quorum.is_default() ? bucket.r : started.planned.quorum;
-      return r != QuorumSize::all() && bucket.read_repair != ReadRepair::blocking;
+      return r != QuorumSize::all() &&
+             (started.repairs_in_background || bucket.read_repair != ReadRepair::blocking);
     };
     return !reply.answered.empty() && !reply.is_strict && was_ever_true(allows);
   }

@@ -296,7 +296,7 @@ void Run::perform(const PlannedOperation& planned) {
   }
   // The operation may end at once, so it is announced before it starts.
   const OperationId id = simulation_.next_operation();
-  oracle_.operation_started(id, {operation, key, value, flow, {}});
+  oracle_.operation_started(id, {operation, key, value, flow, {}, is_reading_at_end_});
   simulation_.start(operation.client, std::move(what));
 }
 
