@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/adapters/rocksdb/reads/rocksdb_large_records.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_page_cache.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_system_table.h"
 #include "dynakv/adapters/rocksdb/reads/rocksdb_table_env.h"
@@ -67,6 +68,9 @@ class WatchedTablesEnv final : public rocksdb::EnvWrapper {
 class ObjectsTogether : public testing::Test {
  protected:
   using Keys = std::vector<Bytes>;
+
+  ObjectsTogether() = default;
+  explicit ObjectsTogether(const std::string& parent) : directory_(parent) {}
 
   void SetUp() override {
     options_.env = &env_;
@@ -199,7 +203,7 @@ bool can_read_without_waiting(const std::string& path) {
 }
 
 TEST(ReadsWithoutWaiting, TakeWhatTheSystemHasInItsCache) {
-  const TempDirectory directory;
+  const TempDirectory directory(TempDirectory::on_disk());
   const std::string path = directory.path() + "/1.sst";
   write_file(path, "0123456789");
   const RocksDbTableEnv env(*rocksdb::Env::Default());
@@ -217,9 +221,11 @@ TEST(ReadsWithoutWaiting, TakeWhatTheSystemHasInItsCache) {
   EXPECT_EQ(read(20), "") << "a part is not taken for all";
 }
 
-/// The same on the system's own files.
+/// The same on the system's own files. They are on disk, because tmpfs can lack RWF_NOWAIT.
 class ObjectsInThePageCache : public ObjectsTogether {
  protected:
+  ObjectsInThePageCache() : ObjectsTogether(TempDirectory::on_disk()) {}
+
   void SetUp() override {
     store_ = open_or_die(options_);
     if (!can_read_without_waiting(directory_.path() + "/CURRENT")) GTEST_SKIP() << "no RWF_NOWAIT";
@@ -230,9 +236,9 @@ class ObjectsInThePageCache : public ObjectsTogether {
 TEST_F(ObjectsInThePageCache, AreReadOnceAndAtOnceUnlessTheirBlockIsLarge) {
   put("a", PageCacheReader::kBlockBytes - 1000);
   put("b", PageCacheReader::kBlockBytes);
-  // Its block is small on disk.
+  // These two share a block, which is small on disk.
   put("c");
-  store_->put(Space::objects, "d", model_["d"] = Bytes(1 << 20, '\0'));
+  store_->put(Space::objects, "d", model_["d"] = Bytes(kLargeRecordBytes - 1, '\0'));
   flush();
   EXPECT_TRUE(!store_->is_slow("a") && reads_rightly("a"));
   for (const char* key : {"b", "c", "d"}) EXPECT_TRUE(store_->is_slow(key)) << key;
