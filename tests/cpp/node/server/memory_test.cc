@@ -131,6 +131,7 @@ class MemoryAtStart : public Memory {
     node.storage = StorageKind::rocksdb;
     node.durability = Durability::os;
     node.memtable_bytes = 4 * kMiB;
+    node.block_cache_bytes = 8 * kMiB;  // the scan of the hints fills it
   }
   /// As if the node had kept them in an earlier run.
   void keep_hints(std::uint64_t count) {
