@@ -81,6 +81,7 @@ def extended_cluster(sim_cli):
     return deployment
 
 
+@pytest.mark.thorough
 def test_a_datacenter_joins_and_leaves(extended_cluster):
     extended_cluster.follow(commands_in("Removing a datacenter"))
     extended_cluster.check(dc1=3)

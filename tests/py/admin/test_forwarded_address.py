@@ -23,7 +23,7 @@ def key_elsewhere(sim, bucket):
     return next(key for key in map(str, range(100)) if 0 not in sim.where(key, bucket=bucket))
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_through_a_tcp_proxy(free_ports, run_cli):
     with ExitStack() as stack:
         tunnel, *advertised = (stack.enter_context(Relay()) for _ in range(4))

@@ -375,7 +375,7 @@ def test_help_and_version(capsys: pytest.CaptureFixture[str]) -> None:
     assert "Exit codes" in capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @pytest.mark.parametrize("redirection", [">&-", ">/dev/full"])
 @pytest.mark.parametrize(
     "arguments", [["get", "k"], ["get", "k", "--json"], ["status"], ["--help"]]

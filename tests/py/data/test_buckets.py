@@ -52,7 +52,7 @@ def test_what_would_harm_data_is_refused(cluster: dynakv.LocalCluster) -> None:
         kv.admin.set_bucket("carts", r=1)
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_a_bucket_with_keys_gets_another_n() -> None:
     keys = [f"k{i}" for i in range(100)]
     with dynakv.LocalCluster(nodes=5, storage="memory") as cluster, cluster.client() as kv:

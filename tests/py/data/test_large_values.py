@@ -165,7 +165,7 @@ def test_a_replica_that_missed_large_values_gets_them(loss):
         assert len(kv.get("k", r=1).values) == 4
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_a_node_returns_the_memory_of_large_values_that_were_deleted():
     def resident():
         status = Path(f"/proc/{cluster.nodes[0].pid}/status").read_text()

@@ -59,6 +59,7 @@ def test_every_reply_ends_and_none_invents_an_element(redis):
     assert redis.value("LLEN", "list") == 1000
 
 
+@pytest.mark.thorough
 def test_a_recount_lists_the_keys_and_keeps_what_is_left(damaged, redis, wait_until):
     admin = damaged.client().admin
     found = json.loads(recount(damaged, "--dry-run", "--json", exits=1))["db0"]

@@ -145,7 +145,7 @@ def test_limits_admits_exactly_the_limit(kind, urls, strategy):
             store.storage.close()
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_socketio_servers_on_different_nodes_share_events(urls):
     pytest.importorskip("socketio")
     command = [sys.executable, APPS / "socketio_chat.py", *urls[:2]]

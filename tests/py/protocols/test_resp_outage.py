@@ -51,7 +51,7 @@ def test_a_worker_gets_no_error_reply_and_other_clients_do(failover, wait_until)
         assert ordinary.value("EXISTS", "heartbeat", "k") == 0
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_a_wait_outlasts_the_time_after_which_other_commands_fail(failover, wait_until):
     cluster, proposer = failover.cluster, failover.proposer()
     address, others = cluster.resp_addresses[proposer], {0, 1, 2} - {proposer}

@@ -131,7 +131,7 @@ def test_doctor_refuses_a_budget_that_serve_would_refuse():
     assert "too small" in str(next(check_memory("100MiB")))
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @pytest.mark.parametrize(("settings", "is_cached"), [({}, False), ({"memory": "1GiB"}, True)])
 def test_the_caches_follow_the_budget(machines, settings, is_cached):
     machines.form("a", n=1, **settings)
@@ -142,7 +142,7 @@ def test_the_caches_follow_the_budget(machines, settings, is_cached):
         assert (kv.admin.status()[0].counters["cache_misses"] == 0) == is_cached
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_every_port_takes_the_largest_value_on_a_small_budget(machines):
     redis, httpx = map(pytest.importorskip, ("redis", "httpx"))
     for name in "abc":

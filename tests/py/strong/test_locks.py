@@ -133,7 +133,7 @@ def test_a_cancelled_waiter_does_not_keep_the_lock(cluster, key):
     with_async_bucket(cluster, work)
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_waiters_do_not_overload_the_node(cluster, key):
     async def work(bucket):
         async def wait_in_vain():

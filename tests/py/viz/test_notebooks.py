@@ -76,7 +76,7 @@ def build(*arguments: object) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "name",
     [
@@ -128,7 +128,7 @@ def test_a_failed_assertion_or_a_local_path_fails(source: str, tmp_path: Path) -
     assert "wrong: failed" in done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_a_name_that_is_no_notebook_is_said() -> None:
     pytest.importorskip("nbclient")
     done = build("nonsense")
