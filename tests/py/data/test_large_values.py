@@ -188,8 +188,9 @@ def test_the_join_of_three_full_objects_is_backed_up_and_restored(tmp_path):
             kv.bucket(name).put("k", VALUE)
         cluster.partition([0], [1, 2])
         cluster.partition([1], [2])
+        once = dynakv.RetryPolicy(attempts=1)  # or a slow put moves to another side
         for node in range(3):
-            with cluster.client(via=node, options=PATIENT) as side:
+            with cluster.client(via=node, options=PATIENT, retry=once) as side:
                 for number in range(4):
                     side.session().put("k", bytes([node, number]) + VALUE[2:SIBLING_BYTES], w=1)
         cluster.heal()
