@@ -1,6 +1,7 @@
 """A cluster that serves the Redis protocol and the HTTP API."""
 
 import shutil
+import socket
 from contextlib import ExitStack
 
 import dynakv
@@ -92,7 +93,19 @@ class Failover:
 
 @pytest.fixture
 def failover():
-    with dynakv.LocalCluster(3, mode="process", resp=True, resp_consistency="strong") as cluster:
+    class Cluster(dynakv.LocalCluster):
+        def kill(self, index):
+            """Keep the node's ports bound, or a parallel test may get one before the restart."""
+            super().kill(index)
+            for address in (self.addresses[index], self.resp_addresses[index]):
+                holder = holders.enter_context(socket.socket())
+                holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                holder.bind(("127.0.0.1", int(address.rpartition(":")[2])))
+
+    with (
+        ExitStack() as holders,
+        Cluster(3, mode="process", resp=True, resp_consistency="strong") as cluster,
+    ):
         yield Failover(cluster)
 
 
