@@ -75,6 +75,39 @@ def test_subscribers_learn_of_each_change_of_the_master(fault, wait_until):
 
 
 @pytest.mark.thorough
+def test_a_master_that_leaves_sends_its_clients_to_its_successor(wait_until):
+    def count_until_closed():
+        with suppress(ConnectionError), RespClient(addresses[leaver]) as client:
+            while True:
+                counts.append(client.value("INCR", "visits"))
+
+    counts = []
+    with (
+        ThreadPoolExecutor(1) as pool,
+        dynakv.LocalCluster(4, resp=True, buckets={"db0": STRONG}) as cluster,
+    ):
+        addresses, (leaver, witness, _) = cluster.resp_addresses, owners_of_db0(cluster)
+        admin = cluster.client().admin
+        wait_until(all_name(cluster, range(4), leaver))
+        with RespClient(addresses[witness]) as subscriber:
+            subscriber.value("SUBSCRIBE", "+switch-master")
+            counting = pool.submit(count_until_closed)
+            wait_until(lambda: counts)
+            planned = admin.plan(leave=[f"n{leaver}"], timeout=30)
+            admin.commit(planned)
+            successor = int(planned.after.owners(b"k", b"db0")[0][1:])
+            while not plain(subscriber.read())[-1].endswith(
+                addresses[successor].replace(":", " ").encode()
+            ):
+                pass
+        counting.result(60)
+        wait_until(all_name(cluster, set(range(4)) - {leaver}, successor), timeout_s=60)
+        with RespClient(addresses[successor]) as client:
+            # No command was in doubt when the connection closed.
+            assert [*counts, client.value("INCR", "visits")] == list(range(1, len(counts) + 2))
+
+
+@pytest.mark.thorough
 def test_a_node_names_a_master_that_only_the_others_reach(wait_until):
     with three_nodes(db0=STRONG) as cluster:
         first, second, _ = owners_of_db0(cluster)
