@@ -28,20 +28,22 @@ WRITERS = 8
 DOWN_AFTER_MS = 1000
 LOAD_SECONDS = 1.0
 
-#: The pause in seconds, the acknowledged writes, and how many of them are lost.
-Outcome = tuple[float, int, int]
+#: The pause in seconds, the failed and the acknowledged writes, and how many of these are lost.
+Outcome = tuple[float, int, int, int]
 
 
 def measure(locate: Callable[[], str], kill: Callable[[], object], *, waits: bool) -> Outcome:
     """Kill a server while writers set fresh keys. They reconnect at once to what `locate` says."""
     stop = threading.Event()
     acknowledged: list[list[tuple[float, str]]] = [[] for _ in range(WRITERS)]
+    sent = [0] * WRITERS
 
     def write(number: int) -> None:
         keys = (f"{number}:{i}" for i in itertools.count())
         while not stop.wait(0.005):
             with suppress(OSError), RespClient(locate()) as client:
                 for key in itertools.takewhile(lambda _: not stop.is_set(), keys):
+                    sent[number] += 1
                     client.socket.sendall(encode("SET", key, 1) + (WAIT if waits else b""))
                     if client.read()[0] == "-" or (waits and client.read()[0] == "-"):
                         break
@@ -62,7 +64,7 @@ def measure(locate: Callable[[], str], kill: Callable[[], object], *, waits: boo
     keys = [key for own in acknowledged for _, key in own]
     with RespClient(locate()) as client:
         found = sum(client.value("EXISTS", *keys[i : i + 1000]) for i in range(0, len(keys), 1000))
-    return pause, len(keys), len(keys) - found
+    return pause, sum(sent) - len(keys), len(keys), len(keys) - found
 
 
 def fail_ours(consistency: Consistency) -> Outcome:
@@ -100,10 +102,12 @@ def main() -> None:
         "valkey": partial(fail_peer, waits=False),
     }
     arguments = parse_arguments(__doc__, list(stores))
-    print("| Store | Longest pause of a writer, s | Acknowledged | Lost |\n|---|---|---|---|")
+    print("| Store | Longest pause of a writer, s | Failed | Acknowledged | Lost |")
+    print("|---" * 5 + "|")
     for name in arguments.only:
-        pauses, counts, lost = zip(*(stores[name]() for _ in range(arguments.rounds)), strict=True)
-        print(f"| {name} | {summary(list(pauses))} | {sum(counts):,} | {sum(lost):,} |", flush=True)
+        pauses, *counts = zip(*(stores[name]() for _ in range(arguments.rounds)), strict=True)
+        totals = " | ".join(f"{sum(each):,}" for each in counts)
+        print(f"| {name} | {summary(list(pauses))} | {totals} |", flush=True)
 
 
 if __name__ == "__main__":

@@ -66,7 +66,8 @@ class Bench:
         ):
             seconds = []
             for _ in range(self._rounds):
-                wait_for("the proposer", lambda: f"n{proposer}" in self._write("failover").acked)
+                # A node that was sick stores writes before it proposes them again.
+                wait_for("the proposer", lambda: self._proposer_of("failover") == proposer)
                 fail(proposer)
                 seconds.append(seconds_of(lambda: self._write("failover")))
                 mend(proposer)
@@ -108,6 +109,9 @@ class Bench:
 
     def _write(self, key: str) -> dynakv.PutResult:
         return self._bucket.put(key, b"")
+
+    def _proposer_of(self, key: str) -> int:
+        return int(self._bucket.put(key, b"", explain=True).explain.coordinator[1:])
 
     def _owners(self, key: bytes, bucket: bytes) -> list[int]:
         return [int(name[1:]) for name in self._kv.layout.owners(key, bucket)]
