@@ -1,6 +1,6 @@
 """How the costs of a strong database depend on its size: ``./dev bench large_database``.
 
-Clients use the proposer. Long commands and the move are measured once, at the largest size.
+Clients use the first owner. Long commands and the move are measured once, at the largest size.
 """
 
 from __future__ import annotations
