@@ -102,11 +102,12 @@ class LargeLoad {
   const std::uint64_t keys_;
 };
 
-/// The compactions that a load leaves behind belong to its cost.
+/// The compactions that a load leaves behind belong to its cost. So does the pass that reclaims the
+/// overwritten values, which begins two seconds after the last put.
 void wait_for_compactions() {
   for (double before = -1e9; bytes_written() - before > 1e6;) {
     before = bytes_written();
-    std::this_thread::sleep_for(std::chrono::seconds(1));
+    std::this_thread::sleep_for(std::chrono::seconds(4));
   }
 }
 
