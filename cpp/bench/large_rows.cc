@@ -12,6 +12,8 @@
 #include "bench/replicas.h"
 #include "bench/rows.h"
 
+#include "dynakv/domain/object/object_format.h"
+
 namespace dynakv::bench {
 namespace {
 
@@ -53,12 +55,14 @@ class LargeLoad {
     const std::size_t in_flight =
         std::clamp<std::size_t>(kLargeBytesInFlight / value_bytes_, 8, 64);
     std::vector<double> begun(in_flight);
+    std::vector<std::uint64_t> numbers(in_flight);
     std::vector<float> latencies;
     std::uint64_t next = 0;
     const auto launch = [&](std::size_t tag) {
       if (next == keys_ * times) return;
       std::vector<Operation> operations;
-      operations.push_back(operation(is_put, next++));
+      numbers[tag] = next++;
+      operations.push_back(operation(is_put, numbers[tag]));
       begun[tag] = wall_seconds_now();
       (void)client_->submit(std::move(operations), tag);
     };
@@ -68,7 +72,7 @@ class LargeLoad {
       pollfd completions{.fd = client_->completion_fd(), .events = POLLIN, .revents = 0};
       require(::poll(&completions, 1, 120'000) > 0, "nothing is answered");
       for (const auto& batch : client_->drain()) {
-        check(batch->results().front());
+        check(batch->results().front(), numbers[batch->tag()]);
         latencies.push_back(static_cast<float>((wall_seconds_now() - begun[batch->tag()]) * 1e3));
         launch(batch->tag());
       }
@@ -77,6 +81,10 @@ class LargeLoad {
     return {bytes / (wall_seconds_now() - start), quantile(latencies, 990),
             quantile(latencies, 500)};
   }
+
+  /// Of the keys that were read. A stalled coordinator can leave a second dot of a moved write.
+  double keys_with_copies() const { return keys_with_copies_; }
+  double keys_with_old_values() const { return keys_with_old_values_; }
 
  private:
   Operation operation(bool is_put, std::uint64_t number) const {
@@ -89,17 +97,29 @@ class LargeLoad {
                           .options = options};
   }
 
-  void check(const Reply& reply) const {
+  /// A get follows two puts of its key.
+  void check(const Reply& reply, std::uint64_t number) {
     if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
       require(false, "an operation failed: " + error->error.message);
     }
     const auto* got = get_if<GetReply>(&reply.outcome);
-    require(got == nullptr || got->object.size() / value_bytes_ == 1, "not exactly one value");
+    if (got == nullptr) return;
+    const std::string key = "key" + std::to_string(number);
+    require(!got->object.empty(), key + " is missing");
+    const Object object = good(decode_object(got->object), "a malformed object");
+    const Bytes last = value_of(keys_ + number, value_bytes_);
+    const auto copies = std::ranges::count_if(
+        object.siblings(), [&](const Sibling& each) { return each.payload.value == last; });
+    require(copies > 0, key + " lacks its last value");
+    if (copies > 1) ++keys_with_copies_;
+    if (std::ssize(object.siblings()) > copies) ++keys_with_old_values_;
   }
 
   std::unique_ptr<Client> client_;
   const std::size_t value_bytes_;
   const std::uint64_t keys_;
+  double keys_with_copies_ = 0;
+  double keys_with_old_values_ = 0;
 };
 
 /// The compactions that a load leaves behind belong to its cost. So does the pass that reclaims the
@@ -115,6 +135,7 @@ void run_size(const BenchOptions& options, std::size_t value_bytes) {
   const std::uint64_t total = options.count(kLargeBytes);
   const auto stored = static_cast<double>(total * Replicas::kCount);
   std::vector<double> disk, rate, median, p99, amplification, space, get_rate, get_p99;
+  std::vector<double> copies, old_values;
   for (int round = 0; round < options.rounds; ++round) {
     disk.push_back(synced_write_rate(total) / 1e6);
     Replicas replicas;
@@ -131,6 +152,8 @@ void run_size(const BenchOptions& options, std::size_t value_bytes) {
     const Pass gets = load.run(false, 1);
     get_rate.push_back(gets.bytes_per_second / 1e6);
     get_p99.push_back(gets.p99_ms);
+    copies.push_back(load.keys_with_copies());
+    old_values.push_back(load.keys_with_old_values());
     replicas.stop();
   }
   const auto goal = [&](double value) {
@@ -147,6 +170,8 @@ void run_size(const BenchOptions& options, std::size_t value_bytes) {
   tell_rounds("disk space for each byte, WAL included", space, 2);
   tell_rounds("gets, MB/s", get_rate, 0);
   tell_rounds("p99 of gets, ms", get_p99, 0);
+  tell_rounds("keys that store their last value twice", copies, 0);
+  tell_rounds("keys that show their first value as a sibling", old_values, 0);
   std::fflush(stdout);
 }
 
