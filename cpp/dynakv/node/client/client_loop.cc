@@ -382,7 +382,8 @@ void ClientLoop::cancel_started(const Batch::Parts& parts) {
 
 void ClientLoop::perform_effects() {
   std::vector<Effect> effects = out_.take();
-  gather_gets(effects, [this](const NodeId& node) { return links_.knows(node, Body(MultiGet())); });
+  gather_gets(effects,
+              [this](const NodeId& node) { return links_.peers().knows(node, Body(MultiGet())); });
   for (Effect& effect : effects) {
     if (auto* to_send = std::get_if<Send>(&effect)) {
       send(*to_send);
@@ -398,7 +399,7 @@ void ClientLoop::perform_effects() {
 
 void ClientLoop::send(Send& effect) {
   const bool is_known = std::all_of(effect.to.begin(), effect.to.end(), [&](const NodeId& to) {
-    return links_.knows(to, effect.message.body);
+    return links_.peers().knows(to, effect.message.body);
   });
   auto answer = answer_to_oversized_value(effect.message.body);
   if (!answer && is_known && links_.send(effect.to, effect.message)) return;
@@ -443,7 +444,8 @@ void ClientLoop::publish() {
   if (!std::exchange(changed_, false)) return;
   board_.layout = layout_;
   board_.contact_errors = contact_errors_;
-  board_.connected = layout_ != nullptr && links_.up_count() > 0 && links_.targets_are_settled();
+  board_.connected =
+      layout_ != nullptr && links_.up_count() > 0 && links_.peers().targets_are_settled();
   board_changed_.notify_all();
 }
 

@@ -52,7 +52,7 @@ Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, 
     // Once the layout has clears, older nodes are refused at the handshake.
     const bool is_first_clear =
         has_clears(change->layout) && layout != nullptr && layout->clears.empty();
-    if (is_first_clear && links.lowest_version_seen() < kClearsSince) {
+    if (is_first_clear && links.peers().lowest_version_seen() < kClearsSince) {
       return fail(ErrorCode::invalid_argument,
                   "some nodes run an older release that cannot drop or clear buckets; upgrade "
                   "them first");
@@ -60,7 +60,7 @@ Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, 
     const std::uint8_t since = has_passwords(change->layout) ? kPasswordsSince
                                : has_users(change->layout)   ? kUsersSince
                                                              : kWireVersionOldest;
-    if (links.lowest_version() < since) {
+    if (links.peers().lowest_version() < since) {
       return fail(ErrorCode::invalid_argument,
                   "some nodes run an older release that does not support " +
                       std::string(since == kUsersSince ? "users" : "passwords") +

@@ -4,9 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/domain/layout/layout.h"
-#include "dynakv/node/net/node_certificate.h"
 #include "dynakv/protocol/machine/effect_queue.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/error_reply.h"
@@ -20,11 +18,11 @@ Links::Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& ha
              Random random)
     : handshake_timeout_(options.handshake_timeout),
       message_bytes_max_(options.message_bytes_max),
-      wire_version_(options.wire_version),
       login_(options.login),
-      client_count_max_(options.client_count_max),
       handler_(handler),
-      random_(random.stream("dials")),
+      peers_(options.wire_version),
+      dials_(random.stream("dials")),
+      admission_(transport_, handler, options.client_count_max),
       faults_(random.stream("faults")),
       transport_(reactor, options.transport, *this) {}
 
@@ -46,38 +44,30 @@ void Links::set_targets(const std::vector<Target>& targets) {
     Peer& peer = peers_[target.id];
     if (peer.address == target.address) continue;
     peer.address = target.address;
-    if (peer.dialled == ConnectionId{}) redials_.set(target.id, handler_.link_now().steady);
+    if (peer.dialled == ConnectionId{}) dials_.dial_at_once(target.id, handler_.link_now().steady);
     if (peer.up) peer.settled = true;
   }
-  std::vector<NodeId> unwanted;
-  for (const auto& [id, peer] : peers_) {
-    if (!peer.address.empty() && !wanted.contains(id)) unwanted.push_back(id);
-  }
-  for (const NodeId& id : unwanted) {
+  for (const NodeId& id : peers_.targets()) {
+    if (wanted.contains(id)) continue;
     Peer& peer = peers_[id];
     peer.address.clear();
-    redials_.cancel(id);
+    dials_.cancel(id);
     if (peer.dialled != ConnectionId{}) hang_up(peer.dialled, "no longer a member");
     erase_if_idle(id);
   }
 }
 
 void Links::set_contacts(std::vector<std::string> addresses) {
-  if (contacts_ != addresses) contact_pause_ = kContactPause;
-  contacts_ = std::move(addresses);
-  contact_at_ = contacts_.empty() ? Instant::far_future() : handler_.link_now().steady;
+  dials_.set_contacts(std::move(addresses), handler_.link_now().steady);
 }
 
 void Links::dial_contacts(Instant now) {
-  if (now < contact_at_) return;
-  for (const std::string& address : contacts_) {
+  for (const std::string& address : dials_.take_due_contacts(now)) {
     const bool is_dialled = std::any_of(links_.begin(), links_.end(), [&](const auto& entry) {
       return entry.second->handshake.is_dialled() && entry.second->address == address;
     });
     if (!is_dialled) dial({}, address);
   }
-  contact_at_ = now + contact_pause_;
-  contact_pause_ = std::min(contact_pause_ * 2, kRedialPauseMax);
 }
 
 void Links::dial(const NodeId& id, const std::string& address) {
@@ -101,35 +91,23 @@ void Links::set_faults(const std::vector<LinkFault>& faults) {
     forget(connection, "the connection had already closed");
 }
 
-bool Links::is_up(const NodeId& peer) const {
-  const auto found = peers_.find(peer);
-  return found != peers_.end() && found->second.up;
-}
-
-bool Links::targets_are_settled() const {
-  return std::all_of(peers_.begin(), peers_.end(), [](const auto& entry) {
-    return entry.second.address.empty() || entry.second.settled;
-  });
-}
-
 void Links::run_timers(Instant now) {
   while (const auto connection = handshakes_.take_due(now)) {
     ++counters_.handshakes_timed_out;
     const char* awaited = transport_.awaited_by(*connection);
     hang_up(*connection, std::string("timed out waiting for ") + (awaited ? awaited : "Hello"));
   }
-  while (const auto connection = revoked_.take_due(now)) {
+  while (const auto connection = admission_.take_revoked(now)) {
     hang_up(*connection, "its user or password was removed");
   }
-  while (const auto id = redials_.take_due(now)) {
-    const auto found = peers_.find(*id);
-    if (found == peers_.end() || found->second.address.empty()) continue;
-    if (found->second.dialled == ConnectionId{}) dial(*id, found->second.address);
+  while (const auto id = dials_.take_due_peer(now)) {
+    const Peer* peer = peers_.find(*id);
+    if (peer == nullptr || peer->address.empty()) continue;
+    if (peer->dialled == ConnectionId{}) dial(*id, peer->address);
   }
   while (auto late = faults_.take_due(now)) {
-    const auto found = peers_.find(late->peer);
-    if (found == peers_.end()) continue;
-    const ConnectionId connection = found->second.outgoing();
+    if (peers_.find(late->peer) == nullptr) continue;
+    const ConnectionId connection = peers_.outgoing(late->peer);
     // It may have parts, which must not come between those of another message.
     if (const std::size_t size = late->frame.size(); size != 0) {
       transport_.append_in_parts(connection, std::make_shared<const Bytes>(std::move(late->frame)),
@@ -141,7 +119,7 @@ void Links::run_timers(Instant now) {
 
 Instant Links::next_timer() const {
   return std::min(
-      {handshakes_.next(), revoked_.next(), redials_.next(), contact_at_, faults_.next()});
+      {handshakes_.next(), admission_.next_timer(), dials_.next_timer(), faults_.next()});
 }
 
 void Links::handle_open(ConnectionId connection, bool dialled) {
@@ -155,7 +133,7 @@ void Links::send_hello(Link& link) {
   Bytes* out = transport_.output(link.connection);
   if (out == nullptr) return;
   Hello hello = handler_.greeter().hello_for(link.peer());
-  HelloPadding padding{wire_version_, login_};
+  HelloPadding padding{peers_.own_version(), login_};
   padding.standing = decode_padding(hello.padding).standing;
   handler_.complete_padding(padding, link.is_client);
   hello.padding = encode_padding(padding);
@@ -215,35 +193,10 @@ void Links::announce_transfer(Link& link) {
   const NodeId peer = link.peer();
   Message notice{RequestId{}, TransferNotice{}};
   // Other output that waits says as much, and a peer that does not read must not cause more.
-  if (knows(peer, notice.body) && output_bytes(peer) < kPartBytes) (void)send({&peer, 1}, notice);
+  if (peers_.knows(peer, notice.body) && output_bytes(peer) < kPartBytes) {
+    (void)send({&peer, 1}, notice);
+  }
   handler_.handle_peer_message(peer, std::move(notice));
-}
-
-Status Links::check_client_count() {
-  const std::size_t missing_count = target_count_ - std::min(target_count_, up_count_);
-  Status room = AsioTransport::check_descriptors(2 * missing_count);
-  if (client_count_max_ != 0 && client_count_ >= client_count_max_) {
-    room = fail(ErrorCode::overloaded,
-                "the node has reached its limit of " + std::to_string(client_count_max_) +
-                    " clients; close unused clients, or raise client_count_max");
-  }
-  if (!room) handler_.handle_resource_shortage("cannot accept a client: " + room.error().message);
-  return room;
-}
-
-Status Links::check_peer(Link& link, const Hello& hello) {
-  auto proven = transport_.proven_peer(link.connection);
-  if (!proven) return {};
-  if (hello.role == Role::node) return check_node_certificate(*proven, hello.name);
-  const Login login = decode_padding(hello.padding).login;
-  link.proof.names = std::move(proven->names);
-  link.proof.user = login.user;
-  link.proof.password_digest = login.user.empty() ? Bytes() : sha256(login.password);
-  Status known = handler_.check_client(link.proof);
-  if (!known && !login.user.empty()) {
-    handler_.handle_login_failed(transport_.remote_address(link.connection));
-  }
-  return known;
 }
 
 void Links::report_failure(const Link& link, const std::string& remote, const std::string& reason) {
@@ -262,13 +215,13 @@ bool Links::is_allowed(const Link& link, const Message& message) {
   if (!link.is_client) return true;
   Status allowed = handler_.check_client(link.proof, message.body);
   if (allowed && link.is_older)
-    allowed = handler_.check_older_request(message.body, version_with(link.peer()));
+    allowed = handler_.check_older_request(message.body, peers_.version_with(link.peer()));
   if (allowed) return true;
   const auto deny = [&](RequestId id) {
     Bytes* out = transport_.output(link.connection);
     if (out == nullptr) return;
     (void)encode_message({id, ErrorReply{allowed.error()}}, *out, message_bytes_max_,
-                         version_with(link.peer()));
+                         peers_.version_with(link.peer()));
   };
   // The client waits for each get of a batch under that get's own id.
   if (const auto* batch = get_if<MultiGet>(&message.body)) {
@@ -283,13 +236,14 @@ bool Links::handle_message(Link& link, Message&& message) {
   const auto* hello = get_if<Hello>(&message.body);
   if (faults_.loses_received(hello != nullptr ? hello->sender : link.peer())) return true;
   if (hello != nullptr) {
-    Status proven = check_peer(link, *hello);
-    if (proven && hello->role == Role::client) proven = check_client_count();
-    if (!proven) {
+    const std::size_t missing_count = target_count_ - std::min(target_count_, up_count_);
+    auto proof = admission_.check_hello(link.connection, *hello, missing_count);
+    if (!proof) {
       ++counters_.handshakes_refused;
-      refuse(link, {proven.error(), {}});
+      refuse(link, {proof.error(), {}});
       return false;
     }
+    link.proof = std::move(*proof);
     if (hello->role == Role::node && !link.handshake.is_dialled()) handler_.handle_caller(*hello);
   }
   Handshake::Outcome outcome = link.handshake.handle_message(handler_.greeter(), message.body);
@@ -325,7 +279,7 @@ void Links::handle_ready(Link& link, const Hello& hello) {
   link.reader.accept(sender_of(hello.role));
   link.is_client = hello.role == Role::client;
   peers_[link.peer()].is_client = link.is_client;
-  client_count_ += link.is_client ? 1 : 0;
+  if (link.is_client) admission_.add_client();
   peers_[link.peer()].wire_version =
       std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
   link.is_older = peers_[link.peer()].wire_version < kStrongBucketsSince;
@@ -340,13 +294,13 @@ void Links::handle_ready(Link& link, const Hello& hello) {
 
 void Links::accept_link(Link& link) {
   send_hello(link);
-  if (!contacts_.empty()) contact_at_ = handler_.link_now().steady;  // it may be one of them
+  dials_.dial_contacts_at_once(handler_.link_now().steady);  // it may be one of them
   Peer& peer = peers_[link.peer()];
   peer.accepted.push_back(link.connection);
   // It is there: no reason to wait for the backoff's end.
   if (!peer.address.empty() && peer.dialled == ConnectionId{}) {
-    peer.dial_failures = 0;
-    redials_.set(link.peer(), handler_.link_now().steady);
+    dials_.forget_failures(link.peer());
+    dials_.dial_at_once(link.peer(), handler_.link_now().steady);
   }
 }
 
@@ -358,7 +312,6 @@ void Links::establish_dialled(Link& link, const Hello& hello) {
   }
   Peer& peer = peers_[link.peer()];
   peer.dialled = link.connection;
-  peer.dial_failures = 0;
   peer.settled = true;
   const Hello own = handler_.greeter().hello_for(link.peer());
   peer.is_distant = own.role == Role::node && datacenter_of(own.zone) != datacenter_of(hello.zone);
@@ -366,7 +319,8 @@ void Links::establish_dialled(Link& link, const Hello& hello) {
     has_distant_peers_ = true;
     transport_.limit_system_queue(link.connection, 2 * kSmallPartBytes);
   }
-  redials_.cancel(link.peer());
+  dials_.forget_failures(link.peer());
+  dials_.cancel(link.peer());
   const bool was_up = std::exchange(peer.up, true);
   if (was_up) {
     handler_.handle_peer_down(link.peer());
@@ -427,7 +381,7 @@ std::size_t Links::hang_up_largest_clients(std::size_t bytes_max, const std::str
 void Links::close_revoked(const LoginChanges& logins) {
   for (const auto& [number, link] : links_) {
     if (link->is_client && logins.has_revoked(link->proof)) {
-      revoked_.set(link->connection, handler_.link_now().steady + kRevokedLoginLinger);
+      admission_.revoke(link->connection, handler_.link_now().steady);
     }
   }
 }
@@ -452,11 +406,10 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
   const std::unique_ptr<Link> link = std::move(found->second);
   links_.erase(found);
   count_input(*link, 0);
-  client_count_ -= link->is_client ? 1 : 0;
+  if (link->is_client) admission_.remove_client(connection);
   handshakes_.cancel(connection);
-  revoked_.cancel(connection);
-  if (const auto at = peers_.find(link->peer()); at != peers_.end()) {
-    Peer& peer = at->second;
+  if (Peer* known = peers_.find(link->peer())) {
+    Peer& peer = *known;
     std::erase(peer.accepted, connection);
     if (link->is_client) handler_.handle_client_closed(link->peer(), !peer.accepted.empty());
     if (peer.dialled == connection) {
@@ -465,7 +418,7 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
       faults_.forget_late(link->peer());
       const bool was_up = std::exchange(peer.up, false);
       if (was_up) --up_count_;
-      if (!peer.address.empty()) plan_redial(link->peer(), peer);
+      if (!peer.address.empty()) dials_.dial_after_pause(link->peer(), handler_.link_now().steady);
       if (was_up) handler_.handle_peer_down(link->peer());
     }
     erase_if_idle(link->peer());
@@ -476,84 +429,34 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
   handler_.handle_dial_failed(link->address, reason);
 }
 
-void Links::plan_redial(const NodeId& id, Peer& peer) {
-  Duration pause = kRedialPauseFirst * (std::int64_t{1} << std::min(peer.dial_failures, 5));
-  pause = std::min(pause, kRedialPauseMax);
-  ++peer.dial_failures;
-  const Duration jitter{random_.between(0, pause.nanoseconds / 2)};
-  redials_.set(id, handler_.link_now().steady + pause + jitter);
-}
-
 void Links::erase_if_idle(const NodeId& id) {
-  const auto found = peers_.find(id);
-  if (found == peers_.end()) return;
-  const Peer& peer = found->second;
-  if (peer.address.empty() && peer.dialled == ConnectionId{} && peer.accepted.empty()) {
-    peers_.erase(found);
-  }
-}
-
-std::uint8_t Links::version_with(const NodeId& peer) const {
-  const auto found = peers_.find(peer);
-  return found == peers_.end() ? wire_version_
-                               : std::min(found->second.wire_version, wire_version_);
+  if (peers_.erase_if_idle(id)) dials_.forget_failures(id);
 }
 
 const ClientProof* Links::proof_of(const NodeId& client) const {
-  const auto found = peers_.find(client);
-  if (found == peers_.end()) return nullptr;
-  const auto link = links_.find(to_number(found->second.outgoing()));
+  const auto link = links_.find(to_number(peers_.outgoing(client)));
   return link != links_.end() && link->second->is_client ? &link->second->proof : nullptr;
 }
 
 bool Links::is_older_client(const NodeId& peer) const {
-  const auto found = peers_.find(peer);
-  if (found == peers_.end()) return false;
-  const auto link = links_.find(to_number(found->second.outgoing()));
+  const auto link = links_.find(to_number(peers_.outgoing(peer)));
   return link != links_.end() && link->second->is_client && link->second->is_older;
-}
-
-std::uint8_t Links::lowest_version() const {
-  std::uint8_t lowest = wire_version_;
-  for (const auto& [id, peer] : peers_) {
-    if (peer.up) lowest = std::min(lowest, peer.wire_version);
-  }
-  return lowest;
-}
-
-std::uint8_t Links::lowest_version_seen() const {
-  std::uint8_t lowest = lowest_version();
-  for (const auto& [id, peer] : peers_) {
-    if (peer.is_client || peer.wire_version == kWireVersionOldest) continue;
-    lowest = std::min(lowest, peer.wire_version);
-  }
-  return lowest;
-}
-
-bool Links::is_client_before(std::uint8_t version, const NodeId& peer) const {
-  const auto found = peers_.find(peer);
-  return found != peers_.end() && found->second.is_client && found->second.wire_version < version;
-}
-
-bool Links::is_distant(const NodeId& peer) const {
-  const auto found = peers_.find(peer);
-  return found != peers_.end() && found->second.is_distant;
 }
 
 bool Links::send(std::span<const NodeId> to, const Message& message) {
   const bool is_distant_bulk =
       has_distant_peers_ && is_bulk(message.body) &&
-      std::ranges::any_of(to, [this](const NodeId& peer) { return is_distant(peer); });
+      std::ranges::any_of(to, [this](const NodeId& peer) { return peers_.is_distant(peer); });
   // The usual case: straight into the connection's buffer.
   if (to.size() == 1 && !is_distant_bulk && message_bytes(message.body) < kPartBytes) {
     Bytes* out = output(to.front());
     if (out == nullptr) ++counters_.sends_missed;
     return out == nullptr ||
-           encode_message(message, *out, message_bytes_max_, version_with(to.front()));
+           encode_message(message, *out, message_bytes_max_, peers_.version_with(to.front()));
   }
   // All understand the lowest.
-  std::uint8_t version = wire_version_;
-  for (const NodeId& peer : to) version = std::min(version, version_with(peer));
+  std::uint8_t version = peers_.own_version();
+  for (const NodeId& peer : to) version = std::min(version, peers_.version_with(peer));
   frame_.clear();
   if (!encode_message(message, frame_, message_bytes_max_, version)) return false;
   std::shared_ptr<const Bytes> small_parts;
@@ -565,7 +468,7 @@ bool Links::send(std::span<const NodeId> to, const Message& message) {
     in_parts = std::make_shared<const Bytes>(std::exchange(frame_, {}));
   }
   for (const NodeId& peer : to) {
-    if (small_parts != nullptr && is_distant(peer)) {
+    if (small_parts != nullptr && peers_.is_distant(peer)) {
       send_in_parts(peer, small_parts, kFrameHeaderBytes + kSmallPartBytes);
     } else if (in_parts != nullptr) {
       send_in_parts(peer, in_parts, kPartFrameBytes);
@@ -580,8 +483,7 @@ bool Links::send(std::span<const NodeId> to, const Message& message) {
 
 void Links::send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames,
                           std::size_t part_bytes) {
-  const auto found = peers_.find(peer);
-  const ConnectionId connection = found == peers_.end() ? ConnectionId{} : found->second.outgoing();
+  const ConnectionId connection = peers_.outgoing(peer);
   if (connection == ConnectionId{}) {
     ++counters_.sends_missed;
   } else if (Bytes* elsewhere = faults_.divert(peer, handler_.link_now().steady)) {
@@ -592,17 +494,14 @@ void Links::send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>
 }
 
 Bytes* Links::output(const NodeId& peer) {
-  const auto found = peers_.find(peer);
-  if (found == peers_.end()) return nullptr;
-  const ConnectionId connection = found->second.outgoing();
+  const ConnectionId connection = peers_.outgoing(peer);
   if (connection == ConnectionId{}) return nullptr;
   if (Bytes* elsewhere = faults_.divert(peer, handler_.link_now().steady)) return elsewhere;
   return transport_.output(connection);
 }
 
 std::size_t Links::output_bytes(const NodeId& peer) const {
-  const auto found = peers_.find(peer);
-  return found == peers_.end() ? 0 : transport_.output_bytes(found->second.outgoing());
+  return transport_.output_bytes(peers_.outgoing(peer));
 }
 
 }  // namespace dynakv

@@ -1,5 +1,5 @@
 // Links: the connections of one node or client as links to named peers: who is at the other end,
-// how far its handshake is, and when to dial again.
+// how far its handshake is, and what passes.
 //
 // Between two nodes each dials the other: a node sends everything on the connection that it dialled
 // and reads the accepted one. A client's single connection goes both ways. An accepted link is used
@@ -17,7 +17,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -29,7 +28,9 @@
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/timer_queue.h"
-#include "dynakv/node/net/connection_problems.h"
+#include "dynakv/node/net/dial_schedule.h"
+#include "dynakv/node/net/link_admission.h"
+#include "dynakv/node/net/peer_table.h"
 #include "dynakv/node/support/link_faults.h"
 #include "dynakv/protocol/messages/handshake.h"
 #include "dynakv/protocol/messages/hello_padding.h"
@@ -54,21 +55,11 @@ struct LinksOptions {
   std::size_t client_count_max = 0;
 };
 
-/// Pause before the next dial; doubled with each failure, up to the maximum, plus up to a half.
-inline constexpr Duration kRedialPauseFirst = milliseconds(50);
-inline constexpr Duration kRedialPauseMax = seconds(1);
-/// Pause before contacts that did not answer are dialled again; doubled each time, up to
-/// kRedialPauseMax.
-inline constexpr Duration kContactPause = milliseconds(100);
-
-/// Lets the reply to a change of the client's own password leave. New requests are refused already.
-inline constexpr Duration kRevokedLoginLinger = seconds(1);
-
 /// Messages that are decoded before the first of them is handled. RocksDB looks up so many
 /// together.
 inline constexpr std::size_t kMessagesAheadMax = 32;
 
-class LinksHandler : public ConnectionProblems {
+class LinksHandler : public LoginHandler {
  public:
   virtual Now link_now() = 0;
   /// Who this side is, for the handshakes of its connections.
@@ -91,9 +82,7 @@ class LinksHandler : public ConnectionProblems {
   /// even if the process was paused in mid-turn: deadlines are judged by it.
   virtual void note_input() {}
   virtual void handle_peer_message(const NodeId& from, Message&& message) = 0;
-  /// Whether the client who has shown this may come in, behind TLS, and then whether it may send
-  /// this. It is told the error.
-  virtual Status check_client(const ClientProof&) { return {}; }
+  /// Whether the client who has shown this may send this. It is told the error.
   virtual Status check_client(const ClientProof&, const Body&) { return {}; }
   /// Called in addition if the client is of an older release (node/net/older_peers.h).
   virtual Status check_older_request(const Body&, std::uint8_t /*wire_version*/) { return {}; }
@@ -128,6 +117,7 @@ class Links final : private TransportHandler {
 
   AsioTransport& transport() { return transport_; }
   const AsioTransport& transport() const { return transport_; }
+  const PeerTable& peers() const { return peers_; }
   const LinkCounters& counters() const { return counters_; }
   std::uint64_t lost_to_faults() const { return faults_.lost_count(); }
 
@@ -151,22 +141,10 @@ class Links final : private TransportHandler {
   /// and between datacenters they pass all bulk data.
   /// False: it is larger than they take.
   bool send(std::span<const NodeId> to, const Message& message);
-  /// False: the peer runs an older release, which has no such message.
-  bool knows(const NodeId& peer, const Body& body) const {
-    const std::uint8_t first = first_version_of(body);
-    return first == kWireVersionOldest || first <= version_with(peer);
-  }
   /// Of the connection that carries messages to this client; null if there is none.
   const ClientProof* proof_of(const NodeId& client) const;
-  /// The version of the protocol that is spoken with the peer.
-  std::uint8_t version_with(const NodeId& peer) const;
   /// Whether the peer is a client of a release that lacks some kind of bucket.
   bool is_older_client(const NodeId& peer) const;
-  /// The lowest that any node speaks to which this side is connected.
-  std::uint8_t lowest_version() const;
-  /// The same, but also of nodes that are down now and have said their version before.
-  std::uint8_t lowest_version_seen() const;
-  bool is_client_before(std::uint8_t version, const NodeId& peer) const;
   /// Where to append frames for this peer; nullptr when it is not connected. One frame at a time,
   /// because each may meet a fault of its own.
   Bytes* output(const NodeId& peer);
@@ -180,10 +158,8 @@ class Links final : private TransportHandler {
   /// Closes the connections of the clients whose login the last change has revoked, after
   /// kRevokedLoginLinger.
   void close_revoked(const LoginChanges& logins);
-  bool is_up(const NodeId& peer) const;
+  bool is_up(const NodeId& peer) const { return peers_.is_up(peer); }
   std::size_t up_count() const { return up_count_; }
-  /// True when no target is being dialled for the first time.
-  bool targets_are_settled() const;
 
   /// Ends handshakes that are too old and dials again what is due.
   void run_timers(Instant now);
@@ -213,28 +189,7 @@ class Links final : private TransportHandler {
     /// While its reads keep ending inside a message: when the next TransferNotice is due.
     std::optional<Instant> notice_at;
   };
-  struct Peer {
-    /// Empty when it is not a target.
-    std::string address;
-    /// 0: none. A dialled one may not be ready yet.
-    ConnectionId dialled{};
-    /// The newest last.
-    std::vector<ConnectionId> accepted;
-    bool up = false;
-    int dial_failures = 0;
-    bool settled = false;
-    /// What it speaks, by its last Hello.
-    std::uint8_t wire_version = kWireVersionOldest;
-    bool is_client = false;
-    /// A node in another datacenter than this node's.
-    bool is_distant = false;
-
-    /// Where to send; 0: nowhere.
-    ConnectionId outgoing() const {
-      if (up) return dialled;
-      return accepted.empty() ? ConnectionId{} : accepted.back();
-    }
-  };
+  using Peer = PeerTable::Peer;
 
   void handle_open(ConnectionId connection, bool dialled) override;
   void handle_bytes(ConnectionId connection, BytesView bytes) override;
@@ -254,16 +209,11 @@ class Links final : private TransportHandler {
   void count_input(Link& link, std::size_t bytes) {
     input_bytes_ += bytes - std::exchange(link.input_bytes, bytes);
   }
-  bool is_distant(const NodeId& peer) const;
   void send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames,
                      std::size_t part_bytes);
   void dial(const NodeId& id, const std::string& address);
   void dial_contacts(Instant now);
   void send_hello(Link& link);
-  /// Whether the other side is who it says, as far as TLS can tell. Errors: auth.
-  Status check_peer(Link& link, const Hello& hello);
-  /// Whether one more client may connect. Errors: overloaded.
-  Status check_client_count();
   /// Tells the handler, unless the link's handshake had succeeded.
   void report_failure(const Link& link, const std::string& remote, const std::string& reason);
   /// False: the client may not send this, and was told so.
@@ -277,28 +227,20 @@ class Links final : private TransportHandler {
   /// Forgets the link and tells who needs to know.
   void forget(ConnectionId connection, const std::string& reason);
   void hang_up(ConnectionId connection, const std::string& reason);
-  void plan_redial(const NodeId& id, Peer& peer);
   void erase_if_idle(const NodeId& id);
 
   const Duration handshake_timeout_;
   const std::size_t message_bytes_max_;
-  const std::uint8_t wire_version_;
   const Login login_;
-  const std::size_t client_count_max_;
   LinksHandler& handler_;
-  Random random_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Link>> links_;
-  std::map<NodeId, Peer> peers_;
+  PeerTable peers_;
   std::size_t up_count_ = 0;
   std::size_t target_count_ = 0;
-  std::size_t client_count_ = 0;
   bool has_distant_peers_ = false;
   TimerQueue<ConnectionId> handshakes_;
-  TimerQueue<ConnectionId> revoked_;
-  TimerQueue<NodeId> redials_;
-  std::vector<std::string> contacts_;
-  Instant contact_at_ = Instant::far_future();
-  Duration contact_pause_ = kContactPause;
+  DialSchedule dials_;
+  LinkAdmission admission_;
   LinkCounters counters_;
   std::size_t input_bytes_ = 0;
   LinkFaults faults_;

@@ -26,7 +26,9 @@ bool MessageSender::send(Send& effect) {
 
 bool MessageSender::send_singly(const Send& effect) {
   const auto* batch = get_if<ReplicaMultiPut>(&effect.message.body);
-  const auto knows = [&](const NodeId& to) { return links_.knows(to, effect.message.body); };
+  const auto knows = [&](const NodeId& to) {
+    return links_.peers().knows(to, effect.message.body);
+  };
   if (batch == nullptr || std::ranges::all_of(effect.to, knows)) return false;
   for (Message& put : split_batch(*batch)) {
     Send single(ShortList<NodeId>(effect.to), put.id, std::move(put.body));
@@ -36,7 +38,7 @@ bool MessageSender::send_singly(const Send& effect) {
 }
 
 bool MessageSender::is_unknown_to(const NodeId& to, const Message& message) {
-  if (links_.knows(to, message.body)) return false;
+  if (links_.peers().knows(to, message.body)) return false;
   auto answer = answer_to_unsent(message.body, too_old_error());
   if (answer) own_answers_.push_back({to, {message.id, std::move(answer->body)}});
   return true;
@@ -52,9 +54,9 @@ bool MessageSender::finds_no_room(const NodeId& to, const Message& message) {
 }
 
 void MessageSender::adapt_layout(LayoutReply& reply, const NodeId& to) const {
-  if (links_.is_older_client(to)) disguise_newer_buckets(reply, links_.version_with(to));
+  if (links_.is_older_client(to)) disguise_newer_buckets(reply, links_.peers().version_with(to));
   // Never for an older node: it would adopt the layout and keep the data of cleared buckets.
-  if (has_clears(reply.layout) && links_.is_client_before(kClearsSince, to)) {
+  if (has_clears(reply.layout) && links_.peers().is_client_before(kClearsSince, to)) {
     reply.layout = without_clears(reply.layout);
   }
 }

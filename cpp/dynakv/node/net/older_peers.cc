@@ -42,7 +42,7 @@ Status check_members_support(const LayoutChange& change, const Layout& present,
     const bool had_any = newer.is_used_by(present);
     for (const Member& member : next->members) {
       if (had_any && present.find(member.id) != nullptr) continue;
-      if (links.version_with(member.id) >= newer.since) continue;
+      if (links.peers().version_with(member.id) >= newer.since) continue;
       return fail(ErrorCode::version_mismatch,
                   "node '" + printable(member.name) +
                       "' runs an older release that does not support " + newer.text() +

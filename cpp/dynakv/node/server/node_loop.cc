@@ -440,7 +440,7 @@ ShortList<NodeId> NodeLoop::callable_peers() const {
   if (core().layout() == nullptr) return peers;
   // Also those that have not joined yet, because they have clients too.
   for (const auto& [id, state] : core().membership().states()) {
-    if (links_.is_up(id) && links_.version_with(id) >= kPeerCallsSince) peers.push_back(id);
+    if (links_.is_up(id) && links_.peers().version_with(id) >= kPeerCallsSince) peers.push_back(id);
   }
   return peers;
 }

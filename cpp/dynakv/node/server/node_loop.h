@@ -83,7 +83,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   }
   void expect(std::span<const Message> messages) override;
   void handle_peer_message(const NodeId& from, Message&& message) override;
-  Status check_client(const ClientProof& proof) override {
+  Status check_login(const ClientProof& proof) override {
     return check_proof(core().layout(), proof);
   }
   Status check_client(const ClientProof& proof, const Body& body) override {

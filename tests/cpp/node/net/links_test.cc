@@ -129,9 +129,9 @@ TEST_F(LinksTest, ATargetIsDialledAndMessagesPassOnceBothHaveSaidHello) {
   const auto b = side(kB);
   EXPECT_FALSE(a->sends(kB, StatusRequest{}));
   a->links.set_targets({{kB, b->address}});
-  EXPECT_FALSE(a->links.targets_are_settled());
+  EXPECT_FALSE(a->links.peers().targets_are_settled());
   ASSERT_TRUE(turns_until([&] { return a->links.is_up(kB); }));
-  EXPECT_TRUE(a->links.targets_are_settled());
+  EXPECT_TRUE(a->links.peers().targets_are_settled());
   EXPECT_EQ(a->events, Events{"up n2"});
   // B was dialled: the link is no reason to call A up, but good for a reply.
   EXPECT_TRUE(b->events.empty());
@@ -229,7 +229,7 @@ TEST_F(LinksTest, AnotherNodeAtTheAddressIsNotTaken) {
   a->links.set_targets({{NodeId{0, 7}, b->address}});
   ASSERT_TRUE(turns_until([&] { return !a->dial_failure.empty(); }));
   EXPECT_TRUE(a->events.empty());
-  EXPECT_TRUE(a->links.targets_are_settled());
+  EXPECT_TRUE(a->links.peers().targets_are_settled());
 }
 
 TEST_F(LinksTest, I26WhoSaysNoHelloIsHungUpAfterTheTimeout) {

@@ -1,0 +1,83 @@
+#include "dynakv/node/net/peer_table.h"
+
+#include <algorithm>
+
+namespace dynakv {
+
+PeerTable::Peer* PeerTable::find(const NodeId& id) {
+  const auto found = peers_.find(id);
+  return found == peers_.end() ? nullptr : &found->second;
+}
+
+const PeerTable::Peer* PeerTable::find(const NodeId& id) const {
+  const auto found = peers_.find(id);
+  return found == peers_.end() ? nullptr : &found->second;
+}
+
+bool PeerTable::erase_if_idle(const NodeId& id) {
+  const Peer* peer = find(id);
+  const bool is_idle = peer != nullptr && peer->address.empty() &&
+                       peer->dialled == ConnectionId{} && peer->accepted.empty();
+  if (is_idle) peers_.erase(id);
+  return is_idle;
+}
+
+std::vector<NodeId> PeerTable::targets() const {
+  std::vector<NodeId> ids;
+  for (const auto& [id, peer] : peers_) {
+    if (!peer.address.empty()) ids.push_back(id);
+  }
+  return ids;
+}
+
+bool PeerTable::targets_are_settled() const {
+  return std::all_of(peers_.begin(), peers_.end(), [](const auto& entry) {
+    return entry.second.address.empty() || entry.second.settled;
+  });
+}
+
+bool PeerTable::is_up(const NodeId& id) const {
+  const Peer* peer = find(id);
+  return peer != nullptr && peer->up;
+}
+
+bool PeerTable::is_distant(const NodeId& id) const {
+  const Peer* peer = find(id);
+  return peer != nullptr && peer->is_distant;
+}
+
+ConnectionId PeerTable::outgoing(const NodeId& id) const {
+  const Peer* peer = find(id);
+  if (peer == nullptr) return {};
+  if (peer->up) return peer->dialled;
+  return peer->accepted.empty() ? ConnectionId{} : peer->accepted.back();
+}
+
+std::uint8_t PeerTable::version_with(const NodeId& id) const {
+  const Peer* peer = find(id);
+  return peer == nullptr ? own_version_ : std::min(peer->wire_version, own_version_);
+}
+
+bool PeerTable::is_client_before(std::uint8_t version, const NodeId& id) const {
+  const Peer* peer = find(id);
+  return peer != nullptr && peer->is_client && peer->wire_version < version;
+}
+
+std::uint8_t PeerTable::lowest_version() const {
+  std::uint8_t lowest = own_version_;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.up) lowest = std::min(lowest, peer.wire_version);
+  }
+  return lowest;
+}
+
+std::uint8_t PeerTable::lowest_version_seen() const {
+  std::uint8_t lowest = lowest_version();
+  for (const auto& [id, peer] : peers_) {
+    if (peer.is_client || peer.wire_version == kWireVersionOldest) continue;
+    lowest = std::min(lowest, peer.wire_version);
+  }
+  return lowest;
+}
+
+}  // namespace dynakv
