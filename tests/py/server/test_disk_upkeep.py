@@ -56,9 +56,11 @@ def test_reclaim_frees_less_garbage_than_nodes_do_by_themselves(machines):
         for key in list(data)[:50]:
             kv.delete(key)
         garbage = 50 * VALUE_BYTES
+        # The live size is sampled. An old sample counts later puts as garbage, and misses deletes.
+        sizes = r"reclaimable.*\nn1 +19\.\d MB +1\.\d MB"
+        machines.wait(lambda: re.search(sizes, machines.run("n1", "status")))
         counter = "node.store_reclaimable_bytes"
         machines.wait(lambda: status_of(kv, "n1").counters[counter] >= garbage)
-        assert re.search(r"reclaimable.*\nn1 +19\.\d MB +1\.\d MB", machines.run("n1", "status"))
         before = machines.store_bytes("n1")
         result = json.loads(machines.run("n1", "reclaim", "n1", "--json"))
         assert result["freed_bytes"]["n1"] > 0.9 * garbage
