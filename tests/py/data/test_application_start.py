@@ -80,3 +80,11 @@ def test_instances_that_start_together_all_succeed():
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(start, [cluster.client() for _ in range(4)]))
         assert asyncio.run(start_async()) == 4
+
+
+def test_a_first_request_survives_a_second_connection_to_its_node(cluster, kv, key):
+    names = [address.replace("127.0.0.1", "localhost") for address in cluster.addresses]
+    for _ in range(50):
+        with dynakv.connect([*cluster.addresses, *names]) as client:
+            client.bucket("typed").counter(key).add(1)
+    assert kv.bucket("typed").counter(key).get() == 50

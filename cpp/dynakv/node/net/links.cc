@@ -13,6 +13,12 @@
 #include "dynakv/protocol/messages/strong_messages.h"
 
 namespace dynakv {
+namespace {
+
+/// An older node replies on a client's newest link, even if that is unused.
+constexpr std::uint8_t kRepliesOnUsedLinkSince = 12;
+
+}  // namespace
 
 Links::Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& handler,
              Random random)
@@ -145,6 +151,7 @@ void Links::handle_bytes(ConnectionId connection, BytesView bytes) {
   if (found == links_.end()) return;
   Link& link = *found->second;
   link.bytes_received += bytes.size();
+  if (std::exchange(link.is_unused, false)) peers_.note_use(link.peer(), connection);
   handler_.note_input();
   ahead_.clear();  // an exception may have left messages of another connection
   link.reader.feed(bytes, handler_.has_room());
@@ -254,6 +261,10 @@ bool Links::handle_message(Link& link, Message&& message) {
       }
       return true;
     case Handshake::Verdict::ready:
+      if (is_redundant(*hello)) {
+        hang_up(link.connection, kReplacedReason);
+        return false;
+      }
       handle_ready(link, *hello);
       return true;
     case Handshake::Verdict::refuse: {
@@ -273,6 +284,12 @@ bool Links::handle_message(Link& link, Message&& message) {
     }
   }
   return false;
+}
+
+bool Links::is_redundant(const Hello& hello) const {
+  return peers_.is_up(hello.sender) &&
+         peers_.version_with(hello.sender) >= kRepliesOnUsedLinkSince &&
+         handler_.greeter().hello_for(hello.sender).role == Role::client;
 }
 
 void Links::handle_ready(Link& link, const Hello& hello) {
@@ -297,6 +314,7 @@ void Links::accept_link(Link& link) {
   dials_.dial_contacts_at_once(handler_.link_now().steady);  // it may be one of them
   Peer& peer = peers_[link.peer()];
   peer.accepted.push_back(link.connection);
+  link.is_unused = link.is_client;
   // It is there: no reason to wait for the backoff's end.
   if (!peer.address.empty() && peer.dialled == ConnectionId{}) {
     dials_.forget_failures(link.peer());
@@ -411,6 +429,7 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
   if (Peer* known = peers_.find(link->peer())) {
     Peer& peer = *known;
     std::erase(peer.accepted, connection);
+    if (peer.in_use == connection) peer.in_use = {};
     if (link->is_client) handler_.handle_client_closed(link->peer(), !peer.accepted.empty());
     if (peer.dialled == connection) {
       peer.dialled = {};

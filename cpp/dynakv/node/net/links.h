@@ -5,13 +5,17 @@
 // and reads the accepted one. A client's single connection goes both ways. An accepted link is used
 // for sending too while there is no dialled one, so that a reply is not lost to a dial's backoff.
 //
+// A client may dial a node twice, as a contact and as a member. It keeps the link that is ready
+// first and closes the other unused, so a node replies on the newest link that the client has used.
+//
 // Invariant 1: no message passes before both Hellos were accepted; until then a frame has at most
 // 16 KiB, a link lives at most the handshake timeout, and no answer is longer than what was
-// received (I26). Invariant 2: for each peer at most one dialled link exists; the newer replaces
-// the older. Invariant 3: who dials this side and says an id ends no link of that id, and takes no
-// message from one that this side dialled: anybody can say an id. What is dead ends by itself.
-// Invariant 4: handle_peer_up and handle_peer_down alternate for each peer. Invariant 5: with TLS,
-// who says Hello as a node has a certificate for servers with that node's name in it.
+// received (I26). Invariant 2: for each peer at most one dialled link exists; between nodes the
+// newer replaces the older. Invariant 3: who dials this side and says an id ends no link of that
+// id, and takes no message from one that this side dialled: anybody can say an id. What is dead
+// ends by itself. Invariant 4: handle_peer_up and handle_peer_down alternate for each peer.
+// Invariant 5: with TLS, who says Hello as a node has a certificate for servers with that node's
+// name in it.
 //
 // Threads: one.
 #pragma once
@@ -38,8 +42,8 @@
 
 namespace dynakv {
 
-/// Why the older of two dials to one node ends. It is no fault.
-inline constexpr const char* kReplacedReason = "replaced by a newer connection";
+/// Why one of two dials to one node ends. It is no fault.
+inline constexpr const char* kReplacedReason = "replaced by another connection";
 
 struct LinksOptions {
   TransportOptions transport;
@@ -180,6 +184,8 @@ class Links final : private TransportHandler {
     std::size_t bytes_received = 0;
     FrameReader reader;
     bool is_client = false;
+    /// A client's, which has carried only the Hellos so far.
+    bool is_unused = false;
     /// Its release has no `crdt` buckets.
     bool is_older = false;
     /// Of a client behind TLS.
@@ -220,6 +226,8 @@ class Links final : private TransportHandler {
   bool is_allowed(const Link& link, const Message& message);
   /// False when the link is gone.
   bool handle_message(Link& link, Message&& message);
+  /// Whether this side is a client that already has a link to the sender, and can keep that.
+  bool is_redundant(const Hello& hello) const;
   void handle_ready(Link& link, const Hello& hello);
   void accept_link(Link& link);
   void establish_dialled(Link& link, const Hello& hello);

@@ -22,6 +22,15 @@ bool PeerTable::erase_if_idle(const NodeId& id) {
   return is_idle;
 }
 
+void PeerTable::note_use(const NodeId& client, ConnectionId connection) {
+  Peer& peer = peers_.at(client);
+  // Requests can still arrive on a connection that the client has abandoned.
+  const bool is_newest =
+      peer.in_use == ConnectionId{} ||
+      std::ranges::find(peer.accepted, connection) > std::ranges::find(peer.accepted, peer.in_use);
+  if (is_newest) peer.in_use = connection;
+}
+
 std::vector<NodeId> PeerTable::targets() const {
   std::vector<NodeId> ids;
   for (const auto& [id, peer] : peers_) {
@@ -50,6 +59,7 @@ ConnectionId PeerTable::outgoing(const NodeId& id) const {
   const Peer* peer = find(id);
   if (peer == nullptr) return {};
   if (peer->up) return peer->dialled;
+  if (peer->in_use != ConnectionId{}) return peer->in_use;
   return peer->accepted.empty() ? ConnectionId{} : peer->accepted.back();
 }
 

@@ -24,6 +24,8 @@ class PeerTable {
     ConnectionId dialled{};
     /// The newest last.
     std::vector<ConnectionId> accepted;
+    /// The newest of them on which a client has sent more than its Hello; 0: none.
+    ConnectionId in_use{};
     bool up = false;
     bool settled = false;
     /// What it speaks, by its last Hello.
@@ -42,6 +44,8 @@ class PeerTable {
   const Peer* find(const NodeId& id) const;
   /// Erases a peer that is no target and has no connection. Returns whether it did.
   bool erase_if_idle(const NodeId& id);
+  /// The client has sent something on this accepted connection.
+  void note_use(const NodeId& client, ConnectionId connection);
 
   std::vector<NodeId> targets() const;
   /// True when no target is being dialled for the first time.

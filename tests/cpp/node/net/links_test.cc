@@ -16,13 +16,14 @@ namespace {
 
 constexpr NodeId kA{0, 1};
 constexpr NodeId kB{0, 2};
+constexpr NodeId kClient{0, 3};
 constexpr NodeId kStranger{0, 9};
 
 /// One node's links, and what it hears of them.
 class Side final : private LinksHandler, private Greeter {
  public:
-  Side(AsioReactor& reactor, const NodeId& id, const Now& now)
-      : id_(id), now_(now), links(reactor, {}, *this, Random(id.low)) {
+  Side(AsioReactor& reactor, const NodeId& id, const Now& now, const LinksOptions& options)
+      : id_(id), now_(now), links(reactor, options, *this, Random(id.low)) {
     address = links.transport().listen("127.0.0.1:0", false).value();
   }
 
@@ -35,7 +36,9 @@ class Side final : private LinksHandler, private Greeter {
  private:
   NodeId own_id() const override { return id_; }
   Hello hello_for(const NodeId&) const override {
-    return {.sender = id_, .name = "n" + std::to_string(id_.low)};
+    Hello hello{.sender = id_, .name = "n" + std::to_string(id_.low)};
+    if (id_ == kClient) hello.role = Role::client;
+    return hello;
   }
   Status check_hello(const Hello& hello) const override {
     if (hello.sender != kStranger) return {};
@@ -92,8 +95,8 @@ class LinksTest : public ::testing::Test, private ReactorHandler {
  protected:
   void handle_wake() override {}
 
-  std::unique_ptr<Side> side(const NodeId& id) {
-    auto made = std::make_unique<Side>(reactor_, id, now_);
+  std::unique_ptr<Side> side(const NodeId& id, const LinksOptions& options = {}) {
+    auto made = std::make_unique<Side>(reactor_, id, now_, options);
     sides_.push_back(made.get());
     return made;
   }
@@ -258,6 +261,81 @@ TEST_F(LinksTest, AContactThatBecomesATargetKeepsItsLink) {
   ASSERT_TRUE(turns_until([&] { return !b->heard_from.empty(); }));
   EXPECT_EQ(a->events, Events{"up n2"});
   EXPECT_EQ(a->links.counters().dials, 1u);
+}
+
+/// A client has two connections to a node if it dials it both as a contact and as a member, or if
+/// it reconnects before the node has noticed the end of the first.
+class SecondLinkTest : public LinksTest {
+ protected:
+  std::unique_ptr<Side> client_of(const Side& node) {
+    auto client = side(kClient);
+    client->links.set_targets({{node.id(), node.address}});
+    EXPECT_TRUE(turns_until([&] { return client->links.is_up(node.id()); }));
+    return client;
+  }
+  void request(Side& client, Side& node) {
+    node.heard_from.clear();
+    EXPECT_TRUE(client.sends(node.id(), StatusRequest{}));
+    EXPECT_TRUE(turns_until([&] { return !node.heard_from.empty(); }));
+  }
+  /// Returns the side that receives it.
+  const Side* reply(Side& node) {
+    for (Side* each : sides_) each->heard_from.clear();
+    EXPECT_TRUE(node.sends(kClient, StatusReply{}));
+    const Side* receiver = nullptr;
+    EXPECT_TRUE(turns_until([&] {
+      for (const Side* each : sides_) {
+        if (!each->heard_from.empty()) receiver = each;
+      }
+      return receiver != nullptr;
+    }));
+    return receiver;
+  }
+  /// Returns when one of the two connections has ended.
+  void dial_by_name(Side& client, const Side& node) {
+    client.links.set_contacts({"localhost" + node.address.substr(node.address.rfind(':'))});
+    EXPECT_TRUE(turns_until([&] { return !client.dial_failure.empty(); }));
+    EXPECT_EQ(client.dial_failure, kReplacedReason);
+  }
+};
+
+TEST_F(SecondLinkTest, AConnectionThatTheClientNeverUsesTakesNoReply) {
+  const auto node = side(kA);
+  const auto used = client_of(*node);
+  const auto before_the_request = client_of(*node);
+  request(*used, *node);
+  EXPECT_EQ(reply(*node), used.get());
+  const auto after_the_request = client_of(*node);
+  EXPECT_EQ(reply(*node), used.get());
+}
+
+TEST_F(SecondLinkTest, RepliesFollowAClientThatReconnectsDespiteItsLateRequests) {
+  const auto node = side(kA);
+  const auto abandoned = client_of(*node);
+  const auto unread = client_of(*node);
+  const auto current = client_of(*node);
+  request(*abandoned, *node);
+  request(*current, *node);
+  EXPECT_EQ(reply(*node), current.get());
+  request(*abandoned, *node);
+  request(*unread, *node);
+  EXPECT_EQ(reply(*node), current.get());
+}
+
+TEST_F(SecondLinkTest, AClientKeepsTheConnectionThatCarriesItsRequests) {
+  const auto node = side(kA);
+  const auto client = client_of(*node);
+  request(*client, *node);
+  dial_by_name(*client, *node);
+  EXPECT_EQ(client->events, Events{"up n1"});
+  EXPECT_EQ(reply(*node), client.get());
+}
+
+TEST_F(SecondLinkTest, AClientMovesToTheConnectionOnWhichAnOlderNodeReplies) {
+  const auto node = side(kA, {.wire_version = 11});
+  const auto client = client_of(*node);
+  dial_by_name(*client, *node);
+  EXPECT_EQ(client->events, (Events{"up n1", "down n1", "up n1"}));
 }
 
 TEST_F(LinksTest, WhoIsNoTargetAnyMoreIsHungUp) {
