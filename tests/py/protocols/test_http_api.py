@@ -243,15 +243,17 @@ def test_bodies_in_flight_are_bounded():
     head = "PUT /v1/buckets/b/keys/k{}?timeout=25 HTTP/1.0\r\nContent-Length: 1000000\r\n\r\n"
     options = {"storage": "memory", "http_api": True, "in_flight_bytes_max": 40 << 20}
     with dynakv.LocalCluster(3, **options) as cluster, ExitStack() as stack:
-        address = host_and_port(cluster.http_addresses[0])
-        connections = [
-            stack.enter_context(socket.create_connection(address, 30)) for _ in range(14)
-        ]
+        address = cluster.http_addresses[0]
+        # Writes wait only until the node suspects its peers, and a client is slow to create.
+        probe = stack.enter_context(httpx.Client(base_url=f"http://{address}", trust_env=False))
         cluster.pause(1)
         cluster.pause(2)
-        for number, connection in enumerate(connections):
+        connections = []
+        for number in range(14):
+            connection = stack.enter_context(socket.create_connection(host_and_port(address), 30))
             connection.sendall(head.format(number).encode() + b"v" * 1_000_000)
-            httpx.get(f"http://{cluster.http_addresses[0]}/health/live", trust_env=False)
+            connections.append(connection)
+            probe.get("/health/live")
         answered = select.select(connections, [], [], 30)[0]
         assert any(b"bodies are in flight" in each.recv(9999) for each in answered)
 
