@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from contextlib import closing
+from http.client import HTTPConnection
 from pathlib import Path
 
 import dynakv
@@ -183,13 +185,21 @@ def test_first_members_by_address(wait_until: Callable[..., None]) -> None:
 
 
 def test_stop_waits_no_longer_than_told() -> None:
-    with dynakv.LocalCluster(1) as cluster:
-        (node,) = cluster.nodes
+    with dynakv.LocalCluster(2, http_api=True) as cluster:
+        node = cluster.nodes[0]
         assert isinstance(node, dynakv.Node)
         kv = cluster.client()
         kv.put("k", b"v")
-        with pytest.raises(dynakv.RequestTimeout, match="still stopping"):
-            node.stop(timeout=1e-9)  # a sync takes longer
+        # An idle node can stop before the caller waits. A write that awaits a peer delays it.
+        cluster.pause(1)
+        with closing(HTTPConnection(node.http_address, timeout=30)) as writer:
+            writer.request("PUT", "/v1/buckets/b/keys/k?timeout=25", b"v")
+            with closing(HTTPConnection(node.http_address, timeout=30)) as probe:
+                probe.request("GET", "/health/live")
+                probe.getresponse().read()
+            with pytest.raises(dynakv.RequestTimeout, match="still stopping"):
+                node.stop(timeout=1e-9)
+        cluster.resume(1)
         node.stop(timeout=30)
         assert not node.running
         node.stop(timeout=1e-9)
