@@ -194,6 +194,7 @@ def test_stop_waits_no_longer_than_told() -> None:
         cluster.pause(1)
         with closing(HTTPConnection(node.http_address, timeout=30)) as writer:
             writer.request("PUT", "/v1/buckets/b/keys/k?timeout=25", b"v")
+            # This round trip lets the node read the write before it begins to stop.
             with closing(HTTPConnection(node.http_address, timeout=30)) as probe:
                 probe.request("GET", "/health/live")
                 probe.getresponse().read()
