@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Earlier releases, installed beside this tree.
 
-LAST_RELEASE=0502ff45
+LAST_RELEASE=573b9b41
 # A commit never changes, so its wheel serves all checkouts.
 RELEASE_WHEELS=${XDG_CACHE_HOME:-$HOME/.cache}/dynakv/wheels
 
