@@ -5,7 +5,7 @@ from __future__ import annotations
 from generators.markdown import table
 from generators.sources import constant
 
-_WIRE = "adapters/wire/wire_codec.h"
+_WIRE = "protocol/messages/wire_version.h"
 _TOKEN = "domain/object/context_token.cc"
 
 

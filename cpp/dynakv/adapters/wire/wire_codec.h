@@ -35,15 +35,10 @@
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/body.h"
+#include "dynakv/protocol/messages/wire_version.h"
 
 namespace dynakv {
 
-/// The version of the protocol that this release speaks, and the oldest that it understands. Two
-/// sides speak the lower one of theirs, so releases run side by side (I27). Each says its own in
-/// the padding of its Hello (protocol/messages/hello_padding.h); Hello and Refusal go out in the
-/// oldest one, and never change.
-inline constexpr std::uint8_t kWireVersion = 12;
-inline constexpr std::uint8_t kWireVersionOldest = 2;
 /// The first version that has this message. Who speaks an older one cannot be sent it.
 std::uint8_t first_version_of(const Body& body);
 /// A whole message is no longer than this; anything longer consists of parts, each of

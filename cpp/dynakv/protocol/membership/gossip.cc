@@ -117,6 +117,7 @@ void Gossip::forget_left() {
 
 void Gossip::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
   view_.set_up(hello.sender);
+  view_.note_release(hello);
   if (!view_.has_member(hello.sender)) disks_[hello.sender] = decode_padding(hello.padding).disk;
   detector_.watch(hello.sender, now.steady);
   note_heard(now, hello.sender);

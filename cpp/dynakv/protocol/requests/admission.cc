@@ -11,8 +11,6 @@
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/context_scope.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/messages/item_range_messages.h"
 #include "dynakv/protocol/requests/typed_write.h"
 #include "dynakv/protocol/requests/write_plan.h"
@@ -251,8 +249,7 @@ Status Admission::check_strong_value(const WriteRequest& write,
                                      const BucketProperties& bucket) const {
   const bool is_in_head = !bucket.is_single_partition && !is_item_keyspace(write.head.bucket);
   if (!is_in_head || write.value.size() <= kOlderStrongValueBytesMax) return {};
-  for (const NodeId& node : small_value_nodes_) {
-    if (!view_.has_member(node)) continue;
+  if (const NodeId node = view_.member_before(kLargeStrongValuesSince); !node.is_nil()) {
     return fail(ErrorCode::value_too_large,
                 "node " + name_in(&view_.layout(), node) +
                     " runs an older release that cannot serve a value of about 4 MiB or more in a "
@@ -270,8 +267,7 @@ Status Admission::check_collections(BytesView keyspace) const {
                     "', which never removes tombstones, so it cannot hold collections; use a "
                     "bucket with another conflict policy");
   }
-  for (const NodeId& node : outdated_) {
-    if (!view_.has_member(node)) continue;
+  if (const NodeId node = view_.member_before(kCollectionsSince); !node.is_nil()) {
     return fail(ErrorCode::version_mismatch,
                 "node " + name_in(&view_.layout(), node) +
                     " runs an older release that does not support collections; upgrade all nodes "
@@ -292,21 +288,6 @@ Status Admission::admit(ItemRangeRequest& request, const InFlight& in_flight) {
     ++refused_count_;
   }
   return good;
-}
-
-void Admission::handle_peer_up(Now, const Hello& hello, Outbox&) {
-  if (has_crossed_wire(hello.padding) &&
-      decode_padding(hello.padding).wire_version < kCollectionsSince) {
-    outdated_.insert(hello.sender);
-  } else {
-    outdated_.erase(hello.sender);
-  }
-  if (has_crossed_wire(hello.padding) &&
-      decode_padding(hello.padding).wire_version < kLargeStrongValuesSince) {
-    small_value_nodes_.insert(hello.sender);
-  } else {
-    small_value_nodes_.erase(hello.sender);
-  }
 }
 
 void Admission::add_to(Counters& counters) const {

@@ -10,7 +10,6 @@
 #pragma once
 
 #include <optional>
-#include <set>
 
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/config/options.h"
@@ -89,7 +88,6 @@ class Admission final : public Machine {
   /// Refuses every request from now on: the process is about to end.
   void close() { is_closed_ = true; }
 
-  void handle_peer_up(Now now, const Hello& hello, Outbox& out) override;
   void add_to(Counters& counters) const override;
   std::uint64_t write_count() const { return write_count_; }
 
@@ -119,10 +117,6 @@ class Admission final : public Machine {
   const AdmissionOptions& options_;
   RepeatFilter repeats_;
   LoadLimit load_;
-  /// Nodes whose last Hello came from a release without collections.
-  std::set<NodeId> outdated_;
-  /// Nodes that cannot propose for a key with a large value.
-  std::set<NodeId> small_value_nodes_;
   bool is_closed_ = false;
   std::uint64_t get_count_ = 0;
   std::uint64_t write_count_ = 0;

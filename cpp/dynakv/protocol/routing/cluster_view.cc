@@ -6,6 +6,8 @@
 
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/hello_padding.h"
 
 namespace dynakv {
 
@@ -24,6 +26,24 @@ bool ClusterView::adopt(Layout layout, const RingSource& rings) {
     }
   }
   return is_moved;
+}
+
+void ClusterView::note_release(const Hello& hello) {
+  const std::uint8_t version = decode_padding(hello.padding).wire_version;
+  if (has_crossed_wire(hello.padding) && version < kWireVersion) {
+    older_peers_[hello.sender] = version;
+  } else if (older_peers_.erase(hello.sender) == 0) {
+    return;
+  }
+  oldest_version_ = kWireVersion;
+  for (const auto& [peer, its] : older_peers_) oldest_version_ = std::min(oldest_version_, its);
+}
+
+NodeId ClusterView::find_member_before(std::uint8_t wire_version) const {
+  for (const auto& [peer, its] : older_peers_) {
+    if (its < wire_version && has_member(peer)) return peer;
+  }
+  return {};
 }
 
 void ClusterView::put_near_first(std::vector<NodeId>& nodes) const {

@@ -2,6 +2,7 @@
 // members can be reached.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +14,8 @@
 #include "dynakv/base/result.h"
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/domain/layout/ring.h"
+#include "dynakv/protocol/messages/message_table.h"
+#include "dynakv/protocol/messages/wire_version.h"
 #include "dynakv/protocol/routing/reachability.h"
 #include "dynakv/protocol/routing/route.h"
 
@@ -39,6 +42,13 @@ class ClusterView : public Reachability {
   }
   bool has_member(const NodeId& node) const { return layout_ && layout_->find(node) != nullptr; }
   LayoutVersion version() const { return layout_ ? layout_->version : LayoutVersion{}; }
+
+  /// Records the wire version in a peer's Hello. It is remembered while the peer is down.
+  void note_release(const Hello& hello);
+  /// A member whose last Hello had an earlier wire version; nil if none is known.
+  NodeId member_before(std::uint8_t wire_version) const {
+    return oldest_version_ >= wire_version ? NodeId{} : find_member_before(wire_version);
+  }
 
   /// What this node's messages say of its layouts.
   LayoutStamp stamp() const { return {version(), reap_epoch_}; }
@@ -87,6 +97,7 @@ class ClusterView : public Reachability {
   }
 
  private:
+  NodeId find_member_before(std::uint8_t wire_version) const;
   /// Puts those at home first; the rest stays in order.
   void put_near_first(std::vector<NodeId>& nodes) const;
   /// The same for a route, which also learns where its owners are.
@@ -100,6 +111,9 @@ class ClusterView : public Reachability {
   std::string home_;
   /// By member index; empty when all nodes are alike to this one.
   std::vector<bool> is_near_;
+  /// The peers whose last Hello came from an earlier release, and the lowest of their versions.
+  std::map<NodeId, std::uint8_t> older_peers_;
+  std::uint8_t oldest_version_ = kWireVersion;
 };
 
 }  // namespace dynakv
