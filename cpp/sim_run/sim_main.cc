@@ -7,6 +7,7 @@
 // In the small-ring build, `--inject NAME` or `--inject all` searches the seeds for one that
 // reveals an injected bug of strong buckets.
 // `--nodes 1000` runs one large cluster instead (sim/run/many_nodes.h).
+#include <array>
 #include <chrono>
 #include <condition_variable>
 #include <cstdio>
@@ -23,8 +24,8 @@
 #include "dynakv/sim/run/many_nodes.h"
 #include "dynakv/sim/run/report.h"
 #include "dynakv/sim/run/run.h"
+#include "dynakv/sim/run/scenario.h"
 #include "dynakv/sim/run/shrink.h"
-#include "dynakv/sim/run/sick_node.h"
 #include "dynakv/sim/run/thin_link.h"
 #include "sim_run/frontends/frontend_clients.h"
 #include "sim_run/rocksdb_sim_store.h"
@@ -117,6 +118,14 @@ struct SeedRun {
 constexpr std::uint64_t kSickNodeEvery = 4;
 constexpr std::uint64_t kThinLinkEvery = 16;
 
+/// Successive seeds of one remainder take the scenarios in turn.
+void run_scenario(std::uint64_t seed, RunResult& result) {
+  constexpr std::array kScenarios{dynakv::check_extended_expiry, dynakv::check_power_cut,
+                                  dynakv::check_concurrent_updates};
+  result.violations = kScenarios.at(seed / kSickNodeEvery % kScenarios.size())(seed);
+  if (!result.violations.empty()) result.kind = RunKind::safety;
+}
+
 SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
   PlanLimits limits{.watchers_percent = 25, .strong_percent = 15};
   if (arguments.strong) limits = dynakv::strong_plan_limits();
@@ -151,6 +160,7 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
     if (seed % kSickNodeEvery == 0) run.result.violations = dynakv::check_sick_node(seed);
     if (seed % kThinLinkEvery == 1) run.result.violations = dynakv::check_thin_link(seed);
     if (!run.result.violations.empty()) run.result.kind = RunKind::liveness;
+    if (seed % kSickNodeEvery == 2) run_scenario(seed, run.result);
   }
   return run;
 }

@@ -328,7 +328,7 @@ INTERNAL = frozenset(
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
-    kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax
+    kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax kHiddenPeriodsMax
     """.split()  # noqa: SIM905
 )
 

@@ -44,7 +44,13 @@ constexpr Duration operator-(Instant a, Instant b) { return {a.nanoseconds - b.n
 /// timestamps of values use it (DESIGN I25), never a timeout.
 struct WallTime {
   std::int64_t milliseconds = 0;
+  /// While the members' clocks disagree: by how much the latest is ahead of this one, the earliest.
+  std::int64_t uncertainty_ms = 0;
 
+  /// The Unix time at which a TTL that begins now has passed, whichever clock is right.
+  constexpr std::int64_t deadline_after(std::int64_t ttl_ms) const {
+    return milliseconds + uncertainty_ms + ttl_ms;
+  }
   auto operator<=>(const WallTime&) const = default;
 };
 

@@ -24,6 +24,8 @@ namespace dynakv {
   X(present_member_gets_no_dot, "I31: adding a present member makes no new dot")                  \
   X(delete_spares_continued_run, "I30: a delete by context keeps all of a run that continued")    \
   X(deadline_takes_later_writes, "I32: a deadline removes what was written after it passed")      \
+  X(stale_write_erases_expired, "I32: any write erases the entries that it finds expired")        \
+  X(new_deadline_revives_expired, "I32: a new deadline extends one that had passed")              \
   X(condition_misses_delete,    "I33: if_context passes although what was read is deleted")       \
   X(quorum_counts_twice,        "B33: a node that answers twice counts twice")                    \
   X(quorum_one_too_few,         "I9: one acknowledgement less than W is enough")                  \

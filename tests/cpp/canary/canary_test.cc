@@ -166,6 +166,12 @@ const CanaryRow* const kPlantedElsewhere[] = {
     &row_of(Canary::journal_not_replayed),
     &row_of(Canary::change_is_not_noticed),
     &row_of(Canary::confirmation_needs_no_read),
+    &row_of(DomainCanary::stale_write_erases_expired),
+    &row_of(DomainCanary::new_deadline_revives_expired),
+    &row_of(Canary::disputed_clock_is_trusted),
+    &row_of(Canary::lock_outlasts_dispute),
+    &row_of(Canary::order_leaves_slow_owner),
+    &row_of(Canary::delegation_ignores_writes),
 };
 
 std::vector<const CanaryRow*> caught_by_runs() {

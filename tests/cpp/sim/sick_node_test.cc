@@ -1,11 +1,10 @@
 // Requests succeed beside a sick node (I42), and a thin link does not look like one.
-#include "dynakv/sim/run/sick_node.h"
-
 #include <gtest/gtest.h>
 
 #include <set>
 
 #include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/sim/run/scenario.h"
 #include "tests/cpp/support/seeds.h"
 
 namespace dynakv {

@@ -106,3 +106,29 @@ def test_acknowledged_writes_and_deletes_hold(wait_until, rounds):
         (count,) = counts
         acknowledged = sum(each.increments for each in writers)
         assert 0 <= count - acknowledged <= sum(each.increments_in_doubt for each in writers)
+
+
+@pytest.mark.slow
+def test_rewrites_and_conditions_keep_one_coordinator_across_a_slow_link():
+    count = 25
+    with dynakv.LocalCluster(3, storage="memory", resp=True) as cluster:
+        with RespClient(cluster.resp_addresses[0]) as client:
+            client("SET", "warm", "1")
+        cluster.delay(0, 1, 0.03)
+        together = threading.Barrier(3, timeout=60)
+
+        def append_and_lock(address):
+            results = []
+            with RespClient(address) as client:
+                for number in range(count):
+                    together.wait()
+                    length = client("APPEND", f"log{number}", "x")[1]
+                    together.wait()
+                    results.append((length, client("SETNX", f"lock{number}", "mine")[1]))
+            return results
+
+        with ThreadPoolExecutor(3) as pool:
+            by_key = list(zip(*pool.map(append_and_lock, cluster.resp_addresses), strict=True))
+    for results in by_key:
+        lengths, wins = zip(*results, strict=True)
+        assert (sorted(lengths), sorted(wins)) == ([1, 2, 3], [0, 0, 1])

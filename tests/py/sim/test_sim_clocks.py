@@ -194,3 +194,26 @@ def test_lww_timestamps_come_from_the_coordinators_own_clock():
     bucket.put("k", b"v")
     (sibling,) = bucket.get("k").siblings
     assert sibling.written_at.timestamp() - sim.time() == pytest.approx(2 * HOUR, abs=5)
+
+
+@either_way
+def test_a_disputed_time_lengthens_ttls_but_not_locks(error):
+    sim = simulation()
+    for node in range(3):
+        sim.crash(node, lose_unsynced=True)
+    sim.skew(0, error)
+    sim.restart(0)
+    sim.restart(1)
+    sim.run_for(4)
+    write(sim, "new")
+    kv, rival = sim.client("holder"), sim.client("rival")
+    for key in KEYS:
+        kv.bucket("strong").lock(key, ttl=10, wait=0).acquire()
+    assert min(ttls(sim, "old")) > HOUR - 60
+    sim.restart(2)
+    sim.run_for(8)
+    assert not any(takes_lock(rival, key) for key in KEYS)
+    sim.run_for(5)
+    assert all(takes_lock(rival, key) for key in KEYS)
+    assert_whole(sim, "old")
+    assert HOUR - 60 < min(ttls(sim, "new")) - max(error, 0) < HOUR

@@ -11,6 +11,7 @@
 //
 //   integer  := little-endian, as wide as the type
 //   bool     := 0 | 1                                one byte
+//   flags    := u8                                   unused bits are zero
 //   enum     := its underlying type                  only known values
 //   bytes    := length:varint byte*
 //   vector   := count:varint element*
@@ -154,6 +155,19 @@ void CEREAL_LOAD_FUNCTION_NAME(WireInput& ar, Bounded<String>& field) {
   const BytesView view = ar.reader().string();
   if (view.size() > field.size_max) return ar.reader().refuse();
   field.bytes.assign(view);
+}
+
+template <std::size_t Count>
+void CEREAL_SAVE_FUNCTION_NAME(WireOutput& ar, const PackedFlags<Count>& field) {
+  unsigned number = 0;
+  for (std::size_t i = 0; i < Count; ++i) number |= (*field.bits[i] ? 1U : 0U) << i;
+  ar.fixed(static_cast<std::uint8_t>(number));
+}
+template <std::size_t Count>
+void CEREAL_LOAD_FUNCTION_NAME(WireInput& ar, PackedFlags<Count>& field) {
+  const unsigned number = ar.reader().fixed<std::uint8_t>();
+  if (number >> Count != 0) return ar.reader().refuse();
+  for (std::size_t i = 0; i < Count; ++i) *field.bits[i] = (number >> i & 1U) != 0;
 }
 
 inline void CEREAL_SAVE_FUNCTION_NAME(WireOutput& ar, const Duration& value) {

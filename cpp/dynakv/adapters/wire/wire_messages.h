@@ -39,6 +39,10 @@ struct WireEnum<Dependence> {
   static bool is_known(Dependence v) { return v <= Dependence::majority; }
 };
 template <>
+struct WireEnum<WriteOrder> {
+  static bool is_known(WriteOrder v) { return v <= WriteOrder::first_owner; }
+};
+template <>
 struct WireEnum<Precondition> {
   static bool is_known(Precondition v) { return v <= Precondition::if_context; }
 };

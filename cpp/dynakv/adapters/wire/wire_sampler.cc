@@ -47,6 +47,10 @@ class FieldFiller {
     const std::size_t usual = field.size_max < 512 ? 20 : field.size_max < 8192 ? 60 : 700;
     field.bytes = random_.bytes(random_.below(std::min(usual, field.size_max) + 1));
   }
+  template <std::size_t Count>
+  void fill(PackedFlags<Count>& field) {
+    for (bool* bit : field.bits) fill(*bit);
+  }
   template <List Items>
   void fill(Items& items) {
     items.resize(random_.below(5));

@@ -1,5 +1,6 @@
 #include "dynakv/domain/object/encoded_join.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
@@ -13,7 +14,8 @@ Status EncodedJoin::add(Bytes encoded) {
   if (!outline) return fail(outline.error());
   if (outline->is_absent()) return {};
   has_other_kind_ = has_other_kind_ || outline->kind != kind_;
-  has_lifetime_ = has_lifetime_ || outline->has_lifetime;
+  if (outline->has_lifetime)
+    first_expiry_ms_ = std::min(first_expiry_ms_, outline->first_expiry_ms);
   if (is_absent()) {
     only_ = std::move(encoded);
     return {};

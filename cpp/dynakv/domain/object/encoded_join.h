@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "dynakv/base/check.h"
@@ -32,7 +33,9 @@ class EncodedJoin {
   /// Nothing but absent objects came.
   bool is_absent() const { return only_.empty() && !joined_; }
   /// Some value has a lifetime.
-  bool has_lifetime() const { return has_lifetime_; }
+  bool has_lifetime() const { return first_expiry_ms_ != INT64_MAX; }
+  /// No value expires earlier.
+  std::int64_t first_expiry_ms() const { return first_expiry_ms_; }
   /// Some object was not of kind(), so the join may not be either (domain/object/object_kinds.h).
   bool has_other_kind() const { return has_other_kind_; }
   Object object() const;
@@ -43,8 +46,8 @@ class EncodedJoin {
 
  private:
   ObjectKind kind_;
-  bool has_lifetime_ = false;
   bool has_other_kind_ = false;
+  std::int64_t first_expiry_ms_ = INT64_MAX;
   /// The only object that came.
   Bytes only_;
   /// Of several.

@@ -171,11 +171,7 @@ std::size_t Object::expire(WallTime wall) {
 std::size_t Object::expire_entries(WallTime wall) {
   const EntryTable table(*this);
   if (table.is_expired(wall)) return std::exchange(siblings_, {}).size();
-  std::vector<bool> lapsed;
-  lapsed.reserve(table.rows.size());
-  for (const EntryRow& row : table.rows) lapsed.push_back(row.is_lapsed);
-  edit(lapsed, {});
-  return lapsed.size() - siblings_.size();
+  return std::ranges::any_of(table.rows, &EntryRow::is_lapsed) ? drop_lapsed_entries(*this) : 0;
 }
 
 std::size_t Object::expire_siblings(WallTime wall) {

@@ -37,14 +37,51 @@ TypedEditor::TypedEditor(const TypedWriter& writer, const Object& object)
       stored_count_(table_.rows.size()),
       unused_dot_(writer.next_dot()),
       actor_(unused_dot_.actor) {
-  if (!table_.is_expired(writer.wall)) type_ = table_.type();
+  if (!table_.periods.empty()) enter_period();
+  newest_stamp_ = stamp_;
+  type_ = table_.type();
   for (std::size_t i = 0; i < stored_count_; ++i) index_row(i);
-  // An expired key, a hidden type or a leftover deadline must not reappear later.
+  // A hidden type or a leftover deadline must not reappear later.
   const DataType shown = type_;
-  erase_data([shown](const EntryRow& row) { return row.entry.type != shown || row.is_lapsed; });
-  if (shown == DataType::none || (!deadlines_.empty() && table_.rows[deadlines_[0]].is_lapsed)) {
-    erase_deadlines();
+  erase_data([&](const EntryRow& row) {
+    return row.is_lapsed ? is_erasable(row.period) : row.entry.type != shown;
+  });
+  if (shown == DataType::none) erase_deadlines();
+}
+
+void TypedEditor::enter_period() {
+  const auto& periods = table_.periods;
+  for (const EntryRow& row : table_.rows) {
+    if (row.entry.type != DataType::none) period_ = std::max(period_, row.period);
   }
+  while (period_ < periods.size() && periods[period_].has_passed_by(writer_.wall.milliseconds)) {
+    ++period_;
+  }
+  if (period_ > 0) stamp_ = std::max(stamp_, periods[period_ - 1].end);
+  for (EntryRow& row : table_.rows) {
+    row.is_lapsed = row.entry.kind != EntryKind::mark && row.period != period_;
+    if (row.is_lapsed && row.entry.kind == EntryKind::deadline) {
+      row.is_erased = row.period > period_ || is_erasable(row.period);
+    }
+  }
+}
+
+bool TypedEditor::is_erasable(std::uint32_t period) const {
+  if (!writer_.erasable_until_ms || canary(DomainCanary::stale_write_erases_expired)) return true;
+  const bool is_surplus = period > 0 && period + kHiddenPeriodsMax <= period_;
+  const Period& expired = table_.periods[period];
+  // Only a deadline's entry can keep a period hidden.
+  return is_surplus || expired.is_converted || expired.has_passed_by(*writer_.erasable_until_ms);
+}
+
+HybridTime TypedEditor::start_of_period() const {
+  if (!writer_.erasable_until_ms || canary(DomainCanary::new_deadline_revives_expired)) return {};
+  HybridTime start = stamp_;
+  for (const EntryRow& row : table_.rows) {
+    if (!row.is_live() || row.entry.kind == EntryKind::mark) continue;
+    start = std::min(start, row.entry.kind == EntryKind::deadline ? row.since : row.written_at);
+  }
+  return start;
 }
 
 std::optional<Cell> TypedEditor::find(BytesView name) {
@@ -61,7 +98,7 @@ std::size_t TypedEditor::size() const {
   std::vector<BytesView> names;
   names.reserve(data_count_);
   for (const EntryRow& row : table_.rows) {
-    if (!row.is_erased && row.entry.type != DataType::none) names.push_back(row.entry.name);
+    if (row.is_live() && row.entry.type != DataType::none) names.push_back(row.entry.name);
   }
   std::ranges::sort(names);
   return static_cast<std::size_t>(std::unique(names.begin(), names.end()) - names.begin());
@@ -83,7 +120,7 @@ ShortList<std::size_t>& TypedEditor::rows_of(BytesView name) {
 Status TypedEditor::check(TypedCondition condition) const {
   const auto failed = [](const char* why) { return fail(ErrorCode::condition_failed, why); };
   const auto is_unseen = [this](const EntryRow& row) {
-    return !row.is_erased && row.entry.kind != EntryKind::mark && !is_seen(row);
+    return row.is_live() && row.entry.kind != EntryKind::mark && !is_seen(row);
   };
   if (condition == TypedCondition::if_absent && exists()) {
     return failed("the key already has a value, and if_absent was set");
@@ -121,7 +158,7 @@ Result<std::int64_t> TypedEditor::apply(const TypedStep& step) {
     case StepKind::remove_field:
       return remove(step.name);
     case StepKind::expire_in:
-      return set_deadline(std::max<std::int64_t>(writer_.wall.milliseconds + step.number, 1));
+      return set_deadline(std::max<std::int64_t>(writer_.wall.deadline_after(step.number), 1));
     case StepKind::expect_entries:
       if (std::cmp_equal(data_count_, step.number)) return 0;
       return fail(ErrorCode::condition_failed, "the key has changed since it was read");
@@ -136,7 +173,7 @@ Status TypedEditor::check_size() const {
   // Concurrent entries for one name count once, but most objects are far below the limits.
   std::size_t bytes = 0;
   for (const EntryRow& row : table_.rows) {
-    if (!row.is_erased) bytes += row.entry.name.size() + row.entry.value.size() + kCounterBytes;
+    if (row.is_live()) bytes += row.entry.name.size() + row.entry.value.size() + kCounterBytes;
   }
   if (data_count_ <= kTypedCountMax && bytes <= kTypedBytesMax) return {};
   const std::map<BytesView, Cell> cells = table_.cells(type_);
@@ -155,8 +192,10 @@ void TypedEditor::commit(Object& object) {
     if (i < stored_count_) {
       erased[i] = row.is_erased;
     } else if (!row.is_erased) {
+      const bool is_deadline = row.entry.kind == EntryKind::deadline;
+      Bytes content_type = is_deadline ? encode_since(row.since) : Bytes(row.content_type);
       added.push_back(
-          {row.dot, {encode_entry(row.entry), Bytes(row.content_type), row.written_at}});
+          {row.dot, {encode_entry(row.entry), std::move(content_type), row.written_at}});
     }
   }
   object.edit(erased, std::move(added));
@@ -172,7 +211,7 @@ bool TypedEditor::lacks_observed_entry() const {
   const auto stored = std::span(table_.rows).first(stored_count_);
   return std::ranges::any_of(writer_.observed->live, [&](const Dot& dot) {
     const auto at = std::ranges::lower_bound(stored, dot, {}, &EntryRow::dot);
-    return at == stored.end() || at->dot != dot || at->is_erased;
+    return at == stored.end() || at->dot != dot || !at->is_live();
   });
 }
 
@@ -181,7 +220,7 @@ Status TypedEditor::mark_observed_subtotals() {
   const Observation* observed = writer_.observed;
   for (std::size_t i = 0; i < stored_count_; ++i) {
     const EntryRow& row = table_.rows[i];
-    if (row.is_erased || row.entry.kind != EntryKind::subtotal || is_seen(row)) continue;
+    if (!row.is_live() || row.entry.kind != EntryKind::subtotal || is_seen(row)) continue;
     if (writer_.seen == nullptr || !writer_.seen->covers(row.entry.run)) continue;
     if (observed == nullptr || !observed->subtotals) {
       return fail(ErrorCode::condition_failed,
@@ -206,6 +245,7 @@ void TypedEditor::erase_marks_of(const Dot& run) {
 }
 
 void TypedEditor::index_row(std::size_t index) {
+  if (table_.rows[index].is_lapsed) return;
   const Entry& entry = table_.rows[index].entry;
   if (entry.kind == EntryKind::deadline) deadlines_.push_back(index);
   if (entry.type == DataType::none) return;
@@ -219,7 +259,9 @@ Cell TypedEditor::cell_of(BytesView name) {
   const auto is_erased = [this](std::size_t index) { return table_.rows[index].is_erased; };
   indices.erase(std::remove_if(indices.begin(), indices.end(), is_erased), indices.end());
   Cell cell;
-  for (const std::size_t index : indices) table_.add_to(cell, index);
+  for (const std::size_t index : indices) {
+    if (!table_.rows[index].is_lapsed) table_.add_to(cell, index);
+  }
   return cell;
 }
 
@@ -228,7 +270,7 @@ void TypedEditor::add(Entry entry, BytesView content_type) {
   DYNAKV_CHECK(dot.actor == actor_);
   if (entry.kind == EntryKind::subtotal && entry.run.counter == 0) entry.run = dot;
   const std::size_t index = table_.rows.size();
-  table_.rows.push_back({entry, dot, HybridTime::from_wall(writer_.wall), content_type});
+  table_.rows.push_back({entry, dot, stamp_, content_type});
   if (entry.kind == EntryKind::mark) table_.marks.emplace(entry.run, index);
   if (entry.type != DataType::none) type_ = entry.type;
   index_row(index);
@@ -237,7 +279,7 @@ void TypedEditor::add(Entry entry, BytesView content_type) {
 void TypedEditor::erase(std::size_t index) {
   EntryRow& row = table_.rows[index];
   if (std::exchange(row.is_erased, true)) return;
-  --data_count_;
+  if (!row.is_lapsed) --data_count_;
   if (row.entry.kind != EntryKind::subtotal) return;
   const Entry mark = row.reset_mark();
   erase_marks_of(mark.run);
@@ -246,7 +288,6 @@ void TypedEditor::erase(std::size_t index) {
 
 template <typename Predicate>
 void TypedEditor::erase_data(Predicate is_chosen) {
-  if (!exists()) return;
   // erase() appends marks, which invalidates iterators.
   const std::size_t count = table_.rows.size();
   for (std::size_t i = 0; i < count; ++i) {
@@ -278,8 +319,12 @@ std::int64_t TypedEditor::clear(bool only_seen) {
 std::int64_t TypedEditor::put(const TypedStep& step) {
   const std::int64_t existed = clear(false);
   add({.kind = EntryKind::value, .type = DataType::scalar, .value = step.value}, step.name);
-  // Without an entry, a concurrent deadline for the replaced value would apply to this one.
-  set_deadline(0);
+  // The value replaces every period, so it extends any deadline that it has not seen. Without an
+  // entry, a concurrent deadline for the replaced value would apply to this one.
+  for (EntryRow& row : table_.rows) {
+    if (row.entry.kind == EntryKind::deadline) row.is_erased = true;
+  }
+  add({.kind = EntryKind::deadline});
   return existed;
 }
 
@@ -300,7 +345,7 @@ Result<std::int64_t> TypedEditor::increment(DataType type, const TypedStep& step
   Entry subtotal{.kind = EntryKind::subtotal, .type = type, .name = name, .total = step.number};
   for (const std::size_t index : rows_of(name)) {
     EntryRow& row = table_.rows[index];
-    if (row.entry.kind != EntryKind::subtotal || row.dot.actor != actor_) continue;
+    if (row.entry.kind != EntryKind::subtotal || row.dot.actor != actor_ || row.is_lapsed) continue;
     subtotal.run = row.entry.run;
     subtotal.total += row.entry.total;
     row.is_erased = true;
@@ -343,8 +388,10 @@ std::int64_t TypedEditor::remove(BytesView name) {
 
 std::int64_t TypedEditor::set_deadline(std::int64_t deadline_ms) {
   if (!exists()) return 0;
+  const HybridTime since = start_of_period();
   erase_deadlines();
   add({.kind = EntryKind::deadline, .deadline_ms = deadline_ms});
+  table_.rows.back().since = since;
   // It applies to every entry that it has seen, also to one from a clock that is ahead.
   if (deadline_ms != 0) table_.rows.back().written_at = newest_stamp_;
   return 1;

@@ -28,7 +28,13 @@ struct TypedWriter {
   bool clears_only_seen = false;
   /// What the client saw together with `seen`.
   const Observation* observed = nullptr;
+  /// Set if another replica may have extended a deadline that has passed here. What has expired
+  /// then stays hidden, unless it had expired by this Unix time. Otherwise all of it is erased.
+  std::optional<std::int64_t> erasable_until_ms;
 };
+
+/// How many expired periods of a key stay hidden: the oldest one, and the newest ones.
+inline constexpr std::uint32_t kHiddenPeriodsMax = 4;
 
 /// Records the changes of one operation beside the object, so that a failed step changes nothing.
 /// Its reads see the steps so far.
@@ -59,7 +65,13 @@ class TypedEditor {
 
  private:
   bool exists() const { return data_count_ > 0; }
-  /// The rows of one member or field; some may have been erased since.
+  /// Chooses the period in which this operation writes, and hides or erases the others.
+  void enter_period();
+  /// Whether the entries of a period before this operation's are erased.
+  bool is_erasable(std::uint32_t period) const;
+  /// What a new deadline gets as EntryRow::since.
+  HybridTime start_of_period() const;
+  /// The rows of one member or field; some may be hidden, or have been erased since.
   ShortList<std::size_t>& rows_of(BytesView name);
   bool is_seen(const EntryRow& row) const;
   bool lacks_observed_entry() const;
@@ -75,7 +87,7 @@ class TypedEditor {
   void erase(std::size_t index);
   template <typename Predicate>
   void erase_data(Predicate is_chosen);
-  /// Returns whether the name was present.
+  /// Erases hidden entries too. Returns whether the name was present.
   bool erase_named(BytesView name);
   void erase_deadlines();
   std::int64_t clear(bool only_seen);
@@ -97,14 +109,18 @@ class TypedEditor {
   const ActorId actor_;
   /// Meaningful while exists().
   DataType type_ = DataType::none;
-  /// Values, members and subtotals that are not erased.
+  /// Values, members and subtotals that are neither erased nor hidden.
   std::size_t data_count_ = 0;
   /// The rows of the names that were asked for, or of all.
   std::map<Bytes, ShortList<std::size_t>, std::less<>> named_;
   bool has_all_names_ = false;
+  /// Those that are not hidden.
   ShortList<std::size_t> deadlines_;
-  /// The latest of this writer's clock and of all data.
-  HybridTime newest_stamp_ = HybridTime::from_wall(writer_.wall);
+  std::uint32_t period_ = 0;
+  /// Of new entries: this writer's clock, unless that is still in an earlier period.
+  HybridTime stamp_ = HybridTime::from_wall(writer_.wall);
+  /// The latest of that and of all data.
+  HybridTime newest_stamp_;
   bool has_grown_ = false;
 };
 

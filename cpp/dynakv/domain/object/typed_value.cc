@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "dynakv/base/byte_io.h"
 #include "dynakv/base/check.h"
 #include "dynakv/domain/canary.h"
 
@@ -15,7 +16,29 @@ std::int64_t later_deadline(const std::optional<std::int64_t>& so_far, std::int6
   return *so_far == 0 || deadline_ms == 0 ? 0 : std::max(*so_far, deadline_ms);
 }
 
+/// Only a hostile timestamp can be the last one.
+constexpr HybridTime kEndOfTime{UINT64_MAX};
+
+Period period_until(std::int64_t deadline_ms, HybridTime set_at) {
+  // A deadline in the past takes effect when it is set.
+  const HybridTime after{std::min(set_at.packed, kEndOfTime.packed - 1) + 1};
+  return {deadline_ms,
+          deadline_ms == 0 ? kEndOfTime : std::max(HybridTime::from_wall({deadline_ms}), after)};
+}
+
+HybridTime decode_since(BytesView content_type) {
+  ByteReader in(content_type);
+  const HybridTime since{in.fixed<std::uint64_t>()};
+  return in.finished() ? since : HybridTime{};
+}
+
 }  // namespace
+
+Bytes encode_since(HybridTime since) {
+  Bytes encoded;
+  if (since != HybridTime{}) ByteWriter(encoded).fixed(since.packed);
+  return encoded;
+}
 
 std::optional<Total> Cell::number() const {
   const std::optional<std::int64_t> base = value ? parse_integer(*value) : 0;
@@ -37,28 +60,56 @@ EntryTable::EntryTable(const Object& object) : is_strong_(object.kind() == Objec
     DYNAKV_CHECK(entry.has_value());
     rows.push_back({entry.value_or(Entry{}), sibling.dot, payload.written_at, payload.content_type,
                     payload.expires_at_ms});
-    const Entry& added = rows.back().entry;
-    if (added.kind == EntryKind::mark) marks.emplace(added.run, rows.size() - 1);
+    EntryRow& added = rows.back();
+    if (added.entry.kind == EntryKind::mark) marks.emplace(added.entry.run, rows.size() - 1);
+    if (added.entry.kind == EntryKind::deadline) added.since = decode_since(added.content_type);
   }
-  if (!canary(DomainCanary::deadline_takes_later_writes)) mark_lapsed();
+  find_periods();
+  if (!periods.empty() && !canary(DomainCanary::deadline_takes_later_writes)) mark_lapsed();
+}
+
+void EntryTable::find_periods() {
+  ShortList<const EntryRow*> deadlines;
+  const EntryRow* converted = nullptr;
+  for (const EntryRow& row : rows) {
+    if (row.entry.kind == EntryKind::deadline) deadlines.push_back(&row);
+    if (row.expires_at_ms != 0 && (converted == nullptr || row.is_newer_than(*converted))) {
+      converted = &row;
+    }
+  }
+  const HybridTime converted_at = converted != nullptr ? converted->written_at : HybridTime{};
+  if (deadlines.empty() && converted != nullptr) {
+    periods.push_back(period_until(deadline_ms(), converted_at));
+    periods.back().is_converted = true;
+  }
+  std::ranges::sort(deadlines, {}, &EntryRow::since);
+  for (const EntryRow* row : deadlines) {
+    const Period own =
+        period_until(row->entry.deadline_ms, std::max({row->written_at, row->since, converted_at}));
+    if (periods.empty() || row->since >= periods.back().end) {
+      periods.push_back(own);
+    } else {
+      Period& last = periods.back();
+      last = {later_deadline(last.deadline_ms, own.deadline_ms), std::max(last.end, own.end)};
+    }
+  }
 }
 
 void EntryTable::mark_lapsed() {
-  const std::int64_t deadline = deadline_ms();
-  if (deadline == 0) return;
-  // A deadline in the past takes effect when it is set.
-  HybridTime set_at;
-  for (const EntryRow& row : rows) {
-    if (row.entry.kind == EntryKind::deadline || row.expires_at_ms != 0) {
-      set_at = std::max(set_at, row.written_at);
-    }
+  std::uint32_t newest = 0;
+  for (EntryRow& row : rows) {
+    if (row.entry.kind == EntryKind::mark) continue;
+    const bool is_data = row.entry.type != DataType::none;
+    const HybridTime at = is_data ? row.written_at : row.since;
+    if (at < periods.front().end) continue;
+    const auto period = std::ranges::upper_bound(periods, at, {}, &Period::end);
+    row.period = static_cast<std::uint32_t>(period - periods.begin());
+    if (is_data) newest = std::max(newest, row.period);
   }
-  const auto is_later = [&](const EntryRow& row) {
-    return row.entry.type != DataType::none && row.written_at > set_at &&
-           row.written_at.milliseconds() >= deadline;
-  };
-  if (std::ranges::none_of(rows, is_later)) return;
-  for (EntryRow& row : rows) row.is_lapsed = row.entry.kind != EntryKind::mark && !is_later(row);
+  if (newest == 0 && periods.size() == 1) return;
+  for (EntryRow& row : rows) {
+    row.is_lapsed = row.entry.kind != EntryKind::mark && row.period != newest;
+  }
 }
 
 DataType EntryTable::type() const {
@@ -164,6 +215,14 @@ void drop_unused_marks(Object& object) {
   std::vector<bool> erased(table.rows.size());
   for (const auto& [run, index] : table.marks) erased[index] = !used.contains(&table.rows[index]);
   object.edit(erased, {});
+}
+
+std::size_t drop_lapsed_entries(Object& object) {
+  std::vector<bool> lapsed;
+  lapsed.reserve(object.siblings().size());
+  for (const EntryRow& row : EntryTable(object).rows) lapsed.push_back(row.is_lapsed);
+  object.edit(lapsed, {});
+  return lapsed.size() - object.siblings().size();
 }
 
 }  // namespace dynakv

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "dynakv/base/short_list.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/object/entry.h"
 #include "dynakv/domain/object/object.h"
@@ -25,9 +26,13 @@ struct EntryRow {
   /// Set only on a value that was converted from another kind of object.
   std::int64_t expires_at_ms = 0;
   bool is_erased = false;
-  /// The key's deadline had passed when another entry was written, so this one is gone whatever
-  /// the reader's clock shows.
+  /// It belongs to another period than the newest data, so it is hidden whatever the reader's
+  /// clock shows.
   bool is_lapsed = false;
+  /// An index into EntryTable::periods, or their count for what was written after the last one.
+  std::uint32_t period = 0;
+  /// Of a deadline: it does not extend a deadline that had passed by this time.
+  HybridTime since;
 
   bool is_live() const { return !is_erased && !is_lapsed; }
   /// The mark that removes this subtotal from its run.
@@ -55,6 +60,23 @@ struct Cell {
   Bytes text() const;
 };
 
+/// The time for which a key lives under one deadline and its extensions.
+struct Period {
+  /// 0 = never.
+  std::int64_t deadline_ms = 0;
+  /// The lowest timestamp of what is written after the deadline has passed.
+  HybridTime end;
+  /// The deadline is that of converted values, and has no entry of its own.
+  bool is_converted = false;
+
+  bool has_passed_by(std::int64_t time_ms) const {
+    return deadline_ms != 0 && deadline_ms <= time_ms;
+  }
+};
+
+/// The content type of a deadline's sibling, which holds EntryRow::since.
+Bytes encode_since(HybridTime since);
+
 /// The decoded entries of one object.
 class EntryTable {
  public:
@@ -78,10 +100,13 @@ class EntryTable {
   std::vector<EntryRow> rows;
   /// The indices of the marks, by run.
   std::multimap<Dot, std::size_t> marks;
+  /// Oldest first. Empty if the key has no deadline.
+  ShortList<Period> periods;
 
  private:
-  /// A writer that did not know of the deadline may have added entries after it passed. They start
-  /// the key anew, so the deadline and the entries before it lapse.
+  void find_periods();
+  /// Entries that were written after a deadline had passed start the key anew, so that deadline and
+  /// the entries before it lapse.
   void mark_lapsed();
 
   bool is_strong_;
@@ -110,5 +135,8 @@ TypedValue read_typed(const Object&&, WallTime) = delete;
 /// Erases the marks that no reader uses: those without a subtotal, and those older than another of
 /// their run. REQUIRES: every replica holds exactly this object or nothing (Reaper).
 void drop_unused_marks(Object& object);
+/// Erases the entries that have lapsed, and returns their number. REQUIRES: the same, or the result
+/// is only for a reader.
+std::size_t drop_lapsed_entries(Object& object);
 
 }  // namespace dynakv

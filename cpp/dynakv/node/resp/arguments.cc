@@ -239,7 +239,9 @@ Bytes float_sum(long double value, long double increment) {
 
 std::int64_t deadline_of(std::int64_t number, TimeUnit unit, WallTime now, BytesView command) {
   const Total span = Total{number} * (unit.is_seconds ? 1000 : 1);
-  const Total deadline = span + (unit.is_absolute ? 0 : now.milliseconds);
+  // A TTL that is not positive has passed by every clock.
+  const std::int64_t start = number > 0 ? now.deadline_after(0) : now.milliseconds;
+  const Total deadline = span + (unit.is_absolute ? 0 : start);
   if (span != saturated(span) || deadline != saturated(deadline)) throw invalid_expiry(command);
   return saturated(deadline);
 }

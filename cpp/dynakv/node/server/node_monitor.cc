@@ -87,10 +87,9 @@ void NodeMonitor::follow_clock(const ClockStatus& clock) {
         "this node's clock is " + amount + (clock.error_ms > 0 ? " s ahead of" : " s behind") +
             " the cluster's time, which the node uses for TTLs and locks instead; check NTP");
   } else if (clock.is_disputed) {
-    log_.write(
-        LogLevel::warning,
-        "no majority of the members' clocks agrees, so TTLs and locks may end early or late; "
-        "check NTP on all machines");
+    log_.write(LogLevel::warning,
+               "no majority of the members' clocks agrees, so TTLs may last longer; "
+               "check NTP on all machines");
   } else {
     log_.write(LogLevel::info, "this node's clock agrees with the cluster's time again");
   }

@@ -87,6 +87,8 @@ struct WriteOperation {
   /// Of a delete without a context: if its session knows the key, but no live value of it, the
   /// delete reads first. Should that read fail, it removes only what the session has seen.
   bool reads_if_absent = false;
+  /// See WriteRequest::order.
+  WriteOrder order = WriteOrder::any_owner;
 };
 
 /// Asks one member, or any member (nil), for its status, and what it has of a key (empty: of none).

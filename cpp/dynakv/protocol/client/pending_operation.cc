@@ -14,6 +14,7 @@
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
+#include "dynakv/protocol/routing/write_order.h"
 
 namespace dynakv {
 namespace {
@@ -49,6 +50,13 @@ bool PendingOperation::is_typed_write(const ClusterView& view) const {
   if (write == nullptr || write->kind == WriteKind::merge) return false;
   return is_operation(write->kind) ||
          traits_of(view.layout().properties_of(write->bucket).kind).has_entries;
+}
+
+WriteOrder PendingOperation::order(const ClusterView& view) const {
+  const auto* write = std::get_if<WriteOperation>(&what);
+  if (write == nullptr) return WriteOrder::any_owner;
+  return order_of({write->kind, write->precondition, write->value, write->dependence, write->order},
+                  view.layout().properties_of(write->bucket).kind);
 }
 
 bool PendingOperation::is_repeatable() const {
@@ -130,6 +138,7 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         write->runs_scripts,
                         write->options.prior_quorum,
                         accepts_one_owner || write->is_condition_optional,
+                        write->order,
                         write->wait};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {

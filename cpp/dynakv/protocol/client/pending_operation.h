@@ -111,6 +111,8 @@ struct PendingOperation {
   bool is_interpreted() const;
   /// The operation writes to a `crdt` bucket. REQUIRES: the view has a layout.
   bool is_typed_write(const ClusterView& view) const;
+  /// `any_owner` unless it is a write. REQUIRES: the view has a layout.
+  WriteOrder order(const ClusterView& view) const;
   /// Of a range read, its collection. REQUIRES: has_key(), or a range read.
   KeyRef key() const;
 

@@ -3,6 +3,8 @@
 #include <iterator>
 #include <vector>
 
+#include "dynakv/protocol/config/canary.h"
+
 namespace dynakv {
 namespace {
 
@@ -31,8 +33,9 @@ std::vector<NodeId> ReplicaSelector::owners_of(const PendingOperation& pending) 
 
 bool ReplicaSelector::skips_sick_owners(const PendingOperation& pending) const {
   const std::vector<NodeId> owners = owners_of(pending);
-  const auto first = std::ranges::find_if(owners, [this](const NodeId& owner) {
-    if (!health_.is_sick(owner)) return true;
+  const bool waits_for_sick = pending.order(view_) == WriteOrder::first_owner;
+  const auto first = std::ranges::find_if(owners, [&](const NodeId& owner) {
+    if (!health_.is_sick(owner) || (waits_for_sick && !health_.is_stalled(owner))) return true;
     // These two may be faults of this client's own link.
     const Symptom symptom = health_.sick().at(owner).symptom;
     return symptom == Symptom::unresponsive || symptom == Symptom::slow;
@@ -95,6 +98,10 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
     return !has_failed(node) && is_answering(now.steady, node) &&
            (pending.failed_targets.empty() || !health_.is_late(now.steady, node));
   };
+  const auto is_only_slow = [&](const NodeId& node) {
+    return health_.is_sick(node) && !health_.is_stalled(node) &&
+           is_worth_trying(now.steady, pending, node) && !canary(Canary::order_leaves_slow_owner);
+  };
   if (is_worth_trying(now.steady, pending, preferred)) return preferred;
   if (!health_.sick().empty() && !std::holds_alternative<ScanOperation>(pending.what)) {
     if (const NodeId owner = last_owner(now.steady, pending); !owner.is_nil()) return owner;
@@ -107,9 +114,12 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
     }
   } else if (!std::holds_alternative<ScanOperation>(pending.what)) {
     const ShortList<NodeId> near = view_.near_owners(pending.key());
-    if (pending.is_typed_write(view_)) {
+    if (const WriteOrder order = pending.order(view_); order != WriteOrder::any_owner) {
       // Any other owner would forward the write to this one.
-      if (const NodeId first = first_of(near, is_good); !first.is_nil()) return first;
+      const NodeId first = first_of(near, [&](const NodeId& owner) {
+        return is_good(owner) || (order == WriteOrder::first_owner && is_only_slow(owner));
+      });
+      if (!first.is_nil()) return first;
     }
     const auto kind = pending.is_read() ? ClientPacer::Kind::read : ClientPacer::Kind::write;
     // A lightly loaded client stays with the first owner of each key.

@@ -27,7 +27,7 @@ class ReplicaSelector {
     return view_.is_up(node) && !health_.is_sick(node) && !layouts_.is_behind(now, node);
   }
   /// Each owner ahead of the target has reported its own sickness. The target may not have heard
-  /// that yet, and would then forward a typed write there.
+  /// that yet, and would then forward an ordered write there.
   bool skips_sick_owners(const PendingOperation& pending) const;
   /// Some node other than the target is healthy, and has not failed the operation.
   bool has_alternative(Instant now, const PendingOperation& pending) const;

@@ -19,6 +19,10 @@ namespace dynakv {
   X(buckets_share_records,      "DESIGN 8: equal keys of two buckets are one record")             \
   X(condition_not_asked,        "DESIGN 6: if_absent and if_context write whatever was read")     \
   X(wrong_clock_is_trusted,     "I41: a node expires values by its own clock, however wrong")     \
+  X(disputed_clock_is_trusted,  "I41: without an agreed time, a node uses its own clock")         \
+  X(lock_outlasts_dispute,      "I41: a lock lasts until its deadline by the latest clock")       \
+  X(order_leaves_slow_owner,    "I44: a write that needs the first owner leaves a slow one")      \
+  X(delegation_ignores_writes,  "I44: a slow disk delegates a key beside its pending writes")     \
   X(ended_lifetime_is_shown,    "DESIGN 4: a read shows values whose lifetime has ended")         \
   X(foreign_context_accepted,   "DESIGN 4: a context of another key of the slot is taken")        \
   X(actor_outlives_rollback,    "B6: peers' word about a lost past is ignored")                   \

@@ -69,6 +69,9 @@ namespace dynakv {
   X(anti_entropy_repaired,        "owners compared trees, and sent each other what differs")      \
   X(anti_entropy_joined,          "both sides of a comparison had what the other one lacked")     \
   X(tombstone_reaped,             "every member let a tombstone go, and its owners forgot it")    \
+  X(hidden_entries_reaped,        "owners erased the expired entries of a key that lives on")     \
+  X(write_was_delegated,          "a first owner with a sick disk passed a write on")             \
+  X(write_awaited_all_owners,     "a write waited for every owner, to erase what had expired")    \
   X(context_shortened,            "owners forgot what a long context covered and nobody had")     \
   X(tombstone_was_needed,         "a member still needed a tombstone that another let go")        \
   X(reap_rounds_collided,         "two members wished to reap at the same time")                  \

@@ -10,6 +10,7 @@
 #include "dynakv/protocol/messages/multi_get_messages.h"
 #include "dynakv/protocol/messages/write_batch.h"
 #include "dynakv/protocol/requests/bucket_statistics.h"
+#include "dynakv/protocol/requests/write_delegation.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/strong/canary.h"
@@ -421,8 +422,13 @@ void NodeCore::Parts::handle_request(Now now, const NodeId& from, Message&& mess
     return proposer.handle_request(now, {from, message, admitted->route}, out);
   }
   const bool is_ours = admitted->verdict == Verdict::coordinate;
+  RoutedRequest routed{from, message, admitted->route};
+  if (is_ours && admitted->order == WriteOrder::first_owner) {
+    const WriteDelegation delegation{identity.id(), view, writes, forwarder};
+    if (delegation.is_in_use() && delegation.delegate(now, routed, out)) return;
+  }
   Machine& machine = is_ours ? *by_request[message.body.index()] : forwarder;
-  machine.handle_request(now, {from, message, admitted->route}, out);
+  machine.handle_request(now, std::move(routed), out);
 }
 
 void NodeCore::handle_timer(Now now, TimerId timer, Outbox& out) {

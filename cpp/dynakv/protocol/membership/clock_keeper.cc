@@ -205,6 +205,7 @@ void ClockKeeper::note_gossip(Now now, const NodeId& from, const Message& messag
   if (answer) {
     if (machine_of(from) != machine_of(identity_.id()))
       clock_.note_answer(machine_of(from), *answer);
+    if (!clock_.agreed_offset()) follow_agreed_time(now);
     return review(now, out);
   }
   // The remaining answers to a poll must not begin the next one.
@@ -261,13 +262,15 @@ void ClockKeeper::review(Now now, Outbox& out) {
 void ClockKeeper::end_poll(Now now, Outbox& out) {
   if (std::exchange(poll_ends_at_, std::nullopt)) out.cancel_timer(kPollTimer);
   is_holding_ = false;
-  is_disputed_ = !is_confirmed_ && 2 * clock_.votes(now, is_member()).size() > machine_count_;
+  const bool has_majority = 2 * clock_.votes(now, is_member()).size() > machine_count_;
+  is_disputed_ = (!is_confirmed_ && has_majority) || clock_.is_disputed(now);
   follow_agreed_time(now);
 }
 
 void ClockKeeper::follow_agreed_time(Now now) {
   const auto agreed = clock_.agreed_offset();
-  is_own_clock_right_ = !has_jumped(now) && (!agreed || !are_apart(*agreed, polled_offset_));
+  const bool differs = agreed ? are_apart(*agreed, polled_offset_) : clock_.is_disputed(now);
+  is_own_clock_right_ = !has_jumped(now) && !differs;
   correction_ms_ = clock_.correct(now).correction_ms;
 }
 

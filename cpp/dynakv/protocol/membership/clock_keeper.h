@@ -81,9 +81,13 @@ class ClockKeeper final : public Machine {
   bool is_holding() const { return is_holding_; }
   /// The first agreed time is being asked for. Nothing may be expired meanwhile.
   bool awaits_first_time() const { return is_holding_ && !clock_.agreed_offset(); }
-  /// By how much this node's clock is ahead of the cluster's time; zero if it agrees.
-  std::int64_t error_ms() const { return is_own_clock_right_ ? 0 : -correction_ms_; }
-  /// A majority answered the last poll, but their clocks did not agree.
+  /// By how much this node's clock is ahead of the cluster's time; zero if it agrees, or if there
+  /// is none.
+  std::int64_t error_ms() const {
+    return is_own_clock_right_ || !clock_.agreed_offset() ? 0 : -correction_ms_;
+  }
+  /// The clocks that answered the last poll did not agree. With an agreed time, they were a
+  /// majority.
   bool is_disputed() const { return is_disputed_; }
 
   MachineInputs inputs() const override;

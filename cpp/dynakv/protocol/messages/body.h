@@ -56,7 +56,7 @@ class MovedMessage {
 class Body {
  public:
   /// The largest message must fit, which body.cc asserts. Changing it recompiles most files.
-  static constexpr std::size_t kCapacity = 480;
+  static constexpr std::size_t kCapacity = 520;
 
   /// An empty Hello.
   Body();

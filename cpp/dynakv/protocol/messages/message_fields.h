@@ -9,6 +9,8 @@
 // (adapters/wire/wire_archive.h).
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <utility>
 
 #include "dynakv/domain/bucket/bucket.h"
@@ -29,6 +31,17 @@ struct Bounded {
 template <typename String>
 Bounded<String> bounded(String& bytes, std::size_t size_max) {
   return {bytes, size_max};
+}
+
+/// Up to eight flags in one byte, the first in its lowest bit.
+template <std::size_t Count>
+struct PackedFlags {
+  std::array<bool*, Count> bits;
+};
+template <typename... Bits>
+PackedFlags<sizeof...(Bits)> packed_flags(Bits&... bits) {
+  static_assert(sizeof...(Bits) <= 8);
+  return {{&bits...}};
 }
 
 /// Whether both sides have the fields that this version of the protocol added. Who walks over a
@@ -166,7 +179,11 @@ void serialize(Archive& ar, WriteRequest& v) {
   if (v.has_deadline && has_version(ar, 7)) ar(v.is_failover);
   if (v.has_deadline && has_version(ar, 8)) ar(bounded(v.observation, kObservationBytesMax));
   if (v.kind == WriteKind::execute && has_version(ar, 9)) ar(v.dependence);
-  if (has_version(ar, kStrongBucketsSince)) ar(v.is_strong, v.runs_scripts);
+  if (has_version(ar, kWriteOrderSince)) {
+    ar(packed_flags(v.is_strong, v.runs_scripts), v.order);
+  } else if (has_version(ar, kStrongBucketsSince)) {
+    ar(v.is_strong, v.runs_scripts);
+  }
   if (v.has_deadline && !v.is_strong && has_version(ar, 11)) ar(v.r);
   if (v.precondition != Precondition::none && has_version(ar, kHealthSince)) {
     ar(v.accepts_one_owner);

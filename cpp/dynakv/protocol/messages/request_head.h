@@ -18,7 +18,7 @@ struct RequestHead {
   QuorumMode mode = QuorumMode::bucket_default;
   /// The reply carries a decision record.
   bool explain = false;
-  /// The first owner of a strong partition cannot propose yet, and has forwarded it a last time.
+  /// The first owner cannot propose yet or has a sick disk, and has forwarded it a last time.
   bool is_delegated = false;
   /// The client has attempts left, so the request need not wait for a stalled node.
   bool may_move = false;

@@ -41,6 +41,15 @@ enum class Dependence : std::uint8_t {
   majority = 2,
 };
 
+/// Which owner coordinates a write outside a strong bucket. The values are on the wire.
+enum class WriteOrder : std::uint8_t {
+  any_owner = 0,
+  /// The first owner that is not sick.
+  first_healthy = 1,
+  /// Two coordinators could lose the write, so it stays with the first owner while that is slow.
+  first_owner = 2,
+};
+
 /// A condition that a quorum read must meet before the write. It is a compare-and-set only in a
 /// strong bucket. Elsewhere two writers can both pass, and the loser's value stays as a sibling.
 enum class Precondition : std::uint8_t {

@@ -53,9 +53,13 @@ struct WriteRequest {
   QuorumSize r = QuorumSize::bucket_default();
   /// If owners are down or time out, a sloppy write continues with what that read has found.
   bool accepts_one_owner = false;
+  /// What the write needs beyond what its other fields show; see order_of().
+  WriteOrder order = WriteOrder::any_owner;
   /// Of the kind `program`.
   strong::KeyWait wait;
 };
+
+inline constexpr std::uint8_t kWriteOrderSince = 13;
 
 /// How long the request may wait at its proposer, for a lock or a key.
 Duration wait_time_of(const WriteRequest& request);

@@ -40,6 +40,11 @@ bool shows_nothing(Object object, Now now) {
   return object.live_count() == 0;
 }
 
+bool has_lapsed_entries(const Object& object) {
+  return traits_of(object.kind()).has_entries &&
+         std::ranges::any_of(EntryTable(object).rows, &EntryRow::is_lapsed);
+}
+
 bool is_unreadable(const Result<Bytes>& encoded) {
   if (!encoded) return encoded.error().code == ErrorCode::corruption;
   return !encoded->empty() && !decode_object(*encoded);
@@ -215,7 +220,7 @@ void Reaper::examine(Now now, const KeyRef& key, const Object& object, BytesView
   if (drop_expired(now, key, object)) return;
   const bool is_gone = shows_nothing(object, now);
   pass_tombstones_ += is_gone ? 1 : 0;
-  const bool is_wanted = is_gone || slots_.has_long_context(object);
+  const bool is_wanted = is_gone || slots_.has_long_context(object) || has_lapsed_entries(object);
   if (!is_wanted || !leads(key.slot()) || !traits_of(object.kind()).is_reaped) return;
   found_.push_back(
       {Bytes(key.bucket), Bytes(key.key), digest_of_object(encoded), object.context(), !is_gone});
@@ -453,6 +458,11 @@ void Reaper::reap(const KeyRef& key, const ReapItem& item, const Bytes& own) {
     return sometimes(Sometimes::tombstone_reaped);
   }
   if (!object) return;
+  // The context stays, so that it removes them at an owner that misses this round.
+  if (has_entries && drop_lapsed_entries(*object) > 0) {
+    sometimes(Sometimes::hidden_entries_reaped);
+    return objects_.save(key, *object, encode_object(*object));
+  }
   if (has_entries) drop_unused_marks(*object);
   object->shorten_context();
   objects_.save(key, *object, encode_object(*object));

@@ -16,6 +16,7 @@
 #include "dynakv/protocol/requests/write_plan.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
+#include "dynakv/protocol/routing/write_order.h"
 #include "dynakv/protocol/storage/space_rule.h"
 
 namespace dynakv {
@@ -108,12 +109,17 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
   }
   admitted.emplace(view_, key, head.mode);
   Route& route = admitted->route;
-  if (write != nullptr && is_typed_write(*write, route.bucket.kind) && !head.forwarded &&
-      !write->is_failover) {
-    const NodeId first = first_owner_for(*write, route, view_, identity_.id());
-    if (first != identity_.id()) route.forward_to = first;
+  WriteOrder& order = admitted->order;
+  if (write != nullptr) {
+    order = order_of({kind, write->precondition, write->value, write->dependence, write->order},
+                     route.bucket.kind);
   }
-  if (view_.has_sick() && !head.forwarded) avoid_own_disk(route);
+  if (order != WriteOrder::any_owner && !head.forwarded && !write->is_failover) {
+    seek_first_owner(*write, order, route);
+  }
+  // The others leave a sick disk through WriteDelegation.
+  if (view_.has_sick() && !head.forwarded && order != WriteOrder::first_owner)
+    avoid_own_disk(route);
   if (write != nullptr && !head.forwarded) avoid_full_coordinator(route);
   const Result<Verdict> verdict = judge(head, route, write);
   if (!verdict) return fail(verdict.error());
@@ -123,13 +129,22 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
   return {};
 }
 
+void Admission::seek_first_owner(const WriteRequest& write, WriteOrder order, Route& route) const {
+  const NodeId& self = identity_.id();
+  const auto first_of = [&](const std::vector<NodeId>& owners) {
+    const bool stays = order == WriteOrder::first_owner && !canary(Canary::order_leaves_slow_owner);
+    return stays ? view_.first_working(owners, self) : view_.healthiest(owners, self);
+  };
+  const bool is_global = !route.datacenters.empty() && dependence_of(write) == Dependence::majority;
+  const NodeId first =
+      is_global ? first_of(view_.owners(route.slot(), route.bucket.n)) : first_of(route.owners);
+  if (first != self) route.forward_to = first;
+}
+
 void Admission::avoid_own_disk(Route& route) const {
   const NodeId& self = identity_.id();
   if (!view_.is_sick(self) || !route.forward_to.is_nil()) return;
-  const NodeId owner = view_.healthiest(route.owners);
-  if (!view_.is_sick(owner) && route.datacenter_of(owner) == route.datacenter_of(self)) {
-    route.forward_to = owner;
-  }
+  route.forward_to = route.healthy_neighbour(view_, self);
 }
 
 bool Admission::replaces_stalled_owners(const WriteRequest& write, const Route& route) const {

@@ -17,6 +17,7 @@
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/write_kind.h"
 #include "dynakv/protocol/requests/load_limit.h"
 #include "dynakv/protocol/requests/repeat_filter.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -41,6 +42,7 @@ struct Admitted {
       : route(view.route_to(key, mode)) {}
 
   Verdict verdict = Verdict::coordinate;
+  WriteOrder order = WriteOrder::any_owner;
   Route route;
 };
 
@@ -95,6 +97,9 @@ class Admission final : public Machine {
   /// Errors: why the request is refused; `admitted` means nothing then.
   Status decide(Message& message, const InFlight& in_flight, std::optional<Admitted>& admitted);
   Result<Verdict> judge(const RequestHead& head, const Route& route, const WriteRequest* write);
+  /// Passes a write to the owner that its order names: in this datacenter, or in the whole cluster
+  /// if it has a condition.
+  void seek_first_owner(const WriteRequest& write, WriteOrder order, Route& route) const;
   /// Passes a request to a healthy owner nearby, if this node's own disk is sick.
   void avoid_own_disk(Route& route) const;
   /// Whether this node coordinates the write as a fallback, because its owners are down or stalled.

@@ -71,7 +71,12 @@ void Forwarder::forward(Now now, const Origin& client, Body&& request, const For
                           waiter_count_ < strong::kWaiterCountMax,
                       to.slot,
                       now.steady,
-                      movable_at};
+                      movable_at,
+                      to.delegated_key};
+  if (to.delegated_key != 0) {
+    head.is_delegated = true;
+    ++delegates_.try_emplace(to.delegated_key, Delegate{owner}).first->second.write_count;
+  }
   waiter_count_ += flight.is_waiter ? 1 : 0;
   const RequestId flight_id = ids_.next(identity_.progress());
   in_flight_.emplace(flight_id, flight);
@@ -83,6 +88,11 @@ void Forwarder::forward(Now now, const Origin& client, Body&& request, const For
   deadlines_.add(flight.deadline, flight_id, out);
   out.send(owner, flight_id, std::move(request));
   out.allow_early();
+}
+
+NodeId Forwarder::delegate_of(std::uint64_t key) const {
+  const auto at = delegates_.find(key);
+  return at != delegates_.end() ? at->second.node : NodeId{};
 }
 
 bool Forwarder::report_waits(Instant now, NodeHealth& health) const {
@@ -118,6 +128,10 @@ void Forwarder::end_flight(std::map<RequestId, Flight>::iterator flight) {
   waiter_count_ -= flight->second.is_waiter ? 1 : 0;
   deadlines_.remove(flight->second.deadline, flight->first);
   if (flight->second.is_waiter) withdrawals_.erase(flight->first);
+  if (const std::uint64_t key = flight->second.delegated_key;
+      key != 0 && --delegates_.at(key).write_count == 0) {
+    delegates_.erase(key);
+  }
   in_flight_.erase(flight);
 }
 

@@ -2,9 +2,8 @@
 // back (DESIGN §6). The owner coordinates; this node adds nothing.
 //
 // Invariant 1: each request gets exactly one reply, at its deadline at the latest. Invariant 2: a
-// request that was forwarded is never forwarded again (B10), unless a proposer delegates it,
-// nor sent to a second owner after the
-// first may have applied it (B11).
+// request that was forwarded is never forwarded again (B10), unless its first owner delegates it,
+// nor sent to a second owner after the first may have applied it (B11).
 #pragma once
 
 #include <map>
@@ -39,6 +38,9 @@ class Forwarder final : public Machine {
   /// A nil client gets no reply.
   void forward(Now now, const Origin& client, Body&& request, const ForwardTarget& to,
                bool is_strong, Outbox& out);
+  bool has_delegated() const { return !delegates_.empty(); }
+  /// The owner that has delegated writes of the key pending; nil if there are none.
+  NodeId delegate_of(std::uint64_t key) const;
   /// Fails the requests that wait for a stalled or suspect owner, if their clients can retry them.
   void give_up_stalled(Instant now, Outbox& out);
   /// The client is gone, so its requests that wait for locks must not get them.
@@ -63,6 +65,11 @@ class Forwarder final : public Machine {
     Instant sent_at;
     /// From then on, the client may try another node.
     Instant movable_at;
+    std::uint64_t delegated_key = 0;
+  };
+  struct Delegate {
+    NodeId node;
+    std::size_t write_count = 0;
   };
 
   /// The owner, or in a sloppy quorum the fallback, to send to; nil when none can be reached.
@@ -80,6 +87,8 @@ class Forwarder final : public Machine {
   std::size_t waiter_count_ = 0;
   /// For each pending request that waits for a lock, the request that ends that wait.
   std::map<RequestId, WriteRequest> withdrawals_;
+  /// By ForwardTarget::delegated_key.
+  std::map<std::uint64_t, Delegate> delegates_;
   PeerClocks clocks_;
   Deadlines deadlines_{TimerKind::forward_deadline};
 };

@@ -1,6 +1,7 @@
 #include "dynakv/protocol/requests/local_write.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
@@ -13,6 +14,8 @@
 
 namespace dynakv {
 namespace {
+
+constexpr std::uint8_t kHiddenPeriodsSince = 13;
 
 /// A register's timestamp; the lowest one if it was never written.
 HybridTime newest_stamp(const Object& object) {
@@ -43,11 +46,11 @@ Status LocalWrite::check_space(const Input& input, bool is_adding) const {
   const Slot slot = key.slot();
   ObjectTable::Place place = needs_->objects.find(key);
   const Result<BytesView> stored = needs_->objects.view(place);
-  const std::unique_ptr<Bytes> base = std::move(encoded_base_);
-  const bool has_news = base && !base->empty() && (!stored || *stored != *base);
+  const Bytes base = take_base();
+  const bool has_news = !base.empty() && (!stored || *stored != base);
   auto loaded = needs_->objects.decode(key, written_kind_, stored);
   if (!loaded) return fail(loaded.error());
-  if (has_news) join_as(written_kind_, *loaded, decode_object(*base).value());
+  if (has_news) join_as(written_kind_, *loaded, decode_object(base).value());
   Object object = as_kind(written_kind_, std::move(*loaded));
   needs_->actors.check_against(slot, object.context());
   const auto next_dot = [&] { return needs_->actors.next_dot(slot); };
@@ -68,10 +71,17 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
                                  Object& object) {
   Dot last;
   const WriteEvent event{input.request, input.seen, [&] { return last = next_dot(); }};
-  auto results = apply_typed_write(now, event, needs_->operations, object);
+  const std::unique_ptr<EncodedBase> base = std::move(encoded_base_);
+  std::optional<std::int64_t> erasable_until_ms;
+  // An older node would show hidden entries that have a new deadline beside them.
+  if (needs_->view.member_before(kHiddenPeriodsSince).is_nil()) {
+    erasable_until_ms = base ? base->erasable_until_ms : 0;
+  }
+  auto results = apply_typed_write(now, event, erasable_until_ms, needs_->operations, object);
   if (!results) {
     if (results.error().code == ErrorCode::condition_failed && !object.is_absent()) {
-      set_encoded_base(encode_object(object));
+      object.expire(now.wall);
+      set_encoded_base(encode_object(object), 0);
     }
     return fail(results.error());
   }

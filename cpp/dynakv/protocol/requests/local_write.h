@@ -8,6 +8,7 @@
 // Invariant: a write is applied once; unless it is typed, it creates at most one dot (B10, B11).
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/operations/operation_runner.h"
 #include "dynakv/protocol/requests/write_event.h"
+#include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/route.h"
 #include "dynakv/protocol/storage/actor_table.h"
 #include "dynakv/protocol/storage/hint_table.h"
@@ -28,6 +30,7 @@ class LocalWrite {
  public:
   struct Needs {
     const Identity& identity;
+    const ClusterView& view;
     ObjectTable& objects;
     ActorTable& actors;
     HintTable& hints;
@@ -54,9 +57,11 @@ class LocalWrite {
   /// Sets the result of a precondition's quorum read; the write is applied on top of it.
   void set_base(Object&& base) { base_ = std::make_unique<Object>(std::move(base)); }
   /// The same for a typed operation, whose read usually finds what this node has stored.
-  void set_encoded_base(Bytes&& base) { encoded_base_ = std::make_unique<Bytes>(std::move(base)); }
+  void set_encoded_base(Bytes&& base, std::int64_t erasable_until_ms) {
+    encoded_base_ = std::make_unique<EncodedBase>(EncodedBase{std::move(base), erasable_until_ms});
+  }
   /// After a typed operation has failed: the encoded object that it was applied to.
-  Bytes take_base() { return encoded_base_ ? std::move(*encoded_base_) : Bytes(); }
+  Bytes take_base() { return encoded_base_ ? std::move(encoded_base_->object) : Bytes(); }
   /// Stores the write and returns the encoded object. Nothing was stored after an error, or if the
   /// result is empty: then an operation has had no effects, and the reply is complete.
   Result<Bytes> apply(Now now, const Input& input);
@@ -78,6 +83,12 @@ class LocalWrite {
   ActorId actor() const { return actor_; }
 
  private:
+  struct EncodedBase {
+    Bytes object;
+    /// See TypedWriter.
+    std::int64_t erasable_until_ms = 0;
+  };
+
   /// Errors: disk_full.
   Status check_space(const Input& input, bool is_adding) const;
   Result<Bytes> apply_as_owner(Now now, const Input& input);
@@ -103,7 +114,7 @@ class LocalWrite {
   NodeId hinted_for_;
   ActorId actor_{};
   std::unique_ptr<Object> base_;
-  std::unique_ptr<Bytes> encoded_base_;
+  std::unique_ptr<EncodedBase> encoded_base_;
   Dot dot_;
   /// A register's timestamp after this write. A replica with an older one lacks the write.
   HybridTime stamp_;

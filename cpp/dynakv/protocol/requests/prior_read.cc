@@ -6,6 +6,7 @@
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/replica_messages.h"
 #include "dynakv/protocol/requests/typed_write.h"
+#include "dynakv/protocol/routing/cluster_clock.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
@@ -16,9 +17,14 @@ PriorRead::PriorRead(Now now, const Needs& needs, const WritePlan& plan, Pending
       peers_(needs.peers),
       is_best_effort_(plan.reads_best_effort),
       needs_owner_(write.request.precondition == Precondition::overwrite &&
-                   !is_typed_write(write.request, write.kind())) {
+                   !is_typed_write(write.request, write.kind())),
+      has_distant_owners_(!write.route.datacenters.empty()) {
   const NodeId& self = needs.identity.id();
   const Route& route = write.route;
+  if (is_typed_write(write.request, write.kind()) && route.others.empty()) {
+    // Two clocks may be on opposite sides of the cluster's time.
+    long_expired_ms_ = now.wall.milliseconds - 2 * kClockToleranceMs;
+  }
   if (plan.r.is_by_datacenter()) phase_.set_groups(route.read_groups(plan.r, self));
   auto local = needs.objects.load_encoded(write.key());
   if (!needs.identity.copy_counts(route.slot())) phase_.set_incomplete(self);
@@ -66,6 +72,13 @@ QuorumState PriorRead::state() const {
 bool PriorRead::awaits_only_stalled() const {
   const auto is_stalled = [this](const NodeId& owner) { return peers_.is_stalled(owner); };
   return peers_.has_sick() && std::ranges::all_of(phase_.owners_pending(), is_stalled);
+}
+
+bool PriorRead::is_worth_completing() const {
+  if (phase_.first_expiry_ms() > long_expired_ms_ || has_distant_owners_) return false;
+  const auto is_sick = [this](const NodeId& owner) { return peers_.is_sick(owner); };
+  return phase_.has_owners_pending() && phase_.errors().empty() &&
+         std::ranges::none_of(phase_.owners_pending(), is_sick);
 }
 
 ErrorReply PriorRead::failure(bool timed_out) const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/outbox.h"
@@ -37,6 +38,12 @@ class PriorRead {
   bool is_sufficient() const {
     return is_best_effort_ && (!needs_owner_ || phase_.tally().success_count() > 0);
   }
+  /// See TypedWriter::erasable_until_ms. Zero unless every owner has answered.
+  std::int64_t erasable_until_ms() const {
+    return phase_.all_owners_answered() ? long_expired_ms_ : 0;
+  }
+  /// The answers of healthy owners nearby are missing, and would let the write erase something.
+  bool is_worth_completing() const;
   const ReadPhase& answers() const { return phase_; }
   ErrorReply failure(bool timed_out) const;
 
@@ -46,6 +53,10 @@ class PriorRead {
   bool is_best_effort_;
   /// An overwrite must hear from a complete owner.
   bool needs_owner_;
+  bool has_distant_owners_;
+  /// No owner extends a deadline up to this Unix time after it has answered. Zero if the key has no
+  /// entries, or if further nodes may coordinate it.
+  std::int64_t long_expired_ms_ = 0;
 };
 
 }  // namespace dynakv

@@ -82,6 +82,7 @@ class ReadPhase {
   Object joined() const;
   /// What the other owners remember of the key's reaped tombstones.
   const Context& forgotten() const { return forgotten_; }
+  std::int64_t first_expiry_ms() const { return joined_.first_expiry_ms(); }
   /// Of the objects that it keeps.
   std::size_t bytes() const { return joined_.bytes(); }
   /// The joined object as it is stored; empty when no owner has ever seen a write of the key.

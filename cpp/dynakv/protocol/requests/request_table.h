@@ -100,9 +100,14 @@ class RequestTable {
   /// Calls `visit(request)` for a bounded number of the oldest requests.
   template <typename Visit>
   void for_oldest(const Visit& visit) const {
-    constexpr int kCountMax = 256;
     int count = 0;
-    for (auto at = begin(); at != end() && count < kCountMax; ++at, ++count) visit(at->second);
+    for (auto at = begin(); at != end() && count < kVisitCountMax; ++at, ++count) visit(at->second);
+  }
+  /// The same for the newest ones.
+  template <typename Visit>
+  void for_newest(const Visit& visit) const {
+    int count = 0;
+    for (auto at = end(); at != begin() && count < kVisitCountMax; ++count) visit((--at)->second);
   }
 
   /// Sends the client a notice about the request, which is not its reply.
@@ -138,6 +143,8 @@ class RequestTable {
   }
 
  private:
+  static constexpr int kVisitCountMax = 256;
+
   template <typename Visit>
   void visit_remaining(const std::vector<RequestId>& ids, const Visit& visit) {
     for (const RequestId id : ids) {

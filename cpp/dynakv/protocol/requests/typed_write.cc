@@ -77,14 +77,6 @@ Error not_typed_error(BytesView bucket, ObjectKind kind) {
                                            "created with conflict='crdt' or 'strong'"};
 }
 
-NodeId first_owner_for(const WriteRequest& request, const Route& route, const ClusterView& view,
-                       const NodeId& self) {
-  const bool is_global =
-      !route.datacenters.empty() && dependence_of(request) == Dependence::majority;
-  return is_global ? view.healthiest(view.owners(route.slot(), route.bucket.n), self)
-                   : view.healthiest(route.owners, self);
-}
-
 TypedRead plan_typed_write(WriteRequest& request, Route& route) {
   const BucketProperties& bucket = route.bucket;
   const Dependence dependence = dependence_of(request);
@@ -99,12 +91,14 @@ TypedRead plan_typed_write(WriteRequest& request, Route& route) {
 }
 
 Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,
+                                                   std::optional<std::int64_t> erasable_until_ms,
                                                    const OperationRunner& runner, Object& object) {
   const WriteRequest& request = event.request;
   const bool clears_only_seen =
       request.kind == WriteKind::remove && request.precondition == Precondition::none;
   const Observation observed = decode_observation(request.observation).value();
-  const TypedWriter writer{now.wall, event.next_dot, &request.context, clears_only_seen, &observed};
+  const TypedWriter writer{now.wall,         event.next_dot, &request.context,
+                           clears_only_seen, &observed,      erasable_until_ms};
   if (request.kind == WriteKind::execute) {
     return runner.write(request, writer, object);
   }

@@ -3,6 +3,9 @@
 // applies it to the join of a quorum read and its own replica.
 #pragma once
 
+#include <cstdint>
+#include <optional>
+
 #include "dynakv/base/result.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_operation.h"
@@ -10,7 +13,7 @@
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/operations/operation_runner.h"
 #include "dynakv/protocol/requests/write_event.h"
-#include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/routing/route.h"
 
 namespace dynakv {
 
@@ -23,12 +26,6 @@ inline bool is_typed_write(const WriteRequest& request, ObjectKind kind) {
 Status validate_operation(const WriteRequest& request, const AdmissionOptions& options);
 /// The error for such a request in a bucket of another kind.
 Error not_typed_error(BytesView bucket, ObjectKind kind);
-
-/// The node that should coordinate the write, so that one node orders the operations on a key: the
-/// first healthy owner in this datacenter, or in the whole cluster if the write has a condition.
-/// Nil if no owner is reachable.
-NodeId first_owner_for(const WriteRequest& request, const Route& route, const ClusterView& view,
-                       const NodeId& self);
 
 Dependence dependence_of(const WriteRequest& request);
 
@@ -45,6 +42,7 @@ TypedRead plan_typed_write(WriteRequest& request, Route& route);
 
 /// Applies the request to the object. Errors: those of apply_operation() and of the runner.
 Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,
+                                                   std::optional<std::int64_t> erasable_until_ms,
                                                    const OperationRunner& runner, Object& object);
 
 }  // namespace dynakv

@@ -11,7 +11,6 @@
 #include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/protocol/messages/multi_put_messages.h"
 #include "dynakv/protocol/requests/typed_write.h"
-#include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
@@ -46,6 +45,17 @@ bool WriteCoordinator::report_waits(Instant now, NodeHealth& health) const {
   return !in_flight_.empty();
 }
 
+bool WriteCoordinator::has_write_unknown_to(const NodeId& owner, const KeyRef& key) const {
+  bool is_found = false;
+  in_flight_.for_newest([&](const Flight& flight) {
+    const KeyRef its = flight.write.key();
+    if (flight.is_replied() || its.key != key.key || its.bucket != key.bucket) return;
+    is_found =
+        is_found || flight.reading || !flight.copies.progress().owner_awaited_at(owner).is_nil();
+  });
+  return is_found;
+}
+
 void WriteCoordinator::add_to(Counters& counters) const {
   counters["hints_made"] += shared_.hinted_count;
 }
@@ -77,8 +87,7 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
     store(now, at, write.request.context, out);
   }
   // The write of a single owner has ended by now. Any other is still the newest.
-  if (!in_flight_.is_newest(flight_id)) return;
-  in_flight_.wake(at, std::min(flight.deadline(), now.steady + options_.hint_timeout), out);
+  if (in_flight_.is_newest(flight_id) && !flight.is_completing_read) wake_for_hints(now, at, out);
 }
 
 void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox& out) {
@@ -90,6 +99,7 @@ void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox
     case QuorumState::waiting:
       return;
     case QuorumState::met:
+      if (flight.reading->is_worth_completing()) return complete_read(now, at, out);
       return store_after_read(now, at, out);
     case QuorumState::failed:
       reply(now, flight, flight.reading->failure(false), out);
@@ -97,8 +107,17 @@ void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox
   }
 }
 
+void WriteCoordinator::complete_read(Now now, Flights::iterator at, Outbox& out) {
+  Flight& flight = at->second;
+  if (std::exchange(flight.is_completing_read, true)) return;
+  sometimes(Sometimes::write_awaited_all_owners);
+  const Duration wait = std::min(NodeHealth::kOverdueAfter, (flight.deadline() - now.steady) / 4);
+  in_flight_.wake(at, now.steady + wait, out);
+}
+
 void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
+  if (std::exchange(flight.is_completing_read, false)) wake_for_hints(now, at, out);
   // This process may have been paused during the read, and its answers may be newer than the
   // request's end.
   if (is_expired(flight.write.request, now)) return hand_back(now, at, out);
@@ -108,7 +127,7 @@ void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& o
   flight.has_read_too_few = read.state() != QuorumState::met;
   if (is_typed_write(write.request, write.kind())) {
     // LocalWrite checks the condition, against the operations applied here during the read too.
-    write.local.set_encoded_base(read.joined_encoded());
+    write.local.set_encoded_base(read.joined_encoded(), flight.reading->erasable_until_ms());
     flight.reading.reset();
     return store(now, at, write.request.context, out);
   }
@@ -299,6 +318,7 @@ void WriteCoordinator::look_after_read(Now now, Flights::iterator at, Outbox& ou
   Flight& flight = at->second;
   const PendingWrite& write = flight.write;
   if (flight.deadline() <= now.steady) return end(now, at, out);
+  if (flight.is_completing_read) return store_after_read(now, at, out);
   // Stored here alone, the write would get a second dot at the node to which it moves.
   const bool is_alone =
       health_.hears_nobody(now.steady) && flight.w.count_of(write.route.bucket.n) > 1;
@@ -308,7 +328,7 @@ void WriteCoordinator::look_after_read(Now now, Flights::iterator at, Outbox& ou
     return hand_back(now, at, out);
   }
   // The write gets a hint timeout of its own.
-  in_flight_.wake(at, std::min(flight.deadline(), now.steady + options_.hint_timeout), out);
+  wake_for_hints(now, at, out);
   if (flight.reading->is_sufficient()) store_after_read(now, at, out);
 }
 

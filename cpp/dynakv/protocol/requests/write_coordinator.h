@@ -15,6 +15,7 @@
 // request had seen, and its own dot (DESIGN §4).
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -25,6 +26,7 @@
 #include "dynakv/protocol/requests/prior_read.h"
 #include "dynakv/protocol/requests/request_table.h"
 #include "dynakv/protocol/requests/write_copies.h"
+#include "dynakv/protocol/routing/cluster_view.h"
 
 namespace dynakv {
 
@@ -32,7 +34,7 @@ class WriteCoordinator final : public Machine {
  public:
   struct Needs {
     Identity& identity;
-    const Reachability& peers;
+    const ClusterView& peers;
     const NodeHealth& health;
     ObjectTable& objects;
     ActorTable& actors;
@@ -49,7 +51,7 @@ class WriteCoordinator final : public Machine {
         objects_(needs.objects),
         fence_(needs.fence),
         options_(needs.options),
-        local_needs_{needs.identity, needs.objects, needs.actors,
+        local_needs_{needs.identity, needs.peers,   needs.objects,   needs.actors,
                      needs.hints,    needs.options, needs.operations},
         shared_{needs.identity, needs.peers,   needs.actors,
                 needs.fence,    needs.options, needs.windows},
@@ -69,6 +71,8 @@ class WriteCoordinator final : public Machine {
   void add_keys_in_flight(KeySet& keys) const override;
   bool report_waits(Instant now, NodeHealth& health) const override;
   void add_to(Counters& counters) const override;
+  /// Whether a recent write of the key is still reading, or awaits the owner's acknowledgement.
+  bool has_write_unknown_to(const NodeId& owner, const KeyRef& key) const;
 
   void handle_message(Now now, const Origin& from, ReplicaGetReply&& reply, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReplicaPutReply& reply, Outbox& out);
@@ -91,6 +95,8 @@ class WriteCoordinator final : public Machine {
     std::uint64_t stored_step = 0;
     /// It was applied after fewer than R owners had answered.
     bool has_read_too_few = false;
+    /// Its read has a quorum, and waits a moment for the other owners.
+    bool is_completing_read = false;
     /// Null once the write is stored.
     std::unique_ptr<PriorRead> reading;
     WriteCopies copies;
@@ -100,6 +106,13 @@ class WriteCoordinator final : public Machine {
 
   /// Goes from reading to storing when the read is decided; ends the flight when it cannot.
   void continue_after_read(Now now, Flights::iterator flight, Outbox& out);
+  /// Waits a moment for the remaining owners, so that the write may erase what has expired.
+  void complete_read(Now now, Flights::iterator flight, Outbox& out);
+  /// Sets the time at which look_after() runs next to the hint timeout.
+  void wake_for_hints(Now now, Flights::iterator flight, Outbox& out) {
+    in_flight_.wake(flight, std::min(flight->second.deadline(), now.steady + options_.hint_timeout),
+                    out);
+  }
   /// The end of a read that has enough answers, or all that it will get.
   void store_after_read(Now now, Flights::iterator flight, Outbox& out);
   /// Joins the write into this node's copy and sends it on.
@@ -131,7 +144,7 @@ class WriteCoordinator final : public Machine {
   void hand_back(Now now, Flights::iterator flight, Outbox& out);
 
   Identity& identity_;
-  const Reachability& peers_;
+  const ClusterView& peers_;
   const NodeHealth& health_;
   ObjectTable& objects_;
   ReapFence& fence_;

@@ -52,7 +52,7 @@ HybridTime stamp_for(Now now, const Object& object) {
 std::int64_t expiry_of(const WriteRequest& request, WallTime wall) {
   if (request.expires_at_ms > 0) return request.expires_at_ms;
   if (request.ttl <= Duration{}) return 0;
-  return wall.milliseconds + std::max<std::int64_t>(request.ttl.milliseconds(), 1);
+  return wall.deadline_after(std::max<std::int64_t>(request.ttl.milliseconds(), 1));
 }
 
 }  // namespace

@@ -28,10 +28,26 @@ std::optional<std::int64_t> majority_offset(std::vector<std::int64_t> offsets,
 
 Now ClusterClock::correct(Now now) const {
   const std::int64_t own = own_clock_offset(now);
-  const std::int64_t difference = agreed_.value_or(own) - own;
-  const std::int64_t correction = std::abs(difference) > kClockToleranceMs ? difference : 0;
   if (canary(Canary::wrong_clock_is_trusted)) return now;
-  return {now.steady, {now.own_wall().milliseconds + correction}, correction};
+  Bounds time{own, own};
+  if (agreed_) {
+    if (std::abs(*agreed_ - own) > kClockToleranceMs) time = {*agreed_, *agreed_};
+  } else if (!known_.empty() && !canary(Canary::disputed_clock_is_trusted)) {
+    if (earliest_.high < own - kClockToleranceMs) time.low = earliest_.low;
+    if (latest_.low > own + kClockToleranceMs) time.high = latest_.high;
+  }
+  const std::int64_t correction = time.low - own;
+  return {now.steady, {now.own_wall().milliseconds + correction, time.high - time.low}, correction};
+}
+
+void ClusterClock::note_answer(const NodeId& member, const ClockAnswer& answer) {
+  answers_[member] = answer;
+  if (agreed_ || answer.wall.milliseconds == 0) return;
+  earliest_ = latest_ = known_[member] = bounds_of(answer);
+  for (const auto& [other, bounds] : known_) {
+    if (bounds.high < earliest_.high) earliest_ = bounds;
+    if (bounds.low > latest_.low) latest_ = bounds;
+  }
 }
 
 void ClusterClock::adopt_from_member(Now now, const ClockAnswer& answer) {
@@ -53,11 +69,15 @@ bool ClusterClock::decide(Now now, bool is_member, std::size_t member_count) {
   return offset.has_value();
 }
 
-std::int64_t ClusterClock::offset_of(Now now, const ClockAnswer& answer) const {
+ClusterClock::Bounds ClusterClock::bounds_of(const ClockAnswer& answer) {
   const WallTime wall{std::clamp<std::int64_t>(answer.wall.milliseconds, 0, kAnsweredWallMax)};
   // Each clock is rounded to a millisecond.
-  return std::clamp(agreed_.value_or(own_clock_offset(now)), clock_offset(answer.arrived, wall) - 1,
-                    clock_offset(answer.asked, wall) + 1);
+  return {clock_offset(answer.arrived, wall) - 1, clock_offset(answer.asked, wall) + 1};
+}
+
+std::int64_t ClusterClock::offset_of(Now now, const ClockAnswer& answer) const {
+  const Bounds bounds = bounds_of(answer);
+  return std::clamp(agreed_.value_or(own_clock_offset(now)), bounds.low, bounds.high);
 }
 
 }  // namespace dynakv

@@ -41,8 +41,11 @@ struct ClockAnswer {
 
 class ClusterClock {
  public:
-  /// `now` with the cluster's time. That is the node's own if it agrees, or if none is known.
+  /// `now` with the cluster's time. That is the node's own if it agrees, or if none is known. While
+  /// the time is disputed, it spans all clocks that are known.
   Now correct(Now now) const;
+  /// No time was agreed, and a member's clock differs from this node's.
+  bool is_disputed(Now now) const { return !agreed_ && correct(now).wall.uncertainty_ms != 0; }
   /// Nothing until a time was agreed or adopted.
   std::optional<std::int64_t> agreed_offset() const { return agreed_; }
 
@@ -54,7 +57,7 @@ class ClusterClock {
   /// Discards all answers, because any clock may have been set since.
   void begin_poll() { answers_.clear(); }
   /// A `wall` of zero comes from a release that reports no time, and does not vote.
-  void note_answer(const NodeId& member, const ClockAnswer& answer) { answers_[member] = answer; }
+  void note_answer(const NodeId& member, const ClockAnswer& answer);
   bool has_answered(const NodeId& member) const { return answers_.contains(member); }
   std::size_t answer_count() const { return answers_.size(); }
   /// The clocks that vote. This node's is one of them if it is a member.
@@ -63,10 +66,21 @@ class ClusterClock {
   bool decide(Now now, bool is_member, std::size_t member_count);
 
  private:
+  /// The offsets between which a clock is.
+  struct Bounds {
+    std::int64_t low = 0;
+    std::int64_t high = 0;
+  };
+
+  static Bounds bounds_of(const ClockAnswer& answer);
   std::int64_t offset_of(Now now, const ClockAnswer& answer) const;
 
   std::optional<std::int64_t> agreed_;
   std::map<NodeId, ClockAnswer> answers_;
+  /// Until a time is agreed: each member's last answer to any poll, and the extremes of these.
+  std::map<NodeId, Bounds> known_;
+  Bounds earliest_;
+  Bounds latest_;
 };
 
 }  // namespace dynakv

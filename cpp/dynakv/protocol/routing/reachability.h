@@ -86,6 +86,14 @@ class Reachability {
     return best;
   }
 
+  /// The same, but a node that is sick without being stalled keeps its place.
+  NodeId first_working(std::span<const NodeId> nodes, const NodeId& self) const {
+    const auto at = std::ranges::find_if(nodes, [&](const NodeId& node) {
+      return node == self || (is_usable(node) && !is_stalled(node));
+    });
+    return at != nodes.end() ? *at : first_usable(nodes);
+  }
+
   /// A TransferNotice has come for the link to the node.
   void note_transfer(Instant now, const NodeId& node) {
     if (is_up(node)) transferred_at_[node] = now;

@@ -60,6 +60,12 @@ struct Route {
   NodeId local_owner(const NodeId& self) const {
     return is_owner(self) || owners.empty() ? self : owners.front();
   }
+  /// The first other owner that is usable and healthy, if it is in the datacenter of `self`; or
+  /// nil.
+  NodeId healthy_neighbour(const Reachability& peers, const NodeId& self) const {
+    const NodeId owner = peers.healthiest(owners);
+    return !peers.is_sick(owner) && datacenter_of(owner) == datacenter_of(self) ? owner : NodeId{};
+  }
   /// Who must answer a read that `self` coordinates.
   QuorumGroups read_groups(QuorumSize r, const NodeId& self) const;
   /// Who must hold a write: W of the owners, and of the others too while the slot moves.

@@ -136,7 +136,8 @@ void SimNetwork::watch_transfer(int from, int to, Duration delay) {
 }
 
 void SimNetwork::carry(int from, int to, Cargo cargo, Link& way) {
-  Instant arrival = put_on(way, cargo.frame->size()) + draw_delay(from, to, way.random);
+  Instant arrival =
+      put_on(way, cargo.frame->size()) + draw_delay(from, to, way.random) + way.added_delay;
   // A single packet arrives at once.
   if (!way.is_watched && cargo.frame->size() > kPacketBytes &&
       way.busy_until > events_.now() + TransferNotice::kFirstAfter) {

@@ -93,6 +93,9 @@ class SimNetwork {
   /// Holds back what one direction carries until `until`.
   void clog(int from, int to, Instant until);
 
+  /// Adds to the delays of one direction.
+  void set_delay(int from, int to, Duration delay) { link(from, to).added_delay = delay; }
+
   /// Multiplies the delays of all that a host sends and receives.
   void set_slowness(int host, std::int64_t factor) { slowness_[host] = factor; }
 
@@ -113,6 +116,7 @@ class SimNetwork {
     std::uint64_t epoch = 0;
     Instant last_arrival;
     Instant clogged_until;
+    Duration added_delay;
     /// What was sent before is on its way then.
     Instant busy_until;
     bool is_watched = false;

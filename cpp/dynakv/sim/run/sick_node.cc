@@ -1,17 +1,13 @@
-#include "dynakv/sim/run/sick_node.h"
-
+// I42: while one node is sick, the everyday operations of a client with default options succeed.
 #include <array>
-#include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <utility>
 
-#include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/reader_view.h"
-#include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/object/typed_value.h"
 #include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/sim/run/scenario.h"
 
 namespace dynakv {
 namespace {
@@ -70,92 +66,45 @@ struct SickOperation {
   }
 };
 
-SimulationOptions sick_cluster_options(Random& random) {
-  SimulationOptions options{.node_count = static_cast<int>(random.between(3, 7))};
-  options.seed = random.next();
-  options.uptime_max = seconds(100'000);
-  options.buckets["lww"].kind = ObjectKind::last_write_wins;
-  options.buckets["crdt"].kind = ObjectKind::crdt;
-  BucketProperties& strong = options.buckets["strong"];
-  strong.kind = ObjectKind::strong;
-  strong.r = strong.w = QuorumSize::majority();
-  strong.mode = QuorumMode::strict;
-  return options;
-}
-
 class SickNodeRun {
  public:
-  explicit SickNodeRun(std::uint64_t seed)
-      : random_(Random(seed).stream("sick node")), simulation_(sick_cluster_options(random_)) {}
+  explicit SickNodeRun(std::uint64_t seed) : scenario_(seed, "sick node", 7, 1) {}
 
   std::vector<Violation> run() {
-    simulation_.add_client();
-    simulation_.run_for(seconds(3));
-    simulation_.on_reply = [this](int, const Reply& reply) { take(reply); };
     // The fault may come before the client's first request.
     const Duration healthy = microseconds(random_.chance(1, 4) ? 0 : random_.between(0, 500'000));
     fault_at_ = simulation_.now() + healthy;
-    simulation_.at(fault_at_, [this] { begin_fault(); });
+    simulation_.at(fault_at_,
+                   [this] { scenario_.set_situation("one " + scenario_.begin_node_fault()); });
     const bool is_blocking = random_.chance(1, 2);
     while (simulation_.now() < fault_at_ + kSickTime) {
       simulation_.run_for(exponential(random_, milliseconds(20)));
       const auto verb = static_cast<Verb>(random_.below(kVerbNames.size()));
       start({verb, "k" + std::to_string(to_number(simulation_.next_operation()))});
-      if (is_blocking) await_replies();
+      if (is_blocking) scenario_.finish_all();
     }
-    await_replies();
-    end_fault();
-    check_values();
-    return std::move(violations_);
-  }
-
- private:
-  void begin_fault() {
-    Simulation& sim = simulation_;
-    const std::vector<int> peers(sim.node_hosts().begin() + 1, sim.node_hosts().end());
-    const std::array<std::pair<const char*, std::function<void()>>, 10> faults{{
-        {"is killed", [&] { sim.crash(0); }},
-        {"has lost power", [&] { sim.crash(0, true); }},
-        {"is paused", [&] { sim.pause(0); }},
-        {"is slow", [&] { sim.set_slowness(0, 100); }},
-        {"has a slow disk", [&] { sim.set_disk_delay(0, milliseconds(400)); }},
-        {"has a hung disk", [&] { sim.set_disk_delay(0, kHungDisk); }},
-        {"is cut off from its peers", [&] { sim.partition({0}, peers); }},
-        {"cannot send", [&] { sim.partition({0}, peers, true); }},
-        {"cannot receive", [&] { sim.partition(peers, {0}, true); }},
-        {"is cut off from the client", [&] { sim.partition({0}, {sim.host_of_client(0)}); }},
-    }};
-    const auto& [name, begin] = faults.at(random_.below(faults.size()));
-    fault_ = name;
-    begin();
-  }
-
-  void end_fault() {
-    simulation_.heal();
-    simulation_.resume(0);
-    simulation_.set_slowness(0, 1);
-    simulation_.set_disk_delay(0, {});
-    if (!simulation_.node(0).is_running()) DYNAKV_CHECK(simulation_.restart(0).has_value());
-    simulation_.run_for(seconds(10));
+    scenario_.finish_all();
+    scenario_.heal();
     for (const int node : simulation_.node_hosts()) {
       if (simulation_.node(node).core().symptoms(simulation_.now_at(node)).empty()) continue;
       report("I42", "node " + std::to_string(node) + " still reports a symptom afterwards");
     }
+    for (const auto& [key, operation] : ended_) {
+      if (operation.is_reflected_in(scenario_.read_all(operation.bucket(), key))) continue;
+      report(operation.verb == Verb::lww ? "I28" : "I1", key + " has a wrong value");
+    }
+    return scenario_.take_violations();
   }
 
+ private:
   void start(SickOperation operation) {
     operation.begun = simulation_.now();
-    pending_[simulation_.next_operation()] = operation;
-    simulation_.start(0, operation.request());
+    scenario_.start(0, operation.request(),
+                    [this, operation](const Body& outcome) { take(operation, outcome); });
   }
 
-  void await_replies() {
-    simulation_.run_until([this] { return pending_.empty(); }, seconds(10));
-  }
-
-  void take(const Reply& reply) {
-    SickOperation operation = std::move(pending_.extract(reply.operation).mapped());
-    const auto* error = get_if<ErrorReply>(&reply.outcome);
+  void take(SickOperation operation, const Body& outcome) {
+    const auto* error = get_if<ErrorReply>(&outcome);
     operation.is_acknowledged = error == nullptr;
     check_outcome(operation, error);
     ended_[operation.key] = operation;
@@ -183,40 +132,18 @@ class SickNodeRun {
     }
   }
 
-  void check_values() {
-    std::map<OperationId, const SickOperation*> reads;
-    simulation_.on_reply = nullptr;
-    const OperationOptions all{.quorum = QuorumSize::all(), .mode = QuorumMode::strict};
-    for (const auto& [key, operation] : ended_) {
-      reads[simulation_.start(0, GetOperation{operation.bucket(), key, all})] = &operation;
-    }
-    simulation_.run_for(seconds(1));
-    for (const auto& [id, operation] : reads) {
-      const std::optional<Reply> reply = simulation_.take_reply(id);
-      const auto* got = reply ? get_if<GetReply>(&reply->outcome) : nullptr;
-      if (got == nullptr) return report("I42", operation->key + " cannot be read afterwards");
-      const Object object = got->object.empty() ? Object() : decode_object(got->object).value();
-      if (operation->is_reflected_in(object)) continue;
-      report(operation->verb == Verb::lww ? "I28" : "I1", operation->key + " has a wrong value");
-    }
-  }
-
   void report(const char* invariant, const std::string& detail) {
-    const std::string nodes = std::to_string(simulation_.node_count());
-    violations_.push_back({invariant, "while one of " + nodes + " nodes " + fault_ + ", " + detail,
-                           simulation_.now()});
+    scenario_.report(invariant, detail);
   }
 
-  Random random_;
-  Simulation simulation_;
-  std::string fault_;
+  Scenario scenario_;
+  Random& random_ = scenario_.random();
+  Simulation& simulation_ = scenario_.simulation();
   Instant fault_at_;
   /// When the first operation began that the fault has affected.
   Instant first_delayed_ = Instant::far_future();
-  std::map<OperationId, SickOperation> pending_;
   /// The last operation on each key.
   std::map<Bytes, SickOperation> ended_;
-  std::vector<Violation> violations_;
 };
 
 }  // namespace

@@ -51,6 +51,8 @@ struct TypedRecord {
   std::int64_t observed = 0;
   /// Of an expire: an increment that begins later is past its deadline on every clock.
   Instant passed_at = Instant::far_future();
+  /// Of an expire: its coordinator found the key absent or expired, and changed nothing.
+  bool has_missed = false;
   /// It was sent again after an attempt in doubt. The reply covers only the last attempt's dot.
   bool has_moved = false;
 };

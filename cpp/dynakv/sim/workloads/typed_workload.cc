@@ -186,6 +186,7 @@ bool TypedWorkload::take(const Reply& reply) {
   } else {
     const auto& written = get_as<WriteReply>(reply.outcome);
     record.is_strict = written.is_strict;
+    record.has_missed = record.kind == TypedKind::expire && written.results.at(0) == 0;
     const bool has_value = record.kind == TypedKind::increment || record.kind == TypedKind::reset;
     if (!is_set_key(key) && has_value) {
       record.shown = static_cast<std::int64_t>(written.results.at(0));
@@ -280,7 +281,11 @@ void TypedWorkload::check_end() {
     if (!plan_.exceeds_loss_budget) record_joined_state(key);
     check_history(key, records);
     const TypedKind removal = removed_.size() % 2 == 0 ? TypedKind::reset : TypedKind::expire;
-    if (must_agree && was_read && perform_on_all(key, removal)) removed_.push_back(key);
+    const std::size_t index = records.size();
+    if (!must_agree || !was_read || !perform_on_all(key, removal)) continue;
+    // The key may have expired by the coordinator's clock alone.
+    if (!records[index].has_missed || perform_on_all(key, TypedKind::reset))
+      removed_.push_back(key);
   }
 }
 

@@ -111,7 +111,7 @@ TEST(WireCodec, TheFrameIsTheOneOfItsGrammar) {
   const Bytes frame =
       encoded({RequestId{0x0102030405060708}, ReplicaPutReply{0x11, {0x22, 0x33, 0x44}}});
   EXPECT_EQ(to_hex(frame).substr(0, 40),
-            "444b56310c23000008070605040302012000"
+            "444b56310d23000008070605040302012000"
             "0000");
   EXPECT_EQ(to_hex(BytesView(frame).substr(kFrameHeaderBytes)),
             "1100000000000000220000000000000033000000000000004400000000000000");

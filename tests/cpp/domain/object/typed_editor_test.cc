@@ -25,7 +25,10 @@ struct TypedReplica {
   explicit TypedReplica(std::uint64_t id) : actor(static_cast<ActorId>(id)) {}
 
   Result<StepResults> try_apply(const TypedOperation& operation) {
-    return apply_operation(operation, {wall, [this] { return Dot{actor, ++counter}; }}, object);
+    const auto next_dot = [this] { return Dot{actor, ++counter}; };
+    return apply_operation(
+        operation, {.wall = wall, .next_dot = next_dot, .erasable_until_ms = erasable_until_ms},
+        object);
   }
   std::int64_t apply(StepKind kind, BytesView name = {}, BytesView value = {}) {
     return try_apply({.steps = {{kind, name, value}}}).value().at(0);
@@ -53,6 +56,7 @@ struct TypedReplica {
   ActorId actor;
   std::uint64_t counter = 0;
   WallTime wall{1000};
+  std::optional<std::int64_t> erasable_until_ms;
   Object object{ObjectKind::crdt};
 };
 
@@ -87,6 +91,112 @@ TEST_F(TypedEditorTest, ADeadlineSparesWhatWasWrittenAfterItPassed) {
   // What lapsed does not return when the entry that replaced it goes.
   EXPECT_EQ(a.apply(StepKind::remove_member, "after"), 1);
   EXPECT_TRUE(a.object.siblings().empty());
+}
+
+/// Both have a field "old" and a counter "n" of 100, until 2000. The second finds them expired.
+class StaleReplicaTest : public TypedEditorTest {
+ protected:
+  StaleReplicaTest() {
+    a.erasable_until_ms = b.erasable_until_ms = 0;
+    b.apply(StepKind::put_field, "old", "v");
+    b.apply(StepKind::increment_field, 100, "n");
+    b.apply(StepKind::expire_at, 2000);
+    exchange();
+    b.wall = {2500};
+  }
+  std::int64_t expiry() const { return read_typed(b.object, b.wall).expires_at_ms; }
+};
+
+TEST_F(StaleReplicaTest, HiddenEntriesReturnWithTheirExtension) {
+  a.apply(StepKind::expire_at, 3000);
+  EXPECT_EQ(b.apply(StepKind::expire_in, 10), 0);
+  EXPECT_EQ(b.apply(StepKind::increment_field, 1, "n"), 1);
+  b.apply(StepKind::expire_at, 9000);
+  EXPECT_EQ(b.texts(), (Texts{{"n", "1"}}));
+  b.wall = {5000};
+  b.apply(StepKind::expire_at, 9500);
+  exchange();
+  EXPECT_EQ(b.texts(), (Texts{{"old", "v"}, {"n", "101"}}));
+  EXPECT_EQ(expiry(), 9500);
+}
+
+TEST_F(StaleReplicaTest, AnExtensionThatHasPassedTooRevivesNothing) {
+  a.apply(StepKind::expire_at, 2400);
+  b.apply(StepKind::put_field, "new", "v");
+  b.apply(StepKind::expire_at, 0);
+  exchange();
+  EXPECT_EQ(b.texts(), (Texts{{"new", "v"}}));
+  EXPECT_EQ(expiry(), 0);
+}
+
+TEST_F(StaleReplicaTest, AChainOfExtensionsOutlastsAConcurrentOneThatHasPassed) {
+  b.wall = {1500};
+  b.apply(StepKind::expire_at, 2200);
+  for (; a.wall.milliseconds < 5000; a.wall.milliseconds += 500) a.apply(StepKind::expire_in, 900);
+  exchange();
+  EXPECT_EQ(a.texts(), (Texts{{"old", "v"}, {"n", "100"}}));
+}
+
+TEST_F(StaleReplicaTest, AWriterWithoutAReplicaRevivesNothing) {
+  TypedReplica fallback(3);
+  fallback.wall = b.wall;
+  fallback.erasable_until_ms = 0;
+  fallback.apply(StepKind::put_field, "new", "v");
+  fallback.apply(StepKind::expire_in, 1000);
+  b.receive(fallback);
+  EXPECT_EQ(b.texts(), (Texts{{"new", "v"}}));
+}
+
+TEST_F(StaleReplicaTest, RemovalsAndPutsTakeHiddenEntriesToo) {
+  a.apply(StepKind::expire_at, 9000);
+  EXPECT_EQ(b.apply(StepKind::remove_field, "old"), 0);
+  exchange();
+  EXPECT_EQ(b.texts(), (Texts{{"n", "100"}}));
+  b.wall = {9000};
+  b.apply(StepKind::put, "", "plain");
+  EXPECT_EQ(b.object.siblings().size(), 2U);
+}
+
+TEST_F(StaleReplicaTest, ADeleteDoesNotReviveWhatItHasNotSeen) {
+  a.apply(StepKind::put_field, "unseen", "v");
+  EXPECT_EQ(b.apply(StepKind::clear), 0);
+  exchange();
+  EXPECT_EQ(b.texts(), Texts{});
+}
+
+TEST_F(StaleReplicaTest, AClockThatIsBehindWritesIntoTheNewestPeriod) {
+  b.apply(StepKind::put_field, "new", "v");
+  exchange();
+  a.apply(StepKind::put_field, "newer", "v");
+  EXPECT_EQ(a.texts(), (Texts{{"new", "v"}, {"newer", "v"}}));
+}
+
+TEST_F(StaleReplicaTest, ConditionsIgnoreHiddenEntries) {
+  for (const auto condition : {TypedCondition::if_unchanged, TypedCondition::if_absent}) {
+    EXPECT_TRUE(b.try_apply({condition, {{StepKind::expect_entries, {}, {}, 0}}}));
+  }
+}
+
+TEST_F(StaleReplicaTest, OnlyWhatAllOwnersFoundExpiredIsErased) {
+  b.erasable_until_ms = 1999;
+  b.apply(StepKind::put_field, "new", "v");
+  EXPECT_EQ(b.object.siblings().size(), 4U);
+  Object reaped = b.object;
+  EXPECT_EQ(drop_lapsed_entries(reaped), 3U);
+  b.erasable_until_ms = 2000;
+  b.apply(StepKind::remove_field, "absent");
+  EXPECT_EQ(b.object.siblings(), reaped.siblings());
+}
+
+TEST_F(StaleReplicaTest, ABusyKeyKeepsTheOldestPeriodAndFewOthers) {
+  a.apply(StepKind::expire_at, 0);
+  for (int window = 0; window < 50; ++window, b.wall.milliseconds += 100) {
+    ASSERT_EQ(b.apply(StepKind::increment_field, 1, "n"), 1);
+    b.apply(StepKind::expire_in, 100);
+  }
+  EXPECT_EQ(b.object.siblings().size(), 3 + 2 * kHiddenPeriodsMax);
+  exchange();
+  EXPECT_TRUE(b.texts().contains("old"));
 }
 
 TEST_F(TypedEditorTest, ADeadlineCoversAllThatItHasSeen) {

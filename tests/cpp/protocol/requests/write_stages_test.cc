@@ -88,7 +88,8 @@ class WriteStages : public ::testing::Test {
                        options.summaries}};
   HintTable hints{store, Random(3), options.hints};
   OperationRunner operations{nullptr, 0};
-  LocalWrite::Needs local_needs{identity, objects, actors, hints, options.coordinators, operations};
+  LocalWrite::Needs local_needs{identity,  view, objects, actors, hints, options.coordinators,
+                                operations};
   SendWindows windows{view, options.hints.window_bytes};
   WriteCopies::Shared shared{identity, view, actors, fence, options.coordinators, windows};
   WriteCopies copies{shared};

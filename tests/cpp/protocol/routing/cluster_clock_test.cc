@@ -29,10 +29,30 @@ class ClusterClockTest : public ::testing::Test {
   ClusterClock clock;
 };
 
-TEST_F(ClusterClockTest, UsesTheOwnClockUntilATimeIsAgreed) {
-  answer(1, 0);
-  EXPECT_FALSE(clock.decide(now(kHourMs), true, 3));
+TEST_F(ClusterClockTest, UsesTheOwnClockUntilAnotherDiffers) {
   EXPECT_EQ(error_with(kHourMs), kHourMs);
+  answer(1, 0);
+  for (const std::int64_t sign : {1, -1}) {
+    EXPECT_FALSE(clock.is_disputed(now(sign * (kClockToleranceMs + 1))));
+    EXPECT_TRUE(clock.is_disputed(now(sign * (kClockToleranceMs + 2))));
+  }
+}
+
+TEST_F(ClusterClockTest, ADisputedTimeSpansAllClocksUntilOneIsAgreed) {
+  answer(1, 0);
+  answer(2, 3 * kHourMs);
+  EXPECT_FALSE(clock.decide(now(kHourMs), true, 5));
+  clock.begin_poll();
+  const Now disputed = clock.correct(now(kHourMs));
+  EXPECT_EQ(disputed.wall.milliseconds, now(-1).wall.milliseconds);
+  EXPECT_EQ(disputed.wall.deadline_after(5), now(3 * kHourMs + 1 + 5).wall.milliseconds);
+  EXPECT_EQ(disputed.own_wall(), now(kHourMs).wall);
+  answer(2, 0);
+  EXPECT_EQ(clock.correct(now(kHourMs)).wall.deadline_after(0), now(kHourMs).wall.milliseconds);
+  answer(1, 0);
+  answer(3, 0);
+  EXPECT_TRUE(clock.decide(now(kHourMs), true, 5));
+  EXPECT_EQ(clock.correct(now(kHourMs)).wall.uncertainty_ms, 0);
 }
 
 TEST_F(ClusterClockTest, CorrectsOnlyWhatExceedsTheTolerance) {

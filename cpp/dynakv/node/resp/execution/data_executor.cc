@@ -99,6 +99,7 @@ void DataExecutor::make_trial() {
   }
   if (!command_.has(kWrite)) return;
   has_read_ = trial.has_read();
+  if (trial.has_replaced_value()) order_ = WriteOrder::first_owner;
   if (has_read_ && !command_.has(kMerges)) {
     dependence_ = Dependence::majority;
   } else if (!trial.is_blind()) {
@@ -155,7 +156,8 @@ AnyOperation DataExecutor::request_for(std::size_t part) const {
       .runs_scripts = command_.has(kScript),
       // A repeated condition would see the first attempt, and give the wrong reply.
       .is_idempotent = dependence_ != Dependence::majority &&
-                       (command_.has(kIdempotent) || command_.has(kEachKey))};
+                       (command_.has(kIdempotent) || command_.has(kEachKey)),
+      .order = order_};
 }
 
 Task<> DataExecutor::send_as_steps(std::span<const std::size_t> parts,

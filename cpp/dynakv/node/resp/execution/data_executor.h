@@ -68,6 +68,7 @@ class DataExecutor {
   const std::uint64_t seed_;
   /// These three are of a write.
   Dependence dependence_ = Dependence::none;
+  WriteOrder order_ = WriteOrder::any_owner;
   bool has_read_ = false;
   bool has_changed_any_ = false;
   std::size_t part_count_ = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/protocol/routing/write_order.h"
 
 namespace dynakv::resp {
 
@@ -12,6 +13,7 @@ Result<std::int64_t> TrialPartition::apply(BytesView, const TypedStep& step) {
     return fail(valid.error());
   const std::size_t index = step_count_++;
   is_blind_ = is_blind_ && is_blind_step(step, index);
+  has_replaced_value_ = has_replaced_value_ || replaces_value(step);
   if (steps_ != nullptr) steps_->add(step);
   return index < results_.size() ? static_cast<std::int64_t>(results_[index]) : 0;
 }

@@ -43,6 +43,8 @@ class TrialPartition final : public Partition {
   bool has_read() const { return has_read_; }
   /// See TypedOperation::is_blind().
   bool is_blind() const { return is_blind_ && !has_read_; }
+  /// See replaces_value().
+  bool has_replaced_value() const { return has_replaced_value_; }
 
  private:
   template <typename T>
@@ -58,6 +60,7 @@ class TrialPartition final : public Partition {
   std::size_t step_count_ = 0;
   bool has_read_ = false;
   bool is_blind_ = true;
+  bool has_replaced_value_ = false;
 };
 
 /// A few keys as they were read, each at its own time.

@@ -80,7 +80,8 @@ Draft::Draft(const Source& source, HeadRecord current, Now now)
   is_head_changed_ = found_bytes - head_.receipts.bytes() > source_.options.obsolete_bytes;
   read_bytes_ = found_bytes + current.value.bytes();
   if (!partition().has_items()) read_.emplace(Bytes(), std::move(current.value));
-  if (head_.lock.token != 0 && head_.lock.expires_at_ms <= now.wall.milliseconds) {
+  source_.lock_timers.drop_obsolete(partition(), head_.lock, now.steady);
+  if (head_.lock.token != 0 && lock_time_left_ms() == 0) {
     head_.lock = {};
     is_head_changed_ = !canary(StrongCanary::expiry_is_not_decided);
   }
@@ -89,6 +90,13 @@ Draft::Draft(const Source& source, HeadRecord current, Now now)
 Head& Draft::change_head() {
   is_head_changed_ = true;
   return head_;
+}
+
+void Draft::hold_lock(Lock lock, std::int64_t ttl_ms) {
+  lock.expires_at_ms = now_.wall.deadline_after(ttl_ms);
+  change_head().lock = lock;
+  if (now_.wall.uncertainty_ms == 0) return;
+  source_.lock_timers.start(partition(), lock, now_.steady + milliseconds(ttl_ms));
 }
 
 Stamp Draft::stamp() {

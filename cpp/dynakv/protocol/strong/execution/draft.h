@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/protocol/strong/execution/lock_timers.h"
 #include "dynakv/protocol/strong/execution/snapshots.h"
 #include "dynakv/protocol/strong/replica/partition_store.h"
 
@@ -27,6 +28,7 @@ class Draft final : public Records {
   struct Source {
     PartitionStore& store;
     Snapshots& snapshots;
+    LockTimers& lock_timers;
     const RecordOptions& options;
     const PartitionName& partition;
     /// The last stamp that the proposer's ballot has used; the draft advances it.
@@ -48,6 +50,12 @@ class Draft final : public Records {
   bool is_key(BytesView name) const { return source_.has_keys && name.starts_with(kKeyTag); }
   const Head& head() const { return head_; }
   Head& change_head();
+  /// Grants or renews the lock for this time.
+  void hold_lock(Lock lock, std::int64_t ttl_ms);
+  /// Zero if the lock is free.
+  std::int64_t lock_time_left_ms() const {
+    return source_.lock_timers.time_left_ms(partition(), head_.lock, now_);
+  }
   Stamp ballot() const { return ballot_of(source_.last_stamp); }
   /// Of the head that was read; it identifies the state that the draft began with.
   Stamp found_stamp() const { return found_stamp_; }

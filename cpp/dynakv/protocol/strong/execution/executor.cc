@@ -183,7 +183,7 @@ WriteOutcome Executor::put_or_delete(const WriteRequest& request, BytesView name
   const WallTime wall = draft_.now().wall;
   std::int64_t expires_at_ms = std::max<std::int64_t>(request.expires_at_ms, 0);
   if (expires_at_ms == 0 && request.ttl > Duration{}) {
-    expires_at_ms = wall.milliseconds + whole_milliseconds(request.ttl);
+    expires_at_ms = wall.deadline_after(whole_milliseconds(request.ttl));
   }
   draft_.put(name, plain_entries(request.value, request.content_type, wall, expires_at_ms));
   return Applied{draft_.stamp()};
@@ -283,7 +283,6 @@ WriteOutcome Executor::transact(const WriteRequest& request, BytesView prefix) {
 WriteOutcome Executor::lock(const WriteRequest& request) {
   const auto asked = decode_lock_request(request.value);
   if (!asked) return fail(asked.error());
-  const std::int64_t now_ms = draft_.now().wall.milliseconds;
   Lock lock = draft_.head().lock;
   if (asked->action != LockAction::inspect) {
     if (request.is_read_only) return read_only_error();
@@ -296,13 +295,15 @@ WriteOutcome Executor::lock(const WriteRequest& request) {
       return fail(ErrorCode::condition_failed,
                   "the lock is not held under this token: it has expired or was released");
     }
-    lock.expires_at_ms = now_ms + whole_milliseconds(asked->ttl);
-    if (asked->action == LockAction::release) lock = {};
-    draft_.change_head().lock = lock;
+    if (asked->action == LockAction::release) {
+      draft_.change_head().lock = {};
+    } else {
+      draft_.hold_lock(lock, whole_milliseconds(asked->ttl));
+    }
     has_changed_lock_ = true;
   }
-  const std::int64_t left_ms = lock.token != 0 ? lock.expires_at_ms - now_ms : 0;
-  return Applied{.results = {lock.token, static_cast<std::uint64_t>(left_ms)}};
+  const auto left_ms = static_cast<std::uint64_t>(draft_.lock_time_left_ms());
+  return Applied{.results = {draft_.head().lock.token, left_ms}};
 }
 
 }  // namespace dynakv::strong

@@ -92,8 +92,7 @@ void OperationQueue::execute(Executor& executor, Draft& draft, const StrongOptio
     operation->awaited = key_waiters_.add(std::move(executor.awaited_keys()),
                                           get_as<WriteRequest>(operation->request).wait, operation);
   }
-  const Lock& lock = draft.head().lock;
-  const std::int64_t left_ms = lock.token != 0 ? lock.expires_at_ms - now.wall.milliseconds : 0;
+  const std::int64_t left_ms = draft.lock_time_left_ms();
   lock_free_at_ = now.steady + milliseconds(std::min(left_ms, kWaitSlice.milliseconds()));
 }
 

@@ -76,7 +76,7 @@ class TransactionRunner {
     for (const ItemWrite& write : transaction_.writes) {
       const std::int64_t expires_at_ms = write.expires_at_ms != 0 || write.ttl_ms == 0
                                              ? write.expires_at_ms
-                                             : wall.milliseconds + write.ttl_ms;
+                                             : wall.deadline_after(write.ttl_ms);
       draft_.put(name_of(write.key),
                  write.is_delete
                      ? Object(ObjectKind::crdt)

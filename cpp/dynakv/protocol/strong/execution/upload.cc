@@ -77,7 +77,7 @@ Status upload_part(const PartWrite& write, std::size_t value_bytes_max, Records&
   const std::int64_t expires_at_ms =
       write.is_last
           ? write.expiry_ms
-          : wall.milliseconds + std::clamp<std::int64_t>(write.expiry_ms, 1, kUploadTtlMsMax);
+          : wall.deadline_after(std::clamp<std::int64_t>(write.expiry_ms, 1, kUploadTtlMsMax));
   records.put(write.is_last ? kKeyTag + write.key : after,
               container_entries(container->finish(), wall, expires_at_ms));
   if (!records.is_exhausted()) return {};

@@ -103,7 +103,19 @@ void Proposer::mark_ready(Active& partition) {
   if (!std::exchange(partition.is_ready, true)) ready_.push_back(&partition);
 }
 
+void Proposer::end_due_locks(Instant now) {
+  for (PartitionName& name : lock_timers_.take_due(now, Chores::kPendingCount)) {
+    const BucketProperties* bucket = shared_.view.strong_properties_of(name.keyspace);
+    if (bucket == nullptr || !shared_.view.ring().owns(self(), name.head().slot(), bucket->n)) {
+      lock_timers_.drop_obsolete(name, {}, now);
+    } else if (!chores_.is_full()) {
+      chores_.found.push_back({std::move(name), {}});
+    }
+  }
+}
+
 void Proposer::flush(Now now, Outbox& out) {
+  if (now.steady >= lock_timers_.next_due()) end_due_locks(now.steady);
   if (succession_.has_begun()) chores_.found.clear();
   for (Location& chore : std::exchange(chores_.found, {})) {
     if (shared_.view.strong_properties_of(chore.partition.keyspace) == nullptr) continue;
@@ -137,10 +149,11 @@ void Proposer::flush(Now now, Outbox& out) {
     succession_.hand_over(now.steady, replies_.delegated);
   }
   slices_.arm(now.steady, out);
-  if (active_.empty() && snapshots_.empty()) return;
-  const Instant due = now.steady + (!ready_.empty()   ? Duration{}
-                                    : active_.empty() ? seconds(1)
-                                                      : kTickInterval);
+  Instant due = lock_timers_.next_due();
+  if (!active_.empty() || !snapshots_.empty()) {
+    const Duration interval = active_.empty() ? seconds(1) : kTickInterval;
+    due = std::min(due, now.steady + (ready_.empty() ? interval : Duration{}));
+  }
   if (due < tick_at_) out.set_timer(kTickTimer, tick_at_ = due);
 }
 
@@ -251,9 +264,9 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   if (has_keys && runner_.interpreter() != nullptr) {
     fiber = spare_fiber_ ? std::move(spare_fiber_) : runner_.interpreter()->make_fiber();
   }
-  const Draft::Source source{shared_.partitions, snapshots_,      shared_.options.records,
-                             partition.name,     held.last_stamp, has_keys,
-                             fiber.get()};
+  const Draft::Source source{
+      shared_.partitions, snapshots_,      lock_timers_, shared_.options.records,
+      partition.name,     held.last_stamp, has_keys,     fiber.get()};
   // Erasing garbage takes space until the next flush, so it must leave the space for that flush.
   const bool collects_garbage =
       !space.is_full || shared_.partitions.store().spare_space().last_resort_bytes > 0;

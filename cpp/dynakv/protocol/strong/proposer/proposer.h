@@ -127,6 +127,8 @@ class Proposer final : public Machine {
     bool has_garbage = false;
   };
 
+  /// Adds chores for the locks whose timers have ended.
+  void end_due_locks(Instant now);
   Active& activate(PartitionName name);
   void mark_ready(Active& partition);
   /// Begins the next round if there is reason to. Returns the work done, in records.
@@ -186,6 +188,7 @@ class Proposer final : public Machine {
   Ballots ballots_{shared_.promises};
   AskQueue asks_{shared_};
   Snapshots snapshots_{shared_.options.snapshot_bytes_max};
+  LockTimers lock_timers_;
   Replies replies_{chores_};
   RequestIds ids_{Waiter::proposer};
   std::map<PartitionName, Active> active_;

@@ -1,0 +1,153 @@
+// I32: one side of a partition extends the expiry of some keys. The other side writes to all keys
+// after their first deadline. The extended keys keep their data, and the others never show it
+// again.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/sim/run/scenario.h"
+
+namespace dynakv {
+namespace {
+
+constexpr std::int64_t kFirstTtlMs = 3000;
+constexpr std::int64_t kExtendedTtlMs = 3'600'000;
+/// More than all later increments together.
+constexpr std::int64_t kFirstIncrement = 100;
+constexpr int kExtender = 0;
+constexpr int kStaleWriter = 1;
+
+struct ExpiringKey {
+  enum class Fate : std::uint8_t { expires, is_extended, unknown };
+
+  Bytes name;
+  /// The step that adds its data.
+  StepKind step = StepKind::add_member;
+  Fate fate = Fate::expires;
+  /// The stale writer has added data without a short TTL, and was acknowledged.
+  bool has_lasting_data = false;
+
+  bool is_counter() const { return step == StepKind::increment; }
+  bool shows_first_data(const Object& object) const {
+    const std::vector<Bytes> values = Scenario::values_of(object);
+    if (!is_counter()) return std::ranges::count(values, "first") != 0;
+    return !values.empty() && std::stoll(values.front()) >= kFirstIncrement;
+  }
+};
+
+class ExtendedExpiryRun {
+ public:
+  explicit ExtendedExpiryRun(std::uint64_t seed) : scenario_(seed, "extended expiry", 6, 2) {}
+
+  std::vector<Violation> run() {
+    create_keys();
+    split();
+    for (ExpiringKey& key : keys_) {
+      if (scenario_.random().chance(1, 2)) extend(key);
+    }
+    scenario_.finish_all();
+    simulation_.run_for(milliseconds(kFirstTtlMs) + scenario_.up_to(seconds(5)));
+    // A key with short TTLs can get more periods than stay hidden.
+    for (int round = 1 + scenario_.pick(7); round > 0; --round) {
+      for (ExpiringKey& key : keys_) write_at_stale_side(key, round == 1);
+      scenario_.finish_all();
+      simulation_.run_for(milliseconds(200));
+    }
+    scenario_.heal();
+    check_keys("after the partition");
+    // These hear from all owners, and so may erase what has expired.
+    for (const ExpiringKey& key : keys_) {
+      scenario_.start(kExtender, Scenario::typed_write(key.name, {{key.step, "last", "v", 1}}));
+    }
+    scenario_.finish_all();
+    check_keys("after another write");
+    return scenario_.take_violations();
+  }
+
+ private:
+  void create_keys() {
+    for (const StepKind step : {StepKind::add_member, StepKind::put_field, StepKind::increment}) {
+      for (int i = 0; i < 8; ++i) keys_.push_back({"k" + std::to_string(keys_.size()), step});
+    }
+    for (const ExpiringKey& key : keys_) {
+      WriteOperation create = Scenario::typed_write(
+          key.name,
+          {{key.step, "first", "v", kFirstIncrement}, {StepKind::expire_in, {}, {}, kFirstTtlMs}});
+      create.options.quorum = QuorumSize::all();
+      scenario_.start(kExtender, std::move(create));
+    }
+    scenario_.finish_all();
+  }
+
+  void split() {
+    std::vector<int> here{simulation_.host_of_client(kExtender)};
+    std::vector<int> there{simulation_.host_of_client(kStaleWriter)};
+    const int first_there = 1 + scenario_.pick(simulation_.node_count() - 1);
+    for (const int node : simulation_.node_hosts()) {
+      (node < first_there ? here : there).push_back(node);
+    }
+    simulation_.partition(here, there);
+  }
+
+  void extend(ExpiringKey& key) {
+    const auto note_fate = [&key](const Body& outcome) {
+      if (const auto* written = get_if<WriteReply>(&outcome)) {
+        if (written->results.at(0) == 1) key.fate = ExpiringKey::Fate::is_extended;
+      } else if (get_as<ErrorReply>(outcome).in_doubt) {
+        key.fate = ExpiringKey::Fate::unknown;
+      }
+    };
+    scenario_.start(
+        kExtender, Scenario::typed_write(key.name, {{StepKind::expire_in, {}, {}, kExtendedTtlMs}}),
+        note_fate);
+  }
+
+  void write_at_stale_side(ExpiringKey& key, bool is_last) {
+    const TypedStep add{key.step, "later", "v", 1};
+    const StepKind removal =
+        key.step == StepKind::add_member ? StepKind::remove_member : StepKind::remove_field;
+    const TypedStep expire{StepKind::expire_in, {}, {}, is_last ? kExtendedTtlMs : 100};
+    const std::vector<ShortList<TypedStep>> choices{
+        {add, expire}, {add, expire}, {add}, {expire}, {{removal, "absent"}}};
+    const int choice = scenario_.pick(key.is_counter() ? 4 : 5);
+    const bool lasts = is_last && choice < 2;
+    const auto check_reply = [this, &key, lasts, choice](const Body& outcome) {
+      const auto* written = get_if<WriteReply>(&outcome);
+      if (written == nullptr) return;
+      key.has_lasting_data = lasts;
+      if (key.is_counter() && choice < 3 && written->results.at(0) >= kFirstIncrement) {
+        scenario_.report("I32", "an increment of " + key.name + " counts what had expired");
+      }
+    };
+    scenario_.start(kStaleWriter,
+                    Scenario::typed_write(key.name, choices.at(static_cast<std::size_t>(choice))),
+                    check_reply);
+  }
+
+  void check_keys(const std::string& when) {
+    for (const ExpiringKey& key : keys_) {
+      const Object object = scenario_.read_all(Scenario::kCrdt, key.name);
+      const bool is_kept = key.shows_first_data(object);
+      if (key.fate == ExpiringKey::Fate::is_extended && !is_kept) {
+        scenario_.report("I32", key.name + " was extended, but lacks its data " + when);
+      } else if (key.fate == ExpiringKey::Fate::expires && is_kept) {
+        scenario_.report("I32", key.name + " had expired, but shows its data " + when);
+      } else if (key.has_lasting_data && object.live_count() == 0) {
+        scenario_.report("I32", key.name + " lacks what was written after its deadline " + when);
+      }
+    }
+  }
+
+  Scenario scenario_;
+  Simulation& simulation_ = scenario_.simulation();
+  std::vector<ExpiringKey> keys_;
+};
+
+}  // namespace
+
+std::vector<Violation> check_extended_expiry(std::uint64_t seed) {
+  return ExtendedExpiryRun(seed).run();
+}
+
+}  // namespace dynakv

@@ -1,0 +1,78 @@
+// A cluster and clients with default options, for checks of what ordinary applications rely on.
+//
+// A plan draws its options and its faults so widely that it can require little of a single result.
+// A scenario has few faults, and requires exact results.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/sim/oracle/checker.h"
+
+namespace dynakv {
+
+class Scenario {
+ public:
+  /// Beside these, the default bucket keeps siblings.
+  static constexpr const char* kLww = "lww";
+  static constexpr const char* kCrdt = "crdt";
+  static constexpr const char* kStrong = "strong";
+  using Continuation = std::function<void(const Body& outcome)>;
+
+  /// The seed chooses the size of the cluster, from three nodes on. All are ready afterwards.
+  Scenario(std::uint64_t seed, BytesView name, int node_count_max, int client_count);
+
+  Random& random() { return random_; }
+  Simulation& simulation() { return simulation_; }
+  int pick(int count) { return static_cast<int>(random_.below(static_cast<unsigned>(count))); }
+  Duration up_to(Duration longest) { return Duration{random_.between(0, longest.nanoseconds)}; }
+  void after(Duration delay, std::function<void()> action) {
+    simulation_.at(simulation_.now() + delay, std::move(action));
+  }
+
+  void start(int client, AnyOperation operation, Continuation then = {});
+  /// Runs until every operation has ended, also those that continuations start.
+  void finish_all();
+  Body perform(int client, AnyOperation operation);
+  /// What all owners of the key hold. Reports a failure, and returns an absent object then.
+  Object read_all(const Bytes& bucket, const Bytes& key);
+
+  /// Gives node 0 one of ten faults, and returns a description.
+  std::string begin_node_fault();
+  /// Ends all faults, and lets the cluster recover.
+  void heal();
+
+  /// Each report begins with this.
+  void set_situation(std::string situation) { situation_ = std::move(situation); }
+  void report(const char* invariant, const std::string& detail);
+  std::vector<Violation> take_violations() { return std::move(violations_); }
+
+  static WriteOperation typed_write(const Bytes& key, ShortList<TypedStep> steps);
+  /// Nothing unless the outcome is the reply to a get.
+  static std::optional<Object> object_in(const Body& outcome);
+  /// The values of any kind of object, sorted; of a set or map, its names.
+  static std::vector<Bytes> values_of(const Object& object, WallTime wall = {});
+
+ private:
+  Random random_;
+  Simulation simulation_;
+  std::map<OperationId, Continuation> pending_;
+  std::string situation_;
+  std::vector<Violation> violations_;
+};
+
+/// I32: a write at an owner that missed an extension erases nothing, and revives nothing.
+std::vector<Violation> check_extended_expiry(std::uint64_t seed);
+/// I41: after a power cut with one wrong clock, nothing ends early, and no lock ends late.
+std::vector<Violation> check_power_cut(std::uint64_t seed);
+/// I42: while one node is sick, everyday operations succeed.
+std::vector<Violation> check_sick_node(std::uint64_t seed);
+/// I44: beside slow links, nodes and disks, concurrent updates lose no edit.
+std::vector<Violation> check_concurrent_updates(std::uint64_t seed);
+
+}  // namespace dynakv

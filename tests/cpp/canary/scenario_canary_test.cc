@@ -1,0 +1,48 @@
+// Injected bugs that a scenario with default options must catch.
+#include <gtest/gtest.h>
+
+#include <cstdio>
+#include <string>
+
+#include "dynakv/domain/canary.h"
+#include "dynakv/protocol/config/canary.h"
+#include "dynakv/sim/run/scenario.h"
+
+namespace dynakv {
+namespace {
+
+struct ScenarioBug {
+  const CanaryRow* row;
+  std::vector<Violation> (*check)(std::uint64_t seed);
+};
+
+class ScenarioCanary : public ::testing::TestWithParam<ScenarioBug> {};
+
+TEST_P(ScenarioCanary, IsCaught) {
+  constexpr std::uint64_t kSeedCountMax = 100;
+  const auto [row, check] = GetParam();
+  for (std::uint64_t seed = 1; seed <= kSeedCountMax; ++seed) {
+    planted_canary = row;
+    const std::vector<Violation> violations = check(seed);
+    planted_canary = nullptr;
+    if (violations.empty()) continue;
+    std::printf("  seed %s: %s\n", std::to_string(seed).c_str(), violations.front().detail.c_str());
+    EXPECT_TRUE(check(seed).empty()) << "seed " << seed << " without the bug";
+    return;
+  }
+  FAIL() << row->breaks << ": not caught within " << kSeedCountMax << " seeds";
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Defaults, ScenarioCanary,
+    ::testing::Values(
+        ScenarioBug{&row_of(DomainCanary::stale_write_erases_expired), check_extended_expiry},
+        ScenarioBug{&row_of(DomainCanary::new_deadline_revives_expired), check_extended_expiry},
+        ScenarioBug{&row_of(Canary::disputed_clock_is_trusted), check_power_cut},
+        ScenarioBug{&row_of(Canary::lock_outlasts_dispute), check_power_cut},
+        ScenarioBug{&row_of(Canary::order_leaves_slow_owner), check_concurrent_updates},
+        ScenarioBug{&row_of(Canary::delegation_ignores_writes), check_concurrent_updates}),
+    [](const auto& bug) { return std::string(bug.param.row->name); });
+
+}  // namespace
+}  // namespace dynakv

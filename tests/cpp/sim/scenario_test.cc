@@ -1,0 +1,39 @@
+// The scenarios that require exact results of clients with default options.
+#include "dynakv/sim/run/scenario.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/cpp/support/seeds.h"
+
+namespace dynakv {
+namespace {
+
+void expect_no_violation(std::vector<Violation> (*check)(std::uint64_t), std::uint64_t count) {
+  const auto chosen = test::seed_from_environment();
+  for (std::uint64_t seed = chosen.value_or(1); seed <= chosen.value_or(count); ++seed) {
+    for (const Violation& violation : check(seed)) {
+      ADD_FAILURE() << violation.detail << "\n" << test::replay_command(seed);
+    }
+  }
+}
+
+TEST(Scenarios, I32AnExtendedKeyKeepsItsDataAndAnExpiredOneStaysEmpty) {
+  expect_no_violation(check_extended_expiry, 30);
+}
+
+TEST(Scenarios, I41ADisputedTimeEndsNothingEarlyAndNoLockLate) {
+  expect_no_violation(check_power_cut, 30);
+}
+
+TEST(Scenarios, I44ConcurrentUpdatesLoseNoEdit) {
+  expect_no_violation(check_concurrent_updates, 12);
+}
+
+TEST(ScenariosExtended, HoldForManySeeds) {
+  for (const auto check : {check_extended_expiry, check_power_cut, check_concurrent_updates}) {
+    expect_no_violation(check, 300);
+  }
+}
+
+}  // namespace
+}  // namespace dynakv
