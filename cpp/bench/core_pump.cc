@@ -109,7 +109,8 @@ void CorePump::begin(bool put) {
   write.context = key.context;
   write.context_scope = key.scope;
   write.value = value_;
-  write.write_id = number + 1;
+  write.write_id = (number + 1) << 8;
+  write.is_numbered = true;
   write.head.may_move = write.has_deadline = true;
   write.deadline = {now_.steady + seconds(1) - Instant{}, {now_.wall.milliseconds + 1000}};
 }

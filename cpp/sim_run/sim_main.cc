@@ -120,8 +120,9 @@ constexpr std::uint64_t kThinLinkEvery = 16;
 
 /// Successive seeds of one remainder take the scenarios in turn.
 void run_scenario(std::uint64_t seed, RunResult& result) {
-  constexpr std::array kScenarios{dynakv::check_extended_expiry, dynakv::check_power_cut,
-                                  dynakv::check_concurrent_updates};
+  constexpr std::array kScenarios{dynakv::check_extended_expiry,    dynakv::check_power_cut,
+                                  dynakv::check_concurrent_updates, dynakv::check_logouts,
+                                  dynakv::check_sequential_writes,  dynakv::check_consumed_jobs};
   result.violations = kScenarios.at(seed / kSickNodeEvery % kScenarios.size())(seed);
   if (!result.violations.empty()) result.kind = RunKind::safety;
 }

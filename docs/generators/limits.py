@@ -329,6 +329,7 @@ INTERNAL = frozenset(
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
     kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax kHiddenPeriodsMax
+    kMarkedContextSizeMax kDeleteRoundsMax
     """.split()  # noqa: SIM905
 )
 

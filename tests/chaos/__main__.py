@@ -98,18 +98,17 @@ def kill_phase(cluster: dynakv.LocalCluster, workers: Sequence[Worker], victim: 
 
 
 def start_workers(
-    retrying: Sequence[dynakv.Client],
-    exact: Sequence[dynakv.Client],
+    clients: Sequence[dynakv.Client],
     seed: int,
     *,
+    rewrites: bool,
     first: int = 0,
     timeout: float | None = None,
 ) -> list[Worker]:
     """Start a worker for each client named."""
-    clients = [(client, False) for client in retrying] + [(client, True) for client in exact]
     workers = [
-        Worker(first + number, client, seed, exact=is_exact, timeout=timeout)
-        for number, (client, is_exact) in enumerate(clients)
+        Worker(first + number, client, seed, rewrites=rewrites, timeout=timeout)
+        for number, client in enumerate(clients)
     ]
     for worker in workers:
         worker.start()
@@ -166,11 +165,11 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
     """Do all four parts."""
     log = say if verbose else lambda text: None
     retrying = [cluster.client(max_in_flight=4096) for _ in range(2)]
-    exact = [cluster.client(max_in_flight=4096, retry=dynakv.RetryPolicy(attempts=1))]
+    trying_once = [cluster.client(max_in_flight=4096, retry=dynakv.RetryPolicy(attempts=1))]
     say(f"each of {NODES} nodes is restarted, and then killed")
     writers = [
-        Worker(number, client, report.seed, exact=client in exact, reads=False)
-        for number, client in enumerate([*retrying, *exact])
+        Worker(number, client, report.seed, rewrites=True, reads=False)
+        for number, client in enumerate([*retrying, *trying_once])
     ]
     operator = Operator(cluster, report.seed)
     operator.start()
@@ -178,18 +177,20 @@ def run(cluster: dynakv.LocalCluster, report: Report, *, verbose: bool) -> None:
     report.rolling = count_copies(cluster, writers)
 
     say(f"one of {NODES} nodes is killed")
-    calm = start_workers([*retrying, *retrying], [], report.seed, first=len(writers))
+    calm = start_workers([*retrying, *retrying], report.seed, rewrites=False, first=len(writers))
     report.kill = kill_phase(cluster, calm, random.Random(report.seed).randrange(NODES))
 
     workers = start_workers(
-        retrying,
-        [*exact, *exact],
+        [*retrying, *trying_once, *trying_once],
         report.seed,
+        rewrites=True,
         first=len(writers) + len(calm),
         timeout=TIMEOUT_S,
     )
     number = workers[-1].number + 1
-    workers.append(CollectionWorker(number, exact[0], report.seed, exact=True, timeout=TIMEOUT_S))
+    workers.append(
+        CollectionWorker(number, retrying[0], report.seed, rewrites=True, timeout=TIMEOUT_S)
+    )
     workers[-1].start()
     typed = TypedLoad(retrying, report.seed, timeout=TIMEOUT_S)
     typed.start()

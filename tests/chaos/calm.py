@@ -89,7 +89,7 @@ def load(clients: Sequence[dynakv.Client], seed: int, seconds: float) -> list[Wo
         running = [worker for worker in running if worker.is_alive()]
         while len(running) < 2 * len(clients):
             number = len(workers)
-            worker = Worker(number, clients[number % len(clients)], seed, exact=False)
+            worker = Worker(number, clients[number % len(clients)], seed, rewrites=False)
             worker.start()
             workers.append(worker)
             running.append(worker)

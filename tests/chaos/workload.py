@@ -8,10 +8,7 @@ Each worker has a session and keys of its own, so it knows what every key may sh
 - *register* keys are overwritten again and again with growing numbers. A number that an
   acknowledged later one has replaced must never be seen again, and the last one must be there.
 
-Registers and deletions are for *exact* workers, whose client tries each write once. A client that
-tries again after a lost reply can leave two copies of one write, with two dots, of which its
-session knows one: what it then replaces or deletes is that one, and the other comes to light as a
-sibling. Copies are shown once, so that once keys are the same for both.
+Registers and deletions are for workers that *rewrite*. The others only add keys.
 """
 
 from __future__ import annotations
@@ -46,13 +43,13 @@ class Worker:
         client: dynakv.Client,
         seed: int,
         *,
-        exact: bool,
+        rewrites: bool,
         timeout: float | None = None,
         reads: bool = True,
     ) -> None:
         self.name = f"worker {number}"
         self.number = number
-        self.exact = exact
+        self.rewrites = rewrites
         self.timeout = timeout  # of each call; None: the client's
         self.reads = reads  # a read repairs; without one, only the nodes bring copies to owners
         self.states = bytearray()  # of the once keys, by their numbers
@@ -95,7 +92,7 @@ class Worker:
                 self._write_once()
                 if self.reads:
                     self._read_once()
-                if self.exact:
+                if self.rewrites:
                     self._write_registers()
                     if self.reads:
                         self._read_registers()

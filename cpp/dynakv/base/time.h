@@ -60,7 +60,9 @@ struct Now {
   WallTime wall;
   /// What a node has added to its own wall clock to obtain the cluster's time, which is then in
   /// `wall`. Drivers leave it zero.
-  std::int64_t correction_ms = 0;
+  std::int64_t correction_ms : 54 = 0;
+  /// How far the machine's calendar clock is past its millisecond.
+  std::uint64_t microseconds : 10 = 0;
 
   constexpr WallTime own_wall() const { return {wall.milliseconds - correction_ms}; }
 };

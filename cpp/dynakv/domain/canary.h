@@ -9,6 +9,7 @@ namespace dynakv {
 /// X(name, what it breaks)
 #define DYNAKV_DOMAIN_CANARY_TABLE(X)                                                             \
   X(reply_shows_object_context, "DESIGN 4: a put's reply carries the object's context")           \
+  X(short_reply_covers_unread,  "I3: a shortened reply context covers the unread siblings")       \
   X(reply_dot_in_vector,        "DESIGN 4: the reply's own dot enters the vector")                \
   X(superseded_dots_dropped,    "DESIGN 4 as first written: superseded isolated dots are dropped")\
   X(stamp_is_of_wall_only,      "B51: a write's stamp does not grow with that of its key")        \
@@ -16,6 +17,7 @@ namespace dynakv {
   X(expiry_forgets_context,     "B20: an expired value takes its dot with it")                    \
   X(put_drops_unseen,           "I3: a put drops siblings that it has not seen")                  \
   X(join_keeps_covered,         "I2: a join keeps what the other side has seen superseded")       \
+  X(join_keeps_void,            "I45: a join keeps an attempt that a retry has voided")           \
   X(delete_forgets_context,     "I2: a delete does not join its context")                         \
   X(reset_leaves_no_marks,      "I30: a reset leaves no marks")                                   \
   X(reset_erases_older_marks,   "I30: a reset erases the marks of other runs")                    \

@@ -146,8 +146,8 @@ class KeyOperations(BucketMany[V]):
             Write only if the key has no value.
         if_context : Context or bool
             Write only if no value was written or deleted since this context was read; True stands
-            for `context`. Both conditions are atomic only in a ``strong`` bucket. Elsewhere a
-            quorum read checks them, and two concurrent writers can both succeed.
+            for `context`. Of concurrent conditional writes on one state, at most one succeeds in a
+            healthy cluster. During a fault, that holds only in a ``strong`` bucket.
         ttl : float, seconds, or timedelta, optional
             The time until the value expires, at most 100 years. Without `ttl` or `expires_at` the
             value is permanent, even if it replaces one that had a TTL; `update` keeps the expiry.
@@ -202,6 +202,7 @@ class KeyOperations(BucketMany[V]):
         It removes all that a quorum read finds if `overwrite` is set, if the session has not
         accessed the key, or if an implicit session knows no live value of it. In the last case,
         a read that fails or takes half of the timeout is skipped, and the result is not ``strict``.
+        If a value is written between that read and the delete, both are repeated, up to 16 times.
 
         In a ``crdt`` or ``strong`` bucket, a delete without `context` removes any value. Of a
         counter, a delete with `context` removes the increments that were read together with it.
@@ -239,9 +240,9 @@ class KeyOperations(BucketMany[V]):
         """Read a key, resolve its siblings, apply `fn`, and write the result with the read context.
 
         If a concurrent write or delete is detected, the whole cycle is retried, so `fn` may be
-        called several times. With a resolver, in a bucket that keeps siblings, the last attempt
-        stores its value beside a concurrent write, so no write is lost. In a ``strong`` bucket the
-        update is atomic, and is applied exactly once.
+        called several times. In a healthy cluster, concurrent updates therefore lose no edit. With
+        a resolver, in a bucket that keeps siblings, the last attempt stores its value beside a
+        concurrent write. In a ``strong`` bucket the update is atomic during faults too.
 
         If fewer than R owners answer, the value may be stale. The update then continues
         only if the resolver loses nothing: `union` of lists or sets, or `merge_items`. A write
@@ -252,7 +253,8 @@ class KeyOperations(BucketMany[V]):
         fn : callable
             Takes the current value, or None if there is none, and returns the new value.
         attempts : int
-            The maximum number of attempts. In a ``strong`` bucket, the default is 100.
+            The maximum number of attempts. By default, they continue until the timeout has passed.
+            With `allow_stale`, or a resolver that loses nothing, the fifth is the last.
         ttl : float, seconds, timedelta, None or "keep"
             A new TTL, counted from this write; None makes the value permanent. By default the value
             keeps its expiry time. If there are siblings, it gets their latest expiry time. It is

@@ -47,13 +47,14 @@ class _Default(int):
     """A default argument, which can be told from the same number that a caller has passed."""
 
 
-# In a strong bucket each conflict means that a rival has succeeded, so it is worth going on.
+# By default an update makes at least so many attempts, and goes on until its timeout.
 ATTEMPTS, STRONG_ATTEMPTS = _Default(5), 100
+BACKOFF_MAX = 0.2
 
 _SIBLING_REMEDIES = (
     "a put replaces only what its thread, task or session has read, so use update(), put with the "
     "context of a get, put(..., overwrite=True), one client.session() for all writers, or a bucket "
-    'with conflict="lww"'
+    'without siblings: conflict="crdt" suits a cache, and so does "lww" if its keys are fixed'
 )
 
 
@@ -124,7 +125,7 @@ class Connection:
 
     def backoff(self, attempt: int) -> float:
         """Return the seconds to wait after a conflict; random, so that rivals separate."""
-        return self.sources.random.uniform(0, min(0.2, 0.005 * 2 ** min(attempt, 6)))
+        return self.sources.random.uniform(0, min(BACKOFF_MAX, 0.005 * 2 ** min(attempt, 6)))
 
     def __reduce__(self) -> NoReturn:
         raise ArgumentTypeError(

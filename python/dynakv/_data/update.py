@@ -25,6 +25,7 @@ from dynakv._common.portable import PortableGot
 from dynakv._common.sources import using
 from dynakv._data.requests import (
     ATTEMPTS,
+    BACKOFF_MAX,
     IF_CONTEXT,
     OPTIONAL_IF_CONTEXT,
     PLAIN,
@@ -81,6 +82,7 @@ class Update(Generic[V]):
         self._attempts = attempts
         self._attempt = 0
         self._leaves_session = False
+        self._deadline = bucket._connection.now() + bucket._time(self._options)
 
     def start_read(self, tag: int) -> _core.Batch:
         options = self._options if self._reads_one_owner else self._options._of_owners
@@ -199,6 +201,11 @@ class Update(Generic[V]):
         return self._bucket.properties.conflict == "siblings"
 
     def _is_last(self) -> bool:
+        if self._attempts is not ATTEMPTS or self._may_skip_condition:
+            return self._attempt >= self._attempts
         # The bucket's kind is known only after a reply has brought the layout.
-        is_raised = self._attempts is ATTEMPTS and self._bucket.properties.conflict == "strong"
-        return self._attempt >= (STRONG_ATTEMPTS if is_raised else self._attempts)
+        is_strong = self._bucket.properties.conflict == "strong"
+        if self._attempt < (STRONG_ATTEMPTS if is_strong else ATTEMPTS):
+            return False
+        # Each conflict means that a rival has succeeded, so it is worth going on.
+        return self._bucket._connection.now() + 2 * BACKOFF_MAX >= self._deadline

@@ -156,7 +156,7 @@ class Sibling(Generic[V_co]):
 
     @property
     def write_id(self) -> int:
-        """An ID shared by all retries of one put; 0 if unknown."""
+        """The ID of the put; 0 if unknown. Its retries differ only in the lowest eight bits."""
         return self._write_id
 
     def _shown(self) -> object:

@@ -41,7 +41,12 @@ INSTANTIATE_TEST_SUITE_P(
         ScenarioBug{&row_of(Canary::disputed_clock_is_trusted), check_power_cut},
         ScenarioBug{&row_of(Canary::lock_outlasts_dispute), check_power_cut},
         ScenarioBug{&row_of(Canary::order_leaves_slow_owner), check_concurrent_updates},
-        ScenarioBug{&row_of(Canary::delegation_ignores_writes), check_concurrent_updates}),
+        ScenarioBug{&row_of(Canary::delegation_ignores_writes), check_concurrent_updates},
+        ScenarioBug{&row_of(Canary::condition_checked_once), check_concurrent_updates},
+        ScenarioBug{&row_of(Canary::delete_has_one_round), check_logouts},
+        ScenarioBug{&row_of(Canary::retry_leaves_no_marker), check_sequential_writes},
+        ScenarioBug{&row_of(Canary::adopted_add_counts_nothing), check_sequential_writes},
+        ScenarioBug{&row_of(Canary::replaced_attempt_runs_again), check_consumed_jobs}),
     [](const auto& bug) { return std::string(bug.param.row->name); });
 
 }  // namespace

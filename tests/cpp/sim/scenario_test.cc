@@ -29,8 +29,19 @@ TEST(Scenarios, I44ConcurrentUpdatesLoseNoEdit) {
   expect_no_violation(check_concurrent_updates, 12);
 }
 
+TEST(Scenarios, I44ARefreshUndoesNoLogout) { expect_no_violation(check_logouts, 20); }
+
+TEST(Scenarios, I45OneFaultLeavesNoWrongKeyToASequentialClient) {
+  expect_no_violation(check_sequential_writes, 60);
+}
+
+TEST(Scenarios, I45DeletedJobsDoNotReturnBesideAHungDisk) {
+  expect_no_violation(check_consumed_jobs, 12);
+}
+
 TEST(ScenariosExtended, HoldForManySeeds) {
-  for (const auto check : {check_extended_expiry, check_power_cut, check_concurrent_updates}) {
+  for (const auto check : {check_extended_expiry, check_power_cut, check_concurrent_updates,
+                           check_logouts, check_sequential_writes, check_consumed_jobs}) {
     expect_no_violation(check, 300);
   }
 }

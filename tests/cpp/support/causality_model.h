@@ -19,6 +19,7 @@
 
 #include "dynakv/base/hash.h"
 #include "dynakv/domain/object/object.h"
+#include "dynakv/domain/object/reply_context.h"
 
 namespace dynakv::test {
 
@@ -314,7 +315,13 @@ class CausalityModel {
                     std::optional<Dot> dot, OpSet own, bool with_session) {
     const Context reply = Rules::reply(used.context, dot, before.object, after.object);
     const bool saw_all = (true_siblings(before.heard) & ~used.stands_for) == 0;
-    const OpSet meaning = saw_all ? stands_for(after.heard) : (used.stands_for | own);
+    OpSet meaning = saw_all ? stands_for(after.heard) : (used.stands_for | own);
+    // A context with many runs may stand for all that is superseded here instead.
+    if (!saw_all && used.context.isolated().size() >= kFewReplyRuns) {
+      for_each(stands_for(after.heard) & ~true_siblings(after.heard), [&](std::size_t op) {
+        if (reply.covers(ops_[op].dot)) meaning |= bit_of(op);
+      });
+    }
     if (with_session) {
       mine.context = reply;
       mine.stands_for = meaning;

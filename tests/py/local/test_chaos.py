@@ -60,7 +60,7 @@ def test_the_checker_of_once_keys(
     cluster: dynakv.LocalCluster, state: int, value: bytes | None, word: str
 ) -> None:
     with cluster.client() as client:
-        worker = Worker(0, client, 1, exact=True)
+        worker = Worker(0, client, 1, rewrites=True)
         worker.states.append(state)
         client.delete("once/0/0")
         if value is not None:
@@ -72,13 +72,14 @@ def test_the_checker_of_once_keys(
     assert worker.counts["violations"] == len(worker.violations)
 
 
-@pytest.mark.parametrize("exact", [False, True])
-def test_only_exact_workers_delete_and_overwrite(
-    cluster: dynakv.LocalCluster, wait_until: Callable[..., None], *, exact: bool
+@pytest.mark.parametrize("rewrites", [False, True])
+def test_only_rewriting_workers_delete_and_overwrite(
+    cluster: dynakv.LocalCluster, wait_until: Callable[..., None], *, rewrites: bool
 ) -> None:
-    """A client that tries again may leave two copies of a write, of which a delete meets one."""
     with cluster.client() as client:
-        worker = Worker(70 + exact, client, 1, exact=exact)  # keys that no other test writes
+        worker = Worker(
+            70 + rewrites, client, 1, rewrites=rewrites
+        )  # keys that no other test writes
         worker.start()
         wait_until(lambda: len(worker.states) >= 2 * BATCH, what="two rounds have begun")
         worker.halt()
@@ -86,9 +87,9 @@ def test_only_exact_workers_delete_and_overwrite(
         assert not worker.is_alive()
         assert worker.failure is None
         assert worker.counts["gets"] > 0
-        assert (worker.counts["deletes"] > 0) == exact
-        assert (DELETED in worker.states) == exact
-        assert (sum(worker.tried) > 0) == exact
+        assert (worker.counts["deletes"] > 0) == rewrites
+        assert (DELETED in worker.states) == rewrites
+        assert (sum(worker.tried) > 0) == rewrites
         worker.check_all(client)
         assert not worker.violations
 
@@ -112,7 +113,7 @@ def test_the_checker_of_registers(
     cluster: dynakv.LocalCluster, acked: int, odd: dict[int, int], values: list[int], word: str
 ) -> None:
     with cluster.client() as client:
-        worker = Worker(9, client, 1, exact=True)
+        worker = Worker(9, client, 1, rewrites=True)
         worker.acked[0], worker.tried[0], worker.odd[0] = acked, 5, odd
         client.delete("register/9/0")
         for value in values:  # each has seen nothing of the others

@@ -22,7 +22,7 @@ def time_beside(fault, write, conflict="crdt", via=None):
     keys = [key for key in map(str, range(400)) if sim.where(key)[0] == 0]
     fault(sim)
     for key in keys[:40]:
-        kv.counter("so that each disk has work").add()
+        kv.put("so that each disk has work", b"v")
         begun = sim.now
         write(kv, key)
         took = sim.now - begun
@@ -41,3 +41,20 @@ def test_only_adds_and_increments_leave_a_slow_node(name, via):
 @pytest.mark.parametrize("name", WRITES)
 def test_every_write_leaves_a_slow_disk(name, via):
     assert time_beside(lambda sim: sim.slow_disk(0, 0.3), WRITES[name], via=via) < 0.02
+
+
+UNTYPED = {
+    "put": (lambda kv, key: kv.put(key, b"v"), False),
+    "delete": (lambda kv, key: kv.delete(key), False),
+    "delete with overwrite": (lambda kv, key: kv.delete(key, overwrite=True), True),
+    "if_absent": (lambda kv, key: kv.put(key, b"v", if_absent=True), True),
+    "update": (lambda kv, key: kv.update(key, lambda old: b"v"), True),
+}
+
+
+@pytest.mark.parametrize("conflict", ["siblings", "lww"])
+@pytest.mark.parametrize("name", UNTYPED)
+def test_only_conditions_and_overwriting_deletes_stay_with_a_slow_node(name, conflict):
+    write, stays = UNTYPED[name]
+    assert (time_beside(lambda sim: sim.slow(0, 100), write, conflict) > 0.02) == stays
+    assert time_beside(lambda sim: sim.slow_disk(0, 0.3), write, conflict) < 0.02

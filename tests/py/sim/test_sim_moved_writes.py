@@ -56,8 +56,7 @@ def test_a_moved_add_does_not_return_after_its_removal(fault):
     assert not recover(sim, first).set("k").get()
 
 
-def test_an_add_that_only_a_cut_off_coordinator_has_stored_outlives_its_removal():
-    """The consistency guide states this window, and the simulator's oracle allows it."""
+def test_a_removal_also_removes_an_attempt_that_only_a_cut_off_coordinator_has_stored():
     sim, _, first = cluster("crdt")
 
     async def add_and_remove():
@@ -71,7 +70,7 @@ def test_an_add_that_only_a_cut_off_coordinator_has_stored_outlives_its_removal(
         await items.remove("item")
 
     sim.run(add_and_remove())
-    assert recover(sim, first).set("k").get() == {b"item"}
+    assert recover(sim, first).set("k").get() == set()
 
 
 @pytest.mark.parametrize("fault", FAULTS)
@@ -224,3 +223,28 @@ def test_a_lone_client_avoids_a_slow_disk_until_it_has_recovered():
     sim.slow_disk(first, 0)
     sim.run_for(5)
     assert kv.put("k", b"v", explain=True).explain.coordinator == f"n{first}"
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_moved_add_counts_the_names_that_it_added(fault):
+    sim, kv, first = cluster("crdt")
+    kv.set("k").add("old")
+    FAULTS[fault](sim, first)
+    assert kv.set("k").add("old", "new", "newer") == 2
+
+
+def test_no_put_fails_because_a_node_has_just_restarted():
+    async def put(kv, number):
+        await asyncio.sleep(number / 250)
+        await kv.put(f"key{number}", b"value")
+
+    async def main(sim):
+        kv = await sim.client_async("app")
+        sim.crash(0)
+        await asyncio.sleep(30)
+        sim.restart(0)
+        return await asyncio.gather(*(put(kv, n) for n in range(300)), return_exceptions=True)
+
+    for seed in range(1, 11):
+        sim = dynakv.Simulation(3, seed=seed)
+        assert not any(sim.run(main(sim))), seed

@@ -7,10 +7,11 @@ namespace dynakv {
 Now system_now() {
   using std::chrono::duration_cast;
   const auto steady = std::chrono::steady_clock::now().time_since_epoch();
-  const auto wall = std::chrono::system_clock::now().time_since_epoch();
+  const std::int64_t wall = system_wall_microseconds();
   return Now{
       .steady = {duration_cast<std::chrono::nanoseconds>(steady).count()},
-      .wall = {duration_cast<std::chrono::milliseconds>(wall).count()},
+      .wall = {wall / 1000},
+      .microseconds = static_cast<std::uint64_t>(wall) % 1000,
   };
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "dynakv/domain/object/write_id.h"
+
 namespace dynakv {
 namespace {
 
@@ -39,6 +41,27 @@ void Context::add_isolated(const DotRun& run) {
                             (at == isolated_.end() || !touch(run, *at));
   isolated_.insert(at, run);
   if (!stands_alone) normalize();
+}
+
+void Context::drop_markers() { vector_.erase_if(is_marker); }
+
+Context Context::without(std::span<const Dot> dots) const {
+  std::vector<DotRun> runs = isolated_;
+  for (const Dot& entry : vector_.entries()) runs.push_back({entry.actor, 1, entry.counter});
+  std::ranges::sort(runs);
+  Context rest;
+  for (DotRun run : runs) {
+    auto gap = std::ranges::lower_bound(dots, Dot{run.actor, run.first});
+    for (; gap != dots.end() && run.contains(*gap); ++gap) {
+      rest.isolated_.push_back({run.actor, run.first, gap->counter - 1});
+      run.first = gap->counter + 1;
+    }
+    rest.isolated_.push_back(run);
+  }
+  // Behind the highest counter, `first` is zero.
+  std::erase_if(rest.isolated_, [](const DotRun& run) { return run.first - 1 >= run.last; });
+  rest.normalize();
+  return rest;
 }
 
 void Context::join(const Context& other) {

@@ -15,6 +15,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,12 @@ class Context {
   void add_isolated(const DotRun& run);
   void add_isolated(const Dot& dot) { add_isolated({dot.actor, dot.counter, dot.counter}); }
 
+  /// Removes the markers of retries (write_id.h), which only stored objects may hold.
+  void drop_markers();
+
+  /// This context less these events. REQUIRES: they are sorted.
+  Context without(std::span<const Dot> dots) const;
+
   /// Set union.
   void join(const Context& other);
 
@@ -78,6 +85,7 @@ class Context {
     return highest;
   }
 
+  std::size_t size() const { return vector_.entries().size() + isolated_.size(); }
   bool empty() const { return vector_.empty() && isolated_.empty(); }
   const VersionVector& vector() const { return vector_; }
   const std::vector<DotRun>& isolated() const { return isolated_; }

@@ -14,6 +14,7 @@ Status EncodedJoin::add(Bytes encoded) {
   if (!outline) return fail(outline.error());
   if (outline->is_absent()) return {};
   has_other_kind_ = has_other_kind_ || outline->kind != kind_;
+  hides_something_ = hides_something_ || outline->hides_something();
   if (outline->has_lifetime)
     first_expiry_ms_ = std::min(first_expiry_ms_, outline->first_expiry_ms);
   if (is_absent()) {

@@ -23,7 +23,7 @@ class EncodedJoin {
   Status add(Bytes encoded);
 
   /// The same for the first one, where it is known to be an object of this kind that is not absent
-  /// and has no value with a lifetime.
+  /// and hides nothing.
   void add_plain(BytesView encoded) {
     DYNAKV_CHECK(is_absent());
     overwrite(only_, encoded);
@@ -32,8 +32,8 @@ class EncodedJoin {
   ObjectKind kind() const { return kind_; }
   /// Nothing but absent objects came.
   bool is_absent() const { return only_.empty() && !joined_; }
-  /// Some value has a lifetime.
-  bool has_lifetime() const { return first_expiry_ms_ != INT64_MAX; }
+  /// See ObjectOutline::hides_something().
+  bool hides_something() const { return hides_something_; }
   /// No value expires earlier.
   std::int64_t first_expiry_ms() const { return first_expiry_ms_; }
   /// Some object was not of kind(), so the join may not be either (domain/object/object_kinds.h).
@@ -47,6 +47,7 @@ class EncodedJoin {
  private:
   ObjectKind kind_;
   bool has_other_kind_ = false;
+  bool hides_something_ = false;
   std::int64_t first_expiry_ms_ = INT64_MAX;
   /// The only object that came.
   Bytes only_;

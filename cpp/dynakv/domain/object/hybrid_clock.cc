@@ -12,9 +12,9 @@ constexpr std::int64_t kWallMsMax = (std::int64_t{1} << 47) - 1;
 
 }  // namespace
 
-HybridTime HybridTime::from_wall(WallTime wall) {
+HybridTime HybridTime::from_wall(WallTime wall, std::uint64_t microseconds) {
   const std::int64_t milliseconds = std::clamp<std::int64_t>(wall.milliseconds, 0, kWallMsMax);
-  return {static_cast<std::uint64_t>(milliseconds) << 16};
+  return {static_cast<std::uint64_t>(milliseconds) << 16 | microseconds << 6};
 }
 
 HybridTime stamp_after(WallTime wall, HybridTime newest) {

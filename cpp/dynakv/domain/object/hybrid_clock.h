@@ -14,14 +14,15 @@
 
 namespace dynakv {
 
-/// 48 bits of milliseconds since 1970, then 16 bits of logical counter.
+/// 48 bits of milliseconds since 1970, then 16 bits of logical counter. For a register, the counter
+/// starts at the microsecond, so that writes in sequence are in order at any two coordinators.
 struct HybridTime {
   std::uint64_t packed = 0;
 
   auto operator<=>(const HybridTime&) const = default;
   std::int64_t milliseconds() const { return static_cast<std::int64_t>(packed >> 16); }
   /// Half of all stamps are later than any wall's, so that a key's stamps never come to an end.
-  static HybridTime from_wall(WallTime wall);
+  static HybridTime from_wall(WallTime wall, std::uint64_t microseconds = 0);
 };
 
 /// The stamp of a write at `wall` that is to win over one with the stamp `newest`.

@@ -68,12 +68,42 @@ void Object::put_sibling(const Context& seen, Sibling&& fresh) {
   context_.advance(fresh.dot);
   siblings_.insert(std::lower_bound(siblings_.begin(), siblings_.end(), fresh, dot_less),
                    std::move(fresh));
+  drop_void_siblings();
+}
+
+void Object::drop_void_siblings() {
+  if (!has_markers(context_) || canary(DomainCanary::join_keeps_void)) return;
+  std::erase_if(siblings_,
+                [this](const Sibling& each) { return is_void(each.payload.write_id, context_); });
+}
+
+StoredAttempt Object::find_attempt(std::uint64_t id) const {
+  StoredAttempt found;
+  for (const auto& [dot, payload, deleted] : siblings_) {
+    if (attempt_of(payload.write_id) == id) found.add(dot, payload.written_at, payload.write_id);
+  }
+  return found;
+}
+
+void Object::void_earlier_attempts(std::uint64_t id, bool adds_marker) {
+  DYNAKV_CHECK(is_causal(kind_));
+  std::erase_if(siblings_, [id](const Sibling& each) {
+    const std::uint64_t its = each.payload.write_id;
+    return write_of(its) == write_of(id) && attempt_number(its) < attempt_number(id);
+  });
+  if (adds_marker) context_.advance(marker_of(id));
+}
+
+void Object::prepare_for_reader(WallTime wall) {
+  expire(wall);
+  if (is_causal(kind_)) context_.drop_markers();
 }
 
 void Object::remove(const Context& seen) {
   DYNAKV_CHECK(is_causal(kind_));
   std::erase_if(siblings_, [&](const Sibling& sibling) { return seen.covers(sibling.dot); });
   if (!canary(DomainCanary::delete_forgets_context)) context_.join(seen);
+  drop_void_siblings();
 }
 
 void Object::put_deletion(const Dot& dot, HybridTime at, std::uint64_t write_id) {
@@ -140,6 +170,7 @@ void Object::join_siblings(const Object& other) {
   }
   siblings_ = std::move(kept);
   context_.join(other.context_);
+  drop_void_siblings();
 }
 
 void Object::join_register(const Object& other) {
@@ -265,37 +296,6 @@ bool ObjectOutline::includes(const ObjectOutline& other) const {
     return other.context.covers(dot) && !std::ranges::binary_search(other.dots, dot);
   };
   return context.descends(other.context) && std::ranges::none_of(dots, is_gone_there);
-}
-
-Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectOutline& before,
-                      const Object& after) {
-  const auto& found = before.dots;
-  if (std::all_of(found.begin(), found.end(), [&](const Dot& each) { return seen.covers(each); }) ||
-      canary(DomainCanary::reply_shows_object_context)) {
-    return after.context();
-  }
-  // What this write superseded stays in: the writer's next put may land where only that is known,
-  // and must replace it there too (I3, I8).
-  Context reply = seen;
-  if (canary(DomainCanary::superseded_dots_dropped)) {
-    Context kept;
-    for (const Dot& entry : reply.vector().entries()) kept.advance(entry);
-    for (const DotRun& run : reply.isolated()) {
-      const bool superseded = std::any_of(found.begin(), found.end(),
-                                          [&](const Dot& each) { return run.contains(each); });
-      if (!superseded) kept.add_isolated(run);
-    }
-    reply = std::move(kept);
-  }
-  if (dot && canary(DomainCanary::reply_dot_in_vector)) reply.advance(*dot);
-  if (!dot) return reply;
-  // Between the actor's last event of this key and the new one it made only events of other keys,
-  // which no context of this key can mean. So a writer that has seen the last one has seen all. A
-  // register does not remember the last one.
-  const Dot last{dot->actor, before.context.highest_counter_of(dot->actor)};
-  const bool follows = is_causal(before.kind) && last.counter < dot->counter && seen.covers(last);
-  reply.add_isolated({dot->actor, follows ? last.counter + 1 : dot->counter, dot->counter});
-  return reply;
 }
 
 }  // namespace dynakv

@@ -19,6 +19,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/domain/object/context.h"
 #include "dynakv/domain/object/hybrid_clock.h"
+#include "dynakv/domain/object/write_id.h"
 
 namespace dynakv {
 
@@ -29,8 +30,8 @@ struct Payload {
   HybridTime written_at;
   /// Calendar milliseconds after which the value is gone; 0 = never.
   std::int64_t expires_at_ms = 0;
-  /// Chosen by the client, the same in each try of one request: siblings that share it are copies
-  /// of one write and are shown once (I13). 0 = none.
+  /// Chosen by the client (write_id.h). Siblings that share it are copies of one write and are
+  /// shown once (I13). 0 = none.
   std::uint64_t write_id = 0;
 
   bool is_expired(WallTime wall) const {
@@ -82,6 +83,14 @@ class Object {
   /// is a flag for each sibling; the new dots are fresh, ascending, and of one actor.
   void edit(const std::vector<bool>& erased, std::vector<Sibling> added);
 
+  /// What the attempt with this ID has left here; unknown if it has left nothing.
+  StoredAttempt find_attempt(std::uint64_t id) const;
+  /// Drops the siblings of the write's earlier attempts. With a marker, joins drop those of other
+  /// replicas too. REQUIRES: the kind is causal, and this attempt has just stored a sibling.
+  void void_earlier_attempts(std::uint64_t id, bool adds_marker);
+  /// Removes what only replicas may hold: expired values and markers.
+  void prepare_for_reader(WallTime wall);
+
   /// The least upper bound of both. REQUIRES: the same kind.
   void join(const Object& other);
 
@@ -112,6 +121,7 @@ class Object {
   std::size_t expire_entries(WallTime wall);
   std::size_t expire_siblings(WallTime wall);
   std::size_t expire_register(WallTime wall);
+  void drop_void_siblings();
   void put_sibling(const Context& seen, Sibling&& fresh);
   void put_register(Sibling&& fresh);
   void join_siblings(const Object& other);
@@ -158,6 +168,8 @@ struct ObjectOutline {
     if (!has_lifetime || expires_at_ms < first_expiry_ms) first_expiry_ms = expires_at_ms;
     has_lifetime = true;
   }
+  /// Object::prepare_for_reader() may change the object.
+  bool hides_something() const { return has_lifetime || has_markers(context); }
   /// Follows add() for each sibling of a `crdt` object.
   void add_entry(BytesView encoded);
   bool is_absent() const { return context.empty() && dots.empty(); }
@@ -171,13 +183,5 @@ struct ObjectOutline {
   /// delete may leave the context as it was. REQUIRES: both are of one causal kind.
   bool includes(const ObjectOutline& other) const;
 };
-
-/// The context that a put's or delete's reply carries: what the request had seen (`seen`), plus its
-/// own dot, never what it had not seen. `before` and `after` are the object at the coordinator. If
-/// `seen` covered every sibling of `before`, then `after` holds nothing unread, and its (shorter)
-/// context is returned. Otherwise a writer's dots at one coordinator become one run, for as long as
-/// nobody else writes the key there: a session that never reads stays small.
-Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectOutline& before,
-                      const Object& after);
 
 }  // namespace dynakv

@@ -260,7 +260,7 @@ Result<Object> decode_object(BytesView bytes) {
   return Object::from_parts(kind, std::move(context), std::move(siblings));
 }
 
-[[gnu::flatten]] Result<ObjectOutline> decode_outline(BytesView bytes) {
+[[gnu::flatten]] Result<ObjectOutline> decode_outline(BytesView bytes, SiblingView* last) {
   // One object from here to the caller: a move costs a good part of what it does to read it.
   Result<ObjectOutline> result;
   ObjectOutline& outline = *result;
@@ -271,9 +271,22 @@ Result<Object> decode_object(BytesView bytes) {
     const SiblingView each = read_sibling(in);
     outline.add(each.dot, each.deleted, each.expires_at_ms);
     if (traits_of(outline.kind).has_entries) outline.add_entry(each.value);
+    if (last != nullptr) *last = each;
   }
   if (!in.finished() || !outline.is_well_formed()) result = malformed();
   return result;
+}
+
+[[gnu::flatten]] ShortList<SiblingView> siblings_unseen_by(const Context& seen, BytesView object) {
+  ShortList<SiblingView> unseen;
+  ByteReader in(object);
+  Context own;
+  read_head(in, own);
+  for (std::size_t left = in.count(kSiblingBytesMin); left > 0; --left) {
+    const SiblingView each = read_sibling(in);
+    if (!seen.covers(each.dot)) unseen.push_back(each);
+  }
+  return unseen;
 }
 
 [[gnu::flatten]] Bytes without_values(BytesView encoded) {

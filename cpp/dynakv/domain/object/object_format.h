@@ -46,9 +46,6 @@ inline Hash128 digest_of_object(BytesView encoded) {
   return encoded.empty() ? Hash128{} : hash128(encoded);
 }
 
-/// Decodes an object without its values. It refuses what decode_object() refuses.
-Result<ObjectOutline> decode_outline(BytesView bytes);
-
 /// What an encoded object begins with: enough to compare it with others.
 struct ObjectHead {
   ObjectKind kind = ObjectKind::siblings;
@@ -84,6 +81,13 @@ struct SiblingView {
   BytesView content_type;
   BytesView value;
 };
+
+/// Decodes an object without its values. It refuses what decode_object() refuses. Unless it is
+/// null, `last` receives the last sibling, if there is any.
+Result<ObjectOutline> decode_outline(BytesView bytes, SiblingView* last = nullptr);
+
+/// The siblings whose dots the context does not cover. REQUIRES: the object is well formed.
+ShortList<SiblingView> siblings_unseen_by(const Context& seen, BytesView object);
 
 /// Reads an object's last sibling, if it has any, and does not validate the others' dots.
 /// Errors: corruption.

@@ -26,6 +26,8 @@ Object without_entries(const Object& object) {
     const bool is_plain = entry.kind == EntryKind::value && entry.type == DataType::scalar;
     values.push_back(sibling);
     values.back().payload.value = is_plain ? Bytes(entry.value) : to_string(entry);
+    // Values with one ID would be shown once.
+    if (!is_plain) values.back().payload.write_id = 0;
   }
   return assemble(ObjectKind::siblings, object.context(), std::move(values));
 }

@@ -122,6 +122,10 @@ Status TypedEditor::check(TypedCondition condition) const {
   const auto is_unseen = [this](const EntryRow& row) {
     return row.is_live() && row.entry.kind != EntryKind::mark && !is_seen(row);
   };
+  // The condition has held for an earlier attempt, whose result is still here.
+  const auto is_own_result = [this](const EntryRow& row) { return row.is_live() && is_own(row); };
+  if (condition == TypedCondition::none || std::ranges::any_of(table_.rows, is_own_result))
+    return {};
   if (condition == TypedCondition::if_absent && exists()) {
     return failed("the key already has a value, and if_absent was set");
   }
@@ -195,7 +199,8 @@ void TypedEditor::commit(Object& object) {
       const bool is_deadline = row.entry.kind == EntryKind::deadline;
       Bytes content_type = is_deadline ? encode_since(row.since) : Bytes(row.content_type);
       added.push_back(
-          {row.dot, {encode_entry(row.entry), std::move(content_type), row.written_at}});
+          {row.dot,
+           {encode_entry(row.entry), std::move(content_type), row.written_at, 0, row.write_id}});
     }
   }
   object.edit(erased, std::move(added));
@@ -203,6 +208,10 @@ void TypedEditor::commit(Object& object) {
 
 bool TypedEditor::is_seen(const EntryRow& row) const {
   return writer_.seen != nullptr && writer_.seen->covers(row.dot);
+}
+
+bool TypedEditor::is_own(const EntryRow& row) const {
+  return writer_.write_id != 0 && write_of(row.write_id) == write_of(writer_.write_id);
 }
 
 bool TypedEditor::lacks_observed_entry() const {
@@ -270,7 +279,9 @@ void TypedEditor::add(Entry entry, BytesView content_type) {
   DYNAKV_CHECK(dot.actor == actor_);
   if (entry.kind == EntryKind::subtotal && entry.run.counter == 0) entry.run = dot;
   const std::size_t index = table_.rows.size();
-  table_.rows.push_back({entry, dot, stamp_, content_type});
+  // A subtotal or mark also stands for what other writes did, so no retry may void it.
+  const bool is_shared = entry.kind == EntryKind::subtotal || entry.kind == EntryKind::mark;
+  table_.rows.push_back({entry, dot, stamp_, content_type, 0, is_shared ? 0 : writer_.write_id});
   if (entry.kind == EntryKind::mark) table_.marks.emplace(entry.run, index);
   if (entry.type != DataType::none) type_ = entry.type;
   index_row(index);
@@ -299,6 +310,22 @@ bool TypedEditor::erase_named(BytesView name) {
   const bool was_present = is_present(cell_of(name));
   for (const std::size_t index : rows_of(name)) erase(index);
   return was_present;
+}
+
+bool TypedEditor::replace_named(const Entry& entry) {
+  bool is_new = true;
+  bool is_repeated = false;
+  for (const std::size_t index : rows_of(entry.name)) {
+    const EntryRow& row = table_.rows[index];
+    if (!row.is_live()) continue;
+    is_new = is_new && is_own(row) && (row.write_id & kNewName) != 0;
+    is_repeated = is_repeated || index >= stored_count_;
+  }
+  erase_named(entry.name);
+  add(entry);
+  if (is_new && writer_.write_id != 0) table_.rows.back().write_id |= kNewName;
+  has_grown_ = has_grown_ || is_new;
+  return is_new && !is_repeated;
 }
 
 void TypedEditor::erase_deadlines() {
@@ -366,18 +393,13 @@ Result<std::int64_t> TypedEditor::increment(DataType type, const TypedStep& step
 // The new dot makes the add survive a concurrent removal of the old one.
 std::int64_t TypedEditor::add_member(BytesView member) {
   if (canary(DomainCanary::present_member_gets_no_dot) && is_present(cell_of(member))) return 0;
-  const bool is_new = !erase_named(member);
-  has_grown_ = has_grown_ || is_new;
-  add({.kind = EntryKind::member, .type = DataType::set, .name = member});
-  return is_new ? 1 : 0;
+  return replace_named({.kind = EntryKind::member, .type = DataType::set, .name = member}) ? 1 : 0;
 }
 
 std::int64_t TypedEditor::put_field(const TypedStep& step) {
-  const std::size_t size_before = size_of(cell_of(step.name));
-  const bool is_new = !erase_named(step.name);
-  has_grown_ = has_grown_ || is_new || step.value.size() > size_before;
-  add({.kind = EntryKind::value, .type = DataType::map, .name = step.name, .value = step.value});
-  return is_new ? 1 : 0;
+  has_grown_ = has_grown_ || step.value.size() > size_of(cell_of(step.name));
+  const Entry field{EntryKind::value, DataType::map, step.name, step.value};
+  return replace_named(field) ? 1 : 0;
 }
 
 std::int64_t TypedEditor::remove(BytesView name) {

@@ -31,6 +31,8 @@ struct TypedWriter {
   /// Set if another replica may have extended a deadline that has passed here. What has expired
   /// then stays hidden, unless it had expired by this Unix time. Otherwise all of it is erased.
   std::optional<std::int64_t> erasable_until_ms;
+  /// For the values, members and deadlines that it writes; 0 unless its attempts are numbered.
+  std::uint64_t write_id = 0;
 };
 
 /// How many expired periods of a key stay hidden: the oldest one, and the newest ones.
@@ -74,6 +76,8 @@ class TypedEditor {
   /// The rows of one member or field; some may be hidden, or have been erased since.
   ShortList<std::size_t>& rows_of(BytesView name);
   bool is_seen(const EntryRow& row) const;
+  /// This attempt has written it, or an earlier one of the same write.
+  bool is_own(const EntryRow& row) const;
   bool lacks_observed_entry() const;
   /// A delete by context must remove the part that it saw of each run that has continued since.
   Status mark_observed_subtotals();
@@ -87,6 +91,8 @@ class TypedEditor {
   void erase(std::size_t index);
   template <typename Predicate>
   void erase_data(Predicate is_chosen);
+  /// Replaces the entries of a member or field. Returns whether the write has added its name.
+  bool replace_named(const Entry& entry);
   /// Erases hidden entries too. Returns whether the name was present.
   bool erase_named(BytesView name);
   void erase_deadlines();

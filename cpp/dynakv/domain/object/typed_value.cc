@@ -59,7 +59,7 @@ EntryTable::EntryTable(const Object& object) : is_strong_(object.kind() == Objec
     const std::optional<Entry> entry = decode_entry(payload.value);
     DYNAKV_CHECK(entry.has_value());
     rows.push_back({entry.value_or(Entry{}), sibling.dot, payload.written_at, payload.content_type,
-                    payload.expires_at_ms});
+                    payload.expires_at_ms, payload.write_id});
     EntryRow& added = rows.back();
     if (added.entry.kind == EntryKind::mark) marks.emplace(added.entry.run, rows.size() - 1);
     if (added.entry.kind == EntryKind::deadline) added.since = decode_since(added.content_type);

@@ -25,6 +25,7 @@ struct EntryRow {
   BytesView content_type;
   /// Set only on a value that was converted from another kind of object.
   std::int64_t expires_at_ms = 0;
+  std::uint64_t write_id = 0;
   bool is_erased = false;
   /// It belongs to another period than the newest data, so it is hidden whatever the reader's
   /// clock shows.

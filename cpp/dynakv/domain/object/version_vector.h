@@ -7,6 +7,7 @@
 // Source: Dynamo §4.4; it departs from the paper in that nothing is ever pruned (DESIGN §4, B14).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -40,6 +41,12 @@ class VersionVector {
     if (dot.counter == 0) return;
     const bool is_last = entries_.empty() || entries_.back().actor < dot.actor;
     is_last ? entries_.push_back(dot) : advance_within(dot);
+  }
+
+  /// Removes the entries that the predicate selects.
+  template <typename Predicate>
+  void erase_if(Predicate is_chosen) {
+    entries_.erase(std::remove_if(entries_.begin(), entries_.end(), is_chosen), entries_.end());
   }
 
   /// The least vector that descends both.

@@ -47,6 +47,9 @@ constexpr MetricRow kRows[] = {
      "Slots of strong buckets that this node has yet to copy from their other owners."},
     {"strong_slots_blocked", "dynakv_strong_slots_blocked",
      "Strong slots that this node cannot copy, because too few reachable owners have their data."},
+    {"unmarked_retries", "dynakv_unmarked_retries_total",
+     "Retried writes that could not void their earlier attempts, because the key's context is "
+     "too large."},
     // What brings copies together.
     {"hints_made", "dynakv_hints_made_total",
      "Hints created for writes that this node coordinated."},

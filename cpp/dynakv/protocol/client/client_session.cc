@@ -14,6 +14,7 @@
 #include "dynakv/protocol/messages/scan_messages.h"
 #include "dynakv/protocol/messages/status_messages.h"
 #include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -110,7 +111,7 @@ void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Out
     sessions_.begin_get(*get, pending);
   } else if (auto* write = std::get_if<WriteOperation>(&pending.what)) {
     sessions_.begin_write(*write, pending);
-    pending.write_id = random_.next();
+    pending.write_id = write_of(random_.next());
   } else if (const auto* scan = std::get_if<ScanOperation>(&pending.what)) {
     const Bytes& from = scan->question.from;
     if (!from.empty())
@@ -247,7 +248,7 @@ void ClientSession::handle_notice(Now now, const NodeId& from, const Body& body)
     const OperationId* operation = requests_.get(notice->request);
     if (operation == nullptr) return;
     PendingOperation& pending = operations_.at(*operation);
-    pending.stored_dot = notice->dot;
+    pending.stored = notice->stored;
     // The node applies an attempt only once.
     pending.attempt_deadline = std::min(pending.attempt_deadline, now.steady);
   }
@@ -369,7 +370,7 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   const bool may_wait = pending.is_strong && StrongRequests::may_wait(pending);
   pending.attempt_deadline = pending.deadline;
   pending.asks_clock = false;
-  pending.stored_dot = {};
+  pending.stored = {};
   pending.may_move = !pending.is_strong && pending.has_key() &&
                      retry_policy_.may_try_again(pending) && view_.layout().members.size() > 1;
   // Another owner may still reach a full quorum.
@@ -381,6 +382,14 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   requests_.add(pending.request, pending.operation);
   if (const auto* write = std::get_if<WriteOperation>(&pending.what);
       write != nullptr && !may_wait) {
+    if (!pending.maybe_applied) {
+      pending.is_numbered = !pending.is_strong && write->kind != WriteKind::merge &&
+                            !has_older_member_ &&
+                            view_.member_before(kNumberedAttemptsSince).is_nil();
+    } else if (sessions_.is_outdated({pending.hashes.bucket_hash, pending.previous_layout})) {
+      // A clear has erased that attempt, but the contexts of later writes can cover its dot.
+      pending.previous = {};
+    }
     pending.skips_sick_owners =
         !health_.sick().empty() && !pending.is_strong && selector_.skips_sick_owners(pending);
     if (pending.may_move) {
@@ -519,10 +528,7 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
     handle_get_reply(now, *pending, std::move(*got), out);
   } else if (auto* written = get_if<WriteReply>(&body);
              written != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
-    written->is_strict = written->is_strict && !pending->has_read_sloppily;
-    attempts_.note_acknowledged(now.steady, *pending);
-    sessions_.note_write(*pending, *written);
-    finish(*pending, std::move(*written), out);
+    handle_write_reply(now, *pending, std::move(*written), out);
   } else if (written != nullptr && pending->is_strong &&
              !std::holds_alternative<GetOperation>(pending->what)) {
     finish(*pending, StrongRequests::page_of(*pending, *written), out);
@@ -606,6 +612,15 @@ void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetRepl
   }
 }
 
+void ClientSession::handle_write_reply(Now now, PendingOperation& pending, WriteReply&& reply,
+                                       Outbox& out) {
+  reply.is_strict = reply.is_strict && !pending.has_read_sloppily;
+  attempts_.note_acknowledged(now.steady, pending);
+  sessions_.note_write(pending, reply);
+  if (reply.has_siblings && pending.try_next_round(reply)) return attempt(now, pending, out);
+  finish(pending, std::move(reply), out);
+}
+
 void ClientSession::handle_expired(Now now, PendingOperation& pending, const ClockReading& clock,
                                    Outbox& out) {
   if (selector_.is_cut_off(now.steady, pending)) pending.failed_targets.push_back(pending.target);
@@ -656,6 +671,9 @@ void ClientSession::finish(PendingOperation& pending, Reply::Outcome&& outcome, 
   drop_attempt(pending);
   deadlines_.remove(pending.deadline, as_request(pending.operation));
   strong_.release(pending);
+  if (pending.last_round && holds_alternative<ErrorReply>(outcome)) {
+    outcome = std::move(*pending.last_round);
+  }
   out.reply(pending.operation, std::move(outcome));
   operations_.erase(pending.operation);
 }

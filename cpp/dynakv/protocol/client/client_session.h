@@ -6,11 +6,12 @@
 // never overwrite each other's unread work.
 //
 // Invariant 1: each operation ends in exactly one Reply, at its deadline at the latest.
-// Invariant 2: a write is tried again only when no try of it can have been applied, or under the
-// same write id (I13). Invariant 3: a read within a flow never goes back behind what the flow saw
-// (I12): it asks all owners, and fails as `stale` when that does not help either. Invariant 4: a
-// delayed write cannot remove a later one (I28). For siblings it names what it removes by a
-// context; other writes that depend on the stored state carry a deadline in their receiver's clock.
+// Invariant 2: a write is tried again only when no try of it can have been applied, or as a further
+// attempt of its write ID (I13, I45). Invariant 3: a read within a flow never goes back behind what
+// the flow saw (I12): it asks all owners, and fails as `stale` when that does not help either.
+// Invariant 4: a delayed write cannot remove a later one (I28). For siblings it names what it
+// removes by a context; other writes that depend on the stored state carry a deadline in their
+// receiver's clock.
 //
 // This class schedules attempts. RetryPolicy, LayoutTracker, ReplicaSelector, ClientPacer,
 // NodeHealth, AttemptDeadlines, OverdueAttempts, DirectReads, SessionGuarantees and StrongRequests
@@ -107,6 +108,8 @@ class ClientSession final : public Greeter {
   void handle_peer_up(Now now, const Hello& hello, Outbox& out);
   /// That node runs in this process.
   void set_local(const NodeId& node) { attempts_.set_local(node); }
+  /// Whether that node knows a member which cannot tell the attempts of a write apart.
+  void set_older_member(bool exists) { has_older_member_ = exists; }
   void handle_peer_down(Now now, const NodeId& node, Outbox& out);
   /// As expect() above, for messages that will be handled next.
   void expect(std::span<const Message> messages) const;
@@ -154,6 +157,7 @@ class ClientSession final : public Greeter {
   void handle_single_reply(Now now, const NodeId& from, SingleGetReply&& single, Outbox& out);
   void handle_direct_answer(Now now, const NodeId& from, Message&& message, Outbox& out);
   void handle_get_reply(Now now, PendingOperation& pending, GetReply&& reply, Outbox& out);
+  void handle_write_reply(Now now, PendingOperation& pending, WriteReply&& reply, Outbox& out);
   /// The node has not applied a write, and has answered with its clock.
   void handle_expired(Now now, PendingOperation& pending, const ClockReading& clock, Outbox& out);
   void handle_failure(Now now, PendingOperation& pending, ErrorReply error, Outbox& out);
@@ -185,6 +189,7 @@ class ClientSession final : public Greeter {
   Deadlines deadlines_;
   Deadlines retries_;
   Instant health_timer_at_ = Instant::far_future();
+  bool has_older_member_ = false;
 };
 
 }  // namespace dynakv

@@ -96,6 +96,7 @@ void LayoutTracker::handle_peer_up(const Hello& hello, Outbox& out) {
   const bool may_be_newer =
       std::exchange(has_lost_all_, false) || !view_.has_layout() || hello.layout > view_.version();
   view_.set_up(hello.sender);
+  view_.note_release(hello);
   if (may_be_newer) out.send(hello.sender, RequestId{}, LayoutRequest{.known = view_.version()});
 }
 

@@ -55,7 +55,8 @@ bool PendingOperation::is_typed_write(const ClusterView& view) const {
 WriteOrder PendingOperation::order(const ClusterView& view) const {
   const auto* write = std::get_if<WriteOperation>(&what);
   if (write == nullptr) return WriteOrder::any_owner;
-  return order_of({write->kind, write->precondition, write->value, write->dependence, write->order},
+  return order_of({write->kind, write->precondition, write->value, write->dependence, write->order,
+                   write->is_condition_optional},
                   view.layout().properties_of(write->bucket).kind);
 }
 
@@ -139,7 +140,9 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         write->options.prior_quorum,
                         accepts_one_owner || write->is_condition_optional,
                         write->order,
-                        write->wait};
+                        is_numbered,
+                        write->wait,
+                        previous};
   }
   if (const auto* scan = std::get_if<ScanOperation>(&what)) {
     return ScanRequest{scan->question, time_left, scan->options.quorum};
@@ -189,10 +192,38 @@ void PendingOperation::resume_overwrite(const Context& read) {
   write->precondition = Precondition::none;
   write->context.join(read);
   write->context_scope = scope;
+  if (write->kind == WriteKind::remove) {
+    write->order = std::max(write->order, WriteOrder::first_healthy);
+    ++delete_round;
+  }
   what = std::move(*write);
   request = {};
   attempts = 0;
   last_error.reset();
+}
+
+bool PendingOperation::try_next_round(const WriteReply& reply) {
+  if (delete_round == 0 || delete_round == kDeleteRoundsMax || !reply.has_siblings ||
+      !reply.is_strict || maybe_applied || canary(Canary::delete_has_one_round)) {
+    return false;
+  }
+  sometimes(Sometimes::delete_read_again);
+  last_round = std::make_unique<WriteReply>(reply);
+  auto& write = std::get<WriteOperation>(what);
+  write.precondition = Precondition::overwrite;
+  write.context = reply.context;
+  target = {};
+  attempts = 0;
+  return true;
+}
+
+void PendingOperation::count_doubtful_attempt() {
+  maybe_applied = true;
+  previous = std::exchange(stored, {});
+  previous_layout = layout;
+  // No marker voids the last number, so further attempts can share it.
+  is_numbered = is_numbered && attempt_number(write_id) != kLastAttempt;
+  if (is_numbered) ++write_id;
 }
 
 void PendingOperation::admit_doubt(ErrorReply& error) const {

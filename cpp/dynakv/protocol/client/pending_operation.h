@@ -10,15 +10,20 @@
 #include <vector>
 
 #include "dynakv/domain/object/key_ref.h"
+#include "dynakv/domain/object/write_id.h"
 #include "dynakv/protocol/client/client_operations.h"
 #include "dynakv/protocol/machine/outbox.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/messages/node_error.h"
+#include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 
 namespace dynakv {
+
+/// How often a delete reads and removes the values that others write meanwhile.
+inline constexpr std::uint8_t kDeleteRoundsMax = 16;
 
 struct PendingOperation {
   PendingOperation(OperationId id, AnyOperation&& started)
@@ -51,8 +56,11 @@ struct PendingOperation {
   /// The last node that answered with its clock, and how long the expired attempt took there.
   NodeId answered_by;
   Duration answered_in;
-  /// The dot under which the attempt's coordinator has stored the write, if it has said so.
-  Dot stored_dot;
+  /// What the attempt's coordinator has stored, if it has said so; and the same of the last attempt
+  /// that may have been applied.
+  StoredAttempt stored;
+  StoredAttempt previous;
+  LayoutVersion previous_layout{};
   /// The layout under which the last attempt was sent.
   LayoutVersion layout{};
   std::vector<NodeId> failed_targets;
@@ -67,12 +75,18 @@ struct PendingOperation {
   std::unique_ptr<WriteOperation> deferred_write;
   /// Set while that get is optional: `deadline` is then its own, and this is the write's.
   std::optional<Instant> write_deadline;
+  /// The reply to a delete that has begun another round. It stands if that round fails.
+  std::unique_ptr<WriteReply> last_round;
+  /// How many reads have preceded this delete.
+  std::uint8_t delete_round = 0;
   /// A direct read was tried; further attempts go to a coordinator.
   bool has_asked_owners = false;
   /// The read before an overwrite counted fallbacks, or was skipped.
   bool has_read_sloppily = false;
   /// An earlier attempt may have applied the write.
   bool maybe_applied = false;
+  /// See WriteRequest::is_numbered.
+  bool is_numbered = false;
   /// The read returned less than its session has seen, and now asks all owners.
   bool ask_all = false;
   /// It is retried once it is known whether the client or the node has the older layout.
@@ -94,6 +108,7 @@ struct PendingOperation {
   }
   /// The operation is a write that may be applied although it has no reply.
   bool is_in_doubt() const {
+    if (last_round) return true;
     return changes_data() && (maybe_applied || (!target.is_nil() && !asks_clock));
   }
   /// Applying it twice leaves the same data as applying it once. REQUIRES: it is a write.
@@ -125,7 +140,13 @@ struct PendingOperation {
   void defer_overwrite(const ClusterView& view);
   /// Turns that get back into the write, which then replaces `read`.
   void resume_overwrite(const Context& read);
+  /// Makes a delete that has read first read again, if a healthy cluster reports survivors. A
+  /// conditional write between the read and the delete would otherwise undo it (I44).
+  bool try_next_round(const WriteReply& reply);
 
+  /// The attempt may have been applied, so the next one gets a higher number. Call it once for
+  /// each.
+  void count_doubtful_attempt();
   /// Marks `error` as in doubt if an earlier attempt may have been applied (I13).
   void admit_doubt(ErrorReply& error) const;
   /// The error to report at the deadline. `awaited_owners` is null unless a direct read is open.

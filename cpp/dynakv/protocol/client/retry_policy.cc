@@ -137,14 +137,16 @@ RetryPolicy::Verdict RetryPolicy::after_lost_connection(Instant now,
   const auto* write = std::get_if<WriteOperation>(&pending.what);
   sometimes(Sometimes::connection_lost_under_read, write == nullptr);
   sometimes(Sometimes::connection_lost_under_write, write != nullptr);
-  if (write != nullptr) pending.maybe_applied = true;
   // A condition that the first try may itself have changed is not asked again at once.
   const bool is_conditional = write != nullptr && (write->precondition == Precondition::if_absent ||
                                                    write->precondition == Precondition::if_context);
   // A second coordinator would count an increment again, or reorder the key's operations.
   const bool is_typed = pending.is_typed_write(view_) && !canary(Canary::increment_is_retried);
   const std::optional<Duration> pause = write != nullptr ? move_write(now, pending) : std::nullopt;
-  if (!is_conditional && !is_typed && may_try_again(pending)) return Duration{};
+  if (write != nullptr && !pause) pending.count_doubtful_attempt();
+  // In a register, an attempt that arrives late would win over the client's next write.
+  const bool must_wait = pause && !writes_by_context(pending);
+  if (!is_conditional && !is_typed && !must_wait && may_try_again(pending)) return Duration{};
   if (pause) return *pause;
   sometimes(Sometimes::conditional_not_retried, is_conditional);
   ErrorReply error =
@@ -172,18 +174,20 @@ RetryPolicy::Verdict RetryPolicy::after_silence(Instant now, PendingOperation& p
   return error;
 }
 
+bool RetryPolicy::writes_by_context(const PendingOperation& pending) const {
+  return traits_of(view_.layout().properties_of(pending.key().bucket).kind).writes_by_context;
+}
+
 std::optional<Duration> RetryPolicy::move_write(Instant now, PendingOperation& pending) const {
   if (!pending.may_move || pending.attempt_deadline >= pending.deadline ||
       !pending.is_repeatable() || !may_try_again(pending)) {
     return std::nullopt;
   }
-  pending.maybe_applied = true;
+  pending.count_doubtful_attempt();
   auto& write = std::get<WriteOperation>(pending.what);
-  const bool has_siblings =
-      traits_of(view_.layout().properties_of(write.bucket).kind).writes_by_context;
-  if (pending.stored_dot.counter != 0 && has_siblings) {
+  if (pending.previous.is_known() && writes_by_context(pending)) {
     sometimes(Sometimes::moved_write_superseded);
-    write.context.add_isolated(pending.stored_dot);
+    write.context.add_isolated(pending.previous.dot);
     write.context_scope = pending.scope;
   }
   return std::max(pending.attempt_deadline - now, Duration{});

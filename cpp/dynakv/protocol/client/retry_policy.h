@@ -38,6 +38,7 @@ class RetryPolicy {
  private:
   /// The pause before a write is sent again that may have been applied; nothing if it must not be.
   std::optional<Duration> move_write(Instant now, PendingOperation& pending) const;
+  bool writes_by_context(const PendingOperation& pending) const;
   Duration strong_pause(PendingOperation& pending, const NodeError& failure) const;
 
   const ClientOptions& options_;

@@ -47,6 +47,9 @@ void SessionGuarantees::begin_get(const GetOperation& get, PendingOperation& pen
 void SessionGuarantees::begin_write(WriteOperation& write, PendingOperation& pending) {
   const FlowId flow = write.has_context ? FlowId{} : write.options.flow;
   const SeenVersion* seen = bind_key({write.bucket, write.key}, flow, pending);
+  if (write.kind == WriteKind::remove && write.precondition == Precondition::overwrite) {
+    write.order = WriteOrder::first_owner;
+  }
   if (write.has_context) return;
   write.context_scope = pending.scope;
   if (seen != nullptr && write.precondition == Precondition::none) {

@@ -15,6 +15,11 @@ namespace dynakv {
   X(repeats_executed,           "B10: a request that arrives twice is coordinated twice")         \
   X(increment_is_retried,       "I30: an increment in doubt is sent again")                       \
   X(retry_is_new_event,         "B11: a write that is tried again is another event")              \
+  X(retry_leaves_no_marker,     "I45: a retry leaves its earlier attempts on other nodes")        \
+  X(replaced_attempt_runs_again, "I45: a retry writes again what another client has replaced")    \
+  X(adopted_add_counts_nothing, "I45: a retried add does not count the names that it added")      \
+  X(delete_has_one_round,       "I44: a delete spares a value that was written during its read")  \
+  X(condition_checked_once,     "I44: a condition ignores what was written during its read")      \
   X(retry_claims_what_it_read,  "B50: a retry answers with what it read, not what it applied")     \
   X(buckets_share_records,      "DESIGN 8: equal keys of two buckets are one record")             \
   X(condition_not_asked,        "DESIGN 6: if_absent and if_context write whatever was read")     \

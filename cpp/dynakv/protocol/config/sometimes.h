@@ -70,6 +70,10 @@ namespace dynakv {
   X(anti_entropy_joined,          "both sides of a comparison had what the other one lacked")     \
   X(tombstone_reaped,             "every member let a tombstone go, and its owners forgot it")    \
   X(hidden_entries_reaped,        "owners erased the expired entries of a key that lives on")     \
+  X(retry_adopted,                "a retry adopted its previous attempt")                         \
+  X(retry_adopted_replaced_value, "a retry adopted an attempt whose value was gone")              \
+  X(retry_left_marker,            "a retry wrote anew and voided its earlier attempts")           \
+  X(delete_read_again,            "a delete read again because a value had survived")             \
   X(write_was_delegated,          "a first owner with a sick disk passed a write on")             \
   X(write_awaited_all_owners,     "a write waited for every owner, to erase what had expired")    \
   X(context_shortened,            "owners forgot what a long context covered and nobody had")     \

@@ -8,6 +8,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/types.h"
 #include "dynakv/domain/object/dot.h"
+#include "dynakv/domain/object/write_id.h"
 #include "dynakv/protocol/messages/clock_reading.h"
 #include "dynakv/protocol/messages/symptom.h"
 
@@ -54,11 +55,11 @@ struct TransferNotice {
   bool is_backlog = false;
 };
 
-/// A coordinator has stored a put that is overdue, or has a long deadline. If its client moves the
-/// put to another node, that attempt supersedes the dot. The reply still follows.
+/// A coordinator has stored a write that is overdue, or has a long deadline. If its client moves
+/// the write to another node, that attempt adopts or supersedes this one. The reply still follows.
 struct WriteNotice {
   RequestId request{};
-  Dot dot;
+  StoredAttempt stored;
 };
 
 }  // namespace dynakv

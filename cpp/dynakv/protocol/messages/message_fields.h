@@ -170,6 +170,10 @@ void serialize(Archive& ar, SequenceRange& v) {
 }
 }  // namespace strong
 template <class Archive>
+void serialize(Archive& ar, StoredAttempt& v) {
+  ar(v.dot, v.written_at.packed, v.added_count);
+}
+template <class Archive>
 void serialize(Archive& ar, WriteRequest& v) {
   ar(v.head, v.kind, v.precondition, v.w, v.context, v.context_scope,
      bounded(v.value, kValueBytesHardMax), bounded(v.content_type, kContentTypeBytesMax), v.ttl,
@@ -180,7 +184,8 @@ void serialize(Archive& ar, WriteRequest& v) {
   if (v.has_deadline && has_version(ar, 8)) ar(bounded(v.observation, kObservationBytesMax));
   if (v.kind == WriteKind::execute && has_version(ar, 9)) ar(v.dependence);
   if (has_version(ar, kWriteOrderSince)) {
-    ar(packed_flags(v.is_strong, v.runs_scripts), v.order);
+    ar(packed_flags(v.is_strong, v.runs_scripts, v.is_numbered), v.order);
+    if (v.is_retry()) ar(v.previous);
   } else if (has_version(ar, kStrongBucketsSince)) {
     ar(v.is_strong, v.runs_scripts);
   }
@@ -540,7 +545,8 @@ void serialize(Archive& ar, TransferNotice& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, WriteNotice& v) {
-  ar(v.request, v.dot);
+  ar(v.request, v.stored.dot);
+  if (has_version(ar, kNumberedAttemptsSince)) ar(v.stored.written_at.packed, v.stored.added_count);
 }
 template <class Archive>
 void serialize(Archive& ar, BackupRequest& v) {

@@ -50,8 +50,9 @@ enum class WriteOrder : std::uint8_t {
   first_owner = 2,
 };
 
-/// A condition that a quorum read must meet before the write. It is a compare-and-set only in a
-/// strong bucket. Elsewhere two writers can both pass, and the loser's value stays as a sibling.
+/// A condition that a quorum read must meet before the write. The key's first owner checks it
+/// again as it applies the write. Outside a strong bucket, two writers can still both pass while a
+/// fault gives the key two coordinators.
 enum class Precondition : std::uint8_t {
   none = 0,
   /// No condition: the write supersedes whatever a quorum read sees. For siblings, ClientSession

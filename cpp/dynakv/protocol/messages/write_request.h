@@ -6,6 +6,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/domain/bucket/quorum.h"
 #include "dynakv/domain/object/context.h"
+#include "dynakv/domain/object/write_id.h"
 #include "dynakv/domain/strong/key_wait.h"
 #include "dynakv/domain/strong/ticket.h"
 #include "dynakv/protocol/messages/clock_reading.h"
@@ -55,11 +56,18 @@ struct WriteRequest {
   bool accepts_one_owner = false;
   /// What the write needs beyond what its other fields show; see order_of().
   WriteOrder order = WriteOrder::any_owner;
+  /// The low bits of `write_id` count the earlier attempts that may have been applied.
+  bool is_numbered = false;
   /// Of the kind `program`.
   strong::KeyWait wait;
+  /// Of a retry: what a WriteNotice has said about the attempt before it, if any came.
+  StoredAttempt previous;
+
+  bool is_retry() const { return attempt_number(write_id) != 0 && is_numbered; }
 };
 
 inline constexpr std::uint8_t kWriteOrderSince = 13;
+inline constexpr std::uint8_t kNumberedAttemptsSince = 13;
 
 /// How long the request may wait at its proposer, for a lock or a key.
 Duration wait_time_of(const WriteRequest& request);

@@ -27,6 +27,13 @@ namespace {
 constexpr std::uint8_t kLargeStrongValuesSince = 11;
 constexpr std::size_t kOlderStrongValueBytesMax = (4U << 20) - (64U << 10);
 
+/// Whether the first owner in the sender's datacenter orders the write, and not the first of all.
+bool stays_in_datacenter(const WriteRequest& write, const BucketProperties& bucket) {
+  if (is_typed_write(write, bucket.kind)) return dependence_of(write) != Dependence::majority;
+  return w_of(write, bucket) == QuorumSize::local_majority() ||
+         r_of(write, bucket) == QuorumSize::local_majority();
+}
+
 }  // namespace
 
 Status validate_write(const WriteRequest& request, const KeyRef& key,
@@ -111,7 +118,8 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
   Route& route = admitted->route;
   WriteOrder& order = admitted->order;
   if (write != nullptr) {
-    order = order_of({kind, write->precondition, write->value, write->dependence, write->order},
+    order = order_of({kind, write->precondition, write->value, write->dependence, write->order,
+                      write->accepts_one_owner},
                      route.bucket.kind);
   }
   if (order != WriteOrder::any_owner && !head.forwarded && !write->is_failover) {
@@ -135,7 +143,7 @@ void Admission::seek_first_owner(const WriteRequest& write, WriteOrder order, Ro
     const bool stays = order == WriteOrder::first_owner && !canary(Canary::order_leaves_slow_owner);
     return stays ? view_.first_working(owners, self) : view_.healthiest(owners, self);
   };
-  const bool is_global = !route.datacenters.empty() && dependence_of(write) == Dependence::majority;
+  const bool is_global = !route.datacenters.empty() && !stays_in_datacenter(write, route.bucket);
   const NodeId first =
       is_global ? first_of(view_.owners(route.slot(), route.bucket.n)) : first_of(route.owners);
   if (first != self) route.forward_to = first;

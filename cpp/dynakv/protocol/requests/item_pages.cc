@@ -99,11 +99,11 @@ std::vector<const EncodedItem*> stale_items(const ItemRange& range, const Replic
 Result<Bytes> visible_object(Bytes encoded, ObjectKind kind, WallTime wall) {
   const auto outline = decode_outline(encoded);
   if (!outline) return fail(outline.error());
-  if (outline->has_lifetime || outline->kind != kind) {
+  if (outline->hides_something() || outline->kind != kind) {
     auto object = decode_object(encoded);
     if (!object) return fail(object.error());
     Object shown = as_kind(kind, std::move(*object));
-    shown.expire(wall);
+    shown.prepare_for_reader(wall);
     encoded = encode_object(shown);
   }
   const auto is_live = shows_value(encoded, wall);

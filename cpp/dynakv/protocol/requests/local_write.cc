@@ -6,6 +6,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/reply_context.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/write_reply.h"
@@ -26,9 +27,12 @@ HybridTime newest_stamp(const Object& object) {
 
 Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
   written_kind_ = input.route.bucket.kind;
-  if (!is_owner_) return apply_as_fallback(now, input);
-  return is_typed_write(input.request, written_kind_) ? operate_as_owner(now, input)
-                                                      : apply_as_owner(now, input);
+  Result<Bytes> encoded = !is_owner_ ? apply_as_fallback(now, input)
+                          : is_typed_write(input.request, written_kind_)
+                              ? operate_as_owner(now, input)
+                              : apply_as_owner(now, input);
+  if (encoded) needs_->attempts.note(input.request, stored());
+  return encoded;
 }
 
 Status LocalWrite::check_space(const Input& input, bool is_adding) const {
@@ -67,11 +71,45 @@ Status LocalWrite::check_space(const Input& input, bool is_adding) const {
   return encoded;
 }
 
+Result<bool> LocalWrite::try_adopt(const Input& input, const Object& object) {
+  const WriteRequest& request = input.request;
+  const KeyRef key = input.key();
+  const auto adopted = needs_->attempts.to_adopt(request, object, is_owner_ ? &key : nullptr);
+  if (!adopted) return fail(adopted.error());
+  if (!adopted->is_known()) return false;
+  sometimes(Sometimes::retry_adopted);
+  sometimes(Sometimes::retry_adopted_replaced_value,
+            !object.find_attempt(request.write_id - 1).is_known());
+  Context seen = request.context;
+  for (const Sibling& each : object.siblings()) {
+    if (write_of(each.payload.write_id) == write_of(request.write_id)) seen.add_isolated(each.dot);
+  }
+  outline_ = std::make_unique<ObjectOutline>(object);
+  input.reply.context = reply_context(seen, adopted->dot, *outline_, object);
+  input.reply.dot = dot_ = adopted->dot;
+  stamp_ = adopted->written_at;
+  added_count_ = adopted->added_count;
+  return true;
+}
+
+void LocalWrite::keep_unmet(Now now, Object& object) {
+  if (object.is_absent()) return;
+  object.prepare_for_reader(now.wall);
+  set_encoded_base(encode_object(object), 0);
+}
+
 Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& next_dot,
                                  Object& object) {
-  Dot last;
-  const WriteEvent event{input.request, input.seen, [&] { return last = next_dot(); }};
+  WriteRequest& request = input.request;
+  WriteReply& reply = input.reply;
   const std::unique_ptr<EncodedBase> base = std::move(encoded_base_);
+  const Result<bool> is_adopted = try_adopt(input, object);
+  if (!is_adopted || *is_adopted) {
+    if (is_adopted) reply.results = results_of_adopted(request, added_count_);
+    return is_adopted;
+  }
+  Dot last;
+  const WriteEvent event{request, request.context, [&] { return last = next_dot(); }};
   std::optional<std::int64_t> erasable_until_ms;
   // An older node would show hidden entries that have a new deadline beside them.
   if (needs_->view.member_before(kHiddenPeriodsSince).is_nil()) {
@@ -79,31 +117,33 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
   }
   auto results = apply_typed_write(now, event, erasable_until_ms, needs_->operations, object);
   if (!results) {
-    if (results.error().code == ErrorCode::condition_failed && !object.is_absent()) {
-      object.expire(now.wall);
-      set_encoded_base(encode_object(object), 0);
-    }
+    if (results.error().code == ErrorCode::condition_failed) keep_unmet(now, object);
     return fail(results.error());
   }
   if (const Status space = check_space(input, results->adds_data); !space) {
     return fail(space.error());
   }
-  WriteReply& reply = input.reply;
   reply.result = std::move(results->reply);
   if (!results->has_effects) return false;
+  const StoredAttempt own = needs_->attempts.replace(request, object);
+  dot_ = own.dot;
+  added_count_ = own.added_count;
   reply.results.assign(results->step_results.begin(), results->step_results.end());
   reply.context = object.context();
-  if (object.context().covers(last) && input.request.kind != WriteKind::remove) reply.dot = last;
+  reply.context.drop_markers();
+  if (object.context().covers(last) && request.kind != WriteKind::remove) reply.dot = last;
   outline_ = std::make_unique<ObjectOutline>(object);
   // The client has not seen what its delete spared.
-  if (input.request.kind == WriteKind::remove && outline_->has_data) reply.context = input.seen;
+  if (request.kind == WriteKind::remove && outline_->has_data) reply.context = request.context;
   return true;
 }
 
 Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   const Slot slot = input.route.slot();
+  const Context& seen = input.request.context;
   const bool is_put = input.request.kind != WriteKind::remove;
-  if (const Status space = check_space(input, is_put); !space) return fail(space.error());
+  // A condition that fails says more than a full disk.
+  if (const Status space = check_space(input, is_put); !space && !base_) return fail(space.error());
   const KeyRef key = input.key();
   ObjectTable::Place place = needs_->objects.find(key);
   const bool is_usual = written_kind_ == SimpleObject::kKind && !base_;
@@ -111,11 +151,11 @@ Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   Bytes valueless;
   if (place.recent == nullptr && is_usual && needs_->objects.has_version_of(key)) {
     auto version = needs_->objects.version_of(key);
-    if (version && replaces_all(input.request, input.seen, *version)) {
+    if (version && replaces_all(input.request, seen, *version)) {
       sometimes(Sometimes::put_needed_no_read);
       return replace_as_owner(now, input, place, *version);
     }
-    if (version && removes_all(input.request, input.seen, *version)) {
+    if (version && removes_all(input.request, seen, *version)) {
       sometimes(Sometimes::delete_needed_no_read);
       valueless = encode_object(*version);
     }
@@ -124,7 +164,7 @@ Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
       valueless.empty() ? needs_->objects.view(place) : Result<BytesView>(valueless);
   SimpleObject simple;
   if (stored && is_usual && decode_simple_object(*stored, simple) &&
-      replaces_all(input.request, input.seen, simple)) {
+      replaces_all(input.request, seen, simple)) {
     return replace_as_owner(now, input, place, simple);
   }
   auto loaded = needs_->objects.decode(key, written_kind_, stored);
@@ -132,34 +172,75 @@ Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   Object object = as_kind(written_kind_, std::move(*loaded));
   sometimes(Sometimes::delete_of_unwritten_key, !is_put && object.is_absent());
   // A context that is ahead of this node's own actor proves that the node lost data (B3).
-  needs_->actors.check_against(slot, input.seen);
+  needs_->actors.check_against(slot, seen);
   needs_->actors.check_against(slot, object.context());
-  // Other owners may hold an earlier attempt, or a newer timestamp of a register.
-  if (base_) object.join(*std::exchange(base_, nullptr));
-
-  const ObjectOutline before(object);
-  if (!traits_of(written_kind_).has_entries) object.expire(now.wall);
+  if (base_) needs_->actors.check_against(slot, base_->found.context());
   const auto next_dot = [&] { return next_dot_of(slot, object.context()); };
-  const WriteEvent event{input.request, input.seen, next_dot};
-  const auto added = EventMaker(needs_->options).add(now, event, object);
-  if (!added) return fail(added.error());
+  if (const Status added = add_event(now, input, next_dot, object); !added) {
+    return fail(added.error());
+  }
   // A merged object may also be ahead of this node's actor.
-  if (!added->dot) needs_->actors.check_against(slot, object.context());
+  if (dot_.counter == 0) needs_->actors.check_against(slot, object.context());
   DYNAKV_CHECK(valueless.empty() || object.siblings().empty());
   Bytes encoded = encode_object(object);
   // A delete of an absent key by a writer that had seen nothing leaves no state.
   if (!object.is_absent()) needs_->objects.save(place, object, encoded);
   actor_ = needs_->actors.actor_of(slot);
-  note_event(input, *added, before, object);
   sometimes(Sometimes::context_with_gap, !input.reply.context.isolated().empty());
   return encoded;
+}
+
+Result<Context> LocalWrite::check_condition(Now now, const Input& input, const Base* base,
+                                            Object& object) {
+  const WriteRequest& request = input.request;
+  if (base == nullptr) return request.context;
+  // An overwrite replaces only what it has read. A condition must also hold for what was written
+  // here during the read (I44).
+  const bool is_about_read =
+      request.precondition == Precondition::overwrite || canary(Canary::condition_checked_once);
+  auto seen =
+      check_precondition(request, is_about_read ? base->found : object, now.wall, base->forgotten);
+  sometimes(Sometimes::condition_failed, !seen);
+  if (!seen) keep_unmet(now, object);
+  return seen;
+}
+
+Status LocalWrite::add_event(Now now, const Input& input, const DotSource& next_dot,
+                             Object& object) {
+  WriteRequest& request = input.request;
+  const std::unique_ptr<Base> base = std::move(base_);
+  // Other owners may hold an earlier attempt, or a newer timestamp of a register.
+  if (base) object.join(base->found);
+  const Result<bool> is_adopted = try_adopt(input, object);
+  if (!is_adopted) return fail(is_adopted.error());
+  if (*is_adopted) {
+    count_siblings(input, object);
+    return {};
+  }
+  const Result<Context> seen = check_condition(now, input, base.get(), object);
+  if (!seen) return fail(seen.error());
+  if (Status space = check_space(input, request.kind != WriteKind::remove); !space) return space;
+  const ObjectOutline before(object);
+  if (!traits_of(written_kind_).has_entries) object.expire(now.wall);
+  const auto added = EventMaker(needs_->options).add(now, {request, *seen, next_dot}, object);
+  if (!added) return fail(added.error());
+  if (added->dot) {
+    needs_->attempts.replace(request, object);
+    input.reply.dot = dot_ = *added->dot;
+  } else {
+    outline_ = std::make_unique<ObjectOutline>(object);
+  }
+  stamp_ = newest_stamp(object);
+  input.reply.context = reply_context(added->seen, added->dot, before, object);
+  count_siblings(input, object);
+  return {};
 }
 
 Bytes LocalWrite::replace_as_owner(Now now, const Input& input, ObjectTable::Place& place,
                                    SimpleObject& object) {
   const Slot slot = input.route.slot();
   Context& known = object.context;
-  known.join(input.seen);
+  known.join(input.request.context);
   needs_->actors.check_against(slot, known);
   const Dot dot = next_dot_of(slot, known);
   replace_all(now, input.request, dot, object);
@@ -173,24 +254,15 @@ Bytes LocalWrite::replace_as_owner(Now now, const Input& input, ObjectTable::Pla
   return encoded;
 }
 
-void LocalWrite::note_event(const Input& input, const AddedEvent& added,
-                            const ObjectOutline& before, const Object& after) {
+void LocalWrite::count_siblings(const Input& input, const Object& after) const {
   WriteReply& reply = input.reply;
-  stamp_ = newest_stamp(after);
-  reply.context = reply_context(added.seen, added.dot, before, after);
   const std::size_t own_count = input.request.kind == WriteKind::remove ? 0 : 1;
   reply.has_siblings =
       after.siblings().size() > own_count && traits_of(after.kind()).limits_siblings;
-  if (reply.has_siblings) {
-    reply.sibling_count = static_cast<std::uint32_t>(after.siblings().size());
-    reply.sibling_count_max = static_cast<std::uint32_t>(
-        std::min<std::size_t>(needs_->options.sibling_count_max, UINT32_MAX));
-  }
-  if (added.dot) {
-    reply.dot = dot_ = *added.dot;
-  } else {
-    outline_ = std::make_unique<ObjectOutline>(after);
-  }
+  if (!reply.has_siblings) return;
+  reply.sibling_count = static_cast<std::uint32_t>(after.siblings().size());
+  reply.sibling_count_max = static_cast<std::uint32_t>(
+      std::min<std::size_t>(needs_->options.sibling_count_max, UINT32_MAX));
 }
 
 Dot LocalWrite::next_dot_of(Slot slot, const Context& stored) const {
@@ -213,20 +285,13 @@ Result<Bytes> LocalWrite::apply_as_fallback(Now now, const Input& input) {
   if (!known) return fail(known.error());
   join_as(written_kind_, draft->object, *known);
   draft->object = as_kind(written_kind_, std::move(draft->object));
-  const auto next_dot = [&] { return needs_->hints.next_dot(*draft, input.seen); };
+  const auto next_dot = [&] { return needs_->hints.next_dot(*draft, input.request.context); };
   if (is_typed_write(input.request, written_kind_)) {
     const Result<bool> applied = operate(now, input, next_dot, draft->object);
     if (!applied) return fail(applied.error());
     if (!*applied) return Bytes();
-  } else {
-    const bool is_put = input.request.kind != WriteKind::remove;
-    if (const Status space = check_space(input, is_put); !space) return fail(space.error());
-    const ObjectOutline before(draft->object);
-    draft->object.expire(now.wall);
-    const WriteEvent event{input.request, input.seen, next_dot};
-    const auto added = EventMaker(needs_->options).add(now, event, draft->object);
-    if (!added) return fail(added.error());
-    note_event(input, *added, before, draft->object);
+  } else if (const Status added = add_event(now, input, next_dot, draft->object); !added) {
+    return fail(added.error());
   }
   Bytes encoded = encode_object(draft->object);
   written_ = std::make_unique<Object>(draft->object);

@@ -177,10 +177,10 @@ void ReadPhase::resolve_waiting() {
 Object ReadPhase::joined() const { return as_kind(joined_.kind(), joined_.object()); }
 
 Bytes ReadPhase::encoded(WallTime wall) const {
-  const bool may_expire = joined_.has_lifetime() && !canary(Canary::ended_lifetime_is_shown);
-  if (!may_expire && !joined_.has_other_kind()) return joined_encoded();
+  const bool may_hide = joined_.hides_something() && !canary(Canary::ended_lifetime_is_shown);
+  if (!may_hide && !joined_.has_other_kind()) return joined_encoded();
   Object shown = joined();
-  shown.expire(wall);
+  shown.prepare_for_reader(wall);
   return shown.is_absent() ? Bytes() : encode_object(shown);
 }
 

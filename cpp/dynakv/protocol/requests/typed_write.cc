@@ -6,6 +6,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object/typed_editor.h"
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/operations/object_partition.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
@@ -90,6 +91,25 @@ TypedRead plan_typed_write(WriteRequest& request, Route& route) {
   return {at_least_majority(r, bucket.n)};
 }
 
+std::vector<std::uint64_t> results_of_adopted(const WriteRequest& request,
+                                              std::uint32_t added_count) {
+  std::size_t left = std::min<std::size_t>(added_count, kStepCountMax);
+  if (canary(Canary::adopted_add_counts_nothing)) left = 0;
+  std::vector<std::uint64_t> results;
+  if (request.kind == WriteKind::execute) {
+    // Its sender runs it again on these. If it depends on the key, it has set a deadline.
+    results.assign(request.dependence == Dependence::none ? left : 1, 1);
+    return results;
+  }
+  for (const TypedStep& step : operation_of(request).steps) {
+    const bool is_add = step.kind == StepKind::add_member || step.kind == StepKind::put_field;
+    const bool is_expiry = step.kind == StepKind::expire_in || step.kind == StepKind::expire_at;
+    results.push_back(is_expiry || (is_add && left > 0) ? 1 : 0);
+    if (is_add && left > 0) --left;
+  }
+  return results;
+}
+
 Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,
                                                    std::optional<std::int64_t> erasable_until_ms,
                                                    const OperationRunner& runner, Object& object) {
@@ -97,8 +117,13 @@ Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& ev
   const bool clears_only_seen =
       request.kind == WriteKind::remove && request.precondition == Precondition::none;
   const Observation observed = decode_observation(request.observation).value();
-  const TypedWriter writer{now.wall,         event.next_dot, &request.context,
-                           clears_only_seen, &observed,      erasable_until_ms};
+  const TypedWriter writer{now.wall,
+                           event.next_dot,
+                           &request.context,
+                           clears_only_seen,
+                           &observed,
+                           erasable_until_ms,
+                           request.is_numbered ? request.write_id : 0};
   if (request.kind == WriteKind::execute) {
     return runner.write(request, writer, object);
   }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "dynakv/base/result.h"
 #include "dynakv/domain/object/object_kinds.h"
@@ -39,6 +40,11 @@ struct TypedRead {
 };
 /// Also raises the write quorum of a conditional operation to a strict majority.
 TypedRead plan_typed_write(WriteRequest& request, Route& route);
+
+/// The step results for a request that has adopted an attempt which added so many names. The count
+/// goes to its first adds, since their sum is all that is known.
+std::vector<std::uint64_t> results_of_adopted(const WriteRequest& request,
+                                              std::uint32_t added_count);
 
 /// Applies the request to the object. Errors: those of apply_operation() and of the runner.
 Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,

@@ -58,6 +58,7 @@ bool WriteCoordinator::has_write_unknown_to(const NodeId& owner, const KeyRef& k
 
 void WriteCoordinator::add_to(Counters& counters) const {
   counters["hints_made"] += shared_.hinted_count;
+  counters["unmarked_retries"] += attempts_.unmarked_count();
 }
 
 void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& out) {
@@ -84,7 +85,7 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
     flight.reading = std::make_unique<PriorRead>(now, needs, plan, write, out);
     continue_after_read(now, at, out);
   } else {
-    store(now, at, write.request.context, out);
+    store(now, at, out);
   }
   // The write of a single owner has ended by now. Any other is still the newest.
   if (in_flight_.is_newest(flight_id) && !flight.is_completing_read) wake_for_hints(now, at, out);
@@ -125,35 +126,25 @@ void WriteCoordinator::store_after_read(Now now, Flights::iterator at, Outbox& o
   PendingWrite& write = flight.write;
   const ReadPhase& read = flight.reading->answers();
   flight.has_read_too_few = read.state() != QuorumState::met;
+  // LocalWrite checks the condition, against the writes applied here during the read too.
   if (is_typed_write(write.request, write.kind())) {
-    // LocalWrite checks the condition, against the operations applied here during the read too.
     write.local.set_encoded_base(read.joined_encoded(), flight.reading->erasable_until_ms());
-    flight.reading.reset();
-    return store(now, at, write.request.context, out);
+  } else {
+    Context forgotten = fence_.forgotten(write.key());
+    forgotten.join(read.forgotten());
+    write.local.set_base(read.joined(), std::move(forgotten));
   }
-  Object found = read.joined();
-  Context forgotten = fence_.forgotten(write.key());
-  forgotten.join(read.forgotten());
-  const auto seen = check_precondition(write.request, found, now.wall, forgotten);
-  sometimes(Sometimes::condition_failed, !seen);
-  if (!seen) {
-    ErrorReply error = refused(seen.error());
-    error.object = read.encoded(now.wall);
-    reply(now, flight, std::move(error), out);
-    return in_flight_.erase(at);
-  }
-  write.local.set_base(std::move(found));
   flight.reading.reset();
-  store(now, at, *seen, out);
+  store(now, at, out);
 }
 
-void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen, Outbox& out) {
+void WriteCoordinator::store(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
   PendingWrite& write = flight.write;
   const bool are_owners_full =
       peers_.has_full() && is_short_of_space(write.route, flight.w, peers_, identity_.id());
   auto encoded =
-      write.local.apply(now, {write.request, write.route, seen, flight.reply, are_owners_full});
+      write.local.apply(now, {write.request, write.route, flight.reply, are_owners_full});
   if (!encoded) {
     ErrorReply error = refused(encoded.error());
     if (error.error.code == ErrorCode::condition_failed) error.object = write.local.take_base();
@@ -182,7 +173,7 @@ void WriteCoordinator::store(Now now, Flights::iterator at, const Context& seen,
 void WriteCoordinator::announce_dot(const Flight& flight, Outbox& out) const {
   const RequestHead& head = flight.write.request.head;
   if (flight.is_replied() || !head.may_move || head.forwarded) return;
-  in_flight_.notify(flight, WriteNotice{.dot = flight.reply.dot}, out);
+  in_flight_.notify(flight, WriteNotice{.stored = flight.write.local.stored()}, out);
   out.allow_early();
 }
 

@@ -11,8 +11,8 @@
 //
 // Invariant 1: each request gets exactly one reply, at its deadline at the latest. Invariant 2: a
 // write is applied at most once (B10, B11). Invariant 3: an error says "not applied" only when
-// nothing was stored or sent (I13, B35). Invariant 4: the reply's context holds only what the
-// request had seen, and its own dot (DESIGN §4).
+// nothing was stored or sent (I13, B35). Invariant 4: the reply's context covers no live value
+// that the request had not seen, except its own (DESIGN §4).
 #pragma once
 
 #include <algorithm>
@@ -51,8 +51,9 @@ class WriteCoordinator final : public Machine {
         objects_(needs.objects),
         fence_(needs.fence),
         options_(needs.options),
-        local_needs_{needs.identity, needs.peers,   needs.objects,   needs.actors,
-                     needs.hints,    needs.options, needs.operations},
+        attempts_(needs.objects.recent_writes(), needs.fence),
+        local_needs_{needs.identity, needs.peers,   needs.objects,    needs.actors,
+                     needs.hints,    needs.options, needs.operations, attempts_},
         shared_{needs.identity, needs.peers,   needs.actors,
                 needs.fence,    needs.options, needs.windows},
         owners_(needs.options.hint_timeout) {}
@@ -116,7 +117,7 @@ class WriteCoordinator final : public Machine {
   /// The end of a read that has enough answers, or all that it will get.
   void store_after_read(Now now, Flights::iterator flight, Outbox& out);
   /// Joins the write into this node's copy and sends it on.
-  void store(Now now, Flights::iterator flight, const Context& seen, Outbox& out);
+  void store(Now now, Flights::iterator flight, Outbox& out);
   /// Under a new layout, for a write that has stored nothing.
   void begin_again(Now now, Flights::iterator flight, const ClusterView& view, Outbox& out);
   /// For one that has. False, and nothing is sent, when this node has the write no more.
@@ -149,6 +150,7 @@ class WriteCoordinator final : public Machine {
   ObjectTable& objects_;
   ReapFence& fence_;
   const CoordinatorOptions& options_;
+  EarlierAttempts attempts_;
   const LocalWrite::Needs local_needs_;
   WriteCopies::Shared shared_;
   OwnerProgress owners_;

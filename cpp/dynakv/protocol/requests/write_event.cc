@@ -16,7 +16,7 @@
 namespace dynakv {
 namespace {
 
-/// The event of an earlier try of the same write; nullptr when there is none.
+/// The event of an earlier try with the same ID; nullptr when there is none.
 const Sibling* earlier_try(const WriteRequest& request, const Object& object) {
   if (request.write_id == 0) return nullptr;
   const auto& siblings = object.siblings();
@@ -24,6 +24,16 @@ const Sibling* earlier_try(const WriteRequest& request, const Object& object) {
     return sibling.payload.write_id == request.write_id;
   });
   return at == siblings.end() ? nullptr : &*at;
+}
+
+/// Whether a reader sees the value of an earlier attempt of the same write.
+bool shows_own_value(const WriteRequest& request, const Object& object, WallTime wall) {
+  return request.write_id != 0 && std::ranges::any_of(object.siblings(), [&](const Sibling& each) {
+           const std::uint64_t id = each.payload.write_id;
+           const bool is_own = request.is_numbered ? write_of(id) == write_of(request.write_id)
+                                                   : id == request.write_id;
+           return is_own && is_visible(each, wall);
+         });
 }
 
 /// False if the replicas behind `found` have not received the value yet.
@@ -42,8 +52,10 @@ HybridTime stamp_for(Now now, const Object& object) {
       break;  // The timestamp is only informational.
     case JoinRule::latest_timestamp:
       // Registers are ordered by the coordinator's own clock, not by the cluster's time.
-      if (object.siblings().empty()) return HybridTime::from_wall(now.own_wall());
-      return stamp_after(now.own_wall(), object.siblings().front().payload.written_at);
+      const HybridTime own = HybridTime::from_wall(now.own_wall(), now.microseconds);
+      if (object.siblings().empty()) return own;
+      return std::max(own,
+                      stamp_after(now.own_wall(), object.siblings().front().payload.written_at));
   }
   return HybridTime::from_wall(now.wall);
 }
@@ -58,7 +70,9 @@ std::int64_t expiry_of(const WriteRequest& request, WallTime wall) {
 }  // namespace
 
 bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object) {
-  if (request.kind != WriteKind::put) return false;
+  if (request.kind != WriteKind::put || request.is_retry() || has_markers(object.context)) {
+    return false;
+  }
   const std::optional<SiblingView>& old = object.sibling;
   return !old ||
          (seen.covers(old->dot) && (request.write_id == 0 || old->write_id != request.write_id));
@@ -82,9 +96,12 @@ void replace_all(Now now, const WriteRequest& request, const Dot& dot, SimpleObj
 Result<Context> check_precondition(const WriteRequest& request, const Object& found, WallTime wall,
                                    const Context& forgotten) {
   const auto& siblings = found.siblings();
-  const Sibling* earlier = earlier_try(request, found);
-  const bool was_applied = earlier != nullptr && is_visible(*earlier, wall);
-  const bool is_asked = !was_applied && !canary(Canary::condition_not_asked);
+  // What was found beside it is not superseded.
+  if (shows_own_value(request, found, wall) && !canary(Canary::retry_claims_what_it_read)) {
+    return request.context;
+  }
+  const bool is_asked =
+      !shows_own_value(request, found, wall) && !canary(Canary::condition_not_asked);
   const auto any_visible = [&](const auto& is_counted) {
     return is_asked && std::any_of(siblings.begin(), siblings.end(), [&](const Sibling& each) {
              return is_visible(each, wall) && is_counted(each);

@@ -42,8 +42,9 @@ struct AddedEvent {
 Result<Context> check_precondition(const WriteRequest& request, const Object& found, WallTime wall,
                                    const Context& forgotten = {});
 
-/// Whether the write is a new put that has seen the object's value, if there is one. Most writes
-/// are: they leave nothing of the object but its context, and cannot be refused.
+/// Whether the write is a new put that has seen the object's value, if there is one, and no retry
+/// has left a marker. Most writes are: they leave nothing of the object but its context, and cannot
+/// be refused.
 bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object);
 /// The same for a delete.
 bool removes_all(const WriteRequest& request, const Context& seen, const SimpleObject& object);
@@ -57,7 +58,7 @@ class EventMaker {
  public:
   explicit EventMaker(const CoordinatorOptions& options) : options_(options) {}
 
-  /// Adds the write to `object`. If it is there already (a client's retry), it keeps its event, and
+  /// Adds the write to `object`. If it is there already under the same ID, it keeps its event, and
   /// `object` is as it was. The result refers to `event`.
   /// Errors: too_many_siblings; invalid_argument, for a merge of what is no object of this kind;
   /// `object` is unchanged then.

@@ -37,7 +37,10 @@ Now ClusterClock::correct(Now now) const {
     if (latest_.low > own + kClockToleranceMs) time.high = latest_.high;
   }
   const std::int64_t correction = time.low - own;
-  return {now.steady, {now.own_wall().milliseconds + correction, time.high - time.low}, correction};
+  return {now.steady,
+          {now.own_wall().milliseconds + correction, time.high - time.low},
+          correction,
+          now.microseconds};
 }
 
 void ClusterClock::note_answer(const NodeId& member, const ClockAnswer& answer) {

@@ -2,6 +2,8 @@
 // so that a key's conditions and rewrites meet at one node, which applies them one at a time (I44).
 #pragma once
 
+#include <algorithm>
+
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/protocol/messages/write_kind.h"
@@ -16,12 +18,25 @@ struct OrderTerms {
   Dependence dependence = Dependence::majority;
   /// What the sender asks for at least.
   WriteOrder order = WriteOrder::any_owner;
+  /// Where its condition cannot be decided, it may become a sibling.
+  bool is_condition_optional = false;
 };
 
 WriteOrder order_of_typed_write(const OrderTerms& write);
 
 inline WriteOrder order_of(const OrderTerms& write, ObjectKind bucket_kind) {
-  return traits_of(bucket_kind).has_entries ? order_of_typed_write(write) : write.order;
+  if (traits_of(bucket_kind).has_entries) return order_of_typed_write(write);
+  switch (write.precondition) {
+    case Precondition::none:
+      break;
+    case Precondition::overwrite:
+      if (write.kind != WriteKind::remove) break;
+      return std::max(write.order, WriteOrder::first_healthy);
+    case Precondition::if_absent:
+    case Precondition::if_context:
+      return write.is_condition_optional ? WriteOrder::first_healthy : WriteOrder::first_owner;
+  }
+  return write.order;
 }
 
 /// Whether the step replaces a value that an operation at another coordinator may be rewriting.

@@ -191,6 +191,7 @@ void ObjectTable::note_damage(Slot slot) {
   sometimes(Sometimes::actor_retired_by_read_error);
   actors_.retire(slot);
   trees_.doubt(slot);
+  recent_writes_.clear();
   const bool is_noted = incomplete_.contains(slot) && damaged_[to_number(slot)];
   if (is_noted || given_up_[to_number(slot)]) return;
   damaged_.set(to_number(slot));
@@ -305,6 +306,7 @@ Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded
 void ObjectTable::forget(const std::set<Bytes, std::less<>>& buckets) {
   if (!canary(Canary::cache_outlives_clear)) recent_.erase_buckets(buckets);
   versions_.forget(buckets);
+  recent_writes_.clear();
   last_read_key_.clear();
   for (const Bytes& bucket : buckets) census_.forget(bucket);
   std::erase_if(unreadable_, [&](const auto& each) {
@@ -369,7 +371,8 @@ Status ObjectTable::check_space(const KeyRef& key, ObjectKind kind, BytesView en
 
 Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView encoded,
                                    Demand demand) {
-  auto incoming = decode_outline(encoded);
+  SiblingView last;
+  auto incoming = decode_outline(encoded, &last);
   if (!incoming) return fail(incoming.error());
   if (const Status space = check_space(key, kind, encoded); !space) return fail(space.error());
   if (kind == ObjectKind::strong || incoming->kind == ObjectKind::strong) [[unlikely]] {
@@ -384,14 +387,26 @@ Result<Context> ObjectTable::merge(const KeyRef& key, ObjectKind kind, BytesView
   // A delete of an absent key by a writer that had seen nothing leaves no state.
   if (incoming->is_absent()) return std::move(incoming->context);
   Place place = find(key);
-  if (place.recent == nullptr && has_version_of(key) && replaces_version(key, *incoming)) {
-    sometimes(Sometimes::copy_replaced_unread);
-  } else if (const auto stored = view(place); !stored || !(takes_its_place(*incoming, *stored) ||
-                                                           extends_entries(*incoming, *stored))) {
-    return join(place, kind, stored, {*incoming, encoded, demand});
+  const bool is_replaced_unread =
+      place.recent == nullptr && has_version_of(key) && replaces_version(key, *incoming);
+  sometimes(Sometimes::copy_replaced_unread, is_replaced_unread);
+  const Result<BytesView> stored = is_replaced_unread ? BytesView() : view(place);
+  const NewObject object{*incoming, encoded, demand};
+  if (stored && demand == Demand::soon) note_writes(object, last, *stored);
+  if (!stored || !(takes_its_place(*incoming, *stored) || extends_entries(*incoming, *stored))) {
+    return join(place, kind, stored, object);
   }
-  save(place, {*incoming, encoded, demand});
+  save(place, object);
   return std::move(incoming->context);
+}
+
+inline void ObjectTable::note_writes(const NewObject& incoming, const SiblingView& last,
+                                     BytesView stored) {
+  if (incoming.outline.dots.size() > 1) return recent_writes_.note_news(incoming.encoded, stored);
+  if (last.write_id == 0) return;
+  StoredAttempt attempt;
+  attempt.add(last.dot, last.written_at, last.write_id);
+  recent_writes_.note(attempt_of(last.write_id), attempt);
 }
 
 Result<Context> ObjectTable::join(Place& place, ObjectKind kind, const Result<BytesView>& stored,

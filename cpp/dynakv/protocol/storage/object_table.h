@@ -25,12 +25,14 @@
 #include "dynakv/domain/object/context.h"
 #include "dynakv/domain/object/key_ref.h"
 #include "dynakv/domain/object/object.h"
+#include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/storage/actor_table.h"
 #include "dynakv/protocol/storage/bucket_census.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/storage/recent_objects.h"
+#include "dynakv/protocol/storage/recent_writes.h"
 #include "dynakv/protocol/storage/store.h"
 #include "dynakv/protocol/storage/tombstone_slots.h"
 #include "dynakv/protocol/storage/version_map.h"
@@ -179,6 +181,9 @@ class ObjectTable {
   const Store& store() const { return store_; }
 
   BucketCensus& census() { return census_; }
+  /// merge() notes the writes of other coordinators there. It is emptied whenever data is lost or
+  /// cleared here, so a write that it names is still stored unless another one has replaced it.
+  RecentWrites& recent_writes() { return recent_writes_; }
 
  private:
   enum class Demand : std::uint8_t { soon, rare };
@@ -197,6 +202,8 @@ class ObjectTable {
   /// Keeps the object in memory, or else its version; never both.
   void remember(Place& place, BytesView encoded, const Hash128& digest);
   Result<Context> merge(const KeyRef& key, ObjectKind kind, BytesView encoded, Demand demand);
+  /// `last` is the object's last sibling.
+  void note_writes(const NewObject& incoming, const SiblingView& last, BytesView stored);
   /// The rest of merge(), where the incoming object cannot simply take the stored one's place.
   Result<Context> join(Place& place, ObjectKind kind, const Result<BytesView>& stored,
                        const NewObject& incoming);
@@ -221,6 +228,7 @@ class ObjectTable {
   RecentObjects recent_;
   VersionMap versions_;
   BucketCensus census_;
+  RecentWrites recent_writes_;
   StrongMerge strong_merge_;
   SaveObserver save_observer_;
   Bytes store_key_;

@@ -129,7 +129,9 @@ void ReapFence::note_forgotten(const KeyRef& key, const Context& context) {
   note_forgotten({cell_of(key), context});
 }
 
-void ReapFence::note_forgotten(const ForgottenCell& record) {
+void ReapFence::note_forgotten(ForgottenCell record) {
+  // These records are permanent, and no session has seen a marker.
+  record.context.drop_markers();
   std::uint32_t cell = record.cell;
   if (cell >> kCellBits >= kSlotCount) return;
   if (forgotten_.size() >= kCellCountMax && !forgotten_.contains(cell)) cell = first_cell_of(cell);

@@ -71,7 +71,7 @@ class ReapFence {
   /// The records of these slots, for a node that takes them over. Their number is bounded.
   std::vector<ForgottenCell> forgotten_in(const std::vector<SlotRange>& slots) const;
   /// Merges a record that forgotten_in() returned on another node.
-  void note_forgotten(const ForgottenCell& record);
+  void note_forgotten(ForgottenCell record);
 
  private:
   struct Round {

@@ -43,7 +43,7 @@ const Hash128& RecentObject::digest() {
 }
 
 void RecentObject::note_outline(const ObjectOutline& outline) {
-  const bool is_special = outline.has_lifetime || outline.is_absent();
+  const bool is_special = outline.hides_something() || outline.is_absent();
   content_ = is_special ? Content::special : Content::plain;
   kind_ = outline.kind;
 }

@@ -38,8 +38,7 @@ class RecentObject {
   BytesView encoded() const { return {bytes() + key_size_, size_}; }
   /// digest_of_object() it, which is computed when it is first asked for.
   const Hash128& digest();
-  /// It is of this kind, was written, and none of its values has a lifetime: so it can be shown as
-  /// it is.
+  /// It is of this kind, was written, and hides nothing: so it can be shown as it is.
   bool is_plain(ObjectKind kind);
   /// Who has just stored it knows that without another look at its bytes.
   void note_outline(const ObjectOutline& outline);

@@ -12,9 +12,8 @@ bool TombstoneSlots::has_long_context(const ObjectOutline& object) const {
   if (object.kind == ObjectKind::strong) return false;  // its context holds two stamps
   if (std::cmp_greater(object.spare_marks, options_.spare_entries_max)) return true;
   const Context& context = object.context;
-  const std::size_t entries = context.vector().entries().size() + context.isolated().size();
   return traits_of(object.kind).is_reaped &&
-         entries > object.dots.size() + options_.spare_entries_max;
+         (context.size() > object.dots.size() + options_.spare_entries_max || has_markers(context));
 }
 
 bool TombstoneSlots::needs_reaping(const ObjectOutline& object) const {

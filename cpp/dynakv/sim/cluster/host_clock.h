@@ -18,8 +18,10 @@ class HostClock {
 
   Now read(Instant now) const {
     const Instant steady = steady_at(now);
-    const std::int64_t elapsed_ms = (steady - uptime_).nanoseconds / 1'000'000;
-    return {steady, {kWallOriginMs + elapsed_ms + wall_offset_ms_}};
+    const std::int64_t elapsed_us = (steady - uptime_).nanoseconds / 1000;
+    return {.steady = steady,
+            .wall = {kWallOriginMs + elapsed_us / 1000 + wall_offset_ms_},
+            .microseconds = static_cast<std::uint64_t>(elapsed_us) % 1000};
   }
 
   /// The first virtual time at which the steady clock says `steady` or more, if it goes on as it

@@ -58,6 +58,7 @@ void SimConnections::process_ended(int node, Duration notice_min, Duration notic
     ++connection(node, other).epoch;
     network_.reset(node, other);
     network_.reset(other, node);
+    connection(other, node).is_orphaned = true;
     if (is_up(other, node)) lose_later(other, node, notice_min + exponential(random_, notice_mean));
   }
 }
@@ -153,8 +154,10 @@ void SimConnections::establish(int from, int to) {
   set_up(from, to, true);
   Connection& way = connection(from, to);
   way.peer = endpoints_.id_of(to);
+  way.is_orphaned = false;
   ++way.epoch;
-  network_.reset(from, to);
+  // What is under way on the peer's connection still arrives.
+  if (is_client(from) || !has_accepted(from, to)) network_.reset(from, to);
   if (is_client(from)) {
     set_up(to, from, true);
     ++connection(to, from).epoch;
@@ -170,10 +173,8 @@ void SimConnections::lose(int from, int to) {
   ++way.epoch;
   network_.reset(from, to);
   if (is_client(to)) return;  // the client notices, and redials
-  if (is_client(from)) {
-    set_up(to, from, false);
-    network_.reset(to, from);
-  }
+  if (is_client(from)) set_up(to, from, false);
+  if (!is_up(to, from)) network_.reset(to, from);
   endpoints_.peer_down(from, way.peer);
   dial_after(from, to, kRedialMin);
 }

@@ -1,8 +1,8 @@
 // The connections between simulated hosts: dialling, the handshake, and when each side notices that
 // a connection is lost. SimNetwork carries the frames.
 //
-// Hosts are numbered as in Simulation. Two nodes have one connection in each direction; a client's
-// connection to a node carries both.
+// Hosts are numbered as in Simulation. Two nodes dial one connection each, and a node uses that of
+// its peer only while it has none of its own. A client's connection carries both directions.
 #pragma once
 
 #include <cstdint>
@@ -42,8 +42,9 @@ class SimConnections {
 
   SimConnections(const Dependencies& dependencies, Random random, int node_count);
 
-  /// Whether `from` can send to `to`.
+  /// Whether `from` has a connection of its own to `to`.
   bool is_up(int from, int to) const { return connection(from, to).is_up; }
+  bool can_send(int from, int to) const { return is_up(from, to) || has_accepted(from, to); }
   bool are_all_nodes_connected() const;
 
   /// Each adds a host with the next number, which is not connected yet.
@@ -74,6 +75,8 @@ class SimConnections {
     bool is_up = false;
     NodeId peer;  // of the receiver, at the time of the handshake
     bool is_dialling = false;
+    /// The process that accepted it has ended, and the sender has yet to notice.
+    bool is_orphaned = false;
     std::uint64_t epoch = 0;
   };
   struct Handshakes {
@@ -84,6 +87,9 @@ class SimConnections {
   int host_count() const { return static_cast<int>(connections_.size()); }
   bool is_client(int host) const { return is_client_[static_cast<std::size_t>(host)]; }
   bool is_serving(int host) const;
+  bool has_accepted(int host, int dialler) const {
+    return is_up(dialler, host) && !connection(dialler, host).is_orphaned && !is_client(host);
+  }
   Connection& connection(int from, int to) {
     return connections_[static_cast<std::size_t>(from)][static_cast<std::size_t>(to)];
   }

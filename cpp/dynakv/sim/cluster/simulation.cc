@@ -222,7 +222,7 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
   for (const NodeId& id : to) {
     const int host = host_of(id);
     if (host < 0 && on_stray) on_stray(from, id, message);
-    if (host < 0 || !connections_.is_up(from, host)) continue;
+    if (host < 0 || !connections_.can_send(from, host)) continue;
     for (const Message& seen : batch != nullptr ? std::span(singles) : std::span(&message, 1)) {
       if (on_send) on_send(from, host, seen);
     }

@@ -110,6 +110,7 @@ std::unique_ptr<Checker> make_provenance_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_quorum_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_recovery_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_register_checker(const Evidence& evidence);
+std::unique_ptr<Checker> make_retry_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_session_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_sibling_bound_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_space_checker(const Evidence& evidence);

@@ -209,7 +209,10 @@ bool ClusterProbe::do_owners_agree(const SimKey& key, std::optional<WallTime> wa
     if (simulation_.node(node).core().is_recovering()) continue;
     auto copy = copy_of(node, key);
     if (!copy) continue;  // undetected corruption
-    if (wall && !traits_of(copy->kind()).has_entries) copy->expire(*wall);
+    // A client that compares the replicas itself sees no marker, so only anti-entropy spreads one.
+    if (!plan().simulation.protocol.anti_entropy.is_on && !traits_of(copy->kind()).has_entries) {
+      copy->prepare_for_reader(wall.value_or(WallTime{}));
+    }
     if (!first) {
       first = std::move(copy);
     } else if (*copy != *first) {

@@ -81,8 +81,8 @@ class ClusterProbe {
   Object joined(const SimKey& key) const;
   /// The object that every owner holds; nullopt if they differ or one is unreadable.
   std::optional<Object> common_copy(const SimKey& key) const;
-  /// Whether the readable replicas on running, recovered owners are equal, apart from values that
-  /// have expired by `wall`.
+  /// Whether the readable replicas on running, recovered owners are equal, apart from what no read
+  /// repairs in a run without anti-entropy: markers, and values that have expired by `wall`.
   bool do_owners_agree(const SimKey& key, std::optional<WallTime> wall = std::nullopt) const;
   /// The contexts of the key's reaped tombstones as stored on disk. A node may have stored one and
   /// crashed before it sent a message about it.

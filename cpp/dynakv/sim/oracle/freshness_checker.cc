@@ -94,8 +94,8 @@ class FreshnessChecker final : public Checker {
     observed_[write.value] = decode_observation(request.observation).value().live;
   }
 
-  // A precondition is not a compare-and-set: two concurrent writes may both pass. But it must not
-  // overlook a value that a quorum held before.
+  // During faults two concurrent writes may both pass their conditions. But neither may overlook a
+  // value that a quorum held before.
   void on_acknowledged(const Started& started, const WriteReply&, const Acked&) override {
     const Write& write = history().writes().at(started.value);
     const PlannedKind kind = started.planned.kind;

@@ -26,6 +26,7 @@ constexpr std::array kCheckers{
     checks::make_layout_checker,        checks::make_coverage_checker,
     checks::make_clear_checker,         checks::make_summary_checker,
     checks::make_overlap_checker,       checks::make_space_checker,
+    checks::make_retry_checker,
 };
 
 }  // namespace

@@ -62,7 +62,7 @@ class Oracle {
   std::size_t pending_count() const { return history_.pending().size(); }
   std::uint64_t acked_writes() const { return history_.acked_writes(); }
   std::uint64_t answered_gets() const { return history_.answered_gets(); }
-  checks::DuplicateCounts duplicates() const { return history_.duplicates(); }
+  checks::RetryCounts retries() const { return history_.retries(); }
   std::uint64_t failed_operations() const { return history_.failed_operations(); }
 
   /// Whether the session has a context for the key, which a delete would carry.

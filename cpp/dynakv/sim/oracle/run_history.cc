@@ -75,6 +75,7 @@ void RunHistory::note_try(int client, RequestId id, const WriteRequest& request)
   if (has_condition) write.has_untold_read = true;
   if (has_condition || write.reads_first) keys_.at(write.key).has_conditions = true;
   note_seen(write, request.context);
+  write.has_retry = write.has_retry || request.is_retry();
   for (const Dot& dot : write.dots) {
     if (request.context.covers(dot)) keys_.at(write.key).events.at(dot).is_replaced_by_retry = true;
   }
@@ -99,11 +100,13 @@ void RunHistory::note_event(const SimKey& key, const Dot& dot, const Bytes& valu
   const auto [at, is_new] = history.events.try_emplace(dot);
   Event& event = at->second;
   // A covering context may come first: an event sent to no replica is known only by its reply.
-  if (is_new) event.superseders = superseders_of(history, dot);
+  if (is_new) event = {.dot = dot, .superseders = superseders_of(history, dot)};
   if (!event.value.empty() || value.empty()) return;
   event.value = value;
   if (const auto write = writes_.find(value); write != writes_.end()) {
     write->second.dots.push_back(dot);
+    const Dot& kept = write->second.acknowledged_dot;
+    if (kept.counter != 0 && history.forgotten.covers(kept)) write->second.has_late_attempt = true;
     // A WriteNotice can bring a dot into a later try before any message shows its value.
     if (std::erase(event.superseders, &write->second) != 0) event.is_replaced_by_retry = true;
   }
@@ -147,23 +150,36 @@ const Acked& RunHistory::note_acknowledged(const Started& started, const WriteRe
   } else {
     reached.left.emplace();
   }
-  for (const Context& seen : writes_.at(started.value).seen) reached.covered.join(seen);
+  Write& write = writes_.at(started.value);
+  write.acknowledged_dot = reply.dot;
+  write.applied = write.seen;
+  // A delete whose last round fails returns the reply to the one before, with its survivors.
+  if (is_remove(write.kind) && write.seen.size() > 1 && reply.has_siblings &&
+      !reply.context.descends(write.seen.back())) {
+    write.applied.pop_back();
+  }
+  for (const Context& seen : write.applied) reached.covered.join(seen);
   if (cluster_.is_register(started.key)) reached.stamp = history.events[reply.dot].stamp;
   if (started.flow != FlowId{}) session_contexts_[{started.flow, started.key}].join(reply.context);
   return acked;
 }
 
-DuplicateCounts RunHistory::duplicates() const {
-  DuplicateCounts counts;
-  for (const auto& [key, history] : keys_) {
-    if (cluster_.is_register(key)) continue;
-    for (const Acked& acked : history.acked) {
-      if (acked.reached.dot.counter == 0) continue;
-      const std::vector<Dot>& dots = writes_.at(history.events.at(acked.reached.dot).value).dots;
-      const auto is_known = [&](const Dot& dot) { return acked.reached.covered.covers(dot); };
-      if (dots.size() > 1) ++counts.all;
-      if (!std::ranges::all_of(dots, is_known)) ++counts.unknown;
-    }
+RetryCounts RunHistory::retries() const {
+  RetryCounts counts;
+  for (const auto& [value, write] : writes_) {
+    const Dot& kept = write.acknowledged_dot;
+    if (!write.has_retry || kept.counter == 0 || cluster_.is_register(write.key)) continue;
+    const KeyHistory& history = of(write.key);
+    const std::vector<const Write*>& of_kept = history.events.at(kept).superseders;
+    const auto has_missed_retry = [&](const Write* other) {
+      return other->outcome == Outcome::acknowledged && std::ranges::count(of_kept, other) == 0;
+    };
+    const auto was_replaced = [&](const Dot& dot) {
+      return std::ranges::any_of(history.events.at(dot).superseders, has_missed_retry);
+    };
+    ++counts.all;
+    counts.repeated += std::ranges::any_of(write.dots, was_replaced) ? 1 : 0;
+    counts.late += write.has_late_attempt ? 1 : 0;
   }
   return counts;
 }
@@ -222,9 +238,14 @@ std::vector<const Write*> RunHistory::superseders_of(const KeyHistory& history, 
 }
 
 bool RunHistory::may_be_superseded(const KeyHistory& history, const Event& event) const {
-  if (!event.superseders.empty() || event.is_replaced_by_retry) return true;
-  if (!history.has_conditions) return false;
+  if (!event.superseders.empty()) return true;
   const auto maker = writes_.find(event.value);
+  if (maker != writes_.end() && maker->second.has_retry) {
+    if (maker->second.acknowledged_dot != event.dot) return true;
+  } else if (event.is_replaced_by_retry) {
+    return true;
+  }
+  if (!history.has_conditions) return false;
   const Instant begun = maker != writes_.end() ? maker->second.begun : Instant{};
   return std::any_of(history.writes.begin(), history.writes.end(), [&](const Write* write) {
     // I28: a write cannot supersede a value that was written after it ended.

@@ -22,9 +22,16 @@ struct Write {
   FlowId flow{};
   /// The distinct contexts that its requests carried.
   std::vector<Context> seen;
+  /// Once it is acknowledged: those of them that are known to have been applied.
+  std::vector<Context> applied;
   /// Its events: two if it was tried at two coordinators.
   std::vector<Dot> dots;
   int tries = 0;
+  /// A numbered retry was sent, which may void any event but the acknowledged one.
+  bool has_retry = false;
+  Dot acknowledged_dot;
+  /// Another attempt was stored after a reap round had dropped the marker against it.
+  bool has_late_attempt = false;
   bool has_lifetime = false;
   Instant begun;
   Instant ended = Instant::far_future();
@@ -39,6 +46,7 @@ struct Write {
 
 /// What a dot stands for.
 struct Event {
+  Dot dot;
   /// Empty while the event is known only as a register's tombstone.
   Bytes value;
   /// Orders the events of a register.
@@ -47,7 +55,7 @@ struct Event {
   std::int64_t expires_at_ms = 0;
   /// The writes whose context covers the event.
   std::vector<const Write*> superseders;
-  /// A later try of its own write has named it in its context.
+  /// A later try of its own write, which had no number, has named it in its context.
   bool is_replaced_by_retry = false;
 };
 
@@ -95,11 +103,14 @@ struct KeyHistory {
   bool has_conditions = false;
 };
 
-/// Acknowledged puts of siblings that were applied more than once.
-struct DuplicateCounts {
+/// Acknowledged puts of siblings that were retried, and the two ways in which one can still take
+/// effect twice (I45).
+struct RetryCounts {
   std::uint64_t all = 0;
-  /// Those with a dot that the writer does not know, so that its next write cannot replace it.
-  std::uint64_t unknown = 0;
+  /// It was written again after another client had replaced an earlier attempt.
+  std::uint64_t repeated = 0;
+  /// See Write::has_late_attempt.
+  std::uint64_t late = 0;
 };
 
 /// A session and a key.
@@ -147,7 +158,7 @@ class RunHistory {
   std::uint64_t failed_operations() const { return failed_operations_; }
 
   // Conclusions.
-  DuplicateCounts duplicates() const;
+  RetryCounts retries() const;
   /// The writes whose context covers the dot.
   static std::vector<const Write*> superseders_of(const KeyHistory& history, const Dot& dot);
   /// Whether the event has expired by the clock of some node.

@@ -27,7 +27,7 @@ class SessionChecker final : public Checker {
     if (started.flow == FlowId{}) return;
     Reached& known = reached_[{started.flow, started.key}];
     std::set<Dot>& left = known.left ? *known.left : known.left.emplace();
-    for (const Context& seen : history().writes().at(started.value).seen) {
+    for (const Context& seen : history().writes().at(started.value).applied) {
       std::erase_if(left, [&](const Dot& dot) { return seen.covers(dot); });
       known.covered.join(seen);
     }

@@ -1,11 +1,8 @@
 // I44: busy clients increment a few numbers by reading them and writing with `if_context`, while a
 // link, a node or a disk becomes slow and recovers. Each number must equal its successful writes.
-#include <array>
-#include <functional>
 #include <string>
 #include <vector>
 
-#include "dynakv/domain/object/observation.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/sim/run/scenario.h"
 
@@ -40,11 +37,10 @@ class ConcurrentUpdatesRun {
       : scenario_(seed, "concurrent updates", 5, kUpdatingClientCount) {}
 
   std::vector<Violation> run() {
-    for (const Bytes& bucket : {Bytes(Scenario::kCrdt)}) {
-      for (int i = 0; i < 4; ++i) keys_.push_back({bucket, "k" + std::to_string(keys_.size())});
-    }
+    const Bytes bucket(Scenario::kAvailableBuckets.at(scenario_.random().below(3)));
+    for (int i = 0; i < 4; ++i) keys_.push_back({bucket, "k" + std::to_string(i)});
     end_ = simulation_.now() + kUpdateTime;
-    schedule_slowness();
+    scenario_.schedule_slowness();
     for (int i = 0; i < kUpdatingClientCount * kUpdatersPerClient; ++i) {
       update({i % kUpdatingClientCount, i < kUpdatingClientCount});
     }
@@ -62,30 +58,6 @@ class ConcurrentUpdatesRun {
   }
 
  private:
-  /// None of these stalls a node.
-  void schedule_slowness() {
-    const int peer = 1 + scenario_.pick(simulation_.host_count() - 1);
-    const Duration delay = milliseconds(scenario_.random().between(15, 120));
-    const std::array<std::pair<const char*, std::function<void(bool)>>, 4> kinds{{
-        {"nothing", [](bool) {}},
-        {"a link",
-         [this, peer, delay](bool is_slow) {
-           simulation_.network().set_delay(0, peer, is_slow ? delay : Duration{});
-           simulation_.network().set_delay(peer, 0, is_slow ? delay : Duration{});
-         }},
-        {"a node", [this](bool is_slow) { simulation_.set_slowness(0, is_slow ? 50 : 1); }},
-        {"a disk",
-         [this, delay](bool is_slow) {
-           simulation_.set_disk_delay(0, is_slow ? delay + milliseconds(50) : Duration{});
-         }},
-    }};
-    const auto& [name, set_slow] = kinds.at(scenario_.random().below(kinds.size()));
-    scenario_.set_situation(std::string(name) + " is slow");
-    const Duration begin = scenario_.up_to(milliseconds(500));
-    scenario_.after(begin, std::bind_front(set_slow, true));
-    scenario_.after(begin + seconds(3), std::bind_front(set_slow, false));
-  }
-
   void update(Updater updater) {
     if (simulation_.now() >= end_) return;
     UpdatedKey& key = keys_.at(updater.is_restless ? 0 : scenario_.random().below(keys_.size()));
@@ -97,14 +69,8 @@ class ConcurrentUpdatesRun {
   }
 
   void write(Updater updater, UpdatedKey& key, const Object& found) {
-    WriteOperation put{.bucket = key.bucket,
-                       .key = key.name,
-                       .precondition = Precondition::if_context,
-                       .has_context = true,
-                       .context = found.context(),
-                       .context_scope = context_scope(key.bucket, key.name),
-                       .value = std::to_string(number_in(found) + 1),
-                       .observation = encode_observation(observe_read(found, {}))};
+    WriteOperation put = Scenario::conditional_put({key.bucket, key.name}, found,
+                                                   std::to_string(number_in(found) + 1));
     scenario_.start(updater.client, std::move(put), [this, updater, &key](const Body& outcome) {
       const auto* error = get_if<ErrorReply>(&outcome);
       if (error == nullptr) {

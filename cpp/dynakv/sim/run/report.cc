@@ -13,8 +13,9 @@ void Report::add(const RunResult& result) {
   acked_writes_ += result.acked_writes;
   answered_gets_ += result.answered_gets;
   failed_operations_ += result.failed_operations;
-  duplicates_.all += result.duplicates.all;
-  duplicates_.unknown += result.duplicates.unknown;
+  retries_.all += result.retries.all;
+  retries_.repeated += result.retries.repeated;
+  retries_.late += result.retries.late;
   virtual_time_ = virtual_time_ + result.virtual_time;
   for (std::size_t i = 0; i < kPointCount; ++i) {
     runs_with_[i] += result.points[i] > 0 ? 1u : 0u;
@@ -30,9 +31,10 @@ std::string Report::totals() const {
                      std::to_string(acked_writes_) + " writes acknowledged, " +
                      std::to_string(answered_gets_) + " gets answered, " +
                      std::to_string(failed_operations_) + " operations failed\n";
-  if (duplicates_.all != 0) {
-    text += "  " + std::to_string(duplicates_.all) + " acknowledged puts have several dots, " +
-            std::to_string(duplicates_.unknown) + " of them one that the writer does not know\n";
+  if (retries_.all != 0) {
+    text += "  " + std::to_string(retries_.all) + " acknowledged puts were retried; " +
+            std::to_string(retries_.repeated) + " wrote again what another client had replaced, " +
+            std::to_string(retries_.late) + " had an attempt that came after a reap round\n";
   }
   for (const auto& [invariant, count] : violated_) {
     text += "  " + invariant + ": " + std::to_string(count) + " violations\n";

@@ -41,7 +41,7 @@ class Report {
   std::uint64_t acked_writes_ = 0;
   std::uint64_t answered_gets_ = 0;
   std::uint64_t failed_operations_ = 0;
-  checks::DuplicateCounts duplicates_;
+  checks::RetryCounts retries_;
   Duration virtual_time_;
   RunKind kind_ = RunKind::clean;
   std::map<std::string, std::uint64_t> violated_;

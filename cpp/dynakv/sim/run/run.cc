@@ -199,7 +199,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   result.acked_writes = oracle_.acked_writes();
   result.answered_gets = oracle_.answered_gets();
   result.failed_operations = oracle_.failed_operations();
-  result.duplicates = oracle_.duplicates();
+  result.retries = oracle_.retries();
   result.store_calls = faults_.store_call_count();
   result.messages = simulation_.network().counters().sent;
   result.virtual_time = simulation_.now() - Instant{};

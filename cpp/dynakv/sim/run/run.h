@@ -21,7 +21,7 @@ struct RunResult {
   std::uint64_t acked_writes = 0;
   std::uint64_t answered_gets = 0;
   std::uint64_t failed_operations = 0;
-  checks::DuplicateCounts duplicates;
+  checks::RetryCounts retries;
   std::uint64_t store_calls = 0;
   std::uint64_t messages = 0;
   Duration virtual_time;

@@ -6,6 +6,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/domain/object/typed_value.h"
 
@@ -82,6 +83,29 @@ std::string Scenario::begin_node_fault() {
   return name;
 }
 
+void Scenario::schedule_slowness() {
+  const int peer = 1 + pick(simulation_.host_count() - 1);
+  const Duration delay = milliseconds(random_.between(15, 120));
+  const std::array<std::pair<const char*, std::function<void(bool)>>, 4> kinds{{
+      {"nothing", [](bool) {}},
+      {"a link",
+       [this, peer, delay](bool is_slow) {
+         simulation_.network().set_delay(0, peer, is_slow ? delay : Duration{});
+         simulation_.network().set_delay(peer, 0, is_slow ? delay : Duration{});
+       }},
+      {"a node", [this](bool is_slow) { simulation_.set_slowness(0, is_slow ? 50 : 1); }},
+      {"a disk",
+       [this, delay](bool is_slow) {
+         simulation_.set_disk_delay(0, is_slow ? delay + milliseconds(50) : Duration{});
+       }},
+  }};
+  const auto& [name, set_slow] = kinds.at(random_.below(kinds.size()));
+  set_situation(std::string(name) + " is slow");
+  const Duration begin = up_to(milliseconds(500));
+  after(begin, std::bind_front(set_slow, true));
+  after(begin + seconds(3), std::bind_front(set_slow, false));
+}
+
 void Scenario::heal() {
   simulation_.heal();
   for (const int node : simulation_.node_hosts()) {
@@ -106,6 +130,18 @@ WriteOperation Scenario::typed_write(const Bytes& key, ShortList<TypedStep> step
           .kind = WriteKind::operate,
           .value = encode_operation({.steps = std::move(steps)}).value(),
           .options = {.accepts_one_owner = true}};
+}
+
+WriteOperation Scenario::conditional_put(const GetOperation& read, const Object& found,
+                                         Bytes value) {
+  return {.bucket = read.bucket,
+          .key = read.key,
+          .precondition = Precondition::if_context,
+          .has_context = true,
+          .context = found.context(),
+          .context_scope = context_scope(read.bucket, read.key),
+          .value = std::move(value),
+          .observation = encode_observation(observe_read(found, {}))};
 }
 
 std::optional<Object> Scenario::object_in(const Body& outcome) {

@@ -4,6 +4,7 @@
 // A scenario has few faults, and requires exact results.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -22,6 +23,7 @@ class Scenario {
   static constexpr const char* kLww = "lww";
   static constexpr const char* kCrdt = "crdt";
   static constexpr const char* kStrong = "strong";
+  static constexpr std::array<BytesView, 3> kAvailableBuckets{kDefaultBucket, kLww, kCrdt};
   using Continuation = std::function<void(const Body& outcome)>;
 
   /// The seed chooses the size of the cluster, from three nodes on. All are ready afterwards.
@@ -44,6 +46,8 @@ class Scenario {
 
   /// Gives node 0 one of ten faults, and returns a description.
   std::string begin_node_fault();
+  /// Makes a link, a node, a disk or nothing slow for three seconds. None of these stalls a node.
+  void schedule_slowness();
   /// Ends all faults, and lets the cluster recover.
   void heal();
 
@@ -53,6 +57,8 @@ class Scenario {
   std::vector<Violation> take_violations() { return std::move(violations_); }
 
   static WriteOperation typed_write(const Bytes& key, ShortList<TypedStep> steps);
+  /// Replaces what `read` has found, if that is unchanged.
+  static WriteOperation conditional_put(const GetOperation& read, const Object& found, Bytes value);
   /// Nothing unless the outcome is the reply to a get.
   static std::optional<Object> object_in(const Body& outcome);
   /// The values of any kind of object, sorted; of a set or map, its names.
@@ -74,5 +80,11 @@ std::vector<Violation> check_power_cut(std::uint64_t seed);
 std::vector<Violation> check_sick_node(std::uint64_t seed);
 /// I44: beside slow links, nodes and disks, concurrent updates lose no edit.
 std::vector<Violation> check_concurrent_updates(std::uint64_t seed);
+/// I44: beside the same, no conditional refresh undoes a delete.
+std::vector<Violation> check_logouts(std::uint64_t seed);
+/// I45: one fault leaves no wrong key to clients that write in sequence.
+std::vector<Violation> check_sequential_writes(std::uint64_t seed);
+/// I45: beside a hung disk, at most 5 % of the jobs that a consumer has deleted return.
+std::vector<Violation> check_consumed_jobs(std::uint64_t seed);
 
 }  // namespace dynakv

@@ -53,7 +53,8 @@ struct TypedRecord {
   Instant passed_at = Instant::far_future();
   /// Of an expire: its coordinator found the key absent or expired, and changed nothing.
   bool has_missed = false;
-  /// It was sent again after an attempt in doubt. The reply covers only the last attempt's dot.
+  /// In a cluster of mixed releases, it was sent again after an attempt in doubt. The reply then
+  /// covers only the last attempt's dot.
   bool has_moved = false;
 };
 

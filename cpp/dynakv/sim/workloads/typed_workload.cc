@@ -201,6 +201,7 @@ bool TypedWorkload::take(const Reply& reply) {
 }
 
 void TypedWorkload::message_sent(int from, int to, const Message& message) {
+  if (plan_.simulation.wire_versions.empty()) return;
   const auto* error = get_if<ErrorReply>(&message.body);
   if (holds_alternative<ClockReading>(message.body) || (error != nullptr && !error->in_doubt)) {
     attempts_.erase({to, message.id});
@@ -208,8 +209,8 @@ void TypedWorkload::message_sent(int from, int to, const Message& message) {
   const auto* write = get_if<WriteRequest>(&message.body);
   if (write == nullptr || write->head.bucket != kTypedBucket || write->head.forwarded) return;
   const bool has_moved = std::ranges::any_of(
-      attempts_, [&](const auto& earlier) { return earlier.second == write->write_id; });
-  attempts_[{from, message.id}] = write->write_id;
+      attempts_, [&](const auto& earlier) { return earlier.second == write_of(write->write_id); });
+  attempts_[{from, message.id}] = write_of(write->write_id);
   if (!has_moved) return;
   for (const auto& [id, place] : pending_) {
     Record& record = histories_.at(place.first)[place.second];

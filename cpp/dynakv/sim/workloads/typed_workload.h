@@ -27,7 +27,7 @@ class TypedWorkload {
   void schedule();
   /// True when the reply is that of one of its operations.
   bool take(const Reply& reply);
-  /// Finds the adds that move.
+  /// Finds the adds that move while members of an earlier release cannot void an attempt.
   void message_sent(int from, int to, const Message& message);
   /// When everything has healed.
   void check_end();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "dynakv/base/random.h"
+#include "dynakv/domain/object/reply_context.h"
 #include "tests/cpp/support/causality_model.h"
 #include "tests/cpp/support/check_guard.h"
 #include "tests/cpp/support/seeds.h"

@@ -26,7 +26,7 @@ TEST(EncodedJoin, IsTheJoinOfTheObjectsI6) {
     ASSERT_EQ(join.object(), expected);
     ASSERT_EQ(join.encoded(), bytes_of(expected));
     ASSERT_EQ(join.is_absent(), expected.is_absent());
-    ASSERT_TRUE(join.has_lifetime() || !ObjectOutline(expected).has_lifetime);
+    ASSERT_TRUE(join.hides_something() || !ObjectOutline(expected).hides_something());
   }
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/reply_context.h"
 #include "tests/cpp/support/check_guard.h"
 #include "tests/cpp/support/samples.h"
 

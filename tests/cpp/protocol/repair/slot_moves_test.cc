@@ -97,8 +97,9 @@ class SlotMovesTest : public ::testing::Test {
     const std::uint16_t first = *ring.index_of(cluster_.id(0));
     const auto is_given_away = [&](const Bytes& name) {
       const auto coming = ring.others(slot_of(token_of_key(name)), 3);
-      return !coming.empty() && has_copy(0, name) &&
-             std::find(coming.begin(), coming.end(), first) == coming.end();
+      // Only the first owner coordinates a conditional write.
+      return !coming.empty() && ring.owners(slot_of(token_of_key(name)), 3).front() == first &&
+             has_copy(0, name) && std::find(coming.begin(), coming.end(), first) == coming.end();
     };
     int i = 0;
     while (!is_given_away(key(i))) ++i;

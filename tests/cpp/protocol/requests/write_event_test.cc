@@ -1,5 +1,6 @@
 // A put that is done on the bytes of its object must do just what any other put does.
 #include "dynakv/protocol/requests/write_event.h"
+#include "dynakv/domain/object/reply_context.h"
 #include "dynakv/protocol/messages/write_request.h"
 
 #include <gtest/gtest.h>

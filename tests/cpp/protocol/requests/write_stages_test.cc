@@ -59,7 +59,7 @@ class WriteStages : public ::testing::Test {
   /// Stores the write here, and sends it on.
   void send(PendingWrite& write) {
     WriteReply reply;
-    Bytes object = write.local.apply(now, {write.request, write.route, {}, reply}).value();
+    Bytes object = write.local.apply(now, {write.request, write.route, reply}).value();
     copies.send(now, write, QuorumSize::count(2), std::move(object), out);
   }
   /// Who was sent such a message since the last call.
@@ -88,8 +88,9 @@ class WriteStages : public ::testing::Test {
                        options.summaries}};
   HintTable hints{store, Random(3), options.hints};
   OperationRunner operations{nullptr, 0};
-  LocalWrite::Needs local_needs{identity,  view, objects, actors, hints, options.coordinators,
-                                operations};
+  EarlierAttempts attempts{objects.recent_writes(), fence};
+  LocalWrite::Needs local_needs{identity,   view,    objects, actors, hints, options.coordinators,
+                                operations, attempts};
   SendWindows windows{view, options.hints.window_bytes};
   WriteCopies::Shared shared{identity, view, actors, fence, options.coordinators, windows};
   WriteCopies copies{shared};

@@ -1,0 +1,122 @@
+"""In a healthy cluster, conditions hold in every kind of bucket. All times are virtual."""
+
+import asyncio
+
+import dynakv
+import pytest
+from dynakv.resolvers import lww, union
+
+KINDS = ["siblings", "lww", "crdt", "strong"]
+
+
+def run_with_clients(conflict, main, count=4, **options):
+    sim = dynakv.Simulation(5, seed=1, buckets={"default": {"conflict": conflict}}, **options)
+
+    async def with_clients():
+        return await main([await sim.client_async(f"app{number}") for number in range(count)])
+
+    return sim.run(with_clients())
+
+
+def one_more(old):
+    return b"%d" % (int(old or 0) + 1)
+
+
+@pytest.mark.parametrize("resolver", [None, lww])
+@pytest.mark.parametrize("conflict", KINDS)
+def test_sixteen_callers_of_update_lose_no_edit_and_get_no_error(conflict, resolver):
+    async def main(clients):
+        async def count(kv):
+            for _ in range(25):
+                await kv.update("k", one_more, resolver=resolver)
+
+        await asyncio.gather(*map(count, clients * 4))
+        return (await clients[0].get("k", r="all")).values
+
+    assert run_with_clients(conflict, main) == [b"400"]
+
+
+@pytest.mark.parametrize("conflict", KINDS)
+def test_one_of_many_if_absent_puts_from_busy_clients_succeeds(conflict):
+    async def main(clients):
+        puts = [kv.put(f"k{key}", b"v", if_absent=True) for key in range(100) for kv in clients]
+        return await asyncio.gather(*puts, return_exceptions=True)
+
+    outcomes = run_with_clients(conflict, main)
+    assert sum(isinstance(each, dynakv.PutResult) for each in outcomes) == 100
+    assert sum(isinstance(each, dynakv.ConditionFailed) for each in outcomes) == 300
+
+
+def update_beside_rival(rival_delay=0.001, **options):
+    """Return the calls of an update's function that another client always overtakes, and more."""
+    sim = dynakv.Simulation(3, seed=1)
+    kv, rival = (sim.client(name).bucket("b", codec=dynakv.json_codec) for name in "ab")
+    calls = []
+
+    def overtaken(old):
+        calls.append(old)
+        rival.put("k", [len(calls)], overwrite=True)
+        sim.run_for(rival_delay)
+        return ["mine"]
+
+    begun = sim.now
+    try:
+        kv.update("k", overtaken, **options)
+    except dynakv.ConditionFailed:
+        return len(calls), sim.now - begun, None
+    return len(calls), sim.now - begun, len(kv.get("k").values)
+
+
+def test_an_update_retries_until_its_timeout_unless_attempts_is_given():
+    count, took, siblings = update_beside_rival(timeout=2)
+    assert count > 10
+    assert 1.5 < took < 2
+    assert siblings is None
+    assert update_beside_rival(attempts=5)[::2] == (5, None)
+
+
+def test_a_slow_function_still_gets_five_attempts():
+    assert update_beside_rival(rival_delay=3, timeout=1)[::2] == (5, None)
+
+
+def test_only_a_resolver_that_loses_nothing_adds_a_sibling_early():
+    assert update_beside_rival(resolver=union)[::2] == (5, 2)
+    count, _, siblings = update_beside_rival(resolver=lww)
+    assert count > 10
+    assert siblings == 2
+
+
+def test_a_delete_beside_endless_puts_ends_and_reports_the_survivors():
+    async def main(clients):
+        async def keep_writing(kv):
+            while not deleting.done():
+                await kv.put("k", b"again", overwrite=True)
+
+        await clients[0].put("k", b"first")
+        deleting = asyncio.ensure_future(clients[0].delete("k", overwrite=True))
+        await asyncio.gather(*map(keep_writing, clients[1:] * 5))
+        return deleting.result().survivors
+
+    assert run_with_clients("siblings", main) > 0
+
+
+@pytest.mark.parametrize(("quorum", "winners"), [("quorum", 1), ("local_quorum", 2)])
+def test_a_local_quorum_orders_the_conditions_of_one_datacenter(quorum, winners):
+    zones = [f"{datacenter}/{rack}" for datacenter in ("east", "west") for rack in "abc"]
+    sim = dynakv.Simulation(6, seed=1, n=6, zones=zones, distance=0.05)
+
+    async def main():
+        clients = [await sim.client_async(f"app{via}", via=via) for via in range(6)]
+        await asyncio.gather(*(kv.put("warm", b"v") for kv in clients))
+        puts = [kv.put("k", b"v", if_absent=True, r=quorum, w=quorum) for kv in clients]
+        return await asyncio.gather(*puts, return_exceptions=True)
+
+    assert sum(isinstance(each, dynakv.PutResult) for each in sim.run(main())) == winners
+
+
+def test_a_hundred_refills_of_a_cache_leave_one_value():
+    async def main(clients):
+        await asyncio.gather(*(kv.put("k", b"page", overwrite=True, ttl=60) for kv in clients * 25))
+        return await clients[0].get("k", r="all")
+
+    assert len(run_with_clients("crdt", main).siblings) == 1
