@@ -42,12 +42,6 @@ const Hash128& RecentObject::digest() {
   return digest_;
 }
 
-void RecentObject::note_outline(const ObjectOutline& outline) {
-  const bool is_special = outline.hides_something() || outline.is_absent();
-  content_ = is_special ? Content::special : Content::plain;
-  kind_ = outline.kind;
-}
-
 bool RecentObject::is_plain(ObjectKind kind) {
   if (content_ == Content::unknown) {
     content_ = Content::special;

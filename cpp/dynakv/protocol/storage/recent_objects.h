@@ -41,7 +41,10 @@ class RecentObject {
   /// It is of this kind, was written, and hides nothing: so it can be shown as it is.
   bool is_plain(ObjectKind kind);
   /// Who has just stored it knows that without another look at its bytes.
-  void note_outline(const ObjectOutline& outline);
+  void note_outline(const ObjectOutline& outline) {
+    content_ = outline.hides_something() || outline.is_absent() ? Content::special : Content::plain;
+    kind_ = outline.kind;
+  }
   /// It is not among the next to go.
   void note_use() { is_used_ = true; }
   /// It was read from the store for a request that has yet to use it. That use is no cache hit.
