@@ -141,6 +141,7 @@ TEST_F(FocusedCanary, ARangeReadThatShowsADeletedItemBeyondAShortPage) {
     plan.simulation.defaults.mode = QuorumMode::strict;
     plan.simulation.defaults.read_repair = ReadRepair::off;
     plan.simulation.protocol.hints.bytes_max = 0;
+    plan.simulation.protocol.anti_entropy.is_on = false;
     plan.collection_count = 1;
     for (PlannedRange& range : plan.ranges) range.page_size = 1 + range.page_size % 2;
   };

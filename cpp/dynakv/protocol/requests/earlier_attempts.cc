@@ -40,7 +40,7 @@ Result<StoredAttempt> EarlierAttempts::to_adopt(const WriteRequest& request, con
 }
 
 StoredAttempt EarlierAttempts::replace(const WriteRequest& request, Object& object) {
-  if (!request.is_numbered) return {};
+  if (!request.is_numbered || canary(Canary::retry_is_new_event)) return {};
   const StoredAttempt stored = object.find_attempt(request.write_id);
   // A retry that has stored nothing, such as an expiry for a key that is absent here, must leave
   // the earlier attempt in force.

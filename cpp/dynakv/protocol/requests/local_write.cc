@@ -80,7 +80,7 @@ Result<bool> LocalWrite::try_adopt(const Input& input, const Object& object) {
   sometimes(Sometimes::retry_adopted);
   sometimes(Sometimes::retry_adopted_replaced_value,
             !object.find_attempt(request.write_id - 1).is_known());
-  Context seen = request.context;
+  Context seen = canary(Canary::retry_claims_what_it_read) ? object.context() : request.context;
   for (const Sibling& each : object.siblings()) {
     if (write_of(each.payload.write_id) == write_of(request.write_id)) seen.add_isolated(each.dot);
   }
@@ -104,9 +104,10 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
   WriteReply& reply = input.reply;
   const std::unique_ptr<EncodedBase> base = std::move(encoded_base_);
   const Result<bool> is_adopted = try_adopt(input, object);
-  if (!is_adopted || *is_adopted) {
-    if (is_adopted) reply.results = results_of_adopted(request, added_count_);
-    return is_adopted;
+  if (!is_adopted) return fail(is_adopted.error());
+  if (*is_adopted) {
+    reply.results = results_of_adopted(request, added_count_);
+    return true;
   }
   Dot last;
   const WriteEvent event{request, request.context, [&] { return last = next_dot(); }};

@@ -97,11 +97,8 @@ Result<Context> check_precondition(const WriteRequest& request, const Object& fo
                                    const Context& forgotten) {
   const auto& siblings = found.siblings();
   // What was found beside it is not superseded.
-  if (shows_own_value(request, found, wall) && !canary(Canary::retry_claims_what_it_read)) {
-    return request.context;
-  }
-  const bool is_asked =
-      !shows_own_value(request, found, wall) && !canary(Canary::condition_not_asked);
+  if (shows_own_value(request, found, wall)) return request.context;
+  const bool is_asked = !canary(Canary::condition_not_asked);
   const auto any_visible = [&](const auto& is_counted) {
     return is_asked && std::any_of(siblings.begin(), siblings.end(), [&](const Sibling& each) {
              return is_visible(each, wall) && is_counted(each);
@@ -180,8 +177,7 @@ Result<AddedEvent> EventMaker::add(Now now, const WriteEvent& event, Object& obj
   const bool names_other_try = earlier != nullptr && traits_of(object.kind()).writes_by_context &&
                                !object.context().descends(request.context);
   if (earlier != nullptr && !names_other_try && !canary(Canary::retry_is_new_event)) {
-    const bool claims_all = canary(Canary::retry_claims_what_it_read);
-    return AddedEvent{earlier->dot, claims_all ? event.seen : request.context};
+    return AddedEvent{earlier->dot, request.context};
   }
 
   if (const Status fits = check_siblings(event, object); !fits) return fail(fits.error());

@@ -47,7 +47,7 @@ class RetryChecker final : public Checker {
   }
 
   void check_one_copy(const SimKey& key, const Acked& acked, const Object& object,
-                      const std::string& where) {
+                      const char* where) {
     const Dot& kept = acked.reached.dot;
     // A retry at an older coordinator leaves no marker.
     if (kept.counter == 0 || cluster().is_register(key) || !plan().simulation.wire_versions.empty())
@@ -56,7 +56,8 @@ class RetryChecker final : public Checker {
     for (const Sibling& sibling : object.siblings()) {
       if (sibling.dot == kept || sibling.payload.value != value) continue;
       if (history().writes().at(value).has_late_attempt) continue;
-      report("I45", where + " of " + key.text() + " holds an earlier attempt of " + value);
+      report("I45",
+             std::string(where) + " of " + key.text() + " holds an earlier attempt of " + value);
     }
   }
 };

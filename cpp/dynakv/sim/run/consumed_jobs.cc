@@ -10,7 +10,7 @@ namespace dynakv {
 namespace {
 
 constexpr int kJobCount = 120;
-constexpr int kReturnedJobPercentMax = 5;
+constexpr int kReturnedJobCountMax = kJobCount / 20;
 
 class ConsumedJobsRun {
  public:
@@ -40,7 +40,7 @@ class ConsumedJobsRun {
     const auto returned = std::ranges::count_if(jobs_, [this](const GetOperation& job) {
       return scenario_.read_all(job.bucket, job.key).live_count() != 0;
     });
-    if (returned * 100 > kJobCount * kReturnedJobPercentMax) {
+    if (returned > kReturnedJobCountMax) {
       scenario_.report("I45", std::to_string(returned) + " of " + std::to_string(kJobCount) +
                                   " deleted jobs have returned in " + bucket);
     }
