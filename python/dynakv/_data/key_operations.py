@@ -217,7 +217,7 @@ class KeyOperations(BucketMany[V]):
         Warns
         -----
         SiblingsWarning
-            If a value survived a delete that relied on an implicit session.
+            If a value survived a delete that had `overwrite` or relied on an implicit session.
         """
         context, condition = context_and_condition(context, if_context, overwrite=overwrite)
         condition = self._delete_condition(context, condition)
@@ -240,9 +240,12 @@ class KeyOperations(BucketMany[V]):
         """Read a key, resolve its siblings, apply `fn`, and write the result with the read context.
 
         If a concurrent write or delete is detected, the whole cycle is retried, so `fn` may be
-        called several times. In a healthy cluster, concurrent updates therefore lose no edit. With
-        a resolver, in a bucket that keeps siblings, the last attempt stores its value beside a
-        concurrent write. In a ``strong`` bucket the update is atomic during faults too.
+        called several times. In a healthy cluster, concurrent updates therefore lose no edit. In a
+        ``strong`` bucket the update is atomic during faults too.
+
+        In a bucket that keeps siblings, the last attempt stores its value beside a concurrent write
+        if there is a resolver. Unless `attempts` is given, it does not with a built-in resolver
+        that could then drop the edit, such as `lww` or `by_field`.
 
         If fewer than R owners answer, the value may be stale. The update then continues
         only if the resolver loses nothing: `union` of lists or sets, or `merge_items`. A write

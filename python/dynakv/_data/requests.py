@@ -56,6 +56,12 @@ _SIBLING_REMEDIES = (
     "context of a get, put(..., overwrite=True), one client.session() for all writers, or a bucket "
     'without siblings: conflict="crdt" suits a cache, and so does "lww" if its keys are fixed'
 )
+_SURVIVOR_CAUSES = {
+    READ_IF_ABSENT: "this session had not read; pass overwrite=True to remove whatever is stored, "
+    "or give each request its own dynakv.session_scope()",
+    OVERWRITE: "was written after its read; check the result's survivors and delete again, or use "
+    'a bucket with conflict="crdt" for keys that are rewritten without a pause',
+}
 
 
 @dataclass(frozen=True)
@@ -424,16 +430,12 @@ class BucketBase(Generic[V]):
     def _warn_of_survivors(
         self, condition: int, outcomes: Iterable[PutResult | DynakvError]
     ) -> None:
-        if condition == READ_IF_ABSENT and any(
+        if condition in _SURVIVOR_CAUSES and any(
             isinstance(each, PutResult) and each.survivors for each in outcomes
         ):
             # The text names no key, so that Python's default filter shows it once for each line.
-            warn(
-                f"a delete in bucket {self.name!r} left a value that this session had not read; "
-                "pass overwrite=True to remove whatever is stored, or give each request its own "
-                "dynakv.session_scope()",
-                SiblingsWarning,
-            )
+            cause = _SURVIVOR_CAUSES[condition]
+            warn(f"a delete in bucket {self.name!r} left a value that {cause}", SiblingsWarning)
 
     def _wrote_many(
         self, items: Sequence[tuple[bytes, bytes]], batch: _core.Batch

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 from typing import Generic, Literal, TypeVar, cast
 
@@ -34,7 +34,8 @@ from dynakv._data.requests import (
 )
 from dynakv._values.items import merge_items
 from dynakv._values.results import GetResult, PutResult, Resolver
-from dynakv.resolvers import union
+from dynakv._values.siblings import Sibling
+from dynakv.resolvers import merge_counters, union
 
 V = TypeVar("V")
 UpdateTtl = Seconds | Literal["keep"] | None
@@ -148,6 +149,16 @@ class Update(Generic[V]):
         is_safe = self._allows_stale or self._loses_nothing()
         self._may_skip_condition = is_safe and self._keeps_siblings()
 
+    def _may_yield_early(self) -> bool:
+        """Whether a conflict may end in a sibling before the timeout."""
+        if self._allows_stale or self._resolver is not union or not self._may_skip_condition:
+            return self._may_skip_condition
+        # A union would bring back what the function has removed. It may have changed its argument.
+        load = self._bucket._codec.load
+        old = [item for each in self._found.siblings for item in load(each.raw, self._key)]
+        new = list(cast("Iterable[object]", self.value))
+        return len(union([Sibling(new), Sibling(old)])) == len(union([Sibling(new)]))
+
     def _loses_nothing(self) -> bool:
         """Whether the resolver will keep all of a value that the read has missed."""
         if not self._found.answered:
@@ -180,9 +191,16 @@ class Update(Generic[V]):
             return not error.in_doubt  # a sloppy write needs no owners
         if not isinstance(error, ConditionFailed) or not isinstance(error.result, GetResult):
             return False
+        if self._attempts is ATTEMPTS and self._resolver_may_drop_edit():
+            return False
         # Without a concurrent value, the conflict was a delete, which a sibling would undo.
         read = {each.dot for each in self._found.siblings}
         return any(each.dot not in read for each in error.result.siblings)
+
+    def _resolver_may_drop_edit(self) -> bool:
+        """The application's own resolver is trusted to merge; most built-in ones only choose."""
+        is_built_in = getattr(self._resolver, "__module__", None) == union.__module__
+        return is_built_in and self._resolver is not merge_counters and not self._may_yield_early()
 
     def wrote(self, write: _core.Batch) -> PutResult:
         return self._bucket._wrote(self._key, write)
@@ -201,11 +219,12 @@ class Update(Generic[V]):
         return self._bucket.properties.conflict == "siblings"
 
     def _is_last(self) -> bool:
-        if self._attempts is not ATTEMPTS or self._may_skip_condition:
+        if self._attempts is not ATTEMPTS:
             return self._attempt >= self._attempts
         # The bucket's kind is known only after a reply has brought the layout.
         is_strong = self._bucket.properties.conflict == "strong"
         if self._attempt < (STRONG_ATTEMPTS if is_strong else ATTEMPTS):
             return False
         # Each conflict means that a rival has succeeded, so it is worth going on.
-        return self._bucket._connection.now() + 2 * BACKOFF_MAX >= self._deadline
+        is_late = self._bucket._connection.now() + 2 * BACKOFF_MAX >= self._deadline
+        return is_late or self._may_yield_early()

@@ -164,7 +164,12 @@ BANNED_IN_TESTS = {
 }
 
 # Their asyncio.sleep takes virtual time.
-SIMULATED_TESTS = {"test_sim_asyncio.py", "test_sim_moved_writes.py", "test_pytest_plugin_async.py"}
+SIMULATED_TESTS = {
+    "test_sim_asyncio.py",
+    "test_sim_conditions.py",
+    "test_sim_moved_writes.py",
+    "test_pytest_plugin_async.py",
+}
 
 SKIPPED = {".git", ".venv", "build", "dist", "__pycache__", "testdata", "node_modules"}
 TEXT = (*CODE, ".md", ".toml", ".json", ".cmake", ".txt", ".ipynb", ".yaml", ".yml", ".sh", "")

@@ -132,3 +132,24 @@ def test_rewrites_and_conditions_keep_one_coordinator_across_a_slow_link():
     for results in by_key:
         lengths, wins = zip(*results, strict=True)
         assert (sorted(lengths), sorted(wins)) == ([1, 2, 3], [0, 0, 1])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("words", "expected"), [(["PERSIST"], 1), (["EXPIRE", "50"], 1), (["SADD", "old", "a", "b"], 2)]
+)
+def test_a_write_whose_reply_is_lost_reports_what_its_first_attempt_did(words, expected):
+    keys = [f"k{number}" for number in range(16)]
+    with dynakv.LocalCluster(3, storage="memory", resp=True) as cluster:
+        address = cluster.resp_addresses[1]
+        with RespClient(address) as client:
+            for key in keys:
+                assert [client("SADD", key, "old")[1], client("EXPIRE", key, "100")[1]] == [1, 1]
+        cluster.partition([0], [1], one_way=True)
+
+        def ask(key):
+            with RespClient(address) as client:
+                return client(words[0], key, *words[1:])[1]
+
+        with ThreadPoolExecutor(len(keys)) as pool:
+            assert list(pool.map(ask, keys)) == [expected] * len(keys)

@@ -47,7 +47,7 @@ def test_one_of_many_if_absent_puts_from_busy_clients_succeeds(conflict):
     assert sum(isinstance(each, dynakv.ConditionFailed) for each in outcomes) == 300
 
 
-def update_beside_rival(rival_delay=0.001, **options):
+def update_beside_rival(rival_delay=0.001, *, removes=False, **options):
     """Return the calls of an update's function that another client always overtakes, and more."""
     sim = dynakv.Simulation(3, seed=1)
     kv, rival = (sim.client(name).bucket("b", codec=dynakv.json_codec) for name in "ab")
@@ -57,7 +57,7 @@ def update_beside_rival(rival_delay=0.001, **options):
         calls.append(old)
         rival.put("k", [len(calls)], overwrite=True)
         sim.run_for(rival_delay)
-        return ["mine"]
+        return ["mine"] if removes else [*(old or []), "mine"]
 
     begun = sim.now
     try:
@@ -81,9 +81,40 @@ def test_a_slow_function_still_gets_five_attempts():
 
 def test_only_a_resolver_that_loses_nothing_adds_a_sibling_early():
     assert update_beside_rival(resolver=union)[::2] == (5, 2)
-    count, _, siblings = update_beside_rival(resolver=lww)
+    count, _, siblings = update_beside_rival(resolver=lambda siblings: union(siblings))
     assert count > 10
     assert siblings == 2
+
+
+@pytest.mark.parametrize("options", [{"resolver": lww}, {"resolver": union, "removes": True}])
+def test_no_sibling_is_left_to_a_built_in_resolver_that_would_drop_the_edit(options):
+    count, _, siblings = update_beside_rival(**options)
+    assert count > 10
+    assert siblings is None
+    assert update_beside_rival(attempts=3, **options)[::2] == (3, 2)
+
+
+@pytest.mark.parametrize("conflict", ["siblings", "lww", "crdt"])
+def test_a_refresh_in_another_datacenter_undoes_no_delete(conflict):
+    zones = [f"{datacenter}/{rack}" for datacenter in ("east", "west") for rack in "abc"]
+    buckets = {"default": {"conflict": conflict}}
+    sim = dynakv.Simulation(6, seed=1, n=6, zones=zones, distance=0.02, buckets=buckets)
+
+    async def race(east, west, number):
+        key = f"token{number}"
+        await west.put(key, b"ann", w="all")
+        found = await west.get(key)
+        refresh = asyncio.ensure_future(west.put(key, b"ann", if_context=found.context))
+        await asyncio.sleep(number / 1000)
+        await east.delete(key, overwrite=True)
+        await asyncio.gather(refresh, return_exceptions=True)
+        return (await east.get(key, r="all")).exists
+
+    async def main():
+        clients = [await sim.client_async(name, name) for name in ("east", "west")]
+        return [await race(*clients, number) for number in range(60)]
+
+    assert not any(sim.run(main()))
 
 
 def test_a_delete_beside_endless_puts_ends_and_reports_the_survivors():
@@ -97,7 +128,8 @@ def test_a_delete_beside_endless_puts_ends_and_reports_the_survivors():
         await asyncio.gather(*map(keep_writing, clients[1:] * 5))
         return deleting.result().survivors
 
-    assert run_with_clients("siblings", main) > 0
+    with pytest.warns(dynakv.SiblingsWarning, match="written after its read"):
+        assert run_with_clients("siblings", main) > 0
 
 
 @pytest.mark.parametrize(("quorum", "winners"), [("quorum", 1), ("local_quorum", 2)])

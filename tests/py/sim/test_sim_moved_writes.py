@@ -248,3 +248,25 @@ def test_no_put_fails_because_a_node_has_just_restarted():
     for seed in range(1, 11):
         sim = dynakv.Simulation(3, seed=seed)
         assert not any(sim.run(main(sim))), seed
+
+
+@pytest.mark.parametrize("cleared", ["default", "other"])
+def test_a_clear_between_two_attempts_concerns_only_its_own_bucket(cleared):
+    sim, _, first = cluster()
+    reader = (first + 1) % 3
+
+    async def put_beside_delete():
+        producer = await sim.client_async("producer")
+        consumer = await sim.client_async("consumer", via=reader)
+        await producer.put("k", b"warm")
+        sim.hold([first], ["producer"], 3)
+        putting = asyncio.ensure_future(producer.put("k", b"job"))
+        await asyncio.sleep(0.05)
+        assert await consumer.get_value("k") == b"job"
+        await consumer.delete("k")
+        await consumer.admin.clear_bucket(cleared)
+        await putting
+
+    sim.run(put_beside_delete())
+    # The clear has erased the first attempt, so the put takes effect after it.
+    assert recover(sim, first).get("k").exists == (cleared == "default")

@@ -387,8 +387,9 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
                             !has_older_member_ &&
                             view_.member_before(kNumberedAttemptsSince).is_nil();
     } else if (sessions_.is_outdated({pending.hashes.bucket_hash, pending.previous_layout})) {
-      // A clear has erased that attempt, but the contexts of later writes can cover its dot.
-      pending.previous = {};
+      // A clear has erased the previous attempt, but the contexts of later writes can cover its
+      // dot. After a gap in the numbers, no coordinator adopts it.
+      pending.count_doubtful_attempt();
     }
     pending.skips_sick_owners =
         !health_.sick().empty() && !pending.is_strong && selector_.skips_sick_owners(pending);

@@ -29,7 +29,11 @@ constexpr std::size_t kOlderStrongValueBytesMax = (4U << 20) - (64U << 10);
 
 /// Whether the first owner in the sender's datacenter orders the write, and not the first of all.
 bool stays_in_datacenter(const WriteRequest& write, const BucketProperties& bucket) {
-  if (is_typed_write(write, bucket.kind)) return dependence_of(write) != Dependence::majority;
+  if (is_typed_write(write, bucket.kind)) {
+    if (dependence_of(write) == Dependence::majority) return false;
+    // Of the others, only a delete with `overwrite` must meet the key's conditional writes.
+    if (write.kind != WriteKind::remove || write.order != WriteOrder::first_owner) return true;
+  }
   return w_of(write, bucket) == QuorumSize::local_majority() ||
          r_of(write, bucket) == QuorumSize::local_majority();
 }

@@ -306,7 +306,6 @@ Hash128 ObjectTable::note_change_of_stored(const Place& place, BytesView encoded
 void ObjectTable::forget(const std::set<Bytes, std::less<>>& buckets) {
   if (!canary(Canary::cache_outlives_clear)) recent_.erase_buckets(buckets);
   versions_.forget(buckets);
-  recent_writes_.clear();
   last_read_key_.clear();
   for (const Bytes& bucket : buckets) census_.forget(bucket);
   std::erase_if(unreadable_, [&](const auto& each) {

@@ -181,8 +181,8 @@ class ObjectTable {
   const Store& store() const { return store_; }
 
   BucketCensus& census() { return census_; }
-  /// merge() notes the writes of other coordinators there. It is emptied whenever data is lost or
-  /// cleared here, so a write that it names is still stored unless another one has replaced it.
+  /// merge() notes the writes of other coordinators there. It is emptied whenever data is lost
+  /// here, so that no retry takes a lost write for a replaced one.
   RecentWrites& recent_writes() { return recent_writes_; }
 
  private:

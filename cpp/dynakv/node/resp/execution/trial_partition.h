@@ -33,7 +33,8 @@ class TrialPartition final : public Partition {
   WallTime wall() const override { return wall_; }
   std::size_t value_bytes_max() const override { return value_bytes_max_; }
   DataType type(BytesView) override { return read(DataType::none); }
-  std::int64_t expires_at_ms(BytesView) override { return read(0); }
+  /// A command that has left results has found what it changes.
+  std::int64_t expires_at_ms(BytesView) override { return read(results_.empty() ? 0 : 1); }
   std::size_t size(BytesView) override { return read(0U); }
   std::optional<Element> find(BytesView, BytesView) override { return read(std::nullopt); }
   void for_each(BytesView, const Visitor&) override { has_read_ = true; }
