@@ -32,6 +32,7 @@ from dynakv._data.requests import (
     STRONG_ATTEMPTS,
     BucketBase,
 )
+from dynakv._values.codecs import Codec
 from dynakv._values.items import merge_items
 from dynakv._values.results import GetResult, PutResult, Resolver
 from dynakv._values.siblings import Sibling
@@ -154,7 +155,7 @@ class Update(Generic[V]):
         if self._allows_stale or self._resolver is not union or not self._may_skip_condition:
             return self._may_skip_condition
         # A union would bring back what the function has removed. It may have changed its argument.
-        load = self._bucket._codec.load
+        load = cast("Codec[Iterable[object]]", self._bucket._codec).load
         old = [item for each in self._found.siblings for item in load(each.raw, self._key)]
         new = list(cast("Iterable[object]", self.value))
         return len(union([Sibling(new), Sibling(old)])) == len(union([Sibling(new)]))

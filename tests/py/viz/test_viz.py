@@ -535,7 +535,7 @@ def test_request_of_an_error() -> None:
 
 def stale_owner() -> tuple[dynakv.Simulation, str]:
     """Return a simulation in which one owner of "k" slept through a write that a read will find."""
-    sim = dynakv.Simulation(5, seed=5)
+    sim = dynakv.Simulation(5, seed=5, anti_entropy=False)
     kv = sim.client()
     kv.put("k", b"1", w="all")
     _, away, last = sim.where("k")
@@ -546,6 +546,7 @@ def stale_owner() -> tuple[dynakv.Simulation, str]:
         sim.crash(index)
     sim.restart(away)
     sim.run_for(5)
+    sim.slow(away, 5)  # so that a fallback answers first
     return sim, f"n{away}"
 
 

@@ -152,8 +152,8 @@ void ClientLoop::end_turn() {
     links_.transport().flush();
   } while (!out_.empty());
   finish_woken_waits();
+  publish();  // First, so that a task that wakes finds its operation in the counters.
   completions_.push(std::exchange(finished_, {}));
-  publish();
   const Instant next = std::min(timers_.next(), links_.next_timer());
   if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);
 }
