@@ -388,7 +388,9 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
                             view_.member_before(kNumberedAttemptsSince).is_nil();
     } else if (sessions_.is_outdated({pending.hashes.bucket_hash, pending.previous_layout})) {
       // A clear has erased the previous attempt, but the contexts of later writes can cover its
-      // dot. After a gap in the numbers, no coordinator adopts it.
+      // dot. After a number that was never sent, no coordinator adopts it. The present one may have
+      // been sent and refused, after it had adopted.
+      pending.count_doubtful_attempt();
       pending.count_doubtful_attempt();
     }
     pending.skips_sick_owners =

@@ -192,6 +192,11 @@ void PendingOperation::resume_overwrite(const Context& read) {
   write->precondition = Precondition::none;
   write->context.join(read);
   write->context_scope = scope;
+  // A read leaves a node sooner than such a write may (I44).
+  if (write->order == WriteOrder::first_owner) {
+    failed_targets.clear();
+    node_errors.clear();
+  }
   if (write->kind == WriteKind::remove) {
     write->order = std::max(write->order, WriteOrder::first_healthy);
     ++delete_round;

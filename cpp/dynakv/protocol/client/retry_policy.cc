@@ -40,6 +40,19 @@ NodeId abandoned_owner(const PendingOperation& pending) {
                                                        : NodeId{};
 }
 
+/// The coordinator that its forwarder has lost, or that has itself lost all other nodes although
+/// the client reaches one of them. Nil if the request failed otherwise.
+NodeId lost_coordinator(const ErrorReply& reply, const ClusterView& view) {
+  // Only a coordinator names the quorum that it required.
+  if (reply.required == 0) return abandoned_owner(reply);
+  const auto is_lost_only_there = [&](const NodeError& error) {
+    return error.code == ErrorCode::no_nodes_available && view.is_up(error.node);
+  };
+  const bool is_alone = reply.acked.size() == 1 && reply.error.code == ErrorCode::quorum_timeout &&
+                        std::ranges::any_of(reply.node_errors, is_lost_only_there);
+  return is_alone ? reply.acked.front() : NodeId{};
+}
+
 /// Records that the attempt's node has not answered.
 void leave_target(PendingOperation& pending, ErrorCode code) {
   const NodeId target = std::exchange(pending.target, NodeId{});
@@ -81,11 +94,11 @@ RetryPolicy::Verdict RetryPolicy::after_error(Instant now, PendingOperation& pen
     return strong_pause(pending, {target, code});
   }
   if (drop_condition(pending, error)) return Duration{};
-  // Only a coordinator names the quorum that it required.
-  if (const NodeId owner = abandoned_owner(error);
-      error.in_doubt && error.required == 0 && !owner.is_nil() && pending.changes_data()) {
+  if (const NodeId lost = lost_coordinator(error, view_);
+      error.in_doubt && !lost.is_nil() && pending.changes_data()) {
     if (const auto pause = move_write(now, pending)) {
-      pending.failed_targets.push_back(owner);
+      pending.failed_targets.push_back(lost);
+      if (lost == target) pending.node_errors.push_back({target, code});
       pending.last_error = std::make_unique<ErrorReply>(std::move(error));
       return *pause;
     }

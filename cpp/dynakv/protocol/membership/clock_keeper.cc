@@ -196,7 +196,8 @@ void ClockKeeper::note_gossip(Now now, const NodeId& from, const Message& messag
   const bool is_question = digest != nullptr && head.cluster.is_nil() && says_time;
   const bool is_far_off = head.wall.milliseconds < now.wall.milliseconds - kClockToleranceMs ||
                           head.wall.milliseconds > now.wall.milliseconds + kClockToleranceMs;
-  if (is_question && is_far_off && clock_.agreed_offset()) {
+  // Either clock would put the time of a member that has no agreed one in dispute.
+  if (is_question && (is_far_off || now.correction_ms != 0) && clock_.agreed_offset()) {
     out.answer({from, message.id}, ClockReading{now.steady - Instant{}, now.wall});
   }
   if (!view_.has_member(from) || (!is_question && head.cluster != view_.layout().cluster)) return;

@@ -210,13 +210,15 @@ Status LocalWrite::add_event(Now now, const Input& input, const DotSource& next_
                              Object& object) {
   WriteRequest& request = input.request;
   const std::unique_ptr<Base> base = std::move(base_);
+  const bool overfills = base && is_full(needs_->objects.store()) &&
+                         adds_data(input.key(), written_kind_, object, base->found);
   // Other owners may hold an earlier attempt, or a newer timestamp of a register.
   if (base) object.join(base->found);
   const Result<bool> is_adopted = try_adopt(input, object);
   if (!is_adopted) return fail(is_adopted.error());
   if (*is_adopted) {
     count_siblings(input, object);
-    return {};
+    return overfills ? check_space(input, true) : Status();
   }
   const Result<Context> seen = check_condition(now, input, base.get(), object);
   if (!seen) return fail(seen.error());

@@ -3,7 +3,10 @@
 
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/protocol/client/retry_budget.h"
+#include "dynakv/protocol/messages/health_messages.h"
+#include "dynakv/protocol/messages/hello_padding.h"
 #include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/write_request.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {
@@ -91,6 +94,51 @@ TEST(Client, AStrongReadWaitsForTheSpaceToRewriteItsValue) {
   for (int i = 0; i < 20; ++i) cluster.advance(milliseconds(50));
   for (int i = 0; i < 3; ++i) cluster.node(i).store->set_condition(StoreCondition::healthy);
   EXPECT_EQ(CoreCluster::error_of(cluster.finish(get)), std::nullopt);
+}
+
+TEST(Client, I44ADeleteReturnsToTheFirstOwnerThatItsReadHasLeft) {
+  CoreCluster cluster(3);
+  cluster.put(0, "k", "v");
+  const NodeId first =
+      Ring::build(cluster.layout).preference_list(slot_of(token_of_key("k")), 3)[0];
+  std::vector<NodeId> coordinators;
+  cluster.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
+    if (holds_alternative<WriteRequest>(message.body)) coordinators.push_back(to);
+    return to != first || !holds_alternative<GetRequest>(message.body);
+  };
+  const Instant begin = cluster.now.steady;
+  const Reply reply =
+      cluster.write(0, {"default", "k", WriteKind::remove, Precondition::overwrite});
+  EXPECT_EQ(CoreCluster::error_of(reply), std::nullopt);
+  EXPECT_GT((cluster.now.steady - begin).milliseconds(), 500) << "the read was not abandoned";
+  EXPECT_EQ(coordinators, std::vector{first});
+}
+
+TEST(Client, I42AWriteLeavesACoordinatorThatHasLostItsPeers) {
+  CoreCluster cluster(3);
+  // Writes move only away from nodes that state their wire version.
+  for (int i = 0; i < 3; ++i) {
+    Hello hello = cluster.core(i).hello_for(cluster.client(0).id());
+    hello.padding = encode_padding({.wire_version = kHealthSince});
+    Outbox out;
+    cluster.client(0).handle_peer_up(cluster.now, hello, out);
+    cluster.take_effects(cluster.client(0).id(), out);
+  }
+  cluster.put(0, "k", "old");
+  const NodeId first =
+      Ring::build(cluster.layout).preference_list(slot_of(token_of_key("k")), 3)[0];
+  cluster.filter = [&](const NodeId& from, const NodeId&, const Message& message) {
+    return from != first || !holds_alternative<ReplicaPut>(message.body);
+  };
+  const OperationId put = cluster.begin_write(0, CoreCluster::put_of("k", "new"));
+  cluster.run();
+  const int lonely = cluster.index_of(first);
+  for (const int peer : {(lonely + 1) % 3, (lonely + 2) % 3}) {
+    Outbox out;
+    cluster.core(lonely).handle_peer_down(cluster.now, cluster.id(peer), out);
+    cluster.end_step(lonely, out);
+  }
+  EXPECT_EQ(CoreCluster::error_of(cluster.finish(put)), std::nullopt);
 }
 
 // I13: "not applied" of the second try is no word about the first.

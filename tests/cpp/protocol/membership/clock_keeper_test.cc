@@ -122,6 +122,23 @@ TEST_F(ClockKeeperTest, AJumpIsNotBelievedBeforeOrAfterThePoll) {
   EXPECT_EQ(keeper->error_ms(), kHourMs);
 }
 
+// Otherwise its answer would put the time of a node that has just booted in dispute.
+TEST_F(ClockKeeperTest, ANodeWithAWrongClockAddsTheAgreedTimeToItsAnswers) {
+  const auto reports_agreed_time = [this] {
+    const Now now = read();
+    out.take();
+    const Message asked{RequestId{7}, GossipDigest{{.wall = state.now.wall}, {}}};
+    keeper->note_gossip(now, MachineState::other(1), asked, out);
+    return std::ranges::any_of(out.take(), [](const Effect& effect) {
+      const auto* send = std::get_if<Send>(&effect);
+      return send != nullptr && holds_alternative<ClockReading>(send->message.body);
+    });
+  };
+  EXPECT_FALSE(reports_agreed_time());
+  own_error_ms = -kHourMs;
+  EXPECT_TRUE(reports_agreed_time());
+}
+
 TEST_F(ClockKeeperTest, AfterASuspendWritesWaitForFreshAnswers) {
   own_error_ms = 600;
   read();
