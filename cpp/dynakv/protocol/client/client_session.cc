@@ -366,7 +366,7 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   if (pending.attempts > 0) retry_policy_.note_retry();
   ++pending.attempts;
   pending.sent_at = now.steady;
-  pending.layout = view_.version();
+  const LayoutVersion last_layout = std::exchange(pending.layout, view_.version());
   const bool may_wait = pending.is_strong && StrongRequests::may_wait(pending);
   pending.attempt_deadline = pending.deadline;
   pending.asks_clock = false;
@@ -386,12 +386,10 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
       pending.is_numbered = !pending.is_strong && write->kind != WriteKind::merge &&
                             !has_older_member_ &&
                             view_.member_before(kNumberedAttemptsSince).is_nil();
-    } else if (sessions_.is_outdated({pending.hashes.bucket_hash, pending.previous_layout})) {
-      // A clear has erased the previous attempt, but the contexts of later writes can cover its
-      // dot. After a number that was never sent, no coordinator adopts it. The present one may have
-      // been sent and refused, after it had adopted.
-      pending.count_doubtful_attempt();
-      pending.count_doubtful_attempt();
+    }
+    if (last_layout != LayoutVersion{} &&
+        sessions_.is_outdated({pending.hashes.bucket_hash, last_layout})) {
+      pending.disown_attempts();
     }
     pending.skips_sick_owners =
         !health_.sick().empty() && !pending.is_strong && selector_.skips_sick_owners(pending);

@@ -34,6 +34,12 @@ RequestHead request_head_for(const Operation& operation, LayoutVersion version, 
 }
 
 /// The other errors occur in a healthy cluster, and the same node should coordinate the next try.
+void advance_number(PendingOperation& pending, std::uint64_t count) {
+  // No marker voids the last number, so further attempts can share it.
+  if (attempt_number(pending.write_id) + count > kLastAttempt) pending.is_numbered = false;
+  if (pending.is_numbered) pending.write_id += count;
+}
+
 bool is_node_failure(const NodeError& error) {
   return error.code != ErrorCode::stale_layout && error.code != ErrorCode::overloaded;
 }
@@ -225,10 +231,12 @@ bool PendingOperation::try_next_round(const WriteReply& reply) {
 void PendingOperation::count_doubtful_attempt() {
   maybe_applied = true;
   previous = std::exchange(stored, {});
-  previous_layout = layout;
-  // No marker voids the last number, so further attempts can share it.
-  is_numbered = is_numbered && attempt_number(write_id) != kLastAttempt;
-  if (is_numbered) ++write_id;
+  advance_number(*this, 1);
+}
+
+void PendingOperation::disown_attempts() {
+  previous = stored = {};
+  advance_number(*this, 2);
 }
 
 void PendingOperation::admit_doubt(ErrorReply& error) const {

@@ -60,7 +60,6 @@ struct PendingOperation {
   /// that may have been applied.
   StoredAttempt stored;
   StoredAttempt previous;
-  LayoutVersion previous_layout{};
   /// The layout under which the last attempt was sent.
   LayoutVersion layout{};
   std::vector<NodeId> failed_targets;
@@ -147,6 +146,9 @@ struct PendingOperation {
   /// The attempt may have been applied, so the next one gets a higher number. Call it once for
   /// each.
   void count_doubtful_attempt();
+  /// A clear has erased the attempts so far. Nodes still remember them, and the contexts of later
+  /// writes can cover their dots, so the next one must follow a number that was never sent.
+  void disown_attempts();
   /// Marks `error` as in doubt if an earlier attempt may have been applied (I13).
   void admit_doubt(ErrorReply& error) const;
   /// The error to report at the deadline. `awaited_owners` is null unless a direct read is open.
