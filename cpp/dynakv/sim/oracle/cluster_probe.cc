@@ -205,6 +205,8 @@ bool ClusterProbe::do_owners_agree(const SimKey& key, std::optional<WallTime> wa
         node >= 0 && simulation_.node(node).is_running() && simulation_.node(node).id() == owner;
     // A node cannot repair what it cannot read.
     if (!is_there || simulation_.node(node).disk().has_damaged_files()) continue;
+    // Reads do not count a slot that holds a corrupt object which no owner can replace.
+    if (has_lasting_damage() && is_behind_damage(node, key)) continue;
     // Recovery ends eventually (I15), but may take long on slow links.
     if (simulation_.node(node).core().is_recovering()) continue;
     auto copy = copy_of(node, key);

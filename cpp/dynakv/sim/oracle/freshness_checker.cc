@@ -58,7 +58,7 @@ class FreshnessChecker final : public Checker {
       if (shown.at >= started.at || !must_include) continue;
       if (faults().counted_a_forgetful_copy(started, reply, shown.r > default_r)) continue;
       if (has_lost_its_only_holder(shown)) continue;
-      if (!history().has_reached(started.key, object, shown.reached)) {
+      if (!history().has_reached(started.key, object, with_expired(shown, object))) {
         report("I11", "a read of " + started.key.text() + " went back behind an earlier one");
       }
     }
@@ -202,9 +202,15 @@ class FreshnessChecker final : public Checker {
     }
     std::set<Dot>& left = reached.left.emplace();
     for (const Sibling& sibling : shown.siblings()) left.insert(sibling.dot);
-    // A node whose clock is behind still returns expired values.
-    for (const auto& [dot, event] : history().of(key).events) {
-      if (history().may_have_expired(event)) left.insert(dot);
+    return reached;
+  }
+
+  /// A node whose clock is behind still returns the values that an earlier read found expired.
+  Reached with_expired(const Shown& shown, const Object& later) const {
+    Reached reached = shown.reached;
+    const WallTime latest = cluster().walls_at(shown.at).latest;
+    for (const Sibling& sibling : later.siblings()) {
+      if (reached.left && sibling.payload.is_expired(latest)) reached.left->insert(sibling.dot);
     }
     return reached;
   }

@@ -55,6 +55,8 @@ class RecoveryChecker final : public Checker {
   // I20: a node replaces a corrupt object if another owner has it.
   void check_damage_healed() {
     if (plan().exceeds_loss_budget || cluster().has_lasting_damage()) return;
+    // A full owner can get its copy after the last recovery, and only anti-entropy notices that.
+    if (!plan().disk_capacities.empty() && !plan().simulation.protocol.anti_entropy.is_on) return;
     for (int node = 0; node < simulation().node_count(); ++node) {
       const SimNode& at = simulation().node(node);
       if (!at.is_running()) continue;
