@@ -427,6 +427,8 @@ void Run::final_reads() {
   oracle_.check_convergence();
   scans_.check_end();
   ranges_.check_end();
+  // Beyond the loss budget, the first read of a corrupt object can fail without repairing it.
+  if (plan_.exceeds_loss_budget && plan_.has(FaultKind::damage)) read_all_keys();
   const auto repairs_and_hints = [&] { return total_of("read_repairs") + total_of("hints_made"); };
   std::uint64_t before = 0;
   // The cluster is not quiescent if an accepted layout is chosen minutes later, or if an
