@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial as partial_call
 from typing import Protocol
@@ -331,7 +330,7 @@ class AsyncAdmin:
         while True:
             if result := await self._run(clearing.poll(limit), timeout):
                 return result
-            await asyncio.sleep(clearing.interval)
+            await self._client._wakeup.pause(clearing.interval)
 
     async def _compare(self, asking: Asking[Result], timeout: Seconds) -> Result:
         wakeup = self._client._wakeup

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import (
     AsyncGenerator,
     AsyncIterator,
@@ -200,7 +199,7 @@ class AsyncKeyOperations(BucketBase[V]):
                 return update.result(update.wrote(await finished(update.start_write(tag()))))
             except DynakvError as error:
                 if (pause := update.pause_after(error)) is not None:
-                    await asyncio.sleep(pause)
+                    await self._wakeup.pause(pause)
                 elif update.may_add_sibling(error):
                     write = await finished(update.start_write(tag(), as_sibling=True))
                     return update.result(update.wrote(write))

@@ -7,10 +7,12 @@ drains the completion queue and wakes the task that waits for each batch.
 from __future__ import annotations
 
 import asyncio
+import threading
 from collections.abc import Callable
 from typing import TypeVar
 
 from dynakv import _core
+from dynakv._common import clock
 from dynakv._common.exceptions import ClosedError, ConfigError, RequestTimeout
 from dynakv._common.log import log_events
 from dynakv._data.strong_requests import Waits
@@ -100,6 +102,13 @@ class Wakeup:
         except StopIteration as end:
             result: R = end.value
             return result
+
+    async def pause(self, seconds: float) -> None:
+        """Wait before another attempt, even if a test has frozen the clock of the event loop."""
+        if clock.is_patched():
+            await asyncio.to_thread(threading.Event().wait, seconds)
+        else:
+            await asyncio.sleep(seconds)
 
     async def run_blocking(self, work: Callable[[], R]) -> R:
         """Return the result of work that uses the client's blocking API."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import heapq
 import inspect
 import math
@@ -364,5 +363,5 @@ async def transact_async(
         finally:
             attempt.is_over = True
         if number < attempts:
-            await asyncio.sleep(keys._connection.backoff(number))
+            await wakeup.pause(keys._connection.backoff(number))
     raise _exhausted(attempt.conflict, attempts)

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
-import tempfile
 import weakref
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -28,6 +26,7 @@ from dynakv._common.lifecycle import close_at_exit
 from dynakv._common.paths import absolute_path
 from dynakv._core import Layout
 from dynakv._local.cluster_waits import ClusterWaits
+from dynakv._local.temporary import TemporaryDirectory
 from dynakv._server.certificates import certify, make_authority
 from dynakv._server.cluster_config import (
     ClusterNode,
@@ -63,7 +62,7 @@ class LocalCluster(ClusterWaits):
     data_dir : path, optional
         A persistent directory with one subdirectory per node. A cluster started on the same
         directory resumes with its data. Default: a temporary directory that is removed when the
-        cluster stops.
+        cluster stops or is garbage collected.
     buckets : mapping, optional
         Per-bucket properties, such as ``{"votes": {"conflict": "lww"}}``.
     tls : bool
@@ -127,12 +126,11 @@ class LocalCluster(ClusterWaits):
         self._nodes: list[ClusterNode] = []
         self._begin_faults()
         self._template = template = cluster_config(nodes, config, buckets, fields)
-        self._temporary = data_dir is None
-        self._directory = Path(
-            tempfile.mkdtemp(prefix="dynakv-")
-            if data_dir is None
-            else absolute_path("data_dir", data_dir)
-        )
+        self._temporary: TemporaryDirectory | None = None
+        if data_dir is None:
+            self._temporary = TemporaryDirectory()
+            data_dir = self._temporary.path
+        self._directory = Path(absolute_path("data_dir", data_dir))
         self._directory.mkdir(parents=True, exist_ok=True)
         self._certificates = self._directory / "certificates" if tls else None
         close_at_exit(self)
@@ -163,7 +161,7 @@ class LocalCluster(ClusterWaits):
         contacts = tuple(addresses[name] for name in first if name in addresses)
         for config in configs:
             own = config if config.name in first else config.changed(contact_points=contacts)
-            self._nodes.append(Node(own) if self._mode == "thread" else ProcessNode(own))
+            self._nodes.append(self._new_node(own))
         processes = [node for node in self._nodes if isinstance(node, ProcessNode)]
         for node in self._nodes:
             if isinstance(node, ProcessNode):
@@ -175,6 +173,12 @@ class LocalCluster(ClusterWaits):
         form_cluster([node for node in self._nodes if node.name in first])
         self._save_addresses()
         self.wait_until("ready", timeout=max(0.1, end - monotonic()))
+
+    def _new_node(self, config: NodeConfig) -> Node | ProcessNode:
+        node = Node(config) if self._mode == "thread" else ProcessNode(config)
+        if self._temporary:
+            self._temporary.keep_for(node)
+        return node
 
     def _save_addresses(self) -> None:
         if not self._temporary:
@@ -210,7 +214,7 @@ class LocalCluster(ClusterWaits):
             contact_points=tuple(self._contact_points(None)),
             **(front_end_addresses(self._template, index) | fields),
         )
-        node = Node(config) if self._mode == "thread" else ProcessNode(config)
+        node = self._new_node(config)
         node.start()
         self._nodes.append(node)
         node.wait_ready(patience, self._reachable(index))
@@ -294,7 +298,7 @@ class LocalCluster(ClusterWaits):
             except DynakvError as error:  # the others must stop too
                 errors.append(error)
         if self._temporary:
-            shutil.rmtree(self._directory, ignore_errors=True)
+            self._temporary.remove()
         if errors:
             raise errors[0]
 

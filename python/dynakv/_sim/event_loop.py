@@ -262,6 +262,9 @@ class SimWakeup(Wakeup):
     def has_waiters(self) -> bool:
         return bool(self._waiting)
 
+    async def pause(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
     async def run_blocking(self, work: Callable[[], R]) -> R:
         return work()
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
@@ -247,3 +248,13 @@ def test_users_and_backups(tmp_path: Path) -> None:
             return found.value + b"%d" % await kv.admin.restore(map(str, made))
 
     assert asyncio.run(run()).startswith(b"v")
+
+
+def test_contended_updates_end_while_the_clock_is_frozen(cluster, key, monkeypatch) -> None:
+    async def body(kv: dynakv.AsyncClient) -> None:
+        await asyncio.gather(*(kv.update(key, lambda old: (old or b"") + b"x") for _ in range(8)))
+        assert await kv.get_value(key) == b"x" * 8
+
+    now = time.monotonic()
+    monkeypatch.setattr(time, "monotonic", lambda: now)
+    run(cluster, body)

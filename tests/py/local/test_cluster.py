@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 from collections.abc import Callable
 from contextlib import closing
@@ -300,3 +301,18 @@ def test_a_dead_member_is_told_from_a_live_one(wait_until: Callable[..., None]) 
             for peer in status.peers
             if peer.name != name
         )
+
+
+@pytest.mark.parametrize("mode", ["thread", pytest.param("process", marks=pytest.mark.slow)])
+@pytest.mark.filterwarnings("ignore::ResourceWarning")  # of the process that still ran
+def test_a_dropped_cluster_leaves_no_directory_once_its_nodes_are_gone(mode) -> None:
+    cluster = dynakv.LocalCluster(1, mode=mode)
+    directory, (node,) = cluster.data_dir, cluster.nodes
+    del cluster
+    gc.collect()
+    with dynakv.connect(node.address) as kv:
+        kv.put("k", b"v")
+    assert directory.exists()
+    del node
+    gc.collect()
+    assert not directory.exists()

@@ -81,3 +81,25 @@ def test_an_async_client_moves_to_the_loop_of_the_child(run):
         in_child(lambda: asyncio.run(client.put("k", b"v")))
         assert loop.run_until_complete(client.get_value("k")) == b"v"
     """)
+
+
+def test_a_node_restarts_while_a_child_holds_its_sockets(run_python):
+    done = run_python("""
+import os, socket, warnings, dynakv
+warnings.simplefilter("ignore", DeprecationWarning)
+with dynakv.LocalCluster(1, resp=True) as cluster:
+    host, _, port = cluster.resp_addresses[0].rpartition(":")
+    with socket.create_connection((host, int(port)), timeout=30) as connection:
+        connection.sendall(b"PING\\r\\n")
+        assert connection.recv(64) == b"+PONG\\r\\n"
+        held, release = os.pipe()
+        if (child := os.fork()) == 0:
+            os.close(release)
+            os._exit(len(os.read(held, 1)))
+        cluster.kill(0)
+        assert connection.recv(1) == b""
+    cluster.restart(0)
+    os.close(release)
+    os.waitpid(child, 0)
+""")
+    assert (done.returncode, done.stderr) == (0, "")

@@ -52,6 +52,8 @@ void AsioTransport::Parts::remove(AsioConnection& connection) {
   connection.open = false;
   count_output(connection);
   asio::error_code ignored;
+  // A forked child has a copy of the socket, which would keep the connection open.
+  connection.socket.shutdown(tcp::socket::shutdown_send, ignored);
   connection.socket.close(ignored);
   connection.stall.cancel();
   --open_count;

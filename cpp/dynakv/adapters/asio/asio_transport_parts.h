@@ -35,6 +35,8 @@ struct AsioTransport::Parts final : ConnectionPool {
 
     void close() {
       asio::error_code ignored;
+      // A forked child has a copy of the socket, which would keep the port.
+      if (acceptor.is_open()) ::shutdown(acceptor.native_handle(), SHUT_RDWR);
       acceptor.close(ignored);
       pause.cancel();
     }

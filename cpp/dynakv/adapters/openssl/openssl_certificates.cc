@@ -192,6 +192,7 @@ Result<CertifiedKey> sign_certificate(const CertifiedKey& authority,
 template <typename Sign>
 Result<CertifiedKey> checked(const std::string& name, std::int64_t days, Sign sign) {
   if (const Status valid = check(name, days); !valid) return fail(valid.error());
+  const OpensslSection section;
   ERR_clear_error();
   try {
     return sign();
@@ -217,6 +218,7 @@ Result<CertifiedKey> make_certificate(const CertifiedKey& authority,
 }
 
 std::vector<std::string> hosts_in(const std::string& certificate) {
+  const OpensslSection section;
   const OpensslPtr<BIO> reader(
       BIO_new_mem_buf(certificate.data(), static_cast<int>(certificate.size())));
   if (reader == nullptr) throw std::bad_alloc();
@@ -229,6 +231,7 @@ std::vector<std::string> hosts_in(const std::string& certificate) {
 }
 
 Result<Expiry> expiry_in(const std::string& directory) {
+  const OpensslSection section;
   const auto loaded = load_context(directory, TlsFiles::all);
   if (!loaded) return fail(loaded.error());
   return Expiry{loaded->expires_at, loaded->first_to_expire};

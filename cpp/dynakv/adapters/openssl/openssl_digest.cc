@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <array>
 
+#include "dynakv/adapters/openssl/openssl_section.h"
+
 namespace dynakv {
 namespace {
 
@@ -16,6 +18,7 @@ const unsigned char* raw(BytesView bytes) {
 }  // namespace
 
 Bytes sha256(BytesView bytes) {
+  const OpensslSection section;
   Bytes digest(SHA256_DIGEST_LENGTH, '\0');
   SHA256(raw(bytes), bytes.size(), reinterpret_cast<unsigned char*>(digest.data()));
   return digest;
@@ -24,6 +27,7 @@ Bytes sha256(BytesView bytes) {
 Bytes sha1_hex(BytesView bytes) {
   constexpr BytesView kDigits = "0123456789abcdef";
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
+  const OpensslSection section;
   SHA1(raw(bytes), bytes.size(), digest.data());
   Bytes text;
   for (const unsigned char byte : digest) text += {kDigits[byte >> 4], kDigits[byte & 15]};

@@ -12,13 +12,20 @@
 #include <memory>
 #include <string>
 
+#include "dynakv/adapters/openssl/openssl_section.h"
 #include "dynakv/domain/object/object.h"
 
 namespace dynakv {
 
 struct OpensslFree {
-  void operator()(SSL_CTX* context) const { SSL_CTX_free(context); }
-  void operator()(SSL* connection) const { SSL_free(connection); }
+  void operator()(SSL_CTX* context) const {
+    const OpensslSection section;
+    SSL_CTX_free(context);
+  }
+  void operator()(SSL* connection) const {
+    const OpensslSection section;
+    SSL_free(connection);
+  }
   void operator()(BIO* stream) const { BIO_free(stream); }
   void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
   void operator()(X509* certificate) const { X509_free(certificate); }

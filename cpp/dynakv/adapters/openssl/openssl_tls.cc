@@ -117,6 +117,7 @@ class TlsStream final : public StreamFilter {
   TlsStream& operator=(const TlsStream&) = delete;
 
   Status open(BytesView received, Bytes& plain) override {
+    const OpensslSection section;
     ERR_clear_error();
     unread_ = received;
     if (!is_ready() && SSL_do_handshake(connection_.get()) != 1) return outcome_of(-1);
@@ -131,6 +132,7 @@ class TlsStream final : public StreamFilter {
   std::size_t seal(BytesView plain, Bytes& sealed) override {
     sealed.append(std::exchange(said_, {}));
     if (!is_ready() || plain.empty()) return 0;
+    const OpensslSection section;
     ERR_clear_error();
     written_to_ = &sealed;
     std::size_t taken = 0;
@@ -143,6 +145,7 @@ class TlsStream final : public StreamFilter {
   bool is_ready() const override { return SSL_is_init_finished(connection_.get()) == 1; }
 
   ProvenPeer peer() const override {
+    const OpensslSection section;
     X509* certificate = SSL_get0_peer_certificate(connection_.get());
     return certificate == nullptr ? ProvenPeer{} : identity_of(certificate);
   }
@@ -223,6 +226,7 @@ class TlsStreams final : public StreamFilters {
         stamp_(stamp_of(directory_)) {}
 
   Status load() {
+    const OpensslSection section;
     auto loaded = load_context(directory_, needed_);
     ERR_clear_error();
     if (!loaded) return fail(loaded.error());
@@ -235,6 +239,7 @@ class TlsStreams final : public StreamFilters {
 
   std::unique_ptr<StreamFilter> begin(bool dialled) override {
     follow_files();
+    const OpensslSection section;
     return std::make_unique<TlsStream>(current_.context.get(), dialled, needs_proof_);
   }
 
