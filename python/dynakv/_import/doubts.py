@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -10,12 +11,14 @@ from typing import Any
 from dynakv._common.escapes import quoted
 from dynakv._common.reading import counted
 from dynakv._import.backslashes import ESCAPES_ADVICE, looks_escaped
+from dynakv._import.conversions import HEXADECIMAL
 from dynakv._import.etcd_input import looks_like_etcd
 from dynakv._import.table_input import Row
 
 __all__ = ["Doubts"]
 
 _GROUPED_NUMBER = re.compile(r"\+?[1-9][0-9]{0,2}\.[0-9]{3}")
+_NUMBER = re.compile(rb"(-)?([0-9]+)(?:\.[0-9]+)?([eE][-+]?[0-9]+)?")
 _UNIX_TIME_MIN = 1e9  # the year 2001, or 31 years
 _TOTAL = re.compile(rb"(grand |sub)?totals?:?|sum:?|summe:?|gesamt:?", re.IGNORECASE)
 _SHOWN_BYTES = 40
@@ -29,6 +32,7 @@ class Doubts:
         self._examples: dict[str, str] = {}
         self._counts: Counter[str] = Counter()
         self._last_key = 0, b""
+        self._number_width: int | None = None
 
     def check_ttl(self, line: int, text: str, seconds: float, delimiter: str | None) -> None:
         """`delimiter` is that of a table, and None for JSON."""
@@ -50,6 +54,23 @@ class Doubts:
             shown = key[:_SHOWN_BYTES].decode(errors="replace")
             what = f"the key {shown!r} begins or ends with a space"
             self._add(line, what, "spaces are part of a key")
+
+    def check_sort_key(self, line: int, key: bytes) -> None:
+        """Take each sort key that another store may have ordered as a number."""
+        if not (number := _NUMBER.fullmatch(key)):
+            return
+        sign, digits, exponent = number.groups()
+        self._number_width = self._number_width or len(digits)
+        if sign or exponent or len(digits) != self._number_width:
+            what = f"the sort key {quoted(key[:_SHOWN_BYTES])} sorts as text, so 10 precedes 9"
+            advice = "for numeric order, delete these items, and import again with --sort-key-width"
+            self._add(line, what, advice)
+
+    def check_blob(self, line: int, column: str, cell: str) -> None:
+        """Take each cell from cqlsh that becomes a key or a value as it is."""
+        if HEXADECIMAL.fullmatch(cell):
+            advice = f"to store the bytes of a blob, pass --hex-column {shlex.quote(column)}"
+            self._add(line, f"{column!r} is stored as hexadecimal text", advice)
 
     def check_encoding(self, line: int, fields: Mapping[str, Any]) -> None:
         """Take each object or row, which may be another store's export read without its option."""

@@ -10,9 +10,10 @@ from __future__ import annotations
 
 import time
 import warnings
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import partial
 
 import dynakv
 from dynakv import (
@@ -44,7 +45,8 @@ _BATCH_BYTES = 4 << 20
 class Counts:
     """What became of the keys."""
 
-    written: int = 0
+    written_to: Counter[str] = field(default_factory=Counter)
+    """By bucket."""
     there_already: int = 0
     left_alone: int = 0
     expired: int = 0
@@ -52,6 +54,10 @@ class Counts:
     """Of the keys written."""
     values_dropped: int = 0
     """Records that lost against another one for the same key."""
+
+    @property
+    def written(self) -> int:
+        return self.written_to.total()
 
     @property
     def keys(self) -> int:
@@ -157,16 +163,19 @@ class Importer:
             bucket = self._client.bucket(name)
             requests = Requests(bucket._connection, bucket._time(bucket._options))
             self._loaders[name] = ContainerLoader(
-                requests, name_bytes(name), self._count, overwrite=self._condition == OVERWRITE
+                requests,
+                name_bytes(name),
+                partial(self._count, name),
+                overwrite=self._condition == OVERWRITE,
             )
         ttl, at_ms = record.expiry
         at_ms = int((time.time() + ttl) * 1000) if ttl else at_ms
         elements = elements_of(content_type, self._values_of(record))
         self._loaders[name].add(Content(record.key, KINDS[content_type], at_ms, elements))
 
-    def _count(self, _key: bytes, outcome: Loaded) -> None:
+    def _count(self, bucket: str, _key: bytes, outcome: Loaded) -> None:
         if outcome is Loaded.WRITTEN:
-            self.counts.written += 1
+            self.counts.written_to[bucket] += 1
         elif outcome is Loaded.DIFFERENT:
             self.counts.left_alone += 1
         else:
@@ -184,7 +193,7 @@ class Importer:
         elif len(values) > 1:
             self._add_siblings(values[0], outcome.context, values[1:])
         else:
-            self.counts.written += 1
+            self.counts.written_to[values[0].bucket] += 1
 
     def _meet_existing(self, values: list[Record], found: dynakv.GetResult[bytes]) -> None:
         present = {sibling.raw for sibling in found.siblings}
@@ -208,7 +217,7 @@ class Importer:
         for record in others:
             self._put(record, None)
         self._put(first, pending)
-        self.counts.written += 1
+        self.counts.written_to[first.bucket] += 1
         self.counts.with_siblings += 1
 
     def _handle(self, record: Record, content_type: str) -> KeyOperations[bytes]:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from itertools import chain
+from itertools import chain, filterfalse
 from pathlib import PurePath
 from typing import Any, NamedTuple
 
@@ -17,6 +17,7 @@ from dynakv._common.expiry import PERMANENT, Expiry, expiry_of, unix_millisecond
 from dynakv._common.item_keys import encode_partition_key, encode_sort_key
 from dynakv._common.names import name_from
 from dynakv._import.backslashes import Escapes
+from dynakv._import.conversions import from_hexadecimal, padded, unwrapped_id
 from dynakv._import.doubts import Doubts
 from dynakv._import.etcd_input import etcd_entries, looks_like_etcd
 from dynakv._import.fields import Fields, folded
@@ -51,6 +52,8 @@ class Record(NamedTuple):
     one's, and their total."""
     rest: int = 0
     """Unless zero, identifies the further records of such a key; see `Staging.values_of`."""
+    names_bucket: bool = False
+    """The bucket comes from the input, and not from an option. `Staging` does not keep this."""
 
     @property
     def title(self) -> str:
@@ -72,7 +75,7 @@ def _key_in(fields: Fields, name: str, option: str) -> bytes:
     if key is None:
         try:
             fields.require(name, option)
-            text = fields.text(name)
+            text = unwrapped_id(fields.get(name)) or fields.text(name)
         except ConfigError as error:
             raise ConfigError(error.message + fields.nesting_advice(name, option)) from None
         key = _utf8("key", text)
@@ -125,6 +128,18 @@ class Schema:
     json_strings: bool = False
     collection: str | None = None
     """The field with a partition key; `key` then has the sort key."""
+    is_foreign: bool = False
+    """An option has chosen the value, so the other fields may have meanings of their own."""
+    hex_columns: tuple[str, ...] = ()
+    sort_key_width: int | None = None
+
+    def is_hexadecimal(self, name: str) -> bool:
+        return folded(name) in map(folded, self.hex_columns)
+
+    @property
+    def columns(self) -> list[str]:
+        """The fields that are stored by themselves."""
+        return [name for name in (self.collection, self.key, self.value) if name is not None]
 
     def missing(self, names: Iterable[str]) -> list[str]:
         """Return the required fields that are not among these."""
@@ -156,11 +171,14 @@ class Schema:
             if self.value == "value":
                 content_type = fields.text("content_type") or content_type
                 literal_type = fields.binary("content_type")
-                expiry = _expiry_in(fields)
+                expiry = None if self.is_foreign else _expiry_in(fields)
             raw_type = literal_type or _utf8("content type", content_type)
             if len(raw_type) > _CONTENT_TYPE_BYTES_MAX:
                 raise ConfigError(f"a content type has at most {_CONTENT_TYPE_BYTES_MAX} bytes")
-            bucket = self._bucket(fields)
+            own_bucket = self._own_bucket(fields)
+            if not (bucket := own_bucket or self.bucket):
+                raise ConfigError("the record has no bucket; specify one with --bucket")
+            bucket_name(bucket)
             is_data_type = not literal_type and is_typed(content_type)
             return Record(
                 line,
@@ -172,6 +190,7 @@ class Schema:
                 is_data_type,
                 expiry or self.expiry,
                 _part_in(fields) if is_data_type else None,
+                names_bucket=bool(own_bucket),
             )
         except DynakvError as error:
             cause = error.message
@@ -181,23 +200,25 @@ class Schema:
         except RecursionError:
             raise LineError(line, "the JSON is nested too deeply") from None
 
-    def _bucket(self, fields: Fields) -> str:
-        is_data = "bucket" in (
-            folded(name or "") for name in (self.key, self.value, self.collection)
-        )
-        own = "" if is_data else name_from(fields.binary("bucket") or b"") or fields.text("bucket")
-        name = own or self.bucket
-        if not name:
-            raise ConfigError("the record has no bucket; specify one with --bucket")
-        bucket_name(name)
-        return name
+    def _own_bucket(self, fields: Fields) -> str:
+        if (self.is_foreign and self.bucket) or "bucket" in map(folded, self.columns):
+            return ""
+        return name_from(fields.binary("bucket") or b"") or fields.text("bucket")
+
+    def _key(self, fields: Fields, name: str, option: str) -> bytes:
+        key = _key_in(fields, name, option)
+        return from_hexadecimal(name, fields.text(name)) if self.is_hexadecimal(name) else key
 
     def _keys(self, fields: Fields) -> tuple[bytes, bytes]:
         collection_field, key_field = self._key_fields(fields)
-        key = _key_in(fields, key_field, "--key-column")
+        key = self._key(fields, key_field, "--key-column")
         if collection_field is None:
+            if self.sort_key_width:
+                raise ConfigError("--sort-key-width needs --collection-column")
             return b"", encode_key(key)
-        partition_key = _key_in(fields, collection_field, "--collection-column")
+        partition_key = self._key(fields, collection_field, "--collection-column")
+        if self.sort_key_width:
+            key = padded(key, self.sort_key_width)
         return encode_partition_key(partition_key), encode_sort_key(key)
 
     def _value(self, fields: Fields, given: Mapping[str, Any]) -> tuple[bytes, str]:
@@ -209,6 +230,8 @@ class Schema:
             if name == "value" and not fields.has(name) and fields.has("elements"):
                 name = "elements" if is_typed(fields.text("content_type")) else name
             fields.require(name, "--value-column, or pass --whole-record")
+            if self.is_hexadecimal(name):
+                return from_hexadecimal(name, fields.text(name)), ""
             value = fields.get(name)
         if isinstance(value, str) and not isinstance(value, Number) and not self.json_strings:
             return _utf8("value", value), ""
@@ -251,6 +274,14 @@ def read_records(
     """
     if kind == "auto" and delimiter is None:
         kind, pieces = _detect_format(file, pieces)
+    if kind in ("etcd", "json", "jsonl"):
+        given = {
+            "--delimiter": delimiter,
+            "--no-quotes": not quotes,
+            "--backslash-escapes": backslash_escapes,
+        }
+        for option in filter(given.get, given):
+            notify(f"warning: {option} has no effect, because the input is JSON")
     if kind == "etcd":
         return _records(etcd_entries(json_objects(pieces), notify), schema, notify)
     if kind in ("json", "jsonl"):
@@ -271,6 +302,11 @@ def _records(
         if delimiter is not None:
             doubts.check_cell(line, record.key)
         doubts.check_encoding(line, fields)
+        if schema.collection is not None and not schema.sort_key_width:
+            doubts.check_sort_key(line, record.key)
+        if isinstance(fields, Row) and fields.is_unescaped:
+            for name in filterfalse(schema.is_hexadecimal, schema.columns):
+                doubts.check_blob(line, name, Fields(fields).text(name))
         if record.expiry.ttl and record.expiry is not schema.expiry:
             doubts.check_ttl(line, Fields(fields).text("ttl").strip(), record.expiry.ttl, delimiter)
         yield record

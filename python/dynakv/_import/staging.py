@@ -31,7 +31,7 @@ def _parts_error(line: int, first: Record) -> LineError:
 
 
 def _row(record: Record) -> tuple[Any, ...]:
-    line, bucket, collection, key, value, content_type, is_typed, expiry, _, rest = record
+    line, bucket, collection, key, value, content_type, is_typed, expiry, _, rest, _ = record
     place = name_bytes(bucket), collection, key
     return line, *place, value, name_bytes(content_type), is_typed, *expiry, rest, zlib.crc32(key)
 
@@ -91,6 +91,10 @@ class Staging:
             "HAVING count(*) > 1 ORDER BY 3 LIMIT 1"
         ).fetchone()
         return found
+
+    def redirect(self, bucket: str) -> None:
+        """Move all records to this bucket."""
+        self._database.execute("UPDATE records SET bucket = ?", (name_bytes(bucket),))
 
     def key_count(self) -> int:
         """Return the number of distinct keys."""

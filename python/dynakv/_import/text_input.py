@@ -14,10 +14,11 @@ from typing import IO, Any
 from dynakv import ConfigError
 from dynakv._common.encodings import detect_encoding
 
-__all__ = ["PIECE_CHARS", "LineError", "open_text"]
+__all__ = ["PIECE_CHARS", "LineError", "line_title", "open_text", "position"]
 
 PIECE_CHARS = 1 << 16
 _START_BYTES = 16
+_LINE_BITS = 40
 
 _COMPRESSIONS = {
     re.compile(rb"\x1f\x8b"): "gzip",
@@ -51,11 +52,22 @@ def _mark_bad_byte(error: UnicodeError) -> tuple[str, int]:
 codecs.register_error(_MARK_BAD_BYTE, _mark_bad_byte)
 
 
+def position(file_number: int, line: int) -> int:
+    """Return a line number that is unique among several files, and ascends through them."""
+    return file_number << _LINE_BITS | line
+
+
+def line_title(number: int) -> str:
+    """Return a line number or a `position` for messages."""
+    file_number, line = divmod(number, 1 << _LINE_BITS)
+    return f"line {line} of file {file_number}" if file_number else f"line {line}"
+
+
 class LineError(ConfigError):
     """A line of the input cannot be used."""
 
     def __init__(self, line: int, cause: str) -> None:
-        super().__init__(f"line {line}: {cause}")
+        super().__init__(f"{line_title(line)}: {cause}")
 
 
 class _Peeked(io.RawIOBase):

@@ -12,6 +12,7 @@ import dynakv
 from dynakv import DynakvError, TooManySiblings, ValueTooLarge
 from dynakv._data.requests import reworded
 from dynakv._import.records import Record
+from dynakv._import.text_input import line_title
 from dynakv._import.typed_json import ENTRIES_MAX, KINDS
 
 __all__ = ["ValueChoice", "ValuesOf", "about", "is_container", "joined"]
@@ -41,7 +42,7 @@ def about(record: Record) -> Iterator[None]:
                 "the file has more values for this key than the sibling limit allows; import it "
                 "with --overwrite and --repeated last or first"
             )
-        line = f"line {record.line}, " if record.line else ""
+        line = f"{line_title(record.line)}, " if record.line else ""
         raise reworded(error, f"{line}key {record.title}: {cause}") from None
 
 

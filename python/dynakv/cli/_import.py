@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from enum import StrEnum
+from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -13,16 +15,19 @@ from dynakv import ConfigError, DynakvError
 from dynakv._common.arguments import bucket_name
 from dynakv._common.escapes import printable, quoted
 from dynakv._common.expiry import expiry_of
+from dynakv._common.item_keys import SORT_KEY_BYTES_MAX
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
 from dynakv._import.check import ImportCheck
+from dynakv._import.fields import folded
 from dynakv._import.importer import Counts, Importer
 from dynakv._import.records import Record, Schema, read_records
 from dynakv._import.redis_source import is_redis_url
-from dynakv._import.text_input import LineError, open_text
+from dynakv._import.text_input import LineError, line_title, open_text, position
 from dynakv.cli._connecting import connect
 from dynakv.cli._durations import parse_duration
 from dynakv.cli._errors import reports_errors
+from dynakv.cli._import_targets import Defaults
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, say
 from dynakv.cli._progress import Progress
@@ -70,10 +75,39 @@ def _reading(name: str) -> Iterator[None]:
         raise ConfigError(f"{name}: {error.message}. Nothing was imported.") from None
 
 
+def _name_of(file: str) -> str:
+    return "standard input" if file == "-" else printable(file)
+
+
+def _notify(prefix: str, text: str) -> None:
+    say(f"dynakv: {prefix}{text}", stderr=True)
+
+
+def _records_of(
+    files: list[str], encoding: str | None, read: Callable[..., Iterator[Record]]
+) -> Iterator[Record]:
+    for number, file in enumerate(files, 1 if len(files) > 1 else 0):
+        prefix = f"{_name_of(file)}: " if number else ""
+        try:
+            with open_text(file, encoding) as text:
+                for record in read(file, text, notify=partial(_notify, prefix)):
+                    yield record._replace(line=position(number, record.line)) if number else record
+        except ConfigError as error:
+            raise ConfigError(prefix + error.message) from None
+
+
+def _check_columns(schema: Schema) -> None:
+    for name in schema.hex_columns:
+        if folded(name) not in map(folded, schema.columns):
+            raise typer.BadParameter(f"--hex-column {name!r} is neither a key nor the value column")
+    if schema.json_strings and (schema.value is None or schema.is_hexadecimal(schema.value)):
+        _notify("warning: ", "--json-strings has no effect, because no value is a string")
+
+
 def _refuse_repetition(staging: Staging) -> None:
     if repetition := staging.first_repetition():
         key, first, last = repetition
-        raise LineError(last, f"the key {quoted(key)} already appears in line {first}")
+        raise LineError(last, f"the key {quoted(key)} already appears in {line_title(first)}")
 
 
 def _counted(records: Iterator[Record], progress: Progress) -> Iterator[Record]:
@@ -118,6 +152,7 @@ def _report(counts: Counts, *, as_json: bool) -> None:
             "written": counts.written,
             "there_already": counts.there_already,
             "left_alone": counts.left_alone,
+            "buckets": dict(sorted(counts.written_to.items())),
         }
         print_data(always | {name: count for name, count in occasional.items() if count})
         return
@@ -125,6 +160,8 @@ def _report(counts: Counts, *, as_json: bool) -> None:
         f"wrote {counted(counts.written, 'key')}; {counts.there_already:,} were already present; "
         f"{counts.left_alone:,} have different values and were not changed"
     )
+    for name, count in sorted(counts.written_to.items()):
+        say(f"  {counted(count, 'key')} in bucket '{printable(name)}'")
     if counts.expired:
         say(f"skipped {counted(counts.expired, 'key')} that had expired")
     if counts.with_siblings:
@@ -138,19 +175,24 @@ def _report(counts: Counts, *, as_json: bool) -> None:
 
 @reports_errors
 def load(
+    context: typer.Context,
     file: Annotated[
         str,
         typer.Argument(
             metavar="FILE", help="File to import, - for standard input, or redis://HOST:PORT/DB."
         ),
     ] = "-",
+    more: Annotated[
+        list[str] | None, typer.Argument(metavar="MORE", help="Further files of the same export.")
+    ] = None,
     *,
     bucket: Annotated[
         str | None,
         typer.Option(
             "--bucket",
             metavar="NAME",
-            help="Bucket for records that do not specify one. For Redis database n: dbn.",
+            help="Bucket for records that name none, or that all name the same one. For Redis "
+            "database n: dbn.",
         ),
     ] = None,
     overwrite: Annotated[
@@ -202,12 +244,30 @@ def load(
             rich_help_panel=_INPUT,
         ),
     ] = None,
+    sort_key_width: Annotated[
+        int | None,
+        typer.Option(
+            metavar="DIGITS",
+            min=1,
+            max=SORT_KEY_BYTES_MAX,
+            help="Pad numeric sort keys with zeros to this width, so that they keep their order.",
+            rich_help_panel=_INPUT,
+        ),
+    ] = None,
     value_column: Annotated[
         str,
         typer.Option(
             metavar="NAME", help="Column or field that contains the value.", rich_help_panel=_INPUT
         ),
     ] = "value",
+    hex_column: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NAME",
+            help="Decode this key or value column from hexadecimal, as in 0x1f. Can be repeated.",
+            rich_help_panel=_INPUT,
+        ),
+    ] = None,
     whole_record: Annotated[
         bool,
         typer.Option(
@@ -261,7 +321,7 @@ def load(
 ) -> None:
     """Import keys from JSON Lines, JSON, CSV or TSV, optionally compressed, or from Redis.
 
-    The whole file is validated before the first write. Existing keys keep their values unless
+    All input is validated before the first write. Existing keys keep their values unless
     --overwrite is given, so it is safe to run an import again, for example after an interruption.
 
     A redis:// or rediss:// URL copies and verifies a database of a running Redis. The password is
@@ -275,8 +335,19 @@ def load(
         bucket_name(bucket)
     value = None if whole_record else value_column
     schema = Schema(
-        key_column, value, bucket, expiry_of(ttl, None), json_strings, collection_column
+        key_column,
+        value,
+        bucket,
+        expiry_of(ttl, None),
+        json_strings,
+        collection_column,
+        hex_columns=tuple(hex_column or ()),
+        sort_key_width=sort_key_width,
     )
+    _check_columns(schema)
+    files = [file, *(more or ())]
+    if len(files) > 1 and (files.count("-") > 1 or any(map(is_redis_url, files))):
+        raise typer.BadParameter("give a Redis URL by itself, and standard input only once")
     separator = _as_delimiter(delimiter)
     if backslash_escapes and kind not in (_Format.AUTO, _Format.CSV, _Format.TSV):
         raise typer.BadParameter(f"--backslash-escapes does not apply to --format {kind}")
@@ -293,23 +364,27 @@ def load(
             patient = client.with_options(timeout=timeout)
             import_redis(file, patient, bucket, timeout, overwrite=overwrite, as_json=as_json)
         return
-    name = "standard input" if file == "-" else printable(file)
+    source = context.get_parameter_source("value_column")
+    is_value_chosen = source is not None and source.name != "DEFAULT"
+    schema = replace(schema, is_foreign=whole_record or is_value_chosen)
+    read = partial(
+        read_records,
+        schema=schema,
+        kind=kind,
+        delimiter=separator,
+        quotes=not no_quotes,
+        backslash_escapes=backslash_escapes,
+    )
+    name = "the input" if more else _name_of(file)
+    defaults = Defaults(schema)
     with connect(at, timeout, sessions=False) as client, ExitStack() as stack:
-        with _reading(name), open_text(file, encoding) as text:
-            records = read_records(
-                file,
-                text,
-                schema,
-                kind=kind,
-                delimiter=separator,
-                quotes=not no_quotes,
-                backslash_escapes=backslash_escapes,
-                notify=lambda text: say(f"dynakv: {text}", stderr=True),
-            )
+        with _reading(name):
+            records = defaults.observed(_records_of(files, encoding, read))
             with Progress("checking", unit="records") as progress:
                 staging = stack.enter_context(staged(_counted(records, progress)))
             if repeated is _Repeated.ERROR:
                 _refuse_repetition(staging)
+        defaults.settle(staging)
         patient = client.with_options(timeout=timeout)
         _check(staging, ImportCheck(patient, repeated, staging.values_of), name)
         importer = Importer(

@@ -95,7 +95,7 @@ def test_a_doubtful_export_is_imported_with_a_warning(load, stored, text, option
         (DYNAMODB, ["--key-column", "at"], "--key-column Item.at.N"),
         (DYNAMODB, ["--key-column", "Item.at"], "--key-column Item.at.N"),
         (DYNAMODB, ["--key-column", "Item.id.S.x"], "no field 'Item.id.S.x'"),
-        (MONGODB, ["--key-column", "_id"], "--key-column '_id.$oid'"),
+        (MONGODB.replace("oid", "uuid"), ["--key-column", "_id"], "--key-column '_id.$uuid'"),
         ('{"Items":[{"id":{"S":"a1"}}],"Count":1}', [], "jq -c '.Items[]'"),
         (table(r'"say \"hi\""'), [], "--format cqlsh"),
         (table(r'"say, \"hi\""'), ["--no-quotes"], "--format cqlsh"),
