@@ -12,8 +12,8 @@ from dataclasses import fields, is_dataclass
 from typing import Any, NoReturn, TypeVar, cast
 
 from dynakv._common.exceptions import ArgumentTypeError, SiblingsError
-from dynakv._values.classes import fields_of, with_fields
 from dynakv._values.items import Items, items_codec, merge_items
+from dynakv._values.records import fields_of, with_fields
 from dynakv._values.results import Resolver
 from dynakv._values.siblings import Sibling
 

@@ -9,69 +9,17 @@ import dataclasses
 import functools
 import json
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Any, TypeVar, get_origin
 
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._values.codecs import Codec, json_codec
 from dynakv._values.dataclass_json import Readers, to_data
+from dynakv._values.read_back import first_difference
+from dynakv._values.records import is_model, is_struct
 
 V = TypeVar("V")
 _Converters = tuple[Callable[[Any], bytes], Callable[[bytes], Any]]
-
-
-def _is_model(cls: type) -> bool:
-    return issubclass(cls, getattr(sys.modules.get("pydantic.main"), "BaseModel", ()))
-
-
-def _is_struct(cls: type) -> bool:
-    return issubclass(cls, getattr(sys.modules.get("msgspec"), "Struct", ()))
-
-
-def fields_of(value: Any) -> dict[str, Any] | None:
-    """Return the fields of an instance of such a class; None for any other value."""
-    if _is_model(type(value)):
-        return dict(value)
-    if _is_struct(type(value)):
-        return {name: getattr(value, name) for name in value.__struct_fields__}
-    if dataclasses.is_dataclass(type(value)):
-        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-    return None
-
-
-def with_fields(value: Any, fields: dict[str, Any]) -> Any:
-    """Return a copy of such an instance that has these fields."""
-    if _is_model(type(value)):
-        return value.model_copy(update=fields)
-    if _is_struct(type(value)):
-        return sys.modules["msgspec"].structs.replace(value, **fields)
-    arguments = {each.name: fields[each.name] for each in dataclasses.fields(value) if each.init}
-    made = type(value)(**arguments)
-    for name in fields.keys() - arguments.keys():
-        object.__setattr__(made, name, fields[name])
-    return made
-
-
-def _parts(value: object) -> dict[str, object] | None:
-    if isinstance(value, Mapping):
-        return {f"[{key!r}]": each for key, each in value.items()}
-    if isinstance(value, (list, tuple)):
-        return {f"[{index}]": each for index, each in enumerate(value)}
-    fields = fields_of(value)
-    return None if fields is None else {"": type(value)} | {f".{it}": fields[it] for it in fields}
-
-
-def _difference(given: object, read: object) -> str | None:
-    """Return the path of the first difference. A record need not define equality."""
-    if given == read:
-        return None
-    ours, theirs = _parts(given), _parts(read)
-    if ours is None or theirs is None or ours.keys() != theirs.keys():
-        return ""
-    for step, part in ours.items():
-        if (rest := _difference(part, theirs[step])) is not None:
-            return step + rest
-    return None
 
 
 def _of_pydantic(cls: type) -> _Converters:
@@ -111,9 +59,9 @@ def _of_dataclass(cls: type) -> _Converters:
 
 @functools.lru_cache(maxsize=1024)
 def _converters(cls: type) -> _Converters | None:
-    if _is_model(cls) or hasattr(cls, "__pydantic_validator__"):
+    if is_model(cls) or hasattr(cls, "__pydantic_validator__"):
         return _of_pydantic(cls)
-    if _is_struct(cls):
+    if is_struct(cls):
         return _of_msgspec(cls)
     return _of_dataclass(cls) if dataclasses.is_dataclass(cls) else None
 
@@ -130,7 +78,7 @@ class _ClassJson:
                 f"values in this bucket must be {self.cls.__name__}, not {type(value).__name__}"
             )
         raw: bytes = self._convert(0, value)
-        if (path := _difference(value, self.decode(raw))) is not None:
+        if (path := first_difference(value, self.decode(raw))) is not None:
             raise ValueError(
                 f"field {path.removeprefix('.')} would be read back differently; check its type, "
                 "aliases, serializers and validators"
