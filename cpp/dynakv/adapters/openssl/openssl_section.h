@@ -1,5 +1,5 @@
 // Keeps a fork from copying OpenSSL's locks while another thread holds one. The child has no such
-// thread, so its first call of OpenSSL would wait for ever.
+// thread, so its first call of OpenSSL would hang.
 //
 // Threads: any.
 #pragma once
