@@ -33,13 +33,13 @@ RequestHead request_head_for(const Operation& operation, LayoutVersion version, 
   return head;
 }
 
-/// The other errors occur in a healthy cluster, and the same node should coordinate the next try.
 void advance_number(PendingOperation& pending, std::uint64_t count) {
   // No marker voids the last number, so further attempts can share it.
   if (attempt_number(pending.write_id) + count > kLastAttempt) pending.is_numbered = false;
   if (pending.is_numbered) pending.write_id += count;
 }
 
+/// The other errors occur in a healthy cluster, and the same node should coordinate the next try.
 bool is_node_failure(const NodeError& error) {
   return error.code != ErrorCode::stale_layout && error.code != ErrorCode::overloaded;
 }
