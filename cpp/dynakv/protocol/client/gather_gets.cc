@@ -28,7 +28,7 @@ bool has_same_terms(const GetRequest& a, const GetRequest& b) {
          a.head.layout == b.head.layout && a.head.time_left == b.head.time_left &&
          a.head.bucket == b.head.bucket && a.context_only == b.context_only &&
          a.accepts_one_owner == b.accepts_one_owner && a.head.may_move == b.head.may_move &&
-         a.is_direct == b.is_direct;
+         a.is_direct == b.is_direct && a.original_r == b.original_r;
 }
 
 SingleGet single_of(Send& send) {

@@ -103,6 +103,7 @@ GetRequest PendingOperation::make_get_request(Instant now, LayoutVersion version
                    deferred_write != nullptr,
                    get.operation,
                    accepts_one_owner};
+  if (ask_all) asked.original_r = get.options.quorum;
   if (deferred_write && accepts_one_owner) asked.head.mode = deferred_write->options.mode;
   return asked;
 }

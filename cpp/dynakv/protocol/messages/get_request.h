@@ -1,6 +1,7 @@
 // A client's gets, single and batched.
 #pragma once
 
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -25,7 +26,12 @@ struct GetRequest {
   bool accepts_one_owner = false;
   /// The client asks every owner, so none sends a large object. Its reply then names no owner.
   bool is_direct = false;
+  /// If a session repeats a stale read with all owners, the R of the original. A blocking repair
+  /// then protects later reads of that size.
+  QuorumSize original_r = QuorumSize::all();
 };
+
+inline constexpr std::uint8_t kOriginalQuorumSince = 13;
 
 /// One of many gets. Its id is the one that it would have alone, and it may be answered alone.
 struct SingleGet {

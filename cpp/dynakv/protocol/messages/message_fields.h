@@ -131,6 +131,7 @@ void serialize(Archive& ar, GetRequest& v) {
   if (has_version(ar, 6)) ar(v.context_only);
   if (has_version(ar, 9)) ar(bounded(v.operation, kReadOperationBytesMax));
   if (has_version(ar, kHealthSince)) ar(v.accepts_one_owner, v.is_direct);
+  if (has_version(ar, kOriginalQuorumSince)) ar(v.original_r);
 }
 template <class Archive>
 void serialize(Archive& ar, GetReply& v) {

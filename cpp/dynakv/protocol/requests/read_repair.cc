@@ -8,6 +8,7 @@
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv {
 
@@ -22,8 +23,9 @@ QuorumState ReadRepairer::continue_blocking(Now now, PendingRead& read, Outbox& 
   DYNAKV_CHECK(stage_ == Stage::blocking);
   std::vector<NodeId> lacking = plan_blocking(read.answers);
   if (!lacking.empty()) send(now, read, std::move(lacking), shown_, out);
-  const QuorumGroups groups = read.route.groups_that_meet(read.r, shared_->identity.id());
-  // A session repeats a stale read with all owners, and expects the guarantee of its own R.
+  const QuorumGroups groups = read.route.groups_that_meet(
+      protected_r_of(read.request, read.route.bucket), shared_->identity.id());
+  // An older client that repeats a stale read with all owners does not say what its own R is.
   const bool needs_all = read.r == QuorumSize::all();
   if (needs_all ? !full_.empty() : lacks_space(groups)) return QuorumState::failed;
   const auto holds = [this](const NodeId& owner) { return is_holder(owner); };

@@ -3,9 +3,9 @@
 // work would be done twice (B10).
 //
 // Senders number their requests upwards. For each sender a window of the newest numbers is kept; a
-// number below the window is taken for new. The number of senders is bounded: the one that was
-// silent longest is forgotten. A restart forgets everything, which a sender notices as a lost
-// connection.
+// number below the window is taken for new, and one far below starts a new window. The number of
+// senders is bounded: the one that was silent longest is forgotten. A restart forgets everything,
+// which a sender notices as a lost connection.
 #pragma once
 
 #include <algorithm>
@@ -23,6 +23,8 @@ class RepeatFilter {
  public:
   /// Senders number one by one: a node sends requests of one kind here (Forwarder, RequestIds).
   static constexpr std::size_t kWindow = 4096;
+  /// No request is overtaken by so many, so its sender has begun to count anew.
+  static constexpr std::uint64_t kNewSequenceGap = std::uint64_t{1} << 24;
   static constexpr std::size_t kSenderCountMax = 4096;
 
   RepeatFilter() = default;
@@ -40,7 +42,9 @@ class RepeatFilter {
       }
       window.newest = number;
     } else if (window.newest - number >= kWindow) {
-      return false;
+      if (window.newest - number < kNewSequenceGap) return false;
+      window.seen.reset();
+      window.newest = number;
     }
     const auto bit = static_cast<std::size_t>(number % kWindow);
     if (window.seen.test(bit)) return true;

@@ -78,6 +78,11 @@ QuorumSize r_of(const GetRequest& request, const BucketProperties& bucket) {
   return request.r.is_default() ? bucket.r : request.r;
 }
 
+QuorumSize protected_r_of(const GetRequest& request, const BucketProperties& bucket) {
+  if (request.r != QuorumSize::all()) return r_of(request, bucket);
+  return request.original_r.is_default() ? bucket.r : request.original_r;
+}
+
 QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket) {
   return request.w.is_default() ? bucket.w : request.w;
 }

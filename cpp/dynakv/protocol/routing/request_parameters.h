@@ -21,6 +21,9 @@ Status validate_item_range(BytesView keyspace, BytesView collection, const ItemR
 
 QuorumSize r_of(const GetRequest& request, const BucketProperties& bucket);
 
+/// R of the later reads that a blocking repair keeps from going back in time.
+QuorumSize protected_r_of(const GetRequest& request, const BucketProperties& bucket);
+
 QuorumSize w_of(const WriteRequest& request, const BucketProperties& bucket);
 
 ReadRepair repair_of(const GetRequest& request, const BucketProperties& bucket);

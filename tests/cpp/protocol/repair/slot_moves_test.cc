@@ -305,6 +305,40 @@ TEST_F(SlotMovesTest, I11ABlockingReadWaitsForTheOwnersThatAreNotReadYet) {
   EXPECT_TRUE(has_copy(4, key(i)));
 }
 
+// A session repeats a stale read with all owners, but its next read asks one again.
+TEST_F(SlotMovesTest, I11ARepeatedBlockingReadWaitsForTheOwnersThatAreNotReadYet) {
+  std::set<NodeId> missing = {cluster_.id(4)};
+  int repeat_count = 0;
+  cluster_.filter = [&](const NodeId&, const NodeId& to, const Message& message) {
+    const auto* get = get_if<GetRequest>(&message.body);
+    if (get != nullptr && get->r == QuorumSize::all()) {
+      ++repeat_count;
+      missing = {cluster_.id(4)};
+    }
+    const auto* put = get_if<ReplicaPut>(&message.body);
+    if (put != nullptr && put->object.find("new") != Bytes::npos) return !missing.contains(to);
+    return !holds_alternative<RecoveryPage>(message.body);
+  };
+  begin_move();
+  const Ring ring = Ring::build(layout());
+  int i = 0;
+  while (has_copy(4, key(i)) || !ring.owns(cluster_.id(4), slot_of(token_of_key(key(i))), 3)) ++i;
+  const std::vector<NodeId> owners = cluster_.core(0).owners_of({"default", key(i)});
+  missing.insert(owners[2]);
+  const OperationOptions one{
+      .quorum = QuorumSize::count(1), .flow = FlowId{7}, .read_repair = ReadRepair::blocking};
+  ASSERT_FALSE(CoreCluster::error_of(cluster_.put(1, key(i), "new", one)));
+  for (const NodeId& owner : {owners[0], owners[1]}) {
+    Outbox out;
+    cluster_.client(1).handle_peer_down(cluster_.now, owner, out);
+  }
+  EXPECT_TRUE(CoreCluster::error_of(cluster_.get(1, key(i), one)));
+  EXPECT_GT(repeat_count, 0);
+  // A read that itself asks for all owners needs only one of the future owners.
+  const OperationOptions all{.quorum = QuorumSize::all(), .read_repair = ReadRepair::blocking};
+  EXPECT_FALSE(CoreCluster::error_of(cluster_.get(2, key(i), all)));
+}
+
 // It took its own hint for an answer of the owners (seed 2518556).
 TEST_F(SlotMovesTest, I9AStrictReadLeavesACoordinatorThatOwnsTheKeyNoMore) {
   const Reply reply = finish_after_switch([&](int client, const Bytes& name) {

@@ -61,6 +61,19 @@ TEST(RepeatFilter, ANumberBelowTheWindowIsTakenForNew) {
   EXPECT_TRUE(filter.is_repeated(kRepeater, number(1 + kWindow))) << "it changed nothing";
 }
 
+// Otherwise one large number would disable the filter for its sender (seed 600461, small ring).
+TEST(RepeatFilter, ASenderThatCountsAnewGetsANewWindow) {
+  RepeatFilter filter;
+  const std::uint64_t old = 2 + RepeatFilter::kNewSequenceGap;
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(old)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(3)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(old))) << "3 was merely late";
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(2)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(2)));
+  EXPECT_FALSE(filter.is_repeated(kRepeater, number(3)));
+  EXPECT_TRUE(filter.is_repeated(kRepeater, number(3)));
+}
+
 TEST(RepeatFilter, AJumpBeyondTheWindowForgetsAllOfIt) {
   RepeatFilter filter;
   for (std::uint64_t n = 1; n <= 100; ++n) filter.is_repeated(kRepeater, number(n));
