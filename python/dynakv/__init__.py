@@ -89,6 +89,7 @@ from dynakv._server.config import NodeConfig
 from dynakv._server.node import Node
 from dynakv._server.status import NodeStatus, PeerStatus, Placement, copies_left
 from dynakv._sim.simulation import Simulation
+from dynakv._values.classes import class_codec
 from dynakv._values.codecs import Codec, bytes_codec, json_codec, str_codec
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult, Resolver, StandIn
@@ -205,6 +206,7 @@ __all__ = [
     "WrongType",
     "__version__",
     "bytes_codec",
+    "class_codec",
     "connect",
     "connect_async",
     "copies_left",

@@ -12,10 +12,12 @@ from dataclasses import fields, is_dataclass
 from typing import Any, NoReturn, TypeVar, cast
 
 from dynakv._common.exceptions import ArgumentTypeError, SiblingsError
+from dynakv._values.classes import stored_form
 from dynakv._values.items import Items, items_codec, merge_items
-from dynakv._values.records import fields_of, with_fields
+from dynakv._values.records import fields_of, is_unset, with_fields
 from dynakv._values.results import Resolver
-from dynakv._values.siblings import Sibling
+from dynakv._values.siblings import Sibling, write_order
+from dynakv._values.stored import Stored
 
 __all__ = [
     "Items",
@@ -56,10 +58,6 @@ def _greatest(siblings: Sequence[Sibling[V]], rank: Callable[[Sibling[V]], Any])
     return max(tied, key=lambda s: (s.raw, _canonical(s.value), s.dot or (0, 0))).value
 
 
-def _write_order(sibling: Sibling[Any]) -> tuple[int, tuple[int, int]]:
-    return sibling.written_at_packed, sibling.dot or (0, 0)
-
-
 def lww(siblings: Sequence[Sibling[V]]) -> V:
     """Return the value with the latest timestamp (last write wins), discarding the others.
 
@@ -69,7 +67,7 @@ def lww(siblings: Sequence[Sibling[V]]) -> V:
     >>> lww([Sibling("old", written_at_packed=1 << 16), Sibling("new", written_at_packed=2 << 16)])
     'new'
     """
-    return _greatest(siblings, _write_order)
+    return _greatest(siblings, write_order)
 
 
 def max_by(key: Callable[[V], Any]) -> Resolver[V]:
@@ -142,7 +140,7 @@ def union(siblings: Sequence[Sibling[V]]) -> V:
     >>> union([Sibling(["milk", "eggs"]), Sibling(["milk", "tea"])])
     ['milk', 'eggs', 'tea']
     """
-    values: list[Any] = [sibling.value for sibling in sorted(siblings, key=_write_order)]
+    values: list[Any] = [sibling.value for sibling in sorted(siblings, key=write_order)]
     if all(isinstance(value, (set, frozenset)) for value in values):
         return type(values[0])().union(*values)  # type: ignore[no-any-return]
     if all(isinstance(value, (list, tuple)) for value in values):
@@ -187,7 +185,8 @@ def by_field(
     """Return a resolver that merges records field by field, with a resolver for each field.
 
     A record is a dict, a dataclass, a pydantic model or a msgspec struct. In a class, a field that
-    is None counts as absent, except for `lww`.
+    was not stored counts as absent, although it has a default. So does a field that is None, except
+    for `lww`. Of siblings with different classes, only those of the latest write's class count.
 
     Fields that are not in `resolvers` use `others`. A resolver sees only the values, not which
     fields each writer changed. With the default `lww`, the later write therefore wins in every
@@ -209,30 +208,61 @@ def by_field(
     """
 
     def resolver(siblings: Sequence[Sibling[V]]) -> V:
-        first: Any = siblings[0].value if siblings else {}
-        records = [(each, _fields(each.value)) for each in siblings]
+        records = [_Record(each) for each in sorted(siblings, key=write_order)]
+        last: Any = records[-1].sibling.value if records else {}
+        is_class = not isinstance(last, Mapping)
+        if is_class:
+            records = [each for each in records if type(each.sibling.value) is type(last)]
+        names = list(dict.fromkeys(name for each in records for name in each.fields))
         merged = {}
-        for field in sorted({field for _, record in records for field in record}):
-            values = [
-                Sibling(record[field], dot=each.dot, written_at_packed=each.written_at_packed)
-                for each, record in records
-                if field in record
-            ]
-            merge = resolvers.get(field, others)
-            if merge is not lww and not isinstance(first, Mapping):
-                values = [each for each in values if each.value is not None] or values[:1]
-            merged[field] = values[0].value if len(values) == 1 else merge(values)
-        if isinstance(first, Mapping):
+        # Only a class's codec stores the order of a dict.
+        for name in names if is_class or any(each.form for each in records) else sorted(names):
+            holders = [each for each in records if name in each.fields]
+            holders = [each for each in holders if each.has_stored(name)] or holders[-1:]
+            values = [each.part(name) for each in holders]
+            merge = resolvers.get(name, others)
+            if merge is not lww and is_class:
+                values = [each for each in values if not is_unset(each.value)] or values[:1]
+            merged[name] = values[0].value if len(values) == 1 else merge(values)
+        if not is_class:
             return cast(V, merged)
-        unknown = resolvers.keys() - merged.keys()
-        if unknown and getattr(first, "model_extra", None) is None:
+        known = {name for each in siblings for name in _fields(each.value)}
+        unknown = resolvers.keys() - known
+        if unknown and getattr(last, "model_extra", None) is None:
             raise ArgumentTypeError(
                 f"by_field() has a resolver for {min(unknown)!r}, which is not a field of "
-                f"{type(first).__name__}"
+                f"{type(last).__name__}"
             )
-        return cast(V, with_fields(first, merged))
+        return cast(V, with_fields(last, merged))
 
     return resolver
+
+
+class _Part(Sibling[Any]):
+    """One field of a sibling. It tells a nested `by_field` what was stored."""
+
+    __slots__ = ("form",)
+    form: Stored | None
+
+
+class _Record:
+    """A sibling whose value has fields."""
+
+    def __init__(self, sibling: Sibling[Any]) -> None:
+        self.sibling = sibling
+        self.fields = _fields(sibling.value)
+        self.form = sibling.form if isinstance(sibling, _Part) else stored_form(sibling)
+        parts = (self.form and self.form.parts) or {}
+        self._forms = {id(part.value): part for part in parts.values()}
+
+    def has_stored(self, name: str) -> bool:
+        return self.form is None or name not in self.form.defaulted
+
+    def part(self, name: str) -> Sibling[Any]:
+        whole, value = self.sibling, self.fields[name]
+        part = _Part(value, dot=whole.dot, written_at_packed=whole.written_at_packed)
+        part.form = self._forms.get(id(value))
+        return part
 
 
 def _fields(value: object) -> Mapping[str, Any]:

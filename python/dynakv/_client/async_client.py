@@ -22,7 +22,7 @@ from dynakv._data.async_bucket import AsyncBucket
 from dynakv._data.flows import Flow
 from dynakv._data.loop import Wakeup
 from dynakv._data.requests import PART, all_buckets
-from dynakv._values.classes import as_codec
+from dynakv._values.classes import ClassLike, as_codec
 from dynakv._values.codecs import Codec, bytes_codec
 from dynakv._values.results import Resolver
 
@@ -55,7 +55,7 @@ class AsyncClient(AsyncBucket[bytes]):
         name: str,
         *,
         conflict: Conflict | None = None,
-        codec: Codec[V] | type[V],
+        codec: Codec[V] | ClassLike[V],
         resolver: Resolver[V] | None = None,
         **options: Unpack[OptionArguments],
     ) -> AsyncBucket[V]: ...
@@ -73,7 +73,7 @@ class AsyncClient(AsyncBucket[bytes]):
         name: str,
         *,
         conflict: Conflict | None = None,
-        codec: Codec[Any] | type[Any] = bytes_codec,
+        codec: Codec[Any] | ClassLike[Any] = bytes_codec,
         resolver: Resolver[Any] | None = None,
         **options: Unpack[OptionArguments],
     ) -> AsyncBucket[Any]:

@@ -19,7 +19,7 @@ from dynakv._common.options import DEFAULT_TIMEOUT, OptionArguments, RequestOpti
 from dynakv._data.bucket import Bucket
 from dynakv._data.flows import Flow
 from dynakv._data.requests import PART, Connection, all_buckets
-from dynakv._values.classes import as_codec
+from dynakv._values.classes import ClassLike, as_codec
 from dynakv._values.codecs import Codec, bytes_codec
 from dynakv._values.results import Resolver
 
@@ -73,7 +73,7 @@ class Client(Bucket[bytes]):
         name: str,
         *,
         conflict: Conflict | None = None,
-        codec: Codec[V] | type[V],
+        codec: Codec[V] | ClassLike[V],
         resolver: Resolver[V] | None = None,
         **options: Unpack[OptionArguments],
     ) -> Bucket[V]: ...
@@ -91,7 +91,7 @@ class Client(Bucket[bytes]):
         name: str,
         *,
         conflict: Conflict | None = None,
-        codec: Codec[Any] | type[Any] = bytes_codec,
+        codec: Codec[Any] | ClassLike[Any] = bytes_codec,
         resolver: Resolver[Any] | None = None,
         **options: Unpack[OptionArguments],
     ) -> Bucket[Any]:
@@ -107,8 +107,7 @@ class Client(Bucket[bytes]):
             name is then an error. The call sends a request only if the cached layout disagrees.
         codec : Codec or class
             Encodes and decodes values: `bytes_codec`, `str_codec`, `json_codec` or a custom
-            `Codec`. Instances of a dataclass, a pydantic model or a msgspec struct are stored as
-            JSON.
+            `Codec`. Instances of a class are stored as JSON; see `class_codec`.
         resolver : callable, optional
             Merges siblings; see `dynakv.resolvers`.
 

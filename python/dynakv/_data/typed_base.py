@@ -15,6 +15,7 @@ from dynakv._common.options import OptionArguments
 from dynakv._data import steps
 from dynakv._data.requests import BucketBase
 from dynakv._data.strong_requests import Waits
+from dynakv._values.classes import for_members
 from dynakv._values.codecs import Codec
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult
@@ -150,10 +151,6 @@ class TypedKey:
         held = "plain value" if kind == "value" else kind
         raise WrongType(f"key {self._shown_key()} holds a {held}, not a {self._type}")
 
-    def _encoded(self, what: str, given: object) -> bytes:
-        codec = self._codec
-        return steps.element(what, given) if codec is None else codec.dump(given, self._key)
-
     def _shown_key(self) -> str:
         return repr(name_from(key_bytes(self._key)))
 
@@ -167,7 +164,9 @@ class SetBase(TypedKey):
     _type = "set"
 
     def _member(self, given: object) -> bytes:
-        return self._encoded("a member", given)
+        if self._codec is None:
+            return steps.element("a member", given)
+        return for_members(self._codec).dump(given, self._key)
 
     def _additions(self, members: Iterable[object]) -> list[steps.Step]:
         encoded = [self._member(each) for each in members]

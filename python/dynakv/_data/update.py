@@ -5,10 +5,11 @@ from __future__ import annotations
 import inspect
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
+from types import NoneType
 from typing import Generic, Literal, TypeVar, cast
 
 from dynakv import _core
-from dynakv._common.arguments import Key, Seconds, check_number, encode_key
+from dynakv._common.arguments import Key, Seconds, check_number, checked_value, encode_key
 from dynakv._common.exceptions import (
     ArgumentTypeError,
     ConditionFailed,
@@ -18,8 +19,10 @@ from dynakv._common.exceptions import (
     QuorumUnavailable,
     RequestTimeout,
     StaleError,
+    UsageWarning,
 )
 from dynakv._common.expiry import NEVER, expiry_of
+from dynakv._common.log import warn
 from dynakv._common.options import OptionArguments
 from dynakv._common.portable import PortableGot
 from dynakv._common.sources import using
@@ -32,6 +35,7 @@ from dynakv._data.requests import (
     STRONG_ATTEMPTS,
     BucketBase,
 )
+from dynakv._values.classes import for_update
 from dynakv._values.codecs import Codec
 from dynakv._values.items import merge_items
 from dynakv._values.results import GetResult, PutResult, Resolver
@@ -56,6 +60,9 @@ class Update(Generic[V]):
 
     value: V
     _found: GetResult[V]
+    _old: V | None
+    _codec: Codec[V]
+    _raw: bytes
     _may_skip_condition: bool
 
     def __init__(
@@ -135,7 +142,10 @@ class Update(Generic[V]):
         self._begin(cast(V, await value if inspect.isawaitable(value) else value))
 
     def _old_value(self) -> V | None:
-        return self._found.resolve(self._resolver).value if self._found.exists else None
+        found = self._found
+        self._old = found.resolve(self._resolver).value if found.exists else None
+        self._codec = for_update(self._bucket._codec, found.siblings)
+        return self._old
 
     def _absent(self) -> GetResult[V]:
         bucket = self._bucket
@@ -147,6 +157,13 @@ class Update(Generic[V]):
     def _begin(self, value: V) -> None:
         self._attempt += 1
         self.value = value
+        self._raw = checked_value(self._codec.dump(value, self._key))
+        if value is None and not isinstance(self._old, (str, bytes, int, float, NoneType)):
+            warn(
+                f"the function of update() returned None, which replaces the value of "
+                f"{self._key[:100]!r}; return the new value, or call delete()",
+                UsageWarning,
+            )
         is_safe = self._allows_stale or self._loses_nothing()
         self._may_skip_condition = is_safe and self._keeps_siblings()
 
@@ -174,7 +191,7 @@ class Update(Generic[V]):
         if as_sibling or isinstance(found._got, PortableGot):
             condition = PLAIN
         expiry = expiry_of(None, found.expires_at) if self._expiry is None else self._expiry
-        items = (self._bucket._item(self._key, self.value),)
+        items = ((self._key, self._raw),)
         return self._bucket._start_put(items, self._options, tag, found.context, condition, expiry)
 
     def pause_after(self, error: DynakvError) -> float | None:
@@ -212,9 +229,8 @@ class Update(Generic[V]):
             at_ms = found._expires_at_ms
         else:  # an estimate: the coordinator's clock sets the stored time
             at_ms = found._read_at_ms + round(expiry.ttl * 1000) if expiry.ttl else NEVER
-        raw = self._bucket._codec.dump(self.value, found.key)
         when = _without_replicas(found._read_at_ms, strict=found.strict and wrote.strict)
-        return GetResult._made(found, self.value, raw, wrote.context, when, at_ms)
+        return GetResult._made(found, self.value, self._raw, wrote.context, when, at_ms)
 
     def _keeps_siblings(self) -> bool:
         return self._bucket.properties.conflict == "siblings"

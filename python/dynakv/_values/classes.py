@@ -7,107 +7,196 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import json
-import sys
-from collections.abc import Callable
-from typing import Any, TypeVar, get_origin
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from types import UnionType
+from typing import Any, Protocol, TypeAlias, TypeVar
 
 from dynakv._common.exceptions import ArgumentTypeError
+from dynakv._values import stored
+from dynakv._values.class_kind import ClassKind, is_type, kind_of
 from dynakv._values.codecs import Codec, json_codec
-from dynakv._values.dataclass_json import Readers, to_data
 from dynakv._values.read_back import first_difference
-from dynakv._values.records import is_model, is_struct
+from dynakv._values.rewrite import Rewrite
+from dynakv._values.siblings import Sibling, write_order
 
 V = TypeVar("V")
-_Converters = tuple[Callable[[Any], bytes], Callable[[bytes], Any]]
+V_co = TypeVar("V_co", covariant=True)
+
+# What the libraries and the application's validators raise besides ValueError.
+_MISFITS = (TypeError, AssertionError, RecursionError)
 
 
-def _of_pydantic(cls: type) -> _Converters:
-    pydantic = sys.modules["pydantic"]
-    if tuple(map(int, pydantic.VERSION.split(".")[:2])) < (2, 11):
-        raise ArgumentTypeError("a pydantic class as a codec needs pydantic 2.11 or later")
-    adapter = pydantic.TypeAdapter(cls)
+class _Adapter(Protocol[V_co]):
+    """A pydantic `TypeAdapter`."""
 
-    def decode(raw: bytes) -> object:
-        try:
-            return adapter.validate_json(raw, by_name=True)
-        except pydantic.ValidationError as error:
-            first = error.errors()[0]
-            field = f"field {'.'.join(map(str, first['loc']))}: " if first["loc"] else ""
-            raise ValueError(field + first["msg"]) from error
-
-    return functools.partial(adapter.dump_json, round_trip=True, warnings=False), decode
+    def validate_json(self, data: bytes, /) -> V_co: ...
 
 
-def _of_msgspec(cls: type) -> _Converters:
-    msgspec = sys.modules["msgspec"]
-    decoder = msgspec.json.Decoder(cls)
-
-    def decode(raw: bytes) -> object:
-        try:
-            return decoder.decode(raw)
-        except msgspec.DecodeError as error:
-            raise ValueError(str(error)) from error
-
-    return functools.partial(msgspec.json.encode, order="deterministic"), decode
+ClassLike: TypeAlias = type[V] | _Adapter[V] | UnionType
 
 
-def _of_dataclass(cls: type) -> _Converters:
-    read = Readers().of(cls)
-    return lambda value: json_codec.encode(to_data(value)), lambda raw: read(json.loads(raw), "")
+def class_codec(cls: ClassLike[V], *, keep_unknown_fields: bool = False) -> Codec[V]:
+    """Return the codec that stores instances of a class as JSON.
+
+    Passing the class itself as a bucket's ``codec`` has the same effect as the default options.
+
+    Parameters
+    ----------
+    cls : class or type
+        A dataclass, a `TypedDict`, a pydantic model or `TypeAdapter`, a msgspec struct, or a type
+        such as ``list[A]`` or ``A | B``.
+    keep_unknown_fields : bool
+        Whether `Bucket.update` keeps the stored fields that the class does not have. By default it
+        drops them, and issues a `UsageWarning`.
+
+    Raises
+    ------
+    ArgumentTypeError
+        If values of the type cannot be stored.
+
+    Examples
+    --------
+    >>> from dataclasses import dataclass
+    >>> @dataclass
+    ... class User:
+    ...     city: str
+    >>> _ = kv.bucket("people").put("ann", b'{"city":"Oslo","phone":"123"}')
+    >>> users = kv.bucket("people", codec=dynakv.class_codec(User, keep_unknown_fields=True))
+    >>> users.update("ann", lambda user: User("Rome")).siblings[0].raw
+    b'{"city":"Rome","phone":"123"}'
+    """
+    if not isinstance(keep_unknown_fields, bool):
+        raise ArgumentTypeError(
+            f"keep_unknown_fields is {keep_unknown_fields!r}; use True or False"
+        )
+    if not is_type(cls):
+        raise ArgumentTypeError(f"{cls!r} is not a class, a type or a TypeAdapter")
+    functions = _ClassJson(cls, keep_unknown_fields)
+    return Codec(functions.kind.name, json_codec.content_type, functions.encode, functions.decode)
 
 
-@functools.lru_cache(maxsize=1024)
-def _converters(cls: type) -> _Converters | None:
-    if is_model(cls) or hasattr(cls, "__pydantic_validator__"):
-        return _of_pydantic(cls)
-    if is_struct(cls):
-        return _of_msgspec(cls)
-    return _of_dataclass(cls) if dataclasses.is_dataclass(cls) else None
+def as_codec(given: Codec[V] | ClassLike[V]) -> Codec[V]:
+    """Return the codec that a ``codec=`` argument stands for."""
+    return class_codec(given) if is_type(given) else given  # type: ignore[arg-type, return-value]
+
+
+def is_class_codec(codec: Codec[Any] | None) -> bool:
+    return _functions_of(codec) is not None
+
+
+def for_members(codec: Codec[V]) -> Codec[V]:
+    """Return the codec for the members of a set, whose bytes are their identity."""
+    functions = _functions_of(codec)
+    return dataclasses.replace(codec, encode=functions.encode_member) if functions else codec
+
+
+def without_warnings(codec: Codec[V]) -> Codec[V]:
+    """Return the codec for a value that is checked but not stored."""
+    functions = _functions_of(codec)
+    return dataclasses.replace(codec, encode=functions.encode_quietly) if functions else codec
+
+
+def for_update(codec: Codec[V], siblings: Sequence[Sibling[V]]) -> Codec[V]:
+    """Return the codec that replaces these siblings. Call it before their values are changed."""
+    functions = _functions_of(codec)
+    if functions is None or not siblings:
+        return codec
+    if len(siblings) == 1 and functions.would_write(siblings[0]):
+        return dataclasses.replace(codec, encode=functions.encode)
+    newest_first = sorted(siblings, key=write_order, reverse=True)
+    olds = [old for old in map(stored_form, newest_first) if old is not None]
+    return dataclasses.replace(codec, encode=functools.partial(functions.encode_over, olds))
+
+
+def stored_form(sibling: Sibling[Any]) -> stored.Stored | None:
+    """Return how a sibling's value relates to its JSON, if a class's codec can read it."""
+    if functions := _functions_of(sibling._codec):
+        with suppress(ValueError, *_MISFITS):  # a resolver may have chosen another sibling
+            return stored.read(functions.kind.converter, sibling.value, sibling.raw)
+    return None
+
+
+def _functions_of(codec: Codec[Any] | None) -> _ClassJson | None:
+    pair = (getattr(codec, name, None) for name in ("encode", "decode"))
+    encoder, decoder = (getattr(function, "__self__", None) for function in pair)
+    return encoder if isinstance(encoder, _ClassJson) and encoder is decoder else None
 
 
 @dataclasses.dataclass(frozen=True)
 class _ClassJson:
-    """The functions of a class's codec. Unlike the converters, they can be pickled."""
+    """The functions of a class's codec. Unlike its converter, they can be pickled."""
 
-    cls: type
+    cls: Any
+    keeps_unknown: bool = False
 
-    def encode(self, value: object) -> bytes:
-        if type(value) is not self.cls:  # a subclass would lose its own fields
-            raise ArgumentTypeError(
-                f"values in this bucket must be {self.cls.__name__}, not {type(value).__name__}"
-            )
-        raw: bytes = self._convert(0, value)
-        if (path := first_difference(value, self.decode(raw))) is not None:
-            raise ValueError(
-                f"field {path.removeprefix('.')} would be read back differently; check its type, "
-                "aliases, serializers and validators"
-            )
-        return raw
+    @functools.cached_property
+    def kind(self) -> ClassKind:
+        return kind_of(self.cls)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _ClassJson, (self.cls, self.keeps_unknown)
 
     def decode(self, raw: bytes) -> Any:
-        return self._convert(1, raw)
-
-    def _convert(self, direction: int, given: Any) -> Any:
-        converters = _converters(self.cls)
-        assert converters is not None
         try:
-            return converters[direction](given)
-        except (TypeError, AssertionError, RecursionError) as error:
+            return self.kind.converter.load(raw)
+        except _MISFITS as error:
             raise ValueError(str(error)) from error
 
+    def encode(self, value: object) -> bytes:
+        raw = self.encode_quietly(value)
+        self.kind.warn_of_aliases()
+        return raw
 
-def as_codec(given: Codec[V] | type[V]) -> Codec[V]:
-    """Return the codec that a ``codec=`` argument stands for."""
-    if get_origin(given) is not None:
-        raise ArgumentTypeError(f"codec is {given}; use a class that has a field of this type")
-    if not isinstance(given, type):
-        return given
-    cls: type = given
-    if _converters(cls) is None:
-        raise ArgumentTypeError(
-            f"codec is the class {cls.__name__}; use a dataclass, a pydantic model, a msgspec "
-            "struct, or a Codec such as dynakv.str_codec or dynakv.json_codec"
-        )
-    functions = _ClassJson(cls)
-    return Codec(cls.__name__, json_codec.content_type, functions.encode, functions.decode)
+    def encode_quietly(self, value: object) -> bytes:
+        return self._checked(value, self._dump(self.kind.converter.dump, value))
+
+    def encode_member(self, value: object) -> bytes:
+        return self._checked(value, self._dump(self.kind.converter.dump_member, value))
+
+    def encode_over(self, olds: list[stored.Stored], value: object) -> bytes:
+        """Encode a value in the form of those that it replaces.
+
+        A validator that rearranges its input can defeat that. Then only the names are reused, and
+        failing that nothing.
+        """
+        kind, keeps = self.kind, self.keeps_unknown
+        written = self._dump(kind.converter.dump, value)
+        for is_fresh in False, True:
+            rewrite = Rewrite(kind.converter, olds, keeps_unknown=keeps, is_fresh=is_fresh)
+            with suppress(ValueError, LookupError, *_MISFITS):
+                raw = self._checked(value, rewrite.of(value, written))
+                omits_aliases = rewrite.omits_aliases
+                break
+        else:
+            raw, omits_aliases = self._checked(value, written), True
+        kind.warn_of_lost(rewrite.lost_fields(), was_asked_to_keep=keeps)
+        if omits_aliases:
+            kind.warn_of_aliases()
+        return raw
+
+    def would_write(self, sibling: Sibling[Any]) -> bool:
+        """Whether a put of the sibling's value would store exactly the sibling's bytes."""
+        try:
+            return self.kind.converter.dump(sibling.value) == sibling.raw
+        except (ValueError, *_MISFITS):
+            return False
+
+    def _dump(self, dump: Callable[[Any], bytes], value: object) -> bytes:
+        if self.kind.exact_class not in (None, type(value)):
+            raise ArgumentTypeError(
+                f"values in this bucket must be {self.kind.name}, not {type(value).__name__}"
+            )
+        try:
+            return dump(value)
+        except _MISFITS as error:
+            raise ValueError(str(error)) from error
+
+    def _checked(self, value: object, raw: bytes) -> bytes:
+        if (path := first_difference(value, self.decode(raw))) is not None:
+            what = f"field {path.removeprefix('.')}" if path else "it"
+            raise ValueError(
+                f"{what} would be read back differently; check its type, aliases, serializers and "
+                "validators"
+            )
+        return raw

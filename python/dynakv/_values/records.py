@@ -5,9 +5,31 @@ A program that has such a class has imported its library, so this module never n
 
 from __future__ import annotations
 
+import copy
 import dataclasses
+import functools
+import inspect
 import sys
-from typing import Any
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+NO_DEFAULT: Any = dataclasses.MISSING
+# The keys and indexes that lead from a record's JSON object to one of its fields.
+Path = tuple[str | int, ...]
+
+
+class Field(NamedTuple):
+    """How a field of a record appears in JSON."""
+
+    name: str
+    # Its key in what a put writes.
+    written: str
+    # Where a read looks for it, in that order.
+    paths: tuple[Path, ...]
+    # What every read gives it if it is not stored.
+    default: Any
+    # A put does not write it under its alias.
+    is_unaliased: bool = False
 
 
 def is_model(cls: type) -> bool:
@@ -16,6 +38,47 @@ def is_model(cls: type) -> bool:
 
 def is_struct(cls: type) -> bool:
     return issubclass(cls, getattr(sys.modules.get("msgspec"), "Struct", ()))
+
+
+def unwrapped(value: Any) -> Any:
+    """Return the content of a pydantic `RootModel`, which has no JSON of its own."""
+    while getattr(type(value), "__pydantic_root_model__", False):
+        value = value.root
+    return value
+
+
+def is_unset(value: object) -> bool:
+    return value is None or value is getattr(sys.modules.get("msgspec"), "UNSET", None)
+
+
+def positions_of(struct: Any) -> dict[int, str]:
+    """Return the fields of a struct that is stored as an array, by their indexes."""
+    return dict(enumerate(struct.__struct_fields__, int(struct.__struct_config__.tag is not None)))
+
+
+def is_typed_dict(hint: object) -> bool:
+    """Unlike `typing.is_typeddict`, this also recognises those of `typing_extensions`."""
+    return isinstance(hint, type) and issubclass(hint, dict) and hasattr(hint, "__required_keys__")
+
+
+def constant_default(default: Any, factory: object) -> Any:
+    """Return the default of a field; `NO_DEFAULT` if its factory may give each read another."""
+    return next((it() for it in (list, dict, set, frozenset, tuple) if it is factory), default)
+
+
+@functools.lru_cache(maxsize=1024)
+def declared_fields(cls: type) -> tuple[Field, ...]:
+    """Return the fields of a struct or a plain dataclass; nothing for any other class."""
+    if is_struct(cls):
+        declared = sys.modules["msgspec"].structs.fields(cls)
+    else:
+        declared = dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ()
+    fields = []
+    for each in declared:
+        key = getattr(each, "encode_name", each.name)
+        default = constant_default(each.default, each.default_factory)
+        fields.append(Field(each.name, key, ((key,),), default))
+    return tuple(fields)
 
 
 def fields_of(value: Any) -> dict[str, Any] | None:
@@ -34,16 +97,33 @@ def fields_of(value: Any) -> dict[str, Any] | None:
 
 
 def with_fields(value: Any, fields: dict[str, Any]) -> Any:
-    """Return a copy of such an instance that has these fields."""
-    if is_model(type(value)):
-        return value.model_copy(update=fields)
-    if is_struct(type(value)):
-        return sys.modules["msgspec"].structs.replace(value, **fields)
-    arguments = {each.name: fields[each.name] for each in dataclasses.fields(value) if each.init}
-    made = type(value)(**arguments)
-    for name in fields.keys() - arguments.keys():
-        object.__setattr__(made, name, fields[name])
+    """Return a copy of such an instance that has these fields. It is not validated."""
+    cls = type(value)
+    made = value.model_copy(update=fields) if is_model(cls) else copy.copy(value)
+    for name in [it for it in getattr(made, "__dict__", ()) if it not in fields]:
+        if hasattr(inspect.getattr_static(cls, name, None), "__get__"):  # a cached property
+            del vars(made)[name]
+    if is_model(cls):
+        return made
+    assign = sys.modules["msgspec"].structs.force_setattr if is_struct(cls) else object.__setattr__
+    for name, field in fields.items():
+        assign(made, name, field)
+    if hasattr(made, "__post_init__"):
+        # It may derive attributes from the fields. What it refuses, a write refuses too.
+        with suppress(ValueError, TypeError, AssertionError):
+            made.__post_init__(*_init_only_defaults(cls))
+        for each in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
+            if not each.init:
+                assign(made, each.name, fields[each.name])
     return made
+
+
+def _init_only_defaults(cls: type) -> list[Any]:
+    if not dataclasses.is_dataclass(cls):
+        return []
+    parameters = inspect.signature(cls).parameters
+    others = cls.__dataclass_fields__.keys() - {each.name for each in dataclasses.fields(cls)}
+    return [each.default for name, each in parameters.items() if name in others]
 
 
 def excluded_fields(value: Any) -> set[str]:

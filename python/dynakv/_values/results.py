@@ -20,8 +20,9 @@ from dynakv._common.explain import Explain
 from dynakv._common.log import warn
 from dynakv._common.portable import PortableGot, PortableWrote, no_resolver, portable
 from dynakv._core import Context
+from dynakv._values.classes import is_class_codec, without_warnings
 from dynakv._values.codecs import Codec
-from dynakv._values.siblings import NOT_DECODED, Dot, Sibling, expiry_field
+from dynakv._values.siblings import NOT_DECODED, Dot, Sibling, expiry_field, without_reordered
 
 V = TypeVar("V")
 
@@ -201,6 +202,8 @@ class GetResult(Generic[V]):
             if fields and not fields[0][0] and self._typed and self._typed[0] in CONTAINER_TYPES:
                 codec = _CONTAINER_CODEC
             siblings = tuple(Sibling._from_core(field, key, codec) for field in fields)
+            if len(siblings) > 1 and is_class_codec(codec):
+                siblings = without_reordered(siblings)
             if self._raw is not None:
                 siblings[0]._raw, siblings[0]._value = self._raw, self._value
             self._siblings = siblings
@@ -349,7 +352,7 @@ class GetResult(Generic[V]):
         if self._is_single() or len(self.siblings) == 1:
             return self
         value = self._reconciled(resolver or self._resolver)
-        raw = self._codec.dump(value, self._key)
+        raw = without_warnings(self._codec).dump(value, self._key)
         return GetResult._made(self, value, raw, self.context, self._got, self._expires_at_ms)
 
     def _reconciled(self, resolver: Resolver[V] | None) -> V:

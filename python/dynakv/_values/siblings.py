@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Generic, NamedTuple, TypeVar, cast
 
 from dynakv import _core
-from dynakv._common.expiry import NEVER, as_datetime
+from dynakv._common.expiry import NEVER, as_datetime, latest
 from dynakv._common.names import name_from
 from dynakv._core import Context
+from dynakv._values import documents
 from dynakv._values.codecs import Codec
 
 V = TypeVar("V")
@@ -110,7 +113,7 @@ class Sibling(Generic[V_co]):
     def __getstate__(self) -> tuple[None, dict[str, Any]]:
         with suppress(Exception):  # it stays as it is, and raises when it is asked for
             _ = self.value  # the codec's functions may not go where this goes
-        return None, {name: getattr(self, name) for name in self.__slots__}
+        return None, {name: getattr(self, name) for name in Sibling.__slots__}
 
     def __setstate__(self, state: tuple[None, dict[str, Any]]) -> None:
         self._expires_at_ms = NEVER  # older pickles lack it
@@ -165,6 +168,34 @@ class Sibling(Generic[V_co]):
 
     def __repr__(self) -> str:
         return f"Sibling({self._shown()!r}, dot={self._dot}{expiry_field(self.expires_at)})"
+
+
+def write_order(sibling: Sibling[Any]) -> tuple[int, tuple[int, int]]:
+    return sibling.written_at_packed, sibling.dot or (0, 0)
+
+
+def without_reordered(siblings: Sequence[Sibling[V]]) -> tuple[Sibling[V], ...]:
+    """Treat JSON that differs only in the order of keys as the core treats equal bytes.
+
+    The sibling that expires last, or else the newest, stands for all (domain/object/reader_view.h).
+    """
+    sizes = Counter(len(sibling.raw) for sibling in siblings)
+    groups: dict[object, list[Sibling[V]]] = {}
+    for sibling in siblings:
+        form = sibling.raw
+        if sizes[len(form)] > 1:
+            with suppress(ValueError, RecursionError):
+                form = documents.write(documents.parse(form), sort_keys=True)
+        groups.setdefault((form, sibling.content_type), []).append(sibling)
+    shown = []
+    for group in groups.values():
+        last = latest(each._expires_at_ms for each in group)
+        one = max((each for each in group if each._expires_at_ms == last), key=write_order)
+        for each in group:
+            if each is not one and one.context is not None and each.context is not None:
+                one._context = one.context | each.context
+        shown.append(one)
+    return tuple(shown)
 
 
 def expiry_field(expires_at: datetime | None) -> str:

@@ -2,11 +2,12 @@
 
 import json
 import pickle
-from dataclasses import dataclass, field, make_dataclass
+from dataclasses import InitVar, dataclass, field, make_dataclass
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from enum import Enum
-from typing import Literal
+from functools import cached_property
+from typing import Annotated, Literal, NotRequired, TypedDict
 from uuid import UUID
 
 import dynakv
@@ -62,9 +63,18 @@ def test_a_misfit_names_its_key_and_field(kv, key, classes, raw, words):
         kv.bucket("default", codec=classes[0])[key]
 
 
-def test_unknown_fields_are_ignored_and_not_written_back(kv, key, classes):
-    kv.put(key, b'{"note": "", "lines": [], "coupon": 5}')
-    kv.bucket("default", codec=classes[0]).update(key, lambda it: it)
+def test_unknown_fields_are_dropped_with_one_warning(kv, key, classes):
+    def update():
+        kv.put(key, b'{"note": "", "lines": [], "coupon\\u001b": 5}', overwrite=True)
+        kv.bucket("default", codec=classes[0]).update(key, lambda it: it)
+
+    with pytest.raises(dynakv.UsageWarning):  # as with -W error
+        update()
+    assert b"coupon" in kv[key]
+    with pytest.warns(dynakv.UsageWarning, match=r"Cart does not have: coupon\\x1b;") as told:
+        update()
+    assert told[0].filename == __file__
+    update()
     assert json.loads(kv[key]) == {"note": "", "lines": []}
 
 
@@ -131,7 +141,7 @@ def test_a_dataclass_keeps_its_types(kv, key):
 
 @pytest.mark.parametrize("hint", [bytes, str | date, "Undefined"])
 def test_a_type_that_cannot_be_stored_is_refused_at_once(kv, hint):
-    for cls in make_dataclass("Bad", [("it", hint)]), dict, list[Order]:
+    for cls in make_dataclass("Bad", [("it", hint)]), dict, list[bytes]:
         with pytest.raises(dynakv.ArgumentTypeError):
             kv.bucket("b", codec=cls)
 
@@ -144,7 +154,132 @@ def test_pydantic_keeps_aliases_and_allowed_extras_and_loses_no_secret(kv, key):
         token: pydantic.SecretStr | None = None
 
     users = kv.bucket("users", codec=User)
+    with pytest.warns(dynakv.UsageWarning, match="'full_name'.*serialize_by_alias"):
+        users.put(key, User(fullName="Ann"))
     users.put(key, User(fullName="Ann", age=3))
+    assert kv.bucket("users")[key] == b'{"full_name":"Ann","token":null,"age":3}'
     assert users[key] == User(fullName="Ann", age=3)
     with pytest.raises(dynakv.ConfigError, match="field token would be read back"):
         users.put(key, User(token="t"))
+
+
+def test_a_list_of_records_is_a_codec(kv, key, classes):
+    line = classes[1]
+    lines = kv.bucket("lines", codec=list[line])
+    lines.put(key, [line(sku="a", amount=1)])
+    assert lines[key] == [line(sku="a", amount=1)]
+    with pytest.raises(dynakv.ConfigError, match=r"\[0\] would be read back"):
+        lines.put(key, [{"sku": "a", "amount": 1}])
+
+
+@dataclass
+class Paid:
+    id: int
+    cents: int = 0
+    kind: Literal["paid"] = "paid"
+
+
+@dataclass
+class Sent:
+    id: int
+    to: str = ""
+    kind: Literal["sent"] = "sent"
+
+
+class Parcel(TypedDict):
+    id: UUID
+    note: "NotRequired[str]"
+
+
+def test_a_union_is_read_as_the_class_that_wrote_it():
+    codec = dynakv.class_codec(Paid | Sent | Parcel | None)
+    for value in Paid(1), Sent(1), {"id": UUID(int=1)}, {"id": UUID(int=1), "note": ""}, None:
+        assert codec.decode(codec.encode(value)) == value
+    assert codec.decode(b'{"id":1,"kind":"sent","cents":5}') == Sent(1)
+    with pytest.raises(ValueError, match="field cents: expected int"):
+        codec.decode(b'{"id":1,"cents":"five"}')
+    twin = make_dataclass("Twin", [("id", int), ("cents", int), ("kind", Literal["paid"])])
+    with pytest.raises(ValueError, match="read back differently"):
+        dynakv.class_codec(Paid | twin).encode(twin(1, 2, "paid"))
+
+
+def test_a_typed_dict_is_checked():
+    codec = dynakv.class_codec(Parcel)
+    for value in {}, {"id": 1}, {"id": UUID(int=1), "other": 1}:
+        with pytest.raises(dynakv.ConfigError):
+            codec.dump(value, b"k")
+
+
+def test_the_libraries_read_their_own_unions_and_adapters():
+    pydantic, msgspec = pytest.importorskip("pydantic"), pytest.importorskip("msgspec")
+    one, two = (pydantic.create_model(name, kind=(Literal[name], name)) for name in "ab")
+    three, four = (msgspec.defstruct(name, [], tag=True) for name in "cd")
+    tagged = Annotated[one | two, pydantic.Field(discriminator="kind")]
+    adapter = pydantic.TypeAdapter(dict[int, set[bytes]])
+    for hint, value in (tagged, two()), (three | four, four()), (adapter, {2: {b"x"}, 1: set()}):
+        codec = dynakv.class_codec(hint)
+        assert codec.decode(codec.encode(value)) == value
+    for hint in msgspec.defstruct("e", []) | msgspec.defstruct("f", []), one | three:
+        with pytest.raises(dynakv.ArgumentTypeError, match="cannot read"):
+            dynakv.class_codec(hint)
+
+
+def test_a_struct_has_sorted_sets_and_ordered_dicts():
+    msgspec = pytest.importorskip("msgspec")
+    role = Enum("Role", {"B": "b", "A": "a", "C": "c"})
+    user = msgspec.defstruct("User", [("roles", set[role]), ("by_id", dict[int, set[int]])])
+    raw = dynakv.class_codec(user).encode(user(set(role), {17: {8, 16, 1}, 2: set()}))
+    assert raw == b'{"roles":["a","b","c"],"by_id":{"17":[1,8,16],"2":[]}}'
+
+
+def test_the_members_of_a_set_keep_their_bytes(kv, key):
+    hint = ("parts", dict[str, int], field(hash=False))
+    member = make_dataclass("Member", [hint], frozen=True)
+    kv.admin.create_bucket(key, conflict="crdt")
+    kv.bucket(key).set("s").add(b'{"parts":{"a":1,"z":2}}')
+    members = kv.bucket(key).set("s", codec=dynakv.class_codec(member))
+    members.remove(member({"z": 2, "a": 1}))
+    assert members.get() == set()
+
+
+def test_a_merged_record_derives_its_attributes_again():
+    @dataclass
+    class Cart:
+        items: list[int]
+        limit: InitVar[int] = 2
+
+        def __post_init__(self, limit):
+            self.first = self.items[0]
+            if len(self.items) > limit:
+                raise ValueError("too many")
+
+        @cached_property
+        def total(self):
+            return sum(self.items)
+
+    carts = [Cart([1]), Cart([2, 3])]
+    assert [cart.total for cart in carts] == [1, 5]
+    merged = by_field({"items": union})([dynakv.Sibling(cart) for cart in carts])
+    assert (merged.first, merged.total, carts[1].total) == (1, 6, 5)
+    with pytest.raises(ValueError, match="too many"):
+        dynakv.class_codec(Cart).encode(merged)
+
+
+def test_a_merged_model_has_no_cached_property():
+    class Cart(pytest.importorskip("pydantic").BaseModel):
+        items: list[int]
+
+        @cached_property
+        def total(self):
+            return sum(self.items)
+
+    carts = [Cart(items=[1]), Cart(items=[2])]
+    assert [cart.total for cart in carts] == [1, 2]
+    assert by_field({"items": union})([dynakv.Sibling(cart) for cart in carts]).total == 3
+
+
+def test_of_different_classes_the_latest_is_merged():
+    values = Paid(1, 5), Sent(1, "Ann"), Paid(2, 3)
+    siblings = [dynakv.Sibling(it, written_at_packed=at) for at, it in enumerate(values)]
+    merge = by_field({"cents": dynakv.resolvers.max_by(abs)})
+    assert (merge(siblings), merge(siblings[:2])) == (Paid(2, 5), Sent(1, "Ann"))

@@ -1,0 +1,194 @@
+"""Builds the JSON that an update stores: what was stored, with only the function's changes.
+
+Each part of the new value has *origins*: the parts of the old siblings that it continues. The
+origin of a record is the same object if there is one, and otherwise what was stored in its place.
+"""
+
+from __future__ import annotations
+
+import copy
+from collections import Counter, defaultdict
+from collections.abc import Sequence, Set
+from typing import Any
+
+from dynakv._values import documents
+from dynakv._values.converter import Converter
+from dynakv._values.records import Field, Path, unwrapped
+from dynakv._values.stored import ABSENT, Stored, is_positional, parts_of
+
+
+class Rewrite:
+    """One attempt to store a new value in the form of the old ones.
+
+    Attributes
+    ----------
+    omits_aliases : bool
+        Whether it has written a field as a put does, for lack of a stored alias to go by.
+    """
+
+    def __init__(
+        self, converter: Converter, olds: Sequence[Stored], *, keeps_unknown: bool, is_fresh: bool
+    ) -> None:
+        """Take the siblings from the newest to the oldest. With `is_fresh`, reuse only names."""
+        self.omits_aliases = False
+        self._converter = converter
+        self._keeps_unknown = keeps_unknown
+        self._olds = [] if is_fresh else olds
+        self._every = [part for old in olds for part in old.walk()]
+        self._same: dict[int, Stored] = {}
+        self._names: dict[int, Path] = {}  # by the identity of a Field
+        self._uses_aliases = False
+        self._kept: set[Stored] = set()
+        self._dropped: set[Stored] = set()
+        self._new_types: set[type] = set()
+        for old in reversed(self._olds):
+            self._note_objects(old)
+        for old in reversed(self._every):
+            self._note_names(old)
+
+    def of(self, value: Any, written: bytes) -> bytes:
+        """Return what to store for a value that a put would write like this."""
+        return documents.write(self._part(unwrapped(value), documents.parse(written), self._olds))
+
+    def lost_fields(self) -> list[str]:
+        """Name the unknown fields that were dropped, except with a record that was removed."""
+        return sorted(
+            {
+                (f"{old.label}.{key}" if isinstance(key, str) else f"{old.label}[{key}]").lstrip(
+                    "."
+                )
+                for old in self._every
+                if old not in self._kept
+                and (old in self._dropped or type(old.value) in self._new_types)
+                for key in old.unknown
+            }
+        )
+
+    def _note_objects(self, old: Stored) -> None:
+        if old.parts is None or isinstance(old.value, Set):
+            return
+        if old.value is not None and (isinstance(old.data, dict) or is_positional(old.value)):
+            self._same[id(old.value)] = old
+        for part in old.parts.values():
+            self._note_objects(part)
+
+    def _note_names(self, old: Stored) -> None:
+        if not old.parts:
+            return
+        for field in self._converter.fields(old.value):
+            if (part := old.parts.get(field.written)) and len(part.path) == 1:
+                self._names[id(field)] = part.path
+                self._uses_aliases = self._uses_aliases or part.path != (field.written,)
+
+    def _part(self, value: Any, new: Any, origins: Sequence[Stored]) -> Any:
+        if id(value) in self._same:
+            origins = [self._same[id(value)]]
+        for origin in origins:
+            if (origin.parts is None or isinstance(value, Set)) and _is_same(origin.written, new):
+                self._kept.update(origin.walk())
+                return origin.data
+        if not isinstance(new, (dict, list)):
+            return new
+        values = parts_of(self._converter, value, new)
+        if isinstance(new, list) and not is_positional(value):
+            its = self._item_origins(values, new, [] if isinstance(value, Set) else origins)
+            return [self._part(values.get(at), it, its[at]) for at, it in enumerate(new)]
+        origins = [
+            it for it in origins if type(it.value) is type(value) and type(it.data) is type(new)
+        ]
+        if not origins:
+            self._new_types.add(type(value))
+        if isinstance(new, dict):
+            return self._object(value, values, new, origins)
+        items = self._object(None, values, dict(enumerate(new)), origins)
+        return list(items.values())
+
+    def _object(
+        self, value: Any, values: dict[Any, Any], new: dict[Any, Any], origins: Sequence[Stored]
+    ) -> dict[Any, Any]:
+        fields = {field.written: field for field in self._converter.fields(value)}
+        made: dict[Any, Any] = {}
+        for key in [*new, *(key for key in fields if key not in new)]:
+            holders = [(it, it.parts[key]) for it in origins if it.parts and key in it.parts]
+            if key not in new:
+                if holders and holders[0][1].written is ABSENT:  # a default that a put omits
+                    _place(made, holders[0][1].path, holders[0][1].data, holders[0][0])
+            elif holders:
+                part = self._part(values.get(key), new[key], [it for _, it in holders])
+                _place(made, holders[0][1].path, part, holders[0][0])
+            elif key not in fields:
+                made[key] = self._part(values.get(key), new[key], [])
+            elif not _stays_absent(fields[key], values.get(key), new[key], origins):
+                made[self._name_of(fields[key])] = self._part(values.get(key), new[key], [])
+        for origin in origins:
+            (self._kept if self._keeps_unknown else self._dropped).add(origin)
+            if self._keeps_unknown:
+                made |= {key: it for key, it in origin.unknown.items() if key not in made}
+        if fields and origins:  # the order of a record's fields is no part of its value
+            return {key: made[key] for key in origins[0].data if key in made} | made
+        return made
+
+    def _name_of(self, field: Field) -> str | int:
+        """Return the key of a field that was not stored in its record."""
+        if id(field) in self._names:
+            return self._names[id(field)][0]
+        if self._uses_aliases and len(field.paths[0]) == 1:
+            return field.paths[0][0]
+        self.omits_aliases = self.omits_aliases or field.is_unaliased
+        return field.written
+
+    def _item_origins(
+        self, values: dict[Any, Any], new: list[Any], origins: Sequence[Stored]
+    ) -> list[list[Stored]]:
+        """Recognise an item as the same object, as an equal one, or by a unique first field."""
+        same = (self._same.get(id(values.get(index))) for index in range(len(new)))
+        found = [[old] if old else [] for old in same]
+        taken = {each for its in found for each in its}
+        lists = (origin.parts or {} for origin in origins if isinstance(origin.data, list))
+        left = [old for parts in lists for old in parts.values() if old not in taken]
+        equal = defaultdict(list)
+        for old in reversed(left):
+            equal[documents.write(old.written)].append(old)
+        for index, each in enumerate(new):
+            if not found[index] and (olds := equal.get(documents.write(each))):
+                found[index] = [olds.pop()]
+        left = [old for olds in equal.values() for old in olds]
+        keys = [self._first_field(old.value, old.written) for old in left]
+        counts = Counter(keys)
+        unique = {key: old for key, old in zip(keys, left, strict=True) if key and counts[key] == 1}
+        for index, each in enumerate(new):
+            if not found[index] and (key := self._first_field(values.get(index), each)) in unique:
+                found[index] = [unique.pop(key)]
+        return found
+
+    def _first_field(self, value: Any, written: Any) -> bytes:
+        if not isinstance(written, dict) or not written:
+            return b""
+        fields = self._converter.fields(value)
+        key = fields[0].written if fields else next(iter(written))
+        return documents.write({key: written[key]}) if key in written else b""
+
+
+def _is_same(old: Any, new: Any) -> bool:
+    """Unlike equality, this respects the order of keys."""
+    if old is ABSENT or old != new:
+        return False
+    return not isinstance(new, (dict, list)) or documents.write(old) == documents.write(new)
+
+
+def _stays_absent(field: Field, value: Any, new: Any, origins: Sequence[Stored]) -> bool:
+    """Whether a field that was not stored still has the default that every read gives it."""
+    if not origins or type(value) is not type(field.default):
+        return False
+    is_default = value is field.default or (value == field.default) is True
+    return is_default and _is_same(origins[0].written.get(field.written, ABSENT), new)
+
+
+def _place(made: dict[Any, Any], path: Path, part: Any, origin: Stored) -> None:
+    """Put a part where it was stored. A longer path leads through data that stays as it is."""
+    at: Any = made
+    if len(path) > 1 and path[0] not in made:
+        made[path[0]] = copy.deepcopy(origin.data[path[0]])
+    for step in path[:-1]:
+        at = at[step]
+    at[path[-1]] = part

@@ -1,0 +1,112 @@
+"""Relates the parts of a decoded value to the JSON that it was read from.
+
+A class does not write what it has read: it has other names for aliased fields, adds defaults, drops
+the fields that it does not know, and has its own form for a number or a time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Set
+from dataclasses import dataclass, field
+from typing import Any
+
+from dynakv._values import documents
+from dynakv._values.converter import Converter
+from dynakv._values.records import Path, is_struct, positions_of, unwrapped
+
+ABSENT: Any = object()
+
+
+@dataclass(eq=False)
+class Stored:
+    """One part of a value."""
+
+    # As it was decoded; None if it cannot be found.
+    value: Any
+    # As it is stored.
+    data: Any
+    # As a put would write it; `ABSENT` if a put would leave it out.
+    written: Any
+    # Its place in the whole value, such as ".lines[].price".
+    label: str = ""
+    # Its place in the stored form of its parent.
+    path: Path = ()
+    # Its stored parts, by the keys or indexes that a put would give them. None if it has no parts,
+    # or if the two forms have different shapes.
+    parts: dict[Any, Stored] | None = None
+    # What is stored here and is no part of the value.
+    unknown: dict[Any, Any] = field(default_factory=dict)
+    # The names of a record's fields that a put would write, but that are not stored.
+    defaulted: set[str] = field(default_factory=set)
+
+    def walk(self) -> Iterator[Stored]:
+        yield self
+        for part in (self.parts or {}).values():
+            yield from part.walk()
+
+
+def read(converter: Converter, value: Any, raw: bytes) -> Stored:
+    """Return the tree of a value that was decoded from these bytes."""
+    root = Stored(unwrapped(value), documents.parse(raw), documents.parse(converter.dump(value)))
+    _add_parts(converter, root)
+    return root
+
+
+def is_positional(value: Any) -> bool:
+    """Whether the items of its array are fields."""
+    if is_struct(type(value)):
+        return bool(value.__struct_config__.array_like)
+    return isinstance(value, tuple) and hasattr(value, "_fields")
+
+
+def parts_of(converter: Converter, value: Any, written: Any) -> dict[Any, Any]:
+    """Like `Converter.parts`, for JSON whose sets are sorted. One member stands for all."""
+    parts = converter.parts(value, written)
+    if not isinstance(value, Set):
+        return parts
+    is_uniform = len({type(member) for member in parts.values()}) == 1
+    return dict.fromkeys(parts, parts[0]) if is_uniform else {}
+
+
+def _add_parts(converter: Converter, whole: Stored) -> None:
+    value, data, written = whole.value, whole.data, whole.written
+    if type(data) is not type(written) or not isinstance(data, (dict, list)):
+        return
+    values = parts_of(converter, value, written)
+    fields = converter.fields(value) if isinstance(data, dict) else ()
+    if isinstance(data, list):
+        if len(data) != len(written) and not is_positional(value):
+            return
+        data, written = dict(enumerate(data)), dict(enumerate(written))
+    places: dict[Any, tuple[Path, ...]] = {key: ((key,),) for key in written}
+    if fields:
+        places |= {each.written: each.paths for each in fields}
+    elif isinstance(value, Mapping) and len(data) == len(written) and data.keys() != written.keys():
+        # Keys such as times have several forms.
+        places = {key: ((its,),) for key, its in zip(written, data, strict=True)}
+    whole.parts = {}
+    for key, paths in places.items():
+        for path in paths:
+            if (found := _find(data, path)) is not ABSENT:
+                label = whole.label + (f".{key}" if isinstance(key, str) else "[]")
+                part = Stored(values.get(key), found, written.get(key, ABSENT), label, path)
+                _add_parts(converter, part)
+                whole.parts[key] = part
+                break
+    names: dict[Any, str] = {each.written: each.name for each in fields}
+    if is_struct(type(value)) and is_positional(value):
+        names = positions_of(value)
+    whole.defaulted = {names[key] for key in written.keys() - whole.parts.keys() if key in names}
+    known = {part.path[0] for part in whole.parts.values()}
+    whole.unknown = {key: each for key, each in data.items() if key not in known}
+
+
+def _find(data: Any, path: Path) -> Any:
+    for step in path:
+        if not isinstance(data, (dict, list)):
+            return ABSENT
+        try:
+            data = data[step]  # type: ignore[index]
+        except (LookupError, TypeError):
+            return ABSENT
+    return data

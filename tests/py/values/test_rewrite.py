@@ -1,0 +1,172 @@
+"""What an update stores, in the cases that generated classes do not reach."""
+
+import json
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from itertools import count
+
+import dynakv
+import pytest
+from dynakv.resolvers import by_field, lww, union
+from typing_extensions import TypedDict
+
+pydantic = pytest.importorskip("pydantic")
+msgspec = pytest.importorskip("msgspec")
+CAMEL = {"alias_generator": pytest.importorskip("pydantic.alias_generators").to_camel}
+
+
+@pytest.fixture
+def updated(kv, key):
+    def run(cls, change, *olds, resolver=None):
+        kv.delete(key, overwrite=True)
+        for old in olds:
+            with dynakv.session_scope():
+                kv.put(key, old.encode(), w="all")
+        codec = dynakv.class_codec(cls, keep_unknown_fields=True)
+        result = kv.bucket("default", codec=codec).update(key, change, resolver=resolver)
+        assert kv.get(key).values == [result.siblings[0].raw]
+        return result.siblings[0].raw.decode()
+
+    return run
+
+
+def setting(**fields):
+    return lambda model: model.model_copy(update=fields)
+
+
+def test_each_kind_of_alias_is_kept(updated):
+    class User(pydantic.BaseModel):
+        a: int = pydantic.Field(0, validation_alias="A")
+        b: int = pydantic.Field(0, validation_alias=pydantic.AliasChoices("B", "bee"))
+        c: int = pydantic.Field(0, validation_alias=pydantic.AliasPath("deep", 1))
+        d: int = pydantic.Field(0, alias="D")
+        e: int = pydantic.Field(0, alias="E")
+
+    stored = updated(User, setting(a=2, b=2, c=2, d=2, e=2), '{"A":1,"bee":1,"deep":[1,1],"d":1}')
+    assert stored == '{"A":2,"bee":2,"deep":[1,2],"d":2,"E":2}'
+
+
+def test_new_records_get_the_names_of_their_document(updated):
+    class Line(TypedDict):
+        unit_price: int
+
+    class Lines(pydantic.RootModel[list[Line]]):
+        model_config = CAMEL
+
+    class Cart(pydantic.BaseModel, **CAMEL):
+        line_items: Lines
+
+    def add(cart):
+        cart.line_items.root.append({"unit_price": 5})
+        return cart
+
+    assert updated(Cart, add, '{"lineItems":[]}') == '{"lineItems":[{"unitPrice":5}]}'
+    with pytest.warns(dynakv.UsageWarning, match="serialize_by_alias"):
+        assert updated(Cart, add, '{"line_items": []}') == '{"line_items":[{"unit_price":5}]}'
+
+
+def test_untouched_values_keep_every_digit_and_secrets_stay(updated):
+    class Account(pydantic.BaseModel):
+        visits: int
+        rate: float
+        sum: Decimal
+        token: pydantic.SecretStr
+
+    old = '{"visits":1,"rate":0.12345678901234567890,"sum":1.10,"token":"t","x":1e999}'
+    assert updated(Account, setting(visits=2), old) == old.replace(":1,", ":2,")
+    with pytest.raises(dynakv.ConfigError, match="token would be read back"):
+        updated(Account, setting(token=pydantic.SecretStr("new")), old)
+
+
+def test_a_default_is_stored_only_if_another_read_could_give_another(updated):
+    @dataclass
+    class Job:
+        number: int = field(default_factory=count().__next__)
+        plan: str = "free"
+        tags: list[str] = field(default_factory=list)
+
+    assert updated(Job, lambda job: job, "{}") == '{"number":0}'
+
+
+def test_a_validator_that_reorders_its_input_changes_no_value(updated):
+    class Scores(pydantic.BaseModel, **CAMEL):
+        all_scores: list[int]
+        order = pydantic.field_validator("all_scores")(lambda scores: sorted(scores))
+
+    with pytest.warns(dynakv.UsageWarning, match="does not have: new; it cannot tell"):
+        stored = updated(Scores, setting(all_scores=[1]), '{"allScores":[3,1],"new":1}')
+    assert stored == '{"allScores":[1]}'
+
+
+@dataclass(frozen=True)
+class Line:
+    sku: str
+    amount: int
+
+
+@dataclass
+class Cart:
+    lines: list[Line]
+    saved: list[Line] = field(default_factory=list)
+
+
+CART = '{"lines":[{"sku":"a","amount":1,"gift":1},{"sku":"b","amount":1,"gift":2}]}'
+
+
+@pytest.mark.parametrize(
+    ("change", "gifts"),
+    [
+        (lambda it: Cart([replace(line, amount=2) for line in it.lines[::-1]]), [2, 1]),
+        (lambda it: Cart([Line("c", 1), *it.lines]), [None, 1, 2]),
+        (lambda it: Cart([Line("b", 1)]), [2]),
+        (lambda it: Cart(it.lines[1:], saved=it.lines[:1]), [2, 1]),
+    ],
+)
+def test_unknown_fields_follow_their_item(updated, change, gifts):
+    stored = json.loads(updated(Cart, change, CART))
+    assert [line.get("gift") for line in stored["lines"] + stored.get("saved", [])] == gifts
+
+
+def test_an_item_that_cannot_be_recognised_inherits_nothing(updated):
+    with pytest.warns(dynakv.UsageWarning, match=r"lines\[\]\.gift; it cannot tell"):
+        stored = updated(Cart, lambda it: Cart([Line("c", 1), it.lines[1]]), CART)
+    assert [line.get("gift") for line in json.loads(stored)["lines"]] == [None, 2]
+
+
+def test_a_merge_keeps_the_unknown_fields_of_all_siblings(updated):
+    olds = '{"lines":[{"sku":"c","amount":1,"gift":3}],"x":1,"y":1}', CART[:-1] + ',"y":2}'
+    merged = json.loads(updated(Cart, lambda it: it, *olds, resolver=by_field({"lines": union})))
+    assert ([line["gift"] for line in merged["lines"]], merged["x"], merged["y"]) == (
+        [3, 1, 2],
+        1,
+        2,
+    )
+    assert updated(Cart, lambda it: it, *olds, resolver=lww) == olds[1]
+
+
+def test_structs_that_omit_defaults_or_are_arrays(updated):
+    class Point(msgspec.Struct, array_like=True, tag=True):
+        x: int
+
+    class User(msgspec.Struct, omit_defaults=True):
+        at: Point
+        plan: str = "free"
+        role: str = "guest"
+
+    def change(user):
+        return User(Point(2), user.plan)
+
+    old = '{"at":["Point",1,9],"plan":"free","role":"admin"}'
+    assert updated(User, change, old) == '{"at":["Point",2,9],"plan":"free"}'
+    # There, a field that is not stored was chosen by its writer.
+    olds = old, '{"at":["Point",1]}'
+    assert "admin" not in updated(User, lambda it: it, *olds, resolver=by_field({}))
+
+
+def test_a_function_that_forgets_to_return_is_reported(kv, key):
+    documents = kv.bucket("default", codec=dynakv.json_codec)
+    documents.update(key, lambda _: None)
+    documents.update(key, lambda _: {"a": 1})
+    with pytest.warns(dynakv.UsageWarning, match="returned None"):
+        documents.update(key, lambda it: it.update(b=2))
+    assert documents[key] is None
