@@ -215,6 +215,11 @@ void Run::check_all_buckets() {
   simulation_.run_for(kHealTime);
   if (frontends_ && frontends_->drain()) simulation_.run_for(kHealTime);
   let_moves_end();
+  const bool checks_strong_first = strong_.holds_up_move();
+  if (checks_strong_first) {
+    strong_.check_end();
+    let_moves_end();
+  }
   let_rounds_end();
   oracle_.check_settled();
   watchers_.check_end();
@@ -222,7 +227,7 @@ void Run::check_all_buckets() {
   kinds_.check_end();
   clears_.read_at_end();
   typed_.check_end();
-  strong_.check_end();
+  if (!checks_strong_first) strong_.check_end();
   check_membership();
   if (frontends_) frontends_->check_end();
   simulation_.run_for(kReapTime);

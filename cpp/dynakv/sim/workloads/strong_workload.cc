@@ -223,6 +223,16 @@ void StrongWorkload::let_requests_end() {
   simulation_.run_until([this] { return caller_.is_idle(); }, kStrongCheckTime * 20);
 }
 
+bool StrongWorkload::holds_up_move() const {
+  if (plan_.strong_operation_count == 0 || !simulation_.is_moving()) return false;
+  for (int i = 0; i < simulation_.node_count(); ++i) {
+    const SimNode& node = simulation_.node(i);
+    if (!node.is_running() || !node.has_layout()) continue;
+    if (node.core().counters().at("strong_slots_blocked") != 0) return may_have_lost_majority();
+  }
+  return false;
+}
+
 void StrongWorkload::check_end(const std::function<bool()>& delete_others) {
   if (plan_.strong_operation_count == 0) return;
   let_requests_end();

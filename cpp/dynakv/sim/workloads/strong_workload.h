@@ -29,6 +29,8 @@ class StrongWorkload {
   void follow_layout_of(int host);
   /// After the faults: runs until the clients have their outcomes.
   void let_requests_end();
+  /// A move waits for slots that have lost a majority, until check_end() accepts the loss.
+  bool holds_up_move() const;
   /// When everything has healed. `delete_others` does the same for the Redis database as this does
   /// for its own partitions.
   void check_end(const std::function<bool()>& delete_others = nullptr);
