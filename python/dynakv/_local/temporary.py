@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import os
 import shutil
+import sys
 import tempfile
+from collections.abc import Callable
 from contextlib import suppress
 
 from dynakv._common.exceptions import DynakvError
@@ -38,4 +40,8 @@ class TemporaryDirectory:
                 self._nodes.pop().stop()
         shutil.rmtree(self.path, ignore_errors=True)
 
-    _close_at_exit = __del__ = remove
+    _close_at_exit = remove
+
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        if not is_finalizing():  # by then it has been removed, and modules may be gone
+            self.remove()

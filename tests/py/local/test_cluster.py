@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import gc
 import os
+import subprocess
+import sys
 from collections.abc import Callable
 from contextlib import closing
 from http.client import HTTPConnection
@@ -316,3 +318,12 @@ def test_a_dropped_cluster_leaves_no_directory_once_its_nodes_are_gone(mode) -> 
     del node
     gc.collect()
     assert not directory.exists()
+
+
+def test_a_cluster_that_outlives_its_modules_ends_silently() -> None:
+    program = (
+        "import dynakv, os, sys\n"
+        "with dynakv.LocalCluster(1) as os.kept: sys.kept = dynakv._local.temporary"
+    )
+    ended = subprocess.run([sys.executable, "-c", program], capture_output=True, check=True)
+    assert ended.stderr == b""
