@@ -14,30 +14,12 @@ from __future__ import annotations
 import asyncio
 import weakref
 
+from dynakv._data.frameworks import runs_for_thread
 from dynakv._data.greenlets import Caller, current_greenlet_key, native_thread_local, runs_task
 
 _running_loop = asyncio._get_running_loop
 _of_thread = native_thread_local()
 _of_task: weakref.WeakKeyDictionary[asyncio.Task[object], Caller] = weakref.WeakKeyDictionary()
-
-# Packages that make a task of each cell, known by where the tasks' coroutines come from.
-_PROMPTS = {"ipykernel", "IPython"}
-
-
-def _is_of_prompt(task: asyncio.Task[object]) -> bool:
-    """Whether the task runs the input of a prompt, and not a coroutine of the application."""
-    frame = getattr(task.get_coro(), "cr_frame", None)
-    if frame is None:
-        return False
-    # Top-level code with an await in it is such a coroutine itself.
-    is_input = frame.f_code.co_name == "<module>"
-    return is_input or str(frame.f_globals.get("__name__")).partition(".")[0] in _PROMPTS
-
-
-def _is_of_thread(task: asyncio.Task[object]) -> bool:
-    """Whether the thread waits for this task: then the loop has left a callback at its end."""
-    callbacks = getattr(task, "_callbacks", None) or ()
-    return any("run_until_complete" in getattr(each, "__qualname__", "") for each, _ in callbacks)
 
 
 def current_task() -> asyncio.Task[object] | None:
@@ -54,6 +36,5 @@ def current_caller(task: asyncio.Task[object] | None) -> Caller:
         if caller is None:
             caller = _of_thread.caller = Caller()
     elif (caller := _of_task.get(task)) is None:
-        is_thread = _is_of_thread(task) or _is_of_prompt(task)
-        caller = _of_task[task] = current_caller(None) if is_thread else Caller()
+        caller = _of_task[task] = current_caller(None) if runs_for_thread(task) else Caller()
     return caller

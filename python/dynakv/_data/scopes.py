@@ -1,25 +1,25 @@
-"""Session scopes, in which every thread and task is a new caller.
+"""Session scopes, in which each of the application's threads and tasks is a new caller.
 
-FastAPI and Django hand the blocking parts of a request to worker threads, one after the other.
-Such a job continues the session of the task that awaits it. asgiref names that task. A job of AnyIO
-receives only a copy of its context, so a task factory gives each new task its own mark there.
+Web frameworks run parts of a request as tasks and thread jobs of their own. Such a part is the same
+caller as the code for which it runs (frameworks.py).
 """
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import inspect
-import sys
+import threading
 import weakref
 from collections.abc import Callable
 from contextlib import suppress
-from contextvars import ContextVar, Token, copy_context
+from contextvars import ContextVar, Token
 from typing import Any, NamedTuple, Never, TypeVar, cast
 
-from dynakv._common.exceptions import ArgumentTypeError, ConfigError
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError, UsageWarning
+from dynakv._common.log import warn
+from dynakv._data import frameworks
 from dynakv._data.callers import current_caller, current_task
-from dynakv._data.greenlets import Caller
+from dynakv._data.greenlets import Caller, current_greenlet_key
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -29,15 +29,17 @@ class Scope:
 
     def __init__(self) -> None:
         self.root = Caller()
-        self.of_task: weakref.WeakKeyDictionary[object, Caller] = weakref.WeakKeyDictionary()
+        # By task or job.
+        self.callers: weakref.WeakKeyDictionary[object, Caller] = weakref.WeakKeyDictionary()
 
     def enter(self) -> Token[_Mark | None]:
         """Make the present caller the scope's root, until `leave`."""
         task = current_task()
-        if (owner := task or _asgiref_task()) is not None:
-            self.of_task[owner] = self.root
-        has_jobs = task is not None and _marks_new_tasks(task.get_loop())
-        return _mark.set(_Mark(self, current_caller(task), self.root if has_jobs else None))
+        if (part := task or frameworks.current_job()) is not None:
+            self.callers[part] = self.root
+        is_thread = part is None if task is None else frameworks.runs_for_thread(task)
+        thread = threading.get_ident() if is_thread else None
+        return _mark.set(_Mark(self, current_caller(task), thread))
 
     @staticmethod
     def leave(token: Token[_Mark | None]) -> None:
@@ -47,69 +49,43 @@ class Scope:
 class _Mark(NamedTuple):
     scope: Scope
     entered_by: Caller
-    of_jobs: Caller | None
+    # The thread that is the root, unless a task or a job is.
+    thread: int | None
+
+    def caller_of(self, part: object) -> Caller:
+        """Return the caller of a task, a job or a thread; a new one for None."""
+        if part is None:
+            return Caller()
+        if isinstance(part, frameworks.Thread):
+            return self.scope.root if part.ident == self.thread else _guest(self.scope, part.ident)
+        callers = self.scope.callers
+        if (caller := callers.get(part)) is None:
+            if frameworks.is_unnamed(part):
+                _warn_of_asgiref()
+            caller = callers.setdefault(part, self.caller_of(frameworks.origin_of(part)))
+        return caller
 
 
 _mark: ContextVar[_Mark | None] = ContextVar("dynakv_scope", default=None)
-# Any other thread is a new caller in each copy of the context: a scope, the thread, that caller.
-_guest: ContextVar[tuple[Scope, Caller, Caller] | None] = ContextVar("dynakv_guest", default=None)
+_last_guest: ContextVar[tuple[object, Caller] | None] = ContextVar("dynakv_guest", default=None)
 
 
-class _TaskFactory:
-    def __init__(self, previous: Any) -> None:
-        self._create: Callable[..., Any] = previous or (
-            lambda loop, coro, **rest: asyncio.Task(coro, loop=loop, **rest)
-        )
-
-    def __call__(self, loop: asyncio.AbstractEventLoop, coro: Any, /, **rest: Any) -> Any:
-        context = rest.get("context")
-        mark = _mark.get() if context is None else context.get(_mark)
-        if mark is None:
-            return self._create(loop, coro, **rest)
-        caller, inherited = Caller(), copy_context()
-        with suppress(RuntimeError):  # the task is to share the running context
-            (context or inherited).run(_mark.set, mark._replace(of_jobs=caller))
-        task = inherited.run(self._create, loop, coro, **rest)
-        mark.scope.of_task.setdefault(task, caller)
-        return task
+def _guest(scope: Scope, thread: int, greenlet: Caller | None = None) -> Caller:
+    """Return the caller of another thread or greenlet, which is new in each copy of the context."""
+    guest, place = _last_guest.get(), (scope, thread, greenlet)
+    if guest is None or guest[0] != place:
+        _last_guest.set(guest := (place, Caller()))
+    return guest[1]
 
 
-def _marks_new_tasks(loop: asyncio.AbstractEventLoop) -> bool:
-    """Install the task factory where it is needed and harmless. Return whether the loop has it."""
-    factory = loop.get_task_factory()
-    if isinstance(factory, _TaskFactory):
-        return True
-    # AnyIO must be able to recognize asyncio's eager factory.
-    is_eager = getattr(factory, "__module__", "") == "asyncio.tasks"
-    if is_eager or "anyio" not in sys.modules:
-        return False
-    loop.set_task_factory(_TaskFactory(factory))
-    return True
-
-
-def _is_marked_job() -> bool:
-    """Whether AnyIO (Starlette, FastAPI) runs this thread, for a loop that marks its tasks."""
-    of_thread = getattr(sys.modules.get("anyio._core._eventloop"), "threadlocals", None)
-    token = getattr(of_thread, "current_token", None)
-    loop = getattr(token, "native_token", token)
-    return isinstance(loop, asyncio.AbstractEventLoop) and isinstance(
-        loop.get_task_factory(), _TaskFactory
+@functools.cache
+def _warn_of_asgiref() -> None:
+    warn(
+        "this release of asgiref does not name the task that awaits a sync_to_async call, so each "
+        "call has a new session, and its put does not replace what an earlier call has read; "
+        "install asgiref 3.14 or later",
+        UsageWarning,
     )
-
-
-def _asgiref_task() -> object:
-    """Return the task for which asgiref (Django) runs this code, if any."""
-    if (asgiref := sys.modules.get("asgiref.sync")) is None:
-        return None
-    if hasattr(asgiref, "get_current_task"):
-        return None if asyncio._get_running_loop() else asgiref.get_current_task()
-    # Older releases do not name it, so each job stands for a task.
-    frame = inspect.currentframe()
-    while frame is not None:
-        if frame.f_code.co_name == "thread_handler" and frame.f_globals is vars(asgiref):
-            return frame.f_locals.get("func")
-        frame = frame.f_back
-    return None
 
 
 def is_in_scope() -> bool:
@@ -119,24 +95,15 @@ def is_in_scope() -> bool:
 
 def scoped_caller() -> Caller:
     """Return the caller whose implicit sessions this code uses."""
-    task = current_task()
-    caller, mark = current_caller(task), _mark.get()
+    task, mark = current_task(), _mark.get()
     if mark is None:
-        return caller
-    scope = mark.scope
+        return current_caller(task)
     # Under async_to_sync, the jobs of all tasks run on the thread that has entered the scope.
-    if task is None and (awaiting := _asgiref_task()) is not None:
-        return scope.of_task.setdefault(awaiting, Caller())
-    if caller is mark.entered_by:
-        return scope.root
-    if task is not None:
-        return scope.of_task.setdefault(task, Caller())
-    if mark.of_jobs is not None and _is_marked_job():
-        return mark.of_jobs
-    guest = _guest.get()
-    if guest is None or guest[:2] != (scope, caller):
-        _guest.set(guest := (scope, caller, Caller()))
-    return guest[2]
+    if (part := task or frameworks.current_job()) is not None:
+        return mark.caller_of(part)
+    if current_caller(None) is mark.entered_by:
+        return mark.scope.root
+    return _guest(mark.scope, threading.get_ident(), current_greenlet_key())
 
 
 class session_scope:  # noqa: N801  (used like a function)
@@ -144,8 +111,8 @@ class session_scope:  # noqa: N801  (used like a function)
 
     Use it around a request or a job whose thread also runs others; `dynakv.middleware` does so
     for web applications. It applies to all clients, and the earlier sessions continue afterwards.
-    A task or thread that is started inside the scope has a separate session. Only the worker
-    threads of FastAPI, Starlette and Django continue the session of the task that awaits them.
+    A task or thread that the application starts inside the scope has a separate session. The tasks
+    and worker threads of FastAPI, Starlette and Django share that of the code which started them.
 
     Examples
     --------

@@ -5,12 +5,14 @@ import contextvars
 import gc
 import inspect
 import io
+import warnings
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 from wsgiref.util import FileWrapper
 
 import dynakv
 import pytest
+from dynakv._data import scopes
 from dynakv.middleware import ASGIMiddleware, WSGIMiddleware
 
 
@@ -48,6 +50,7 @@ def runner(name):
     if name == "anyio":
         return pytest.importorskip("anyio.to_thread").run_sync
     if name == "asgiref":
+        pytest.importorskip("asgiref", "3.14")
         sync_to_async = pytest.importorskip("asgiref.sync").sync_to_async
         return lambda function, *arguments: sync_to_async(function)(*arguments)
     return asyncio.to_thread if name == "to_thread" else inline
@@ -86,10 +89,14 @@ def test_tasks_whose_jobs_return_to_the_thread_of_the_scope_are_separate(
     async def view():
         await asyncio.gather(*(asgiref.sync_to_async(kv.put)(key, it) for it in (b"a", b"b")))
 
-    with dynakv.session_scope():
+    scopes._warn_of_asgiref.cache_clear()
+    with dynakv.session_scope(), warnings.catch_warnings(record=True) as told:
+        warnings.simplefilter("always")
         kv.put(key, b"draft")
         asgiref.async_to_sync(view)()
         kv.put(key, b"thread")
+    is_old = not hasattr(asgiref, "get_current_task")
+    assert ["asgiref 3.14" in str(each.message) for each in told] == [True] * is_old
     assert stored(kv, key) == [b"a", b"b", b"thread"]
 
 
