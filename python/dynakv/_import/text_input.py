@@ -7,7 +7,7 @@ import importlib
 import io
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from typing import IO, Any
 
@@ -119,11 +119,21 @@ def _pieces(text: io.TextIOWrapper) -> Iterator[str]:
         yield piece
 
 
+def _is_same_encoding(given: str, detected: str) -> bool:
+    try:
+        return codecs.lookup(given).name.split("-")[:2] == detected.split("-")[:2]
+    except (LookupError, ValueError):
+        return False
+
+
 @contextmanager
-def open_text(file: str, encoding: str | None) -> Iterator[Iterator[str]]:
+def open_text(
+    file: str, encoding: str | None, notify: Callable[[str], None] = lambda _: None
+) -> Iterator[Iterator[str]]:
     """Give the lines of a file, or of standard input for "-"; long ones in several pieces.
 
-    Line ends are kept as they are. A byte order mark takes precedence over `encoding`.
+    Line ends are kept as they are. A byte order mark takes precedence over `encoding`, and `notify`
+    is told so.
 
     Raises
     ------
@@ -141,6 +151,8 @@ def open_text(file: str, encoding: str | None) -> Iterator[Iterator[str]]:
                 raise ConfigError(f"the file is {what}")
         detected = detect_encoding(data.start)
         name = encoding if encoding and detected == "utf-8" else detected
+        if encoding and name != encoding and not _is_same_encoding(encoding, name):
+            notify(f"warning: --encoding has no effect; the file is {name.removesuffix('-sig')}")
         try:
             text = io.TextIOWrapper(io.BufferedReader(data), name, _MARK_BAD_BYTE, newline="")
         except (LookupError, ValueError):

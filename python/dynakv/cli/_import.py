@@ -88,9 +88,10 @@ def _records_of(
 ) -> Iterator[Record]:
     for number, file in enumerate(files, 1 if len(files) > 1 else 0):
         prefix = f"{_name_of(file)}: " if number else ""
+        notify = partial(_notify, prefix)
         try:
-            with open_text(file, encoding) as text:
-                for record in read(file, text, notify=partial(_notify, prefix)):
+            with open_text(file, encoding, notify) as text:
+                for record in read(file, text, notify=notify):
                     yield record._replace(line=position(number, record.line)) if number else record
         except ConfigError as error:
             raise ConfigError(prefix + error.message) from None

@@ -10,7 +10,7 @@ import typer
 
 import dynakv
 from dynakv import DynakvError, StorageError
-from dynakv._common.escapes import quoted
+from dynakv._common.escapes import printable, quoted
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
 from dynakv._import.redis_copy import RedisCopy
@@ -60,15 +60,18 @@ def _copy(copy: RedisCopy, total: int) -> None:
         raise reworded(error, f"{error.message}. {advice}") from None
 
 
-def _report(copy: RedisCopy, warnings: list[str], *, as_json: bool) -> int:
+def _report(copy: RedisCopy, bucket: str, warnings: list[str], *, as_json: bool) -> int:
     """Return the number of keys that were not copied."""
     written, present = copy.count(is_written=True), copy.count(is_written=False)
     if as_json:
         failed = [bytes_as_data("key", key) | {"reason": why} for key, why in copy.problems()]
         counts = {"written": written, "there_already": present, "not_copied": failed}
+        counts["buckets"] = {bucket: written} if written else {}
         print_data(counts | ({"warnings": warnings} if warnings else {}))
         return len(failed)
     say(f"copied and verified {counted(written, 'key')}; {present:,} were already present")
+    if written:
+        say(f"  {counted(written, 'key')} in bucket '{printable(bucket)}'")
     count = 0
     for key, why in copy.problems():
         more = "..." if len(key) > _SHOWN_KEY_BYTES else ""
@@ -96,7 +99,7 @@ def import_redis(
             copy = RedisCopy(source, target, ledger, overwrite=overwrite)
             _copy(copy, total)
             warnings = [*source.warnings, *target.warnings(), *copy.caveats.warnings()]
-            not_copied = _report(copy, warnings, as_json=as_json)
+            not_copied = _report(copy, target.name, warnings, as_json=as_json)
             for warning in warnings:
                 _warn(warning)
             if not_copied:

@@ -2,6 +2,9 @@
 
 import itertools
 import json
+import os
+import subprocess
+import sys
 
 import pytest
 from hypothesis import HealthCheck, given, seed, settings
@@ -97,6 +100,26 @@ def test_an_option_without_effect_is_reported(run_cli, key, options):
     done = run_cli("import", "--bucket", key, *options, stdin=lines([{"key": "k", "value": "v"}]))
     assert f"{options[0]} has no effect" in done.stderr
     assert f"1 key in bucket '{key}'" in done.stdout
+
+
+@pytest.mark.parametrize(("given", "is_ignored"), [("cp1252", True), ("UTF-16LE", False)])
+def test_an_encoding_that_the_file_contradicts_is_reported(run_cli, key, given, is_ignored):
+    table = "key,value\nk,v\n".encode("utf-16")
+    done = run_cli("import", "--bucket", key, "--encoding", given, stdin=table)
+    assert ("--encoding has no effect; the file is utf-16" in done.stderr) == is_ignored
+
+
+@pytest.mark.parametrize("answer", ["y", "n"])
+def test_a_terminal_is_asked_before_a_bucket_is_ignored(cluster, kv, key, tmp_path, answer):
+    file = tmp_path / "two.jsonl"
+    file.write_text(lines({"bucket": key + it, "key": "k", "value": "v"} for it in "ab"))
+    command = [sys.executable, "-m", "dynakv", "import", file, "--at", cluster.addresses[0]]
+    ours, theirs = os.openpty()
+    with open(ours, "r+b", buffering=0) as terminal, open(theirs, "rb"):
+        terminal.write(f"{answer}\n".encode())
+        streams = {"stdin": theirs, "stderr": theirs, "stdout": subprocess.DEVNULL}
+        ended = subprocess.run([*command, "--bucket", key], **streams, check=False, timeout=60)
+    assert (ended.returncode == 0) == ("k" in kv.bucket(key + "a")) == (answer == "y")
 
 
 def test_the_ids_of_mongodb_are_unwrapped(run_cli, kv, key):

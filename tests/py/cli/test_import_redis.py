@@ -68,9 +68,16 @@ def test_a_database_is_copied_and_the_import_can_be_repeated(source, copy, load,
     for client in (source, copy):
         client.value("SELECT", 3)
     count, url = fill(source), f"redis://:{PASSWORD}@{address}/3"
-    assert f"copied and verified {count} keys" in load(url=url)
+    printed = load(url=url)
+    assert f"copied and verified {count} keys" in printed
+    assert f"{count} keys in bucket 'db" in printed
     assert dump(copy, MINUTE_MS) == dump(source, MINUTE_MS)
-    assert load("--json", url=url) == {"written": 0, "there_already": count, "not_copied": []}
+    assert load("--json", url=url) == {
+        "written": 0,
+        "there_already": count,
+        "not_copied": [],
+        "buckets": {},
+    }
     source.value("LSET", "RPUSH:2500", 2000, "newer")
     source.value("PERSIST", "SADD:3")
     report = load("--json", url=url, exits=1)
@@ -130,7 +137,12 @@ def test_changes_during_the_copy_are_copied_too(source, copy, load, monkeypatch)
             source.value("LPOP", "queue")
 
     monkeypatch.setattr(RedisSource, "pages", pages_that_change)
-    assert load("--json") == {"written": 5, "there_already": 0, "not_copied": []}
+    assert load("--json") == {
+        "written": 5,
+        "there_already": 0,
+        "not_copied": [],
+        "buckets": {"db0": 5},
+    }
     assert dump(copy) == dump(source)
 
 
