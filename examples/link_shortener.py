@@ -12,6 +12,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 from typing import NamedTuple
 
 import dynakv
@@ -21,6 +22,14 @@ LINKS_PER_MINUTE = 3
 
 class Refused(Exception):
     """The name is taken, or the user has reached the rate limit."""
+
+
+@dataclass
+class Target:
+    """What a short name stands for."""
+
+    user: str
+    url: str
 
 
 class Link(NamedTuple):
@@ -35,7 +44,7 @@ class Shortener:
     """One server's handles on the shared data."""
 
     def __init__(self, client: dynakv.AsyncClient, clock: Callable[[], float]) -> None:
-        self._links = client.bucket("links", conflict="strong", codec=dynakv.str_codec)
+        self._links = client.bucket("links", conflict="strong", codec=Target)
         self._stats = client.bucket("stats", conflict="crdt")
         self._clock = clock
 
@@ -58,47 +67,54 @@ class Shortener:
         minute = int(self._clock() // 60)
         if await self._stats.counter(f"rate:{user}:{minute}").add(ttl=120) > LINKS_PER_MINUTE:
             raise Refused("too many links; try again in a minute")
+        # The name is listed first, so that no failure leaves a link that its user cannot find.
+        await self._names_of(user).add(name)
         try:
-            await self._links.put(name, url, if_absent=True)
+            await self._links.put(name, Target(user, url), if_absent=True)
         except dynakv.ConditionFailed:
             raise Refused(f"the name {name!r} is taken") from None
-        await self._names_of(user).add(name)
 
     async def follow(self, name: str, visitor: str) -> str | None:
         """Return a link's URL, and count the visit."""
-        url = await self._links.get_value(name)
-        if url is not None:
-            await asyncio.gather(
-                self._stats.counter(f"clicks:{name}").add(),
-                self._stats.set(f"visitors:{name}:{self._day()}").add(visitor, ttl=2 * 86400),
-            )
-        return url
+        target = await self._links.get_value(name)
+        if target is None:
+            return None
+        await asyncio.gather(
+            self._stats.counter(f"clicks:{name}").add(),
+            self._stats.set(f"visitors:{name}:{self._day()}").add(visitor, ttl=2 * 86400),
+        )
+        return target.url
 
     async def report(self, user: str) -> dict[str, Link]:
         """Return a user's links, with all clicks and today's visitors."""
-        names = sorted(await self._names_of(user).get())
-        found = await self._links.get_many(names)
         report = {}
-        for name in names:
-            link = found[name]
-            if isinstance(link, dynakv.DynakvError):
-                raise link
-            if link.exists:
-                clicks = await self._stats.counter(f"clicks:{name}").get()
-                visitors = await self._stats.set(f"visitors:{name}:{self._day()}").size()
-                report[name] = Link(link.value, clicks, visitors)
+        for name, link in await self._owned(user, await self._names_of(user).get()):
+            clicks = await self._stats.counter(f"clicks:{name}").get()
+            visitors = await self._stats.set(f"visitors:{name}:{self._day()}").size()
+            report[name] = Link(link.value.url, clicks, visitors)
         return report
 
     async def remove_user(self, user: str) -> None:
-        """Delete a user's links and their statistics."""
+        """Delete a user's links and their statistics, once the user can make no more."""
         names = await self._names_of(user).get()
-        keys = [f"clicks:{name}" for name in names]
-        keys += [f"visitors:{name}:{self._day()}" for name in names]
-        for bucket, doomed in ((self._stats, keys), (self._links, names)):
-            for outcome in (await bucket.delete_many(doomed)).values():
-                if isinstance(outcome, dynakv.DynakvError):
-                    raise outcome
+        for name, link in await self._owned(user, names):
+            await self._stats.delete(f"clicks:{name}")
+            await self._stats.delete(f"visitors:{name}:{self._day()}")
+            await self._links.delete(name, if_context=link.context)
         await self._names_of(user).remove(*names)
+
+    async def _owned(
+        self, user: str, names: frozenset[str]
+    ) -> list[tuple[str, dynakv.GetResult[Target]]]:
+        """Return the links with these names, except those that another user has claimed."""
+        found, owned = await self._links.get_many(sorted(names)), []
+        for name in sorted(names):
+            link = found[name]
+            if isinstance(link, dynakv.DynakvError):
+                raise link
+            if link.exists and link.value.user == user:
+                owned.append((name, link))
+        return owned
 
     def _day(self) -> int:
         return int(self._clock() // 86400)

@@ -44,6 +44,8 @@ class Device:
         note.is_changed = True
         self._save()
 
+    # In an older session, a put without a context would replace what a failed sync has read.
+    @dynakv.session_scope()
     def sync(self, kv: dynakv.Client) -> None:
         """Upload the local changes, then download all notes and merge their siblings."""
         shared = kv.bucket("notes", codec=dynakv.json_codec, resolver=union)

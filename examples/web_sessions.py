@@ -2,27 +2,32 @@
 
     app.add_middleware(SharedSessions, contact_points="10.0.0.1:7400")
 
-`request.state.session` is then a dict. It expires one day after its last change. If two requests
-from one browser change it concurrently, the fields from both are kept.
+`request.state.session` is then a dict. It expires one day after its last change. A request stores
+only the fields that it has changed, so concurrent requests keep each other's changes. `clear()`
+ends the session, and a concurrent request does not bring it back.
 """
 
 from __future__ import annotations
 
+import copy
 import secrets
 from datetime import timedelta
+from typing import Any
 
 import dynakv
-from dynakv.resolvers import by_field
 from starlette.middleware.base import BaseHTTPMiddleware, RequestResponseEndpoint
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp
 
 COOKIE = "session"
+# Only the request that creates a session writes this field. Without it, a key holds at most what
+# another request has written while the session ended.
+ISSUED = "_issued"
 
 
 class SharedSessions(BaseHTTPMiddleware):
-    """Loads the session before each request, and saves it afterwards if it changed."""
+    """Loads the session before each request, and saves its changes afterwards."""
 
     def __init__(
         self,
@@ -33,27 +38,34 @@ class SharedSessions(BaseHTTPMiddleware):
         super().__init__(app)
         self._contact_points = contact_points
         self._lifetime = lifetime
-        self._sessions: dynakv.AsyncBucket[dict[str, object]] | None = None
+        self._sessions: dynakv.AsyncBucket[bytes] | None = None
 
-    @dynakv.session_scope()
-    async def dispatch(self, request: Request, answer: RequestResponseEndpoint) -> Response:
+    async def _map(self, name: str) -> dynakv.AsyncMap[str, Any]:
         if self._sessions is None:  # connect lazily, once the event loop is running
             client = await dynakv.connect_async(self._contact_points)
-            self._sessions = client.bucket(
-                "sessions", codec=dynakv.json_codec, resolver=by_field({})
-            )
-        known = request.cookies.get(COOKIE)
-        found = await self._sessions.get(known) if known else None
-        if found is None or not found.exists:
-            known = found = None  # never adopt a session ID that the server did not issue
-        before = found.resolve().value if found is not None else {}
-        request.state.session = dict(before)
+            await client.admin.create_bucket("web_sessions", conflict="crdt", exist_ok=True)
+            # A sloppy read could miss a logout.
+            self._sessions = client.bucket("web_sessions", conflict="crdt", sloppy=False)
+        return self._sessions.map(name, codec=dynakv.json_codec)
+
+    async def dispatch(self, request: Request, answer: RequestResponseEndpoint) -> Response:
+        name = request.cookies.get(COOKIE)
+        before = await (await self._map(name)).get() if name else {}
+        changed: dict[str, Any] = {}
+        if not name or not before.pop(ISSUED, False):
+            # Never adopt a session ID that the server did not issue, or that has ended.
+            name, before, changed = secrets.token_urlsafe(24), {}, {ISSUED: True}
+        request.state.session = copy.deepcopy(before)
         response = await answer(request)
-        if request.state.session != before:
-            name = known or secrets.token_urlsafe(24)
-            context = None if found is None else found.context
-            await self._sessions.put(
-                name, request.state.session, context=context, ttl=self._lifetime
-            )
+        after, stored = request.state.session, await self._map(name)
+        if before and not after:
+            await stored.delete()
+            response.delete_cookie(COOKIE)
+        elif after != before:
+            await stored.remove(*before.keys() - after.keys())
+            changed |= {
+                field: it for field, it in after.items() if (field, it) not in before.items()
+            }
+            await stored.put(changed, ttl=self._lifetime)
             response.set_cookie(COOKIE, name, httponly=True, samesite="lax")
         return response

@@ -13,6 +13,8 @@ from pathlib import Path
 import dynakv
 import pytest
 
+from tests.py.project.programs import blocks
+
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/**/*.md"))
 DOCUMENTS = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "SECURITY.md", *PAGES]
@@ -25,12 +27,6 @@ GENERATED = [
 PATH = re.compile(r"`([\w.*/-]+/[\w.*/-]*|[\w.-]+\.(?:md|h|cc|py|toml)|dev|LICENSE)`")
 LINK = re.compile(r"\]\(([^)#:]+)\)")
 STARTS = (ROOT, ROOT / "cpp/dynakv")
-
-
-def blocks(document: str, language: str) -> list[str]:
-    """Return the fenced blocks of a language."""
-    text = (ROOT / document).read_text()
-    return re.findall(rf"^```{language}\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
 
 
 def named_paths(document: str) -> list[str]:

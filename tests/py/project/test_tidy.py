@@ -169,6 +169,7 @@ SIMULATED_TESTS = {
     "test_sim_conditions.py",
     "test_sim_moved_writes.py",
     "test_pytest_plugin_async.py",
+    "test_recipes.py",
 }
 
 SKIPPED = {".git", ".venv", "build", "dist", "__pycache__", "testdata", "node_modules"}
