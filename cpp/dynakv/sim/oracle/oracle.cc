@@ -152,9 +152,10 @@ bool Oracle::must_be_listed(const SimKey& key, Instant begun) const {
   return !faults_.had_unrecognised_loss(begun) && history_.had_lasting_value(key, begun);
 }
 
-bool Oracle::do_all_owners_agree() const {
-  return std::ranges::all_of(
-      history_.keys(), [this](const auto& entry) { return cluster_.do_owners_agree(entry.first); });
+std::ptrdiff_t Oracle::uneven_key_count() const {
+  return std::ranges::count_if(history_.keys(), [this](const auto& entry) {
+    return !cluster_.do_owners_agree(entry.first);
+  });
 }
 
 }  // namespace dynakv

@@ -79,7 +79,8 @@ class Oracle {
   }
   /// Whether a scan that began at `begun` must list the key.
   bool must_be_listed(const SimKey& key, Instant begun) const;
-  bool do_all_owners_agree() const;
+  /// The keys whose owners have different copies.
+  std::ptrdiff_t uneven_key_count() const;
 
   // See ClusterProbe.
   bool is_register(const SimKey& key) const { return cluster_.is_register(key); }

@@ -391,7 +391,7 @@ void Run::let_rounds_end() {
   const Duration spread = plan_.simulation.protocol.reaping.pause_max * 5 + kRoundTime;
   std::uint64_t dropped = 0;
   Instant end = simulation_.now() + kRoundTime;
-  while (simulation_.now() < end && !oracle_.do_all_owners_agree()) {
+  while (simulation_.now() < end && oracle_.uneven_key_count() != 0) {
     const std::uint64_t dropped_now = total_of("expired_values_dropped");
     if (std::exchange(dropped, dropped_now) != dropped_now) end = simulation_.now() + spread;
     simulation_.run_for(seconds(1));
@@ -426,7 +426,7 @@ void Run::final_reads() {
   read_all_keys();
   // An impatient client does not compare the late answer of an owner with a slow disk.
   const bool is_impatient = plan_.simulation.client.silent_after < ClientOptions().silent_after;
-  if (is_impatient && !oracle_.do_all_owners_agree()) read_all_keys(QuorumSize::all());
+  if (is_impatient && oracle_.uneven_key_count() != 0) read_all_keys(QuorumSize::all());
   let_moves_end();
   let_rounds_end();
   oracle_.check_convergence();
@@ -437,14 +437,17 @@ void Run::final_reads() {
   const auto repairs_and_hints = [&] { return total_of("read_repairs") + total_of("hints_made"); };
   std::uint64_t before = 0;
   // The cluster is not quiescent if an accepted layout is chosen minutes later, or if an
-  // owner has dropped an expired value since the previous reads.
+  // owner has dropped an expired value since the previous reads. Nor is it if one with a slow clock
+  // still has such a value, which only a read through a coordinator finds.
   for (bool is_at_rest = false; !is_at_rest;) {
     const LayoutVersion known = newest_layout();
     const std::uint64_t dropped =
         std::exchange(dropped_before_repair, total_of("expired_values_dropped"));
+    const std::ptrdiff_t uneven = oracle_.uneven_key_count();
     before = repairs_and_hints();
     read_all_keys();
-    is_at_rest = known == newest_layout() && dropped == total_of("expired_values_dropped");
+    is_at_rest = known == newest_layout() && dropped == total_of("expired_values_dropped") &&
+                 oracle_.uneven_key_count() >= uneven;
     if (known != newest_layout()) let_moves_end();
   }
   if (!oracle_.has_lasting_damage() && repairs_and_hints() != before) {
