@@ -4,12 +4,12 @@
 
 `request.state.session` is then a dict. It expires one day after its last change. A request stores
 only the fields that it has changed, so concurrent requests keep each other's changes. `clear()`
-ends the session, and a concurrent request does not bring it back.
+ends the session, and a concurrent request does not bring it back; later fields get a new session.
 """
 
 from __future__ import annotations
 
-import copy
+import json
 import secrets
 from datetime import timedelta
 from typing import Any
@@ -21,9 +21,20 @@ from starlette.responses import Response
 from starlette.types import ASGIApp
 
 COOKIE = "session"
+ID_LENGTH = 32
 # Only the request that creates a session writes this field. Without it, a key holds at most what
 # another request has written while the session ended.
 ISSUED = "_issued"
+
+
+class Session(dict[str, Any]):
+    """Remembers that it was cleared, even if it gets new fields afterwards."""
+
+    was_cleared = False
+
+    def clear(self) -> None:
+        self.was_cleared = True
+        super().clear()
 
 
 class SharedSessions(BaseHTTPMiddleware):
@@ -49,23 +60,25 @@ class SharedSessions(BaseHTTPMiddleware):
         return self._sessions.map(name, codec=dynakv.json_codec)
 
     async def dispatch(self, request: Request, answer: RequestResponseEndpoint) -> Response:
-        name = request.cookies.get(COOKIE)
-        before = await (await self._map(name)).get() if name else {}
-        changed: dict[str, Any] = {}
-        if not name or not before.pop(ISSUED, False):
-            # Never adopt a session ID that the server did not issue, or that has ended.
-            name, before, changed = secrets.token_urlsafe(24), {}, {ISSUED: True}
-        request.state.session = copy.deepcopy(before)
+        name = request.cookies.get(COOKIE, "")
+        stored = await (await self._map(name)).get() if len(name) == ID_LENGTH else {}
+        if not stored.pop(ISSUED, False):
+            name, stored = "", {}  # never adopt an ID that was not issued, or that has ended
+        before = {field: json.dumps(value) for field, value in stored.items()}
+        request.state.session = session = Session(stored)
         response = await answer(request)
-        after, stored = request.state.session, await self._map(name)
-        if before and not after:
-            await stored.delete()
+        after = request.state.session
+        if name and (session.was_cleared or after is not session or not after):
+            await (await self._map(name)).delete()
             response.delete_cookie(COOKIE)
-        elif after != before:
-            await stored.remove(*before.keys() - after.keys())
-            changed |= {
-                field: it for field, it in after.items() if (field, it) not in before.items()
-            }
-            await stored.put(changed, ttl=self._lifetime)
+            name, before = "", {}
+        changed = {field: it for field, it in after.items() if json.dumps(it) != before.get(field)}
+        removed = before.keys() - after.keys()
+        if changed or removed:
+            if not name:
+                name, changed[ISSUED] = secrets.token_hex(ID_LENGTH // 2), True
+            fields = await self._map(name)
+            await fields.remove(*removed)
+            await fields.put(changed, ttl=self._lifetime)
             response.set_cookie(COOKIE, name, httponly=True, samesite="lax")
         return response

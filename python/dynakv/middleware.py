@@ -15,7 +15,8 @@ _R = TypeVar("_R")
 class ASGIMiddleware:
     """Wraps an ASGI application. A WebSocket connection is one scope.
 
-    With FastAPI or Starlette, call ``app.add_middleware(ASGIMiddleware)``.
+    With FastAPI or Starlette, call ``app.add_middleware(ASGIMiddleware)`` after you have added all
+    other middleware, so that the scope includes them.
     """
 
     def __init__(self, app: Callable[[Any, Any, Any], Awaitable[None]]) -> None:

@@ -20,7 +20,10 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import Any, NamedTuple
 
+from dynakv._data.greenlets import current_greenlet_key
+
 _ANYIO, _ASGIREF = "anyio._backends._asyncio", "asgiref.sync"
+_ANYIO_JOBS = ("WorkerThread.run", "WorkerThread._run_job")
 # The coroutines that frameworks run as tasks for a part of a request. The module alone would not
 # do, because an application's own task can run `sync_to_async(f)()` or `run_in_threadpool(f)`.
 _IN_TASK_GROUP = {
@@ -45,7 +48,8 @@ def current_job() -> object:
     if asyncio._get_running_loop() is not None:
         return None
     if (asgiref := sys.modules.get(_ASGIREF)) is not None:
-        if not hasattr(asgiref, "get_current_task"):
+        # asgiref would name the same task for all greenlets of a job's thread.
+        if not hasattr(asgiref, "get_current_task") or current_greenlet_key():
             return _job_at(inspect.currentframe())
         if (task := asgiref.get_current_task()) is not None:
             return task
@@ -165,15 +169,15 @@ def _stack(frame: FrameType | None) -> Iterator[FrameType]:
 
 
 def _job_at(innermost: FrameType | None) -> object:
-    """Return the job that a frame belongs to."""
+    """Return the job that a frame belongs to. A loop's stack has other frames of these modules."""
     asgiref, anyio = (getattr(sys.modules.get(it), "__dict__", {}) for it in (_ASGIREF, _ANYIO))
     for frame in _stack(innermost):
         if frame.f_globals is asgiref:
-            if "get_current_task" in asgiref and (task := frame.f_locals.get("calling_task")):
-                return task
+            if frame.f_code.co_name == "run_child" and "get_current_task" in asgiref:
+                return frame.f_locals.get("calling_task")
             if frame.f_code.co_name == "thread_handler":
                 return frame.f_locals.get("func")
-        elif frame.f_globals is anyio and frame.f_code.co_qualname.startswith("WorkerThread."):
+        elif frame.f_globals is anyio and frame.f_code.co_qualname in _ANYIO_JOBS:
             future = frame.f_locals.get("future")
             return future if asyncio.isfuture(future) else None
     return None

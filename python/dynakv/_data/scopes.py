@@ -6,6 +6,7 @@ caller as the code for which it runs (frameworks.py).
 
 from __future__ import annotations
 
+import asyncio
 import functools
 import inspect
 import threading
@@ -13,6 +14,7 @@ import weakref
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar, Token
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Never, TypeVar, cast
 
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, UsageWarning
@@ -39,7 +41,7 @@ class Scope:
             self.callers[part] = self.root
         is_thread = part is None if task is None else frameworks.runs_for_thread(task)
         thread = threading.get_ident() if is_thread else None
-        return _mark.set(_Mark(self, current_caller(task), thread))
+        return _mark.set(_Mark(self, _place() if part is None else None, thread))
 
     @staticmethod
     def leave(token: Token[_Mark | None]) -> None:
@@ -48,8 +50,9 @@ class Scope:
 
 class _Mark(NamedTuple):
     scope: Scope
-    entered_by: Caller
-    # The thread that is the root, unless a task or a job is.
+    # Unless a task or a job is the root: the `_place` that is.
+    entered_at: object
+    # The thread that is the root, or whose main task is.
     thread: int | None
 
     def caller_of(self, part: object) -> Caller:
@@ -57,7 +60,8 @@ class _Mark(NamedTuple):
         if part is None:
             return Caller()
         if isinstance(part, frameworks.Thread):
-            return self.scope.root if part.ident == self.thread else _guest(self.scope, part.ident)
+            is_root = part.ident == self.thread
+            return self.scope.root if is_root else _guest((self.scope, part.ident, None)).caller
         callers = self.scope.callers
         if (caller := callers.get(part)) is None:
             if frameworks.is_unnamed(part):
@@ -66,16 +70,43 @@ class _Mark(NamedTuple):
         return caller
 
 
+@dataclass
+class _Guest:
+    """The caller of another thread or greenlet. It is new in each copy of the context."""
+
+    # A scope, a thread, and perhaps a greenlet.
+    place: object
+    caller: Caller = field(default_factory=Caller)
+    # It can be used only in the context of the guest itself. None until that has had a request.
+    token: Token[None] | None = None
+
+
 _mark: ContextVar[_Mark | None] = ContextVar("dynakv_scope", default=None)
-_last_guest: ContextVar[tuple[object, Caller] | None] = ContextVar("dynakv_guest", default=None)
+_last_guest: ContextVar[_Guest | None] = ContextVar("dynakv_guest", default=None)
+_probe: ContextVar[None] = ContextVar("dynakv_probe")
 
 
-def _guest(scope: Scope, thread: int, greenlet: Caller | None = None) -> Caller:
-    """Return the caller of another thread or greenlet, which is new in each copy of the context."""
-    guest, place = _last_guest.get(), (scope, thread, greenlet)
-    if guest is None or guest[0] != place:
-        _last_guest.set(guest := (place, Caller()))
-    return guest[1]
+def _place() -> object:
+    """Identify code that belongs to no task or job. A loop's callbacks are not their thread."""
+    return current_caller(None), asyncio._get_running_loop()
+
+
+def _guest(place: object) -> _Guest:
+    guest = _last_guest.get()
+    if guest is None or guest.place != place:
+        _last_guest.set(guest := _Guest(place))
+    return guest
+
+
+def _present_guest(scope: Scope) -> Caller:
+    guest = _guest((scope, threading.get_ident(), current_greenlet_key()))
+    try:
+        if guest.token is not None:
+            _probe.reset(guest.token)
+    except ValueError:  # a later job of the same pool thread has inherited it
+        _last_guest.set(guest := _Guest(guest.place))
+    guest.token = _probe.set(None)
+    return guest.caller
 
 
 @functools.cache
@@ -101,9 +132,7 @@ def scoped_caller() -> Caller:
     # Under async_to_sync, the jobs of all tasks run on the thread that has entered the scope.
     if (part := task or frameworks.current_job()) is not None:
         return mark.caller_of(part)
-    if current_caller(None) is mark.entered_by:
-        return mark.scope.root
-    return _guest(mark.scope, threading.get_ident(), current_greenlet_key())
+    return mark.scope.root if _place() == mark.entered_at else _present_guest(mark.scope)
 
 
 class session_scope:  # noqa: N801  (used like a function)

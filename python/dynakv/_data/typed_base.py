@@ -45,7 +45,10 @@ class TypedKey:
 
     def __init__(self, bucket: BucketBase[Any], key: Key, codec: Codec[Any] | None = None) -> None:
         if codec is not None and not isinstance(codec, Codec):
-            raise ArgumentTypeError(f"codec is {codec!r}; use a Codec, such as dynakv.str_codec")
+            raise ArgumentTypeError(
+                f"codec is {codec!r}; use a Codec, such as dynakv.str_codec or "
+                "dynakv.class_codec(cls)"
+            )
         self._bucket = bucket
         self._key = encode_key(key)
         self._codec = codec

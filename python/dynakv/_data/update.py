@@ -144,7 +144,7 @@ class Update(Generic[V]):
     def _old_value(self) -> V | None:
         found = self._found
         self._old = found.resolve(self._resolver).value if found.exists else None
-        self._codec = for_update(self._bucket._codec, found.siblings)
+        self._codec = for_update(self._bucket._codec, found.siblings, self._old)
         return self._old
 
     def _absent(self) -> GetResult[V]:

@@ -64,6 +64,8 @@ class Doubts:
         if sign or exponent or len(digits) != self._number_width:
             what = f"the sort key {quoted(key[:_SHOWN_BYTES])} sorts as text, so 10 precedes 9"
             advice = "for numeric order, delete these items, and import again with --sort-key-width"
+            if sign or exponent:
+                advice = "for numeric order, convert them to numbers without a sign or an exponent"
             self._add(line, what, advice)
 
     def check_blob(self, line: int, column: str, cell: str) -> None:

@@ -292,6 +292,12 @@ def read_records(
     return _records(table_rows(pieces, table), schema, notify)
 
 
+def _is_exported(fields: Mapping[str, Any], schema: Schema) -> bool:
+    """Whether it is an item as `export` writes it, whose sort key has always been text."""
+    is_text = type(fields.get("sort_key", "")) is str
+    return schema.collection is None and not isinstance(fields, Row) and is_text
+
+
 def _records(
     rows: Iterable[tuple[int, Mapping[str, Any]]], schema: Schema, notify: Callable[[str], None]
 ) -> Iterator[Record]:
@@ -302,7 +308,7 @@ def _records(
         if delimiter is not None:
             doubts.check_cell(line, record.key)
         doubts.check_encoding(line, fields)
-        if schema.collection is not None and not schema.sort_key_width:
+        if record.collection and not schema.sort_key_width and not _is_exported(fields, schema):
             doubts.check_sort_key(line, record.key)
         if isinstance(fields, Row) and fields.is_unescaped:
             for name in filterfalse(schema.is_hexadecimal, schema.columns):

@@ -63,7 +63,7 @@ class ClassKind:
             return
         shown = ", ".join(printable(name[:200]) for name in names[:_NAMES_SHOWN])
         advice = (
-            "it cannot tell where they belong in the new value, so change their record in place"
+            "it cannot tell where they belong in the new value, or they may be out of date"
             if was_asked_to_keep
             else "to keep them, use dynakv.class_codec(cls, keep_unknown_fields=True) as the codec"
         )

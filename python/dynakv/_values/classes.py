@@ -97,15 +97,16 @@ def without_warnings(codec: Codec[V]) -> Codec[V]:
     return dataclasses.replace(codec, encode=functions.encode_quietly) if functions else codec
 
 
-def for_update(codec: Codec[V], siblings: Sequence[Sibling[V]]) -> Codec[V]:
-    """Return the codec that replaces these siblings. Call it before their values are changed."""
+def for_update(codec: Codec[V], siblings: Sequence[Sibling[V]], old: object) -> Codec[V]:
+    """Return the codec that replaces siblings, which resolve to `old`, before that is changed."""
     functions = _functions_of(codec)
     if functions is None or not siblings:
         return codec
+    siblings = [each for each in siblings if each._value is old] or siblings
     if len(siblings) == 1 and functions.would_write(siblings[0]):
         return dataclasses.replace(codec, encode=functions.encode)
     newest_first = sorted(siblings, key=write_order, reverse=True)
-    olds = [old for old in map(stored_form, newest_first) if old is not None]
+    olds = [form for form in map(stored_form, newest_first) if form is not None]
     return dataclasses.replace(codec, encode=functools.partial(functions.encode_over, olds))
 
 
@@ -193,7 +194,12 @@ class _ClassJson:
             raise ValueError(str(error)) from error
 
     def _checked(self, value: object, raw: bytes) -> bytes:
-        if (path := first_difference(value, self.decode(raw))) is not None:
+        read = self.decode(raw)
+        try:
+            path = first_difference(value, read)
+        except RecursionError:  # the libraries can nest deeper than Python
+            path = None if value == read else ""
+        if path is not None:
             what = f"field {path.removeprefix('.')}" if path else "it"
             raise ValueError(
                 f"{what} would be read back differently; check its type, aliases, serializers and "

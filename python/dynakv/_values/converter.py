@@ -8,7 +8,15 @@ from collections.abc import Mapping, Sequence, Set
 from typing import Any
 
 from dynakv._values import documents
-from dynakv._values.records import Field, declared_fields, is_struct, positions_of, unwrapped
+from dynakv._values.records import (
+    Field,
+    declared_fields,
+    fields_of,
+    is_raw,
+    is_struct,
+    positions_of,
+    unwrapped,
+)
 
 
 class Converter(ABC):
@@ -34,6 +42,10 @@ class Converter(ABC):
         cls: type = type(value)
         return declared_fields(cls)
 
+    def computed(self, _value: Any) -> Set[str]:
+        """Return the keys of what a record derives from its fields, and never reads."""
+        return frozenset()
+
     def parts(self, value: Any, written: dict[Any, Any] | list[Any]) -> dict[Any, Any]:
         """Return the parts of a value by their keys or indexes in its JSON, where that is known."""
         return {key: unwrapped(part) for key, part in self._parts(value, written).items()}
@@ -46,7 +58,8 @@ class Converter(ABC):
             return dict(enumerate(value)) if fits else {}
         names = {field.written: field.name for field in self.fields(value)}
         if not isinstance(value, Mapping):
-            return {key: getattr(value, names.get(key, key), None) for key in written}
+            own = fields_of(value) or {key: getattr(value, key, None) for key in written}
+            return {key: own.get(names.get(key, key)) for key in written}
         if names:
             return {key: value.get(names.get(key, key)) for key in written}
         return dict(zip(written, value.values(), strict=True)) if len(value) == len(written) else {}
@@ -55,14 +68,23 @@ class Converter(ABC):
         """Sort the arrays that a library has written in the order of their sets."""
 
         def sort(value: Any, written: Any) -> None:
-            for key, part in self.parts(value, written).items():
-                is_written = isinstance(written, dict) or key < len(written)
-                if is_written and isinstance(written[key], (dict, list)):
+            parts = self.parts(value, written)
+            for key, part in parts.items():
+                if isinstance(written, list) and key >= len(written):
+                    break
+                if is_raw(part):
+                    written[key] = bytes(part)
+                elif isinstance(written[key], (dict, list)):
                     sort(part, written[key])
-            if isinstance(written, list) and isinstance(value, Set):
+            # Without parts, a serializer has chosen another form.
+            if parts and isinstance(written, list) and isinstance(value, Set):
                 written.sort(key=documents.rank)
 
-        document = documents.parse(raw)
-        if isinstance(document, (dict, list)):
+        try:
+            document = documents.parse(raw)
+            if not isinstance(document, (dict, list)):
+                return raw
             sort(unwrapped(value), document)
-        return documents.write(document)
+            return documents.write(document)
+        except RecursionError:  # the libraries can nest deeper than Python
+            return raw

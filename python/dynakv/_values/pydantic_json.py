@@ -7,7 +7,7 @@ gives to the `TypedDict` classes and dataclasses in its fields.
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from typing import Any
 
 from dynakv._common.exceptions import ArgumentTypeError
@@ -33,6 +33,7 @@ class PydanticJson(Converter):
         except pydantic.PydanticUserError as error:
             raise ArgumentTypeError(f"pydantic cannot read {hint}: {error.message}") from None
         self._fields: dict[type, list[Field]] = {}
+        self._computed: dict[type, Set[str]] = {}
         self._typed_dicts: list[list[Field]] = []
         self._has_sets = False
         self._has_read_schema = False
@@ -60,6 +61,9 @@ class PydanticJson(Converter):
         fitting = (it for it in self._typed_dicts if value.keys() <= {each.name for each in it})
         return next(fitting, ()) if value else ()
 
+    def computed(self, value: Any) -> Set[str]:
+        return self._computed.get(type(value), frozenset())
+
     def _read_schema(self) -> None:
         """Wait for the first value, because a model may refer to a class that is defined later."""
         if self._has_read_schema:
@@ -81,6 +85,9 @@ class PydanticJson(Converter):
             record = schema
         if kind in ("model-fields", "dataclass-args", "typed-dict"):
             self._add_record(record, schema["fields"])
+            computed = schema.get("computed_fields", ())
+            keys = {it.get(key) for it in computed for key in ("property_name", "alias")}
+            self._computed[record.get("cls", object)] = keys
         for key, part in schema.items():
             if key not in _NOT_SCHEMAS or not isinstance(kind, str):
                 self._visit(part, record)

@@ -36,8 +36,8 @@ def first_difference(given: Any, read: Any) -> str | None:
     if isinstance(given, (list, tuple)) and isinstance(read, (list, tuple)):
         return _in_parts(dict(enumerate(given)), dict(enumerate(read)), "[{}]")
     has_equality = any("__eq__" in vars(each) for each in type(given).__mro__[:-1])
-    if type(given) is type(read) and not has_equality and getattr(given, "__dict__", None):
-        return None if given is read else _in_parts(vars(given), vars(read), ".{}")
+    if type(given) is type(read) and not has_equality and (ours := _attributes(given)):
+        return None if given is read else _in_parts(ours, _attributes(read), ".{}")
     return None if _are_equal(_comparable(given), _comparable(read)) else ""
 
 
@@ -50,6 +50,12 @@ def _in_parts(ours: dict[Any, Any], theirs: dict[Any, Any], step: str) -> str | 
         if (rest := first_difference(part, theirs[key])) is not None:
             return step.format(key) + rest
     return None
+
+
+def _attributes(value: object) -> dict[str, Any]:
+    state: Any = object.__getstate__(value)
+    in_dict, in_slots = state if isinstance(state, tuple) else (state, {})
+    return {**(in_dict or {}), **in_slots}
 
 
 def _by_key(items: Iterable[tuple[Any, Any]]) -> dict[Any, Any]:
@@ -66,5 +72,5 @@ def _comparable(value: Any) -> Any:
 def _are_equal(given: Any, read: Any) -> bool:
     outcome = given == read
     if hasattr(outcome, "all"):  # an array
-        return bool(outcome.all())
+        return bool((outcome | ((given != given) & (read != read))).all())
     return bool(outcome or (given != given and read != read))  # NaN

@@ -14,6 +14,8 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 
 NO_DEFAULT: Any = dataclasses.MISSING
+# A merge ignores these errors of a class's own checks, which a write repeats.
+_REFUSALS = (ValueError, TypeError, AssertionError)
 # The keys and indexes that lead from a record's JSON object to one of its fields.
 Path = tuple[str | int, ...]
 
@@ -49,6 +51,11 @@ def unwrapped(value: Any) -> Any:
 
 def is_unset(value: object) -> bool:
     return value is None or value is getattr(sys.modules.get("msgspec"), "UNSET", None)
+
+
+def is_raw(value: object) -> bool:
+    """Whether it is JSON text that msgspec stores as it is."""
+    return type(value) is getattr(sys.modules.get("msgspec"), "Raw", None)
 
 
 def positions_of(struct: Any) -> dict[int, str]:
@@ -99,6 +106,10 @@ def fields_of(value: Any) -> dict[str, Any] | None:
 def with_fields(value: Any, fields: dict[str, Any]) -> Any:
     """Return a copy of such an instance that has these fields. It is not validated."""
     cls = type(value)
+    if dataclasses.is_dataclass(cls) and not hasattr(cls, "__pydantic_validator__"):
+        with suppress(*_REFUSALS):  # its constructor may derive attributes
+            made = cls(**{it.name: fields[it.name] for it in dataclasses.fields(cls) if it.init})
+            return _with_late_fields(made, fields)
     made = value.model_copy(update=fields) if is_model(cls) else copy.copy(value)
     for name in [it for it in getattr(made, "__dict__", ()) if it not in fields]:
         if hasattr(inspect.getattr_static(cls, name, None), "__get__"):  # a cached property
@@ -109,12 +120,16 @@ def with_fields(value: Any, fields: dict[str, Any]) -> Any:
     for name, field in fields.items():
         assign(made, name, field)
     if hasattr(made, "__post_init__"):
-        # It may derive attributes from the fields. What it refuses, a write refuses too.
-        with suppress(ValueError, TypeError, AssertionError):
+        with suppress(*_REFUSALS):
             made.__post_init__(*_init_only_defaults(cls))
-        for each in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
-            if not each.init:
-                assign(made, each.name, fields[each.name])
+    return _with_late_fields(made, fields)
+
+
+def _with_late_fields(made: Any, fields: dict[str, Any]) -> Any:
+    """Set the fields that a dataclass's constructor does not take, as a read does."""
+    for each in dataclasses.fields(made) if dataclasses.is_dataclass(made) else ():
+        if not each.init:
+            object.__setattr__(made, each.name, fields[each.name])
     return made
 
 
@@ -127,6 +142,11 @@ def _init_only_defaults(cls: type) -> list[Any]:
 
 
 def excluded_fields(value: Any) -> set[str]:
-    """Return the fields that the class asks pydantic not to store."""
+    """Return the fields that pydantic may be told not to store, or not to read."""
     fields = getattr(type(value), "__pydantic_fields__", {})
-    return {name for name, field in fields.items() if field.exclude}
+    excluded = {name for name, field in fields.items() if field.exclude}
+    for each in dataclasses.fields(value) if dataclasses.is_dataclass(value) else ():
+        options = each.default, *getattr(each.type, "__metadata__", ())
+        if not each.compare and (not each.init or any(getattr(it, "exclude", 0) for it in options)):
+            excluded.add(each.name)
+    return excluded

@@ -7,12 +7,12 @@ origin of a record is the same object if there is one, and otherwise what was st
 from __future__ import annotations
 
 import copy
-from collections import Counter, defaultdict
 from collections.abc import Sequence, Set
 from typing import Any
 
 from dynakv._values import documents
 from dynakv._values.converter import Converter
+from dynakv._values.list_items import origins_of_items
 from dynakv._values.records import Field, Path, unwrapped
 from dynakv._values.stored import ABSENT, Stored, is_positional, parts_of
 
@@ -52,24 +52,24 @@ class Rewrite:
 
     def lost_fields(self) -> list[str]:
         """Name the unknown fields that were dropped, except with a record that was removed."""
-        return sorted(
-            {
-                (f"{old.label}.{key}" if isinstance(key, str) else f"{old.label}[{key}]").lstrip(
-                    "."
-                )
-                for old in self._every
-                if old not in self._kept
-                and (old in self._dropped or type(old.value) in self._new_types)
-                for key in old.unknown
-            }
-        )
+        lost = set()
+        for old in self._every:
+            if old in self._kept:
+                keys = old.unknown.keys() & self._converter.computed(old.value)
+            elif old in self._dropped or type(old.value) in self._new_types:
+                keys = set(old.unknown)
+            else:
+                continue
+            lost |= {f"{old.label}.{key}".removeprefix(".") for key in keys}
+        return sorted(lost)
 
     def _note_objects(self, old: Stored) -> None:
-        if old.parts is None or isinstance(old.value, Set):
+        if old.parts is None:
             return
-        if old.value is not None and (isinstance(old.data, dict) or is_positional(old.value)):
+        is_record = isinstance(old.data, dict) or is_positional(old.value)
+        if isinstance(old.value, (list, Set)) or (is_record and old.value is not None):
             self._same[id(old.value)] = old
-        for part in old.parts.values():
+        for part in () if old.is_unpaired else old.parts.values():
             self._note_objects(part)
 
     def _note_names(self, old: Stored) -> None:
@@ -84,15 +84,20 @@ class Rewrite:
         if id(value) in self._same:
             origins = [self._same[id(value)]]
         for origin in origins:
-            if (origin.parts is None or isinstance(value, Set)) and _is_same(origin.written, new):
+            if (origin.parts is None or origin.is_unpaired) and _is_same(origin.written, new):
                 self._kept.update(origin.walk())
                 return origin.data
         if not isinstance(new, (dict, list)):
             return new
         values = parts_of(self._converter, value, new)
         if isinstance(new, list) and not is_positional(value):
-            its = self._item_origins(values, new, [] if isinstance(value, Set) else origins)
-            return [self._part(values.get(at), it, its[at]) for at, it in enumerate(new)]
+            same = [self._same.get(id(values.get(at))) for at in range(len(new))]
+            lists = [] if isinstance(value, Set) else origins
+            olds = origins_of_items(self._converter, lists, new, same)
+            return [
+                self._part(values.get(at), new[at], [old] if old else [])
+                for at, old in enumerate(olds)
+            ]
         origins = [
             it for it in origins if type(it.value) is type(value) and type(it.data) is type(new)
         ]
@@ -123,7 +128,8 @@ class Rewrite:
         for origin in origins:
             (self._kept if self._keeps_unknown else self._dropped).add(origin)
             if self._keeps_unknown:
-                made |= {key: it for key, it in origin.unknown.items() if key not in made}
+                left_out = made.keys() | self._converter.computed(value)  # those would be stale
+                made |= {key: it for key, it in origin.unknown.items() if key not in left_out}
         if fields and origins:  # the order of a record's fields is no part of its value
             return {key: made[key] for key in origins[0].data if key in made} | made
         return made
@@ -136,37 +142,6 @@ class Rewrite:
             return field.paths[0][0]
         self.omits_aliases = self.omits_aliases or field.is_unaliased
         return field.written
-
-    def _item_origins(
-        self, values: dict[Any, Any], new: list[Any], origins: Sequence[Stored]
-    ) -> list[list[Stored]]:
-        """Recognise an item as the same object, as an equal one, or by a unique first field."""
-        same = (self._same.get(id(values.get(index))) for index in range(len(new)))
-        found = [[old] if old else [] for old in same]
-        taken = {each for its in found for each in its}
-        lists = (origin.parts or {} for origin in origins if isinstance(origin.data, list))
-        left = [old for parts in lists for old in parts.values() if old not in taken]
-        equal = defaultdict(list)
-        for old in reversed(left):
-            equal[documents.write(old.written)].append(old)
-        for index, each in enumerate(new):
-            if not found[index] and (olds := equal.get(documents.write(each))):
-                found[index] = [olds.pop()]
-        left = [old for olds in equal.values() for old in olds]
-        keys = [self._first_field(old.value, old.written) for old in left]
-        counts = Counter(keys)
-        unique = {key: old for key, old in zip(keys, left, strict=True) if key and counts[key] == 1}
-        for index, each in enumerate(new):
-            if not found[index] and (key := self._first_field(values.get(index), each)) in unique:
-                found[index] = [unique.pop(key)]
-        return found
-
-    def _first_field(self, value: Any, written: Any) -> bytes:
-        if not isinstance(written, dict) or not written:
-            return b""
-        fields = self._converter.fields(value)
-        key = fields[0].written if fields else next(iter(written))
-        return documents.write({key: written[key]}) if key in written else b""
 
 
 def _is_same(old: Any, new: Any) -> bool:

@@ -34,6 +34,9 @@ class Stored:
     # Its stored parts, by the keys or indexes that a put would give them. None if it has no parts,
     # or if the two forms have different shapes.
     parts: dict[Any, Stored] | None = None
+    # Its items cannot be paired with the decoded ones, so one of those stands for all. That is so
+    # in a set, and in a list that a validator has sorted or filtered.
+    is_unpaired: bool = False
     # What is stored here and is no part of the value.
     unknown: dict[Any, Any] = field(default_factory=dict)
     # The names of a record's fields that a put would write, but that are not stored.
@@ -62,10 +65,12 @@ def is_positional(value: Any) -> bool:
 def parts_of(converter: Converter, value: Any, written: Any) -> dict[Any, Any]:
     """Like `Converter.parts`, for JSON whose sets are sorted. One member stands for all."""
     parts = converter.parts(value, written)
-    if not isinstance(value, Set):
-        return parts
-    is_uniform = len({type(member) for member in parts.values()}) == 1
-    return dict.fromkeys(parts, parts[0]) if is_uniform else {}
+    is_set = isinstance(value, Set) and isinstance(written, list)
+    return dict.fromkeys(parts, _any_of(parts)) if is_set else parts
+
+
+def _any_of(items: dict[Any, Any]) -> Any:
+    return next(iter(items.values())) if len(set(map(type, items.values()))) == 1 else None
 
 
 def _add_parts(converter: Converter, whole: Stored) -> None:
@@ -73,11 +78,40 @@ def _add_parts(converter: Converter, whole: Stored) -> None:
     if type(data) is not type(written) or not isinstance(data, (dict, list)):
         return
     values = parts_of(converter, value, written)
-    fields = converter.fields(value) if isinstance(data, dict) else ()
-    if isinstance(data, list):
-        if len(data) != len(written) and not is_positional(value):
+    if isinstance(data, dict):
+        _pair(converter, whole, values, data, written)
+        return
+    data, written = dict(enumerate(data)), dict(enumerate(written))
+    if is_positional(value) or (len(data) == len(written) and not isinstance(value, Set)):
+        _pair(converter, whole, values, data, written)
+        if is_positional(value) or not _is_reordered(whole):
             return
-        data, written = dict(enumerate(data)), dict(enumerate(written))
+    whole.is_unpaired = True
+    stand_ins = dict.fromkeys(data, _any_of(values)), dict.fromkeys(data, written.get(0))
+    _pair(converter, whole, stand_ins[0], data, stand_ins[1])
+
+
+def _is_reordered(whole: Stored) -> bool:
+    """Whether an item has been read with a value that is stored in another."""
+    pairs = {
+        (leaf.label, leaf.data, leaf.written)
+        for item in (whole.parts or {}).values()
+        for leaf in (item.parts.values() if item.parts else [item])
+        if leaf.data != leaf.written and isinstance(leaf.data, (str, bytes))
+        if isinstance(leaf.written, (str, bytes))
+    }
+    return bool({(it[0], it[1]) for it in pairs} & {(it[0], it[2]) for it in pairs})
+
+
+def _pair(
+    converter: Converter,
+    whole: Stored,
+    values: dict[Any, Any],
+    data: dict[Any, Any],
+    written: dict[Any, Any],
+) -> None:
+    value = whole.value
+    fields = converter.fields(value) if isinstance(whole.data, dict) else ()
     places: dict[Any, tuple[Path, ...]] = {key: ((key,),) for key in written}
     if fields:
         places |= {each.written: each.paths for each in fields}

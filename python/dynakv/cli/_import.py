@@ -98,8 +98,10 @@ def _records_of(
 
 
 def _check_columns(schema: Schema) -> None:
+    has_default_keys = schema.collection is None and schema.key == "key"
+    columns = schema.columns + ["partition_key", "sort_key"] * has_default_keys
     for name in schema.hex_columns:
-        if folded(name) not in map(folded, schema.columns):
+        if folded(name) not in map(folded, columns):
             raise typer.BadParameter(f"--hex-column {name!r} is neither a key nor the value column")
     if schema.json_strings and (schema.value is None or schema.is_hexadecimal(schema.value)):
         _notify("warning: ", "--json-strings has no effect, because no value is a string")

@@ -72,6 +72,15 @@ def test_numeric_sort_keys_keep_their_order_or_warn(run_cli, kv, key, numbers):
         assert not (is_told and options)
 
 
+def test_the_default_columns_of_items_get_the_same_warning_and_options(run_cli, kv, key):
+    command = "import", "--bucket", key
+    for kind in int, str:  # an export has strings
+        items = lines({"partition_key": "p", "sort_key": kind(it), "value": ""} for it in (9, 10))
+        assert ("--sort-key-width" in run_cli(*command, stdin=items).stderr) == (kind is int)
+    run_cli(*command, "--hex-column=sort_key", stdin="partition_key,sort_key,value\nq,0x31,v\n")
+    assert kv.bucket(key).collection("q")["1"] == b"v"
+
+
 def test_blobs_are_decoded_or_reported(run_cli, kv, key):
     command, table = ("import", "--bucket", key, "--format", "cqlsh"), "key,value\n0x61,0xff00\n"
     assert "--hex-column value" in run_cli(*command, stdin=table).stderr

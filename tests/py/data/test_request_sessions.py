@@ -5,7 +5,9 @@ import contextlib
 import itertools
 import subprocess
 import sys
+import threading
 import types
+from concurrent.futures import ThreadPoolExecutor
 
 import dynakv
 import pytest
@@ -131,6 +133,32 @@ def test_only_the_parts_that_frameworks_start_share_a_session(root, is_early, ch
             asyncio.run(server())
     sessions, callers = zip(*run.seen, strict=True)
     assert len(set(run.seen)) == len(set(sessions)) == len(set(callers))
+
+
+def test_a_job_finds_its_task_while_the_loop_starts_another_job():
+    run, is_starting, has_looked = Run(), threading.Event(), threading.Event()
+
+    class Pool(ThreadPoolExecutor):
+        def submit(self, *arguments):  # it runs inside asgiref, on the loop's thread
+            is_starting.set()
+            has_looked.wait()
+            return super().submit(*arguments)
+
+    def job():
+        is_starting.wait()
+        run.look(0)
+        has_looked.set()
+
+    async def main(pool):
+        other = asgiref.sync_to_async(int, thread_sensitive=False, executor=pool)
+        task = asyncio.create_task(other())
+        await asgiref.sync_to_async(job)()
+        await task
+
+    with dynakv.session_scope(), Pool(1) as pool:
+        run.look(0)
+        asyncio.run(main(pool))
+    assert len(set(run.seen)) == (1 if NAMES_TASKS else 2)
 
 
 def test_a_task_whose_starter_is_unknown_has_a_new_session(monkeypatch):

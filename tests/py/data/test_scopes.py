@@ -115,6 +115,44 @@ def test_jobs_of_one_thread_with_copies_of_a_scope_are_separate(kv, key):
     assert stored(kv, key) == [b"a", b"b"]
 
 
+def test_jobs_that_a_job_starts_on_its_own_thread_are_separate(kv, key):
+    def start():
+        kv.get(key)
+        return [pool.submit(contextvars.copy_context().run, kv.put, key, it) for it in (b"a", b"b")]
+
+    kv.put(key, b"old")
+    with ThreadPoolExecutor(1) as pool, dynakv.session_scope():
+        for job in pool.submit(contextvars.copy_context().run, start).result():
+            job.result()
+    assert stored(kv, key) == [b"a", b"b", b"old"]
+
+
+def test_the_callbacks_of_a_loop_are_separate(kv, key):
+    async def main():
+        loop = asyncio.get_running_loop()
+        kv.put(key, b"main")
+        for value in b"a", b"b":
+            loop.call_soon(kv.put, key, value)
+        loop.call_soon((ended := asyncio.Event()).set)
+        await ended.wait()
+
+    with dynakv.session_scope():
+        asyncio.run(main())
+    assert stored(kv, key) == [b"a", b"b", b"main"]
+
+
+def test_the_greenlets_of_a_job_are_separate(kv, key):
+    asgiref, greenlet = pytest.importorskip("asgiref.sync"), pytest.importorskip("greenlet")
+
+    def job():
+        for value in b"a", b"b":
+            greenlet.greenlet(contextvars.copy_context().run).switch(kv.put, key, value)
+
+    with dynakv.session_scope():
+        asyncio.run(asgiref.sync_to_async(job)())
+    assert stored(kv, key) == [b"a", b"b"]
+
+
 def test_fastapi_has_one_session_for_each_request(kv, key):
     fastapi, httpx = pytest.importorskip("fastapi"), pytest.importorskip("httpx")
     app = fastapi.FastAPI()

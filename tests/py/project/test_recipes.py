@@ -247,6 +247,7 @@ async def test_a_web_session_stays_logged_out_and_keeps_concurrent_changes(dynak
             session |= {"user": "ann", "ann": [], "bob": []}
         elif action == "logout":
             session.clear()
+            session |= random.choice([{}, {"flash": "bye"}])
         elif action != "show":
             session.setdefault(action, []).append(1)
         return session

@@ -283,3 +283,14 @@ def test_of_different_classes_the_latest_is_merged():
     siblings = [dynakv.Sibling(it, written_at_packed=at) for at, it in enumerate(values)]
     merge = by_field({"cents": dynakv.resolvers.max_by(abs)})
     assert (merge(siblings), merge(siblings[:2])) == (Paid(2, 5), Sent(1, "Ann"))
+
+
+def test_a_merged_dataclass_is_made_by_its_constructor():
+    @dataclass(init=False)
+    class Cart:
+        items: list[int]
+
+        def __init__(self, items):
+            self.items, self.total = items, sum(items)
+
+    assert by_field({"items": union})([dynakv.Sibling(Cart([it])) for it in (1, 2)]).total == 3

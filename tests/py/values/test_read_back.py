@@ -1,11 +1,11 @@
 """A class's codec stores a value whole or refuses it, whatever the class's own equality says."""
 
 import functools
-from dataclasses import make_dataclass
+from dataclasses import field, make_dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from enum import IntEnum
-from typing import Any
+from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import dynakv
@@ -109,3 +109,35 @@ def test_what_is_no_part_of_a_value_is_accepted():
     account = Account(pair=(1, 2), scratch=5)
     account._private = account.size
     assert as_codec(Account).dump(account, b"k") == b'{"pair":[1,2]}'
+
+
+def test_what_the_libraries_store_correctly_is_accepted():
+    pydantic, msgspec = pytest.importorskip("pydantic"), pytest.importorskip("msgspec")
+    numpy = pytest.importorskip("numpy")
+
+    class Money:
+        __slots__ = ("cents",)
+
+        def __init__(self, cents):
+            self.cents = getattr(cents, "cents", cents)
+
+    def converted(cls, parse, dump):
+        return Annotated[cls, pydantic.BeforeValidator(parse), pydantic.PlainSerializer(dump)]
+
+    scratch = Annotated[int, pydantic.Field(exclude=True)]
+    inner = make_dataclass("Inner", [("scratch", scratch, field(default=0, compare=False))])
+
+    class Odd(pydantic.BaseModel, arbitrary_types_allowed=True, ser_json_inf_nan="constants"):
+        money: converted(Money, lambda it: Money(it), lambda it: it.cents)
+        series: converted(numpy.ndarray, lambda it: numpy.array(it), lambda it: it.tolist())
+        part: inner
+        tags: set[int] = pydantic.Field(deprecated=True)
+
+    raw = msgspec.defstruct("Raw", [("tags", set[int]), ("body", msgspec.Raw), ("deep", Any)])
+    deep = functools.reduce(lambda inside, _: [inside], range(600), [])
+    for value in (
+        Odd(money=1, series=[float("nan")], part=inner(5), tags={1}),
+        raw({8, 1}, msgspec.Raw(b'{"x": "\\u00e9"}'), None),
+        raw({8, 1}, msgspec.Raw(b"1"), deep),
+    ):
+        assert as_codec(type(value)).dump(value, b"k")

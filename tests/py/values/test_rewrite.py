@@ -1,13 +1,14 @@
 """What an update stores, in the cases that generated classes do not reach."""
 
 import json
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, make_dataclass, replace
 from decimal import Decimal
 from itertools import count
+from typing import Annotated
 
 import dynakv
 import pytest
-from dynakv.resolvers import by_field, lww, union
+from dynakv.resolvers import by_field, lww, max_by, union
 from typing_extensions import TypedDict
 
 pydantic = pytest.importorskip("pydantic")
@@ -78,6 +79,12 @@ def test_untouched_values_keep_every_digit_and_secrets_stay(updated):
         updated(Account, setting(token=pydantic.SecretStr("new")), old)
 
 
+def test_a_list_in_a_list_is_recognised(updated):
+    assert updated(list[list[Decimal]], lambda it: [it[1].pop() and it[1]], '[[],["1e1","2"]]') == (
+        '[["1e1"]]'
+    )
+
+
 def test_a_default_is_stored_only_if_another_read_could_give_another(updated):
     @dataclass
     class Job:
@@ -93,9 +100,8 @@ def test_a_validator_that_reorders_its_input_changes_no_value(updated):
         all_scores: list[int]
         order = pydantic.field_validator("all_scores")(lambda scores: sorted(scores))
 
-    with pytest.warns(dynakv.UsageWarning, match="does not have: new; it cannot tell"):
-        stored = updated(Scores, setting(all_scores=[1]), '{"allScores":[3,1],"new":1}')
-    assert stored == '{"allScores":[1]}'
+    stored = updated(Scores, setting(all_scores=[1]), '{"allScores":[3,1],"new":1}')
+    assert stored == '{"allScores":[1],"new":1}'
 
 
 @dataclass(frozen=True)
@@ -170,3 +176,59 @@ def test_a_function_that_forgets_to_return_is_reported(kv, key):
     with pytest.warns(dynakv.UsageWarning, match="returned None"):
         documents.update(key, lambda it: it.update(b=2))
     assert documents[key] is None
+
+
+@pytest.mark.parametrize("skus", ["ab", "aa"])
+def test_a_coincidence_moves_no_unknown_field(updated, skus):
+    cls = make_dataclass("Line", [("amount", int), ("sku", str)][:: 1 if skus == "ab" else -1])
+    old = json.dumps([{"amount": at, "sku": sku, "price": at} for at, sku in enumerate(skus)])
+    with pytest.warns(dynakv.UsageWarning, match="price"):
+        stored = updated(
+            list[cls], lambda its: [replace(it, amount=it.amount + 1) for it in its], old
+        )
+    assert "price" not in stored
+
+
+@pytest.mark.parametrize("rearrange", [reversed, lambda items: items[1:]])
+def test_items_that_a_validator_has_moved_inherit_nothing(updated, rearrange):
+    event = pydantic.create_model("Event", at=int)
+    hint = Annotated[list[event], pydantic.AfterValidator(lambda its: validate(its))]
+
+    def validate(items):
+        return list(rearrange(items)) if items[0].at == 20 else items
+
+    def later(events):
+        for each in events:
+            each.at += 1
+        return events
+
+    old = '[{"at":20,"x":1},{"at":10,"x":2}]'
+    assert updated(hint, lambda events: events, old) == old
+    with pytest.warns(dynakv.UsageWarning, match=r"\[\]\.x;"):
+        assert "x" not in updated(hint, later, old)
+
+
+def test_only_the_chosen_sibling_passes_on_unknown_fields(updated):
+    olds = '{"sku":"a","amount":9,"by":1}', '{"sku":"a","amount":1,"by":2,"banned":true}'
+    resolver = max_by(lambda line: line.amount)
+    stored = updated(Line, lambda it: replace(it, amount=10), *olds, resolver=resolver)
+    assert stored == '{"sku":"a","amount":10,"by":1}'
+
+
+def test_a_computed_field_is_not_kept_out_of_date(updated):
+    class Count(pydantic.BaseModel):
+        n: int
+        twice = pydantic.computed_field(property(lambda self: self.n * 2), return_type=int)
+
+    with pytest.warns(dynakv.UsageWarning, match="twice"):
+        assert updated(Count, setting(n=5), '{"n":1,"twice":2}') == '{"n":5}'
+
+
+@pytest.mark.parametrize("form", [dict.fromkeys, lambda members: ["set", *sorted(members)]])
+def test_a_set_can_have_a_form_of_its_own(updated, form):
+    parse = pydantic.BeforeValidator(lambda it: set(it) - {"set"})
+    hint = Annotated[set[str], parse, pydantic.PlainSerializer(lambda it: form(it))]
+    flags = pydantic.create_model("Flags", on=hint, n=(int, 0))
+    olds = (json.dumps({"on": form(it)}) for it in ("a", "b"))
+    stored = updated(flags, lambda it: it, *olds, resolver=by_field({"on": union}))
+    assert json.loads(stored) == {"on": form("ab")}
