@@ -134,7 +134,7 @@ def test_commands_carry_everything_over(
         assert kv.get("k1").values == [b"another"]
         invoke(one, "import", str(file), "--overwrite")
         again = json.loads(invoke(one, "import", str(file), "--json"))
-        assert again == {"written": 0, "there_already": 549, "left_alone": 0}
+        assert again == {"written": 0, "there_already": 549, "left_alone": 0, "buckets": {}}
         assert _content(one) == _content(old)
     with dynakv.LocalCluster(3, storage="memory") as other:
         invoke(other, "restore", *made.values())

@@ -213,7 +213,7 @@ def test_every_type_is_exported_and_imported(new_database, run_cli, tmp_path):
 
     assert (load()["written"], dump(copy)) == (count, dump(redis))
     copy.value("ZADD", "ZADD:2500", 0.5, 17)
-    assert load() == {"written": 0, "there_already": count - 1, "left_alone": 1}
+    assert load() == {"written": 0, "there_already": count - 1, "left_alone": 1, "buckets": {}}
     load("--overwrite")
     assert dump(copy) == dump(redis)
 
