@@ -84,9 +84,15 @@ TEST_F(Faults, DelayedMessagesComeLateAndInOrder) {
 }
 
 TEST_F(Faults, APausedNodeHandlesNothingUntilItIsResumed) {
+  const auto client = cluster.client();
+  ASSERT_NE(client, nullptr);
   ASSERT_TRUE(cluster.nodes[1]->pause().has_value());
-  const auto steps = cluster.nodes[1]->status().counters.at("node.steps");
   EXPECT_TRUE(wait_until([&] { return seen(0, 1).state == PeerState::suspect; }));
+  // Only now, since the turn in which the pause began goes on to its end.
+  const auto steps = cluster.nodes[1]->status().counters.at("node.steps");
+  for (int i = 0; i < 10; ++i) {
+    EXPECT_EQ(code_of(run(*client, {put_of(std::to_string(i), "1")}).front()), ErrorCode{});
+  }
   EXPECT_EQ(cluster.nodes[1]->status().counters.at("node.steps"), steps);
   ASSERT_TRUE(cluster.nodes[1]->resume().has_value());
   EXPECT_TRUE(wait_until([&] { return seen(0, 1).state == PeerState::alive; }));
