@@ -157,11 +157,10 @@ void AntiEntropy::handle_timer(Now now, TimerId timer, Outbox& out) {
 
 void AntiEntropy::give_up_silent_visit(Now now) {
   if (!visit_) return;
-  Duration& patience = neighbours_[visit_->to].patience;
-  patience = std::max(patience, options_.patience);
-  if (now.steady - visit_->heard_at < patience) return;
-  if (view_.may_be_in_transit(now.steady, visit_->to, visit_->heard_at)) return;
-  patience = std::min(patience * 2, options_.patience_max);
+  PageTimeout& timeout = neighbours_[visit_->to].timeout;
+  if (!timeout.is_extended()) timeout = {options_.patience, options_.patience_max};
+  if (!timeout.has_expired(now.steady, visit_->heard_at, view_, visit_->to)) return;
+  timeout.extend();
   end_visit(now, {});
 }
 

@@ -34,6 +34,7 @@
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/machine/page_timeout.h"
 #include "dynakv/protocol/messages/tree_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
@@ -102,7 +103,7 @@ class AntiEntropy final : public Machine {
   /// An owner that this node visits.
   struct Neighbour {
     Instant due;
-    Duration patience;
+    PageTimeout timeout;
     std::map<TokenRange, Difference> differences;
     /// Where interrupted walks over large leaves resume, so that their ends are reached too.
     std::map<TokenRange, Bytes> walked;

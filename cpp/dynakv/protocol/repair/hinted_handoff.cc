@@ -79,19 +79,20 @@ bool HintedHandoff::awaits_datacenter(Instant now, const NodeId& owner) const {
 }
 
 void HintedHandoff::begin(Now now, const NodeId& owner, Delivery& delivery, Outbox& out) {
-  Duration patience = std::max(delivery.patience, options_.retry_pause);
+  PageTimeout timeout = delivery.timeout;
+  if (!timeout.is_extended()) timeout = {options_.retry_pause, options_.patience_max};
   // If some hints were answered, the others were lost: there is no reason to wait longer.
   if (!delivery.in_flight.empty() && !delivery.is_answered) {
     sometimes(Sometimes::hint_owner_given_time);
-    patience = std::min(patience * 2, std::max(patience, options_.patience_max));
+    timeout.extend();
   }
   for (const auto& [id, hint] : delivery.in_flight) delivery.awaited.erase(hint.store_key);
   delivery = {.is_at_end = false,
               .relayed = std::move(delivery.relayed),
               .awaited = std::move(delivery.awaited),
               .refused = std::move(delivery.refused),
-              .patience = patience,
-              .patient_until = now.steady + patience};
+              .timeout = timeout,
+              .patient_until = now.steady + timeout.length()};
   fill(now, owner, options_.window, out);
   finish_if_done(owner);
 }
@@ -154,7 +155,7 @@ bool HintedHandoff::send(Now now, const NodeId& owner, Hint hint, Outbox& out) {
   Delivery& delivery = deliveries_.at(owner);
   // An owner that does not take its own hints must not hold up those of others.
   const bool is_reliable = !delivery.refused.contains(hint.store_key) &&
-                           (delivery.is_answered || delivery.patience <= options_.retry_pause);
+                           (delivery.is_answered || !delivery.timeout.is_extended());
   std::vector<NodeId> others;
   if (is_marker && is_reliable) others = add_relayed(now.steady, message, key);
   sometimes(Sometimes::hint_was_relayed, !others.empty());
@@ -273,7 +274,7 @@ void HintedHandoff::handle_timer(Now now, TimerId, Outbox& out) {
     Delivery& delivery = deliveries_[owner];
     expire_relayed(now.steady, delivery);
     if (std::exchange(delivery.has_moved, false)) {
-      delivery.patient_until = now.steady + delivery.patience;
+      delivery.patient_until = now.steady + delivery.timeout.length();
     }
     // An owner that refused everything was left alone since the timer last fired.
     delivery.refused_in_a_row = 0;

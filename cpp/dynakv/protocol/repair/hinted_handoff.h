@@ -27,6 +27,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/machine/page_timeout.h"
 #include "dynakv/protocol/machine/send_windows.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
@@ -108,7 +109,7 @@ class HintedHandoff final : public Machine {
     bool is_answered = false;
     bool has_moved = false;
     /// How long the owner may go without answering for a hint that is on its way, and until when.
-    Duration patience;
+    PageTimeout timeout;
     Instant patient_until;
 
     /// The hint is neither on its way, nor waiting after a refusal.

@@ -68,6 +68,7 @@ void Recovery::find_sources() {
     Source& source = sources_[id];
     source.timers = std::uint64_t{sources_.size()} << kTimerBits;
     source.not_before = rest_until_;
+    source.timeout = {options_.page_timeout, options_.patience_max};
     source.is_nearby = !view_.is_distant(id);
     source.owned = owned[*ring.index_of(id)];
   }
@@ -277,7 +278,7 @@ void Recovery::handle_message(Now now, const Origin& from, RecoveryPage page, Ou
   if (lane == nullptr) return;
   Source& source = at->second;
   const Duration delay = now.steady - lane->question.first_at;
-  source.patience = delay * 2;
+  source.timeout.fit_to(delay);
   // A page without objects stands for the digests in its request.
   std::size_t bytes = kSlotsAskedMax * sizeof(SlotDigest);
   for (const RecoveryRecord& record : page.records)
@@ -432,13 +433,12 @@ void Recovery::handle_timer(Now now, TimerId timer, Outbox& out) {
   arm(now, out);
   bool is_pulling = false;
   for (auto& [id, source] : sources_) {
-    const Duration patience = patience_of(source.patience);
+    const PageTimeout timeout = source.timeout;
     for (Lane& lane : source.lanes) {
       if (!lane.is_asked()) continue;
       is_pulling = true;
-      const Instant since = lane.question.at;
-      if (now.steady - since < patience || view_.may_be_in_transit(now.steady, id, since)) continue;
-      source.patience = patience * 2;
+      if (!timeout.has_expired(now.steady, lane.question.at, view_, id)) continue;
+      source.timeout.fit_to(timeout.length());  // once, however many lanes are late
       // Under the same id, because an answer that is merely slow is just as good.
       ask(now, id, lane.question, out);
     }

@@ -43,6 +43,7 @@
 #include "dynakv/protocol/machine/copy_pacer.h"
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/machine/page_timeout.h"
 #include "dynakv/protocol/messages/recovery_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
@@ -163,7 +164,7 @@ class Recovery final : public Machine {
     Instant not_before;
     /// When it had its last turn.
     Instant asked_at;
-    Duration patience;
+    PageTimeout timeout;
     /// As far as its last page tells.
     std::size_t slots_per_page = kSlotsAskedMax;
     std::size_t page_bytes = CongestionWindow::kBytesFirst;
@@ -205,10 +206,6 @@ class Recovery final : public Machine {
   /// What to ask this source for now: the next slots that no other one sends or has sent, and what
   /// the others have sent, which it only needs to compare.
   SlotSet turn_of(Now now, const NodeId& id, const SlotSet& wanted) const;
-  /// Longer than it must be, and no longer than it may.
-  Duration patience_of(Duration wished) const {
-    return std::max(options_.page_timeout, std::min(wished, options_.patience_max));
-  }
   /// Merges the source's first page, a few records in each of the next steps.
   void begin_merging(Now now, Source& source, Outbox& out);
   void merge_some(Now now, Source& source, Outbox& out);

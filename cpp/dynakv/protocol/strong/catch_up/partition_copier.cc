@@ -94,7 +94,7 @@ void PartitionCopier::begin_source(Now now, Copies::iterator at, Outbox& out) {
   if (!copy.sources.empty()) {
     copy.since = shared_.partitions.applied(partition.head());
     copy.from.clear();
-    copy.timeout = kFirstPageTimeout;
+    copy.timeout = {kFirstPageTimeout, kPageTimeoutMax};
     return ask(now, at, false, out);
   }
   // No owner has all the effects. If an operator has accepted that, the mixture is the new state.
@@ -213,14 +213,12 @@ void PartitionCopier::handle_timer(Now now, TimerId, Outbox& out) {
       continue;
     }
     const bool is_overdue =
-        now.steady - copy.asked_at >= copy.timeout &&
-        !shared_.view.may_be_in_transit(now.steady, copy.sources.back(), copy.asked_at);
-    if (!shared_.view.is_usable(copy.sources.back()) ||
-        (is_overdue && copy.timeout >= kPageTimeoutMax)) {
+        copy.timeout.has_expired(now.steady, copy.asked_at, shared_.view, copy.sources.back());
+    if (!shared_.view.is_usable(copy.sources.back()) || (is_overdue && copy.timeout.is_longest())) {
       end_source(now, at, false, out);
     } else if (is_overdue) {
       avoid_sick_source(copy);
-      copy.timeout = copy.timeout * 2;
+      copy.timeout.extend();
       ask(now, at, false, out);
     }
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "dynakv/protocol/machine/copy_pacer.h"
+#include "dynakv/protocol/machine/page_timeout.h"
 #include "dynakv/protocol/strong/acceptor/acceptor.h"
 
 namespace dynakv::strong {
@@ -65,7 +66,7 @@ class PartitionCopier final : public Machine {
     /// Zero while it waits for the pacer, a layout or a new connection.
     RequestId asked{};
     Instant asked_at;
-    Duration timeout;
+    PageTimeout timeout;
   };
   using Copies = std::map<PartitionName, Copy>;
 

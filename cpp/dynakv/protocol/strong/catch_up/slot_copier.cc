@@ -33,13 +33,14 @@ void SlotCopier::handle_timer(Now now, TimerId, Outbox& out) {
   if (cycle_.revision != shared_.voter.revision()) cycle_.sources.clear();
   if (cycle_.sources.empty()) return begin_cycle(now, out);
   for (auto& [node, source] : cycle_.sources) {
-    const bool is_overdue = source.asked.any() && now.steady - source.asked_at >= source.timeout &&
-                            !shared_.view.may_be_in_transit(now.steady, node, source.asked_at);
-    if (!shared_.view.is_usable(node) || (is_overdue && source.timeout >= kRequestTimeoutMax)) {
+    const bool is_overdue =
+        source.asked.any() &&
+        source.timeout.has_expired(now.steady, source.asked_at, shared_.view, node);
+    if (!shared_.view.is_usable(node) || (is_overdue && source.timeout.is_longest())) {
       source.asked.reset();
       source.left.reset();
     } else if (is_overdue) {
-      source.timeout = source.timeout * 2;
+      source.timeout.extend();
       ask(now, node, source, false, out);
     }
   }
@@ -97,7 +98,7 @@ void SlotCopier::fill(Now now, Outbox& out) {
     source.incomplete.reset();
     source.from.clear();
     source.open_mark.reset();
-    source.timeout = kFirstRequestTimeout;
+    source.timeout = {kFirstRequestTimeout, kRequestTimeoutMax};
     ask(now, node, source, false, out);
     ++count;
   }

@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 
+#include "dynakv/protocol/machine/page_timeout.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/strong/acceptor/acceptor.h"
 
@@ -45,7 +46,7 @@ class SlotCopier final : public Machine {
     std::optional<AppliedMark> open_mark;
     RequestId id{};
     Instant asked_at;
-    Duration timeout;
+    PageTimeout timeout;
   };
   struct Cycle {
     Bytes bucket;
