@@ -62,30 +62,29 @@ void Forwarder::forward(Now now, const Origin& client, Body&& request, const For
     write->deadline = clocks_.deadline_at(owner, deadline);
     if (!is_strong) movable_at = std::max(movable_at, deadline);
   }
-  const Flight flight{client,
-                      owner,
-                      now.steady + head.time_left,
-                      write != nullptr && !write->is_read_only,
-                      is_strong,
-                      write != nullptr && wait_time_of(*write) > Duration{} &&
-                          waiter_count_ < strong::kWaiterCountMax,
-                      to.slot,
-                      now.steady,
-                      movable_at,
-                      to.delegated_key};
+  const RequestId flight_id = ids_.next(identity_.progress());
+  const auto at = in_flight_.add(flight_id, client, now.steady + head.time_left);
+  Flight& flight = at->second;
+  flight.owner = owner;
+  flight.is_write = write != nullptr && !write->is_read_only;
+  flight.is_strong = is_strong;
+  flight.is_waiter = write != nullptr && wait_time_of(*write) > Duration{} &&
+                     waiter_count_ < strong::kWaiterCountMax;
+  flight.slot = to.slot;
+  flight.sent_at = now.steady;
+  flight.movable_at = movable_at;
+  flight.delegated_key = to.delegated_key;
   if (to.delegated_key != 0) {
     head.is_delegated = true;
     ++delegates_.try_emplace(to.delegated_key, Delegate{owner}).first->second.write_count;
   }
   waiter_count_ += flight.is_waiter ? 1 : 0;
-  const RequestId flight_id = ids_.next(identity_.progress());
-  in_flight_.emplace(flight_id, flight);
   if (flight.is_waiter && write->kind == WriteKind::lock && write->ticket.client != 0) {
     WriteRequest& withdrawal = withdrawals_.emplace(flight_id, *write).first->second;
     withdrawal.value = strong::encode_lock_request(strong::kLockWithdrawal);
     withdrawal.ticket.is_retry = true;
   }
-  deadlines_.add(flight.deadline, flight_id, out);
+  in_flight_.wake(at, flight.deadline(), out);
   out.send(owner, flight_id, std::move(request));
   out.allow_early();
 }
@@ -106,8 +105,8 @@ bool Forwarder::report_waits(Instant now, NodeHealth& health) const {
 void Forwarder::withdraw_waits_of(const NodeId& client, Outbox& out) {
   for (auto at = withdrawals_.begin(); at != withdrawals_.end();) {
     const auto current = at++;
-    const Flight& flight = in_flight_.at(current->first);
-    if (flight.client.node != client) continue;
+    const Flight& flight = in_flight_.find(current->first)->second;
+    if (flight.client != client) continue;
     out.send(flight.owner, ids_.next(identity_.progress()), std::move(current->second));
     out.allow_early();
     withdrawals_.erase(current);
@@ -117,22 +116,20 @@ void Forwarder::withdraw_waits_of(const NodeId& client, Outbox& out) {
 void Forwarder::pass_back(const Origin& from, Body reply, Outbox& out) {
   const auto at = in_flight_.find(from.request);
   if (at == in_flight_.end() || at->second.owner != from.node) return;
-  if (!at->second.client.node.is_nil()) {
-    out.answer(at->second.client, std::move(reply));
-    out.allow_early();
-  }
-  end_flight(at);
+  if (finish(at, std::move(reply), out)) out.allow_early();
 }
 
-void Forwarder::end_flight(std::map<RequestId, Flight>::iterator flight) {
+bool Forwarder::finish(Flights::iterator flight, Body reply, Outbox& out) {
   waiter_count_ -= flight->second.is_waiter ? 1 : 0;
-  deadlines_.remove(flight->second.deadline, flight->first);
   if (flight->second.is_waiter) withdrawals_.erase(flight->first);
   if (const std::uint64_t key = flight->second.delegated_key;
       key != 0 && --delegates_.at(key).write_count == 0) {
     delegates_.erase(key);
   }
-  in_flight_.erase(flight);
+  const bool has_client = !flight->second.client.is_nil();
+  has_client ? in_flight_.finish(flight, std::move(reply), out)
+             : static_cast<void>(in_flight_.withdraw(flight));
+  return has_client;
 }
 
 void Forwarder::handle_message(Now, const Origin& from, GetReply reply, Outbox& out) {
@@ -163,44 +160,38 @@ void Forwarder::handle_message(Now now, const Origin& from, const ClockReading& 
 
 void Forwarder::handle_peer_down(Now, const NodeId& peer, Outbox& out) {
   clocks_.forget(peer);
-  for (auto at = in_flight_.begin(); at != in_flight_.end();) {
-    const auto current = at++;
-    if (current->second.owner != peer) continue;
+  in_flight_.for_each([&](auto at) {
+    if (at->second.owner != peer) return;
     sometimes(Sometimes::forward_lost_owner);
-    fail_flight(current, ErrorCode::quorum_timeout, "the connection to the owner was lost", out);
-  }
+    fail_flight(at, "the connection to the owner was lost", out);
+  });
 }
 
 void Forwarder::give_up_stalled(Instant now, Outbox& out) {
   if (peers_.suspects().empty() && !peers_.has_sick()) return;
-  for (auto at = in_flight_.begin(); at != in_flight_.end();) {
-    const auto current = at++;
-    const NodeId& owner = current->second.owner;
-    if (now < current->second.movable_at || health_.is_transferring(now, owner)) continue;
-    if (!peers_.is_suspect(owner) && !peers_.is_stalled(owner)) continue;
-    fail_flight(current, ErrorCode::quorum_timeout, "the owner is unresponsive", out);
-  }
+  in_flight_.for_each([&](auto at) {
+    const NodeId& owner = at->second.owner;
+    if (now < at->second.movable_at || health_.is_transferring(now, owner)) return;
+    if (!peers_.is_suspect(owner) && !peers_.is_stalled(owner)) return;
+    fail_flight(at, "the owner is unresponsive", out);
+  });
 }
 
 void Forwarder::handle_timer(Now now, TimerId, Outbox& out) {
-  for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
-    const auto at = in_flight_.find(id);
-    if (at != in_flight_.end()) {
-      sometimes(Sometimes::forward_timed_out);
-      fail_flight(at, ErrorCode::quorum_timeout, "the owner did not answer in time", out);
-    }
-  }
+  in_flight_.for_each_due(now.steady, out, [&](auto at) {
+    sometimes(Sometimes::forward_timed_out);
+    fail_flight(at, "the owner did not answer in time", out);
+  });
 }
 
-void Forwarder::fail_flight(std::map<RequestId, Flight>::iterator flight, ErrorCode code,
-                            const char* reason, Outbox& out) {
+void Forwarder::fail_flight(Flights::iterator flight, const char* reason, Outbox& out) {
   const Flight& lost = flight->second;
-  ErrorReply reply = refused(
-      code, std::string(reason) + (lost.is_write ? "; the write may have been applied" : ""));
+  ErrorReply reply =
+      refused(ErrorCode::quorum_timeout,
+              std::string(reason) + (lost.is_write ? "; the write may have been applied" : ""));
   reply.in_doubt = lost.is_write;
   reply.node_errors.push_back({lost.owner, ErrorCode::no_nodes_available});
-  if (!lost.client.node.is_nil()) out.answer(lost.client, std::move(reply));
-  end_flight(flight);
+  finish(flight, std::move(reply), out);
 }
 
 }  // namespace dynakv

@@ -9,13 +9,13 @@
 #include <map>
 
 #include "dynakv/protocol/identity/identity.h"
-#include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/messages/get_reply.h"
 #include "dynakv/protocol/messages/write_reply.h"
 #include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/requests/request_table.h"
 #include "dynakv/protocol/routing/forward_target.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/reachability.h"
@@ -53,10 +53,11 @@ class Forwarder final : public Machine {
   void handle_message(Now now, const Origin& from, const ClockReading& reading, Outbox& out);
 
  private:
-  struct Flight {
-    Origin client;
+  struct Flight : TrackedRequest {
+    Flight(const Origin& from, Instant until) : TrackedRequest(from, until), client(from.node) {}
+
+    NodeId client;
     NodeId owner;
-    Instant deadline;
     bool is_write = false;
     bool is_strong = false;
     /// It may wait at the proposer, so it says nothing about the load.
@@ -67,6 +68,7 @@ class Forwarder final : public Machine {
     Instant movable_at;
     std::uint64_t delegated_key = 0;
   };
+  using Flights = RequestTable<Flight>;
   struct Delegate {
     NodeId node;
     std::size_t write_count = 0;
@@ -75,22 +77,21 @@ class Forwarder final : public Machine {
   /// The owner, or in a sloppy quorum the fallback, to send to; nil when none can be reached.
   NodeId choose_owner(const Route& route) const;
   void pass_back(const Origin& from, Body reply, Outbox& out);
-  void fail_flight(std::map<RequestId, Flight>::iterator flight, ErrorCode code, const char* reason,
-                   Outbox& out);
-  void end_flight(std::map<RequestId, Flight>::iterator flight);
+  void fail_flight(Flights::iterator flight, const char* reason, Outbox& out);
+  /// Returns whether the reply was sent.
+  bool finish(Flights::iterator flight, Body reply, Outbox& out);
 
   const Identity& identity_;
   const Reachability& peers_;
   NodeHealth& health_;
   RequestIds ids_{Waiter::forwarder};
-  std::map<RequestId, Flight> in_flight_;
+  Flights in_flight_{TimerKind::forward_deadline};
   std::size_t waiter_count_ = 0;
   /// For each pending request that waits for a lock, the request that ends that wait.
   std::map<RequestId, WriteRequest> withdrawals_;
   /// By ForwardTarget::delegated_key.
   std::map<std::uint64_t, Delegate> delegates_;
   PeerClocks clocks_;
-  Deadlines deadlines_{TimerKind::forward_deadline};
 };
 
 }  // namespace dynakv

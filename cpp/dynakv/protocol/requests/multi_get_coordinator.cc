@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "dynakv/base/check.h"
 #include "dynakv/base/prefetch.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/sometimes.h"
@@ -26,7 +27,7 @@ void MultiGetCoordinator::handle_message(Now now, const NodeId& from, Message&& 
 
 void MultiGetCoordinator::add_to(Counters& counters) const { counters["gets"] += answered_count_; }
 
-bool MultiGetCoordinator::begin(Now now, const GetRequest& terms, Flight& flight) const {
+bool MultiGetCoordinator::begin(const GetRequest& terms, Flight& flight) const {
   const BucketProperties& bucket = view_.layout().properties_of(terms.head.bucket);
   if (bucket.is_strong()) return false;
   const QuorumSize r = r_of(terms, bucket);
@@ -43,10 +44,6 @@ bool MultiGetCoordinator::begin(Now now, const GetRequest& terms, Flight& flight
   flight.repairs = repair != ReadRepair::off;
   flight.owner_count = static_cast<std::size_t>(bucket.n);
   flight.required = static_cast<std::size_t>(*required);
-  flight.deadline = now.steady + terms.head.time_left;
-  // Where nothing is repaired, only as many owners are asked as are needed.
-  const Duration patience = flight.repairs ? options_.hint_timeout : options_.hedge_after;
-  flight.wake_at = std::min(flight.deadline, now.steady + patience);
   return true;
 }
 
@@ -92,9 +89,8 @@ bool MultiGetCoordinator::add(Flight& flight, SingleGet& get) {
 
 std::size_t MultiGetCoordinator::take_on(Now now, const NodeId& client, MultiGet request,
                                          Outbox& out) {
-  Flight flight;
-  flight.client = client;
-  const bool is_usual = begin(now, request.terms, flight);
+  Flight flight(client, now.steady + request.terms.head.time_left);
+  const bool is_usual = begin(request.terms, flight);
   flight.terms = request.terms;
   flight.gets.reserve(request.gets.size());
   for (SingleGet& get : request.gets) {
@@ -113,8 +109,11 @@ std::size_t MultiGetCoordinator::take_on(Now now, const NodeId& client, MultiGet
     }
     out.send(question.owner, id, std::move(asked));
   }
-  deadlines_.add(flight.wake_at, id, out);
-  advance(now, in_flight_.emplace(id, std::move(flight)).first, out);
+  // Where nothing is repaired, only as many owners are asked as are needed.
+  const Duration patience = flight.repairs ? options_.hint_timeout : options_.hedge_after;
+  const auto at = in_flight_.add(id, std::move(flight));
+  in_flight_.wake(at, std::min(at->second.deadline(), now.steady + patience), out);
+  advance(now, at, out);
   return count;
 }
 
@@ -172,16 +171,14 @@ void MultiGetCoordinator::leave_alone(Now now, const Flight& flight, Get& get) {
   MultiGet of{flight.terms, {}};
   // A new layout may be the reason. The read begins under that, and not with a refusal.
   of.terms.head.layout = view_.version();
-  of.terms.head.time_left = has_reply ? options_.hint_timeout : flight.deadline - now.steady;
+  of.terms.head.time_left = has_reply ? options_.hint_timeout : flight.deadline() - now.steady;
   // A reply to this very node goes nowhere.
   alone_.emplace_back(has_reply ? identity_.id() : flight.client, alone(of, get.request));
 }
 
 void MultiGetCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
   reply(now, at->second, out);
-  if (!at->second.questions.empty()) return;
-  deadlines_.remove(at->second.wake_at, at->first);
-  in_flight_.erase(at);
+  if (at->second.questions.empty()) erase(at);
 }
 
 void MultiGetCoordinator::reply(Now now, Flight& flight, Outbox& out) {
@@ -230,25 +227,24 @@ void MultiGetCoordinator::end_all(Now now, Flights::iterator at) {
   for (Get& get : at->second.gets) {
     if (get.stage == Stage::reading) leave_alone(now, at->second, get);
   }
-  deadlines_.remove(at->second.wake_at, at->first);
-  in_flight_.erase(at);
+  erase(at);
+}
+
+void MultiGetCoordinator::erase(Flights::iterator at) {
+  DYNAKV_CHECK(std::ranges::count(at->second.gets, Stage::reading, &Get::stage) == 0);
+  static_cast<void>(in_flight_.withdraw(at));
 }
 
 void MultiGetCoordinator::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
-  std::vector<RequestId> ids;
-  for (const auto& [id, flight] : in_flight_) ids.push_back(id);
-  for (const RequestId id : ids) give_up(now, in_flight_.find(id), peer, out);
+  in_flight_.for_each([&](auto at) { give_up(now, at, peer, out); });
 }
 
 void MultiGetCoordinator::handle_new_layout(Now now, const LayoutNews&, Outbox&) {
-  while (!in_flight_.empty()) end_all(now, in_flight_.begin());
+  in_flight_.for_each([&](auto at) { end_all(now, at); });
 }
 
 void MultiGetCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
-  for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
-    const auto at = in_flight_.find(id);
-    if (at != in_flight_.end()) end_all(now, at);
-  }
+  in_flight_.for_each_due(now.steady, out, [&](auto at) { end_all(now, at); });
 }
 
 }  // namespace dynakv

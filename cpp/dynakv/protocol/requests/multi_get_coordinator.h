@@ -13,17 +13,16 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <utility>
 #include <vector>
 
 #include "dynakv/base/short_list.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
-#include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/get_request.h"
 #include "dynakv/protocol/operations/operation_runner.h"
+#include "dynakv/protocol/requests/request_table.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
@@ -80,7 +79,10 @@ class MultiGetCoordinator final : public Machine {
     /// By their places in Flight::gets.
     std::vector<std::uint32_t> gets;
   };
-  struct Flight {
+  /// The table sends no reply for it, since each of its gets has its own.
+  struct Flight : TrackedRequest {
+    Flight(const NodeId& from, Instant until) : TrackedRequest({from, {}}, until), client(from) {}
+
     NodeId client;
     GetRequest terms;
     /// Every owner is asked, so that those behind are repaired.
@@ -95,13 +97,11 @@ class MultiGetCoordinator final : public Machine {
     std::vector<Get> gets;
     /// Those that are not answered yet.
     std::vector<Question> questions;
-    Instant deadline;
-    Instant wake_at;
   };
-  using Flights = std::map<RequestId, Flight>;
+  using Flights = RequestTable<Flight>;
 
   /// Whether these terms can be met here, for any key.
-  bool begin(Now now, const GetRequest& terms, Flight& flight) const;
+  bool begin(const GetRequest& terms, Flight& flight) const;
   /// Adds the get and its questions to the flight. False when it must be read alone.
   bool add(Flight& flight, SingleGet& get);
   void leave_alone(Now now, const Flight& flight, Get& get);
@@ -112,6 +112,7 @@ class MultiGetCoordinator final : public Machine {
   void advance(Now now, Flights::iterator flight, Outbox& out);
   void reply(Now now, Flight& flight, Outbox& out);
   void end_all(Now now, Flights::iterator flight);
+  void erase(Flights::iterator flight);
 
   const Identity& identity_;
   const ClusterView& view_;
@@ -120,8 +121,7 @@ class MultiGetCoordinator final : public Machine {
   const CoordinatorOptions& options_;
   OperationRunner& operations_;
   RequestIds ids_{Waiter::multi_get_coordinator};
-  Flights in_flight_;
-  Deadlines deadlines_{TimerKind::multi_get_deadline};
+  Flights in_flight_{TimerKind::multi_get_deadline};
   std::vector<std::pair<NodeId, Message>> alone_;
   std::size_t reading_count_ = 0;
   std::uint64_t answered_count_ = 0;

@@ -48,10 +48,12 @@ void RangeCoordinator::start_read(Now now, const Origin& client, ItemRangeReques
                                   Outbox& out) {
   ++page_count_;
   const Instant deadline = now.steady + request.head.time_left;
-  begin(now, {.client = client, .request = std::move(request), .deadline = deadline}, out);
+  begin(now, client, deadline, std::move(request), out);
 }
 
-void RangeCoordinator::begin(Now now, Read read, Outbox& out) {
+void RangeCoordinator::begin(Now now, const Origin& client, Instant deadline,
+                             ItemRangeRequest asked, Outbox& out) {
+  Read read(client, deadline, std::move(asked));
   const NodeId& self = identity_.id();
   const ItemRangeRequest& request = read.request;
   Route& route = read.route;
@@ -59,14 +61,14 @@ void RangeCoordinator::begin(Now now, Read read, Outbox& out) {
   const QuorumSize r = request.r.is_default() ? route.bucket.r : request.r;
   if (r == QuorumSize::local_majority()) route = route.nearby(route.local_owner(self));
   if (const auto fits = r.resolve(route.bucket.n); !fits) {
-    return out.answer(read.client, refused(fits.error()));
+    return out.answer(client, refused(fits.error()));
   }
   const QuorumReach reach = reach_of(route, r, view_, self);
   if (request.head.explain) read.explain = begin_explain(now, self, route, {reach.required, true});
   if (reach.alive < reach.required) {
     ErrorReply refusal = quorum_unavailable(reach, false);
     refusal.explain = explain_refusal(std::move(read.explain), now, route, view_);
-    return out.answer(read.client, std::move(refusal));
+    return out.answer(client, std::move(refusal));
   }
   read.groups = route.read_groups(r, self);
   for (const auto& [node, groups] : read.groups.members()) {
@@ -74,19 +76,18 @@ void RangeCoordinator::begin(Now now, Read read, Outbox& out) {
     read.owners.insert(place, Owner{.node = node, .groups = groups});
   }
   read.sealed = fence_.sealed();
-  read.wake_at = read.deadline;
   const RequestId id = ids_.next(identity_.progress());
   read.explain.set_request(id);
-  deadlines_.add(read.wake_at, id, out);
-  const auto at = reads_.emplace(id, std::move(read)).first;
+  const auto at = reads_.add(id, std::move(read));
+  reads_.wake(at, deadline, out);
   ask_owners(now, at, out);
   advance(now, at, out);
 }
 
 void RangeCoordinator::begin_again(Now now, Reads::iterator at, Outbox& out) {
-  Read old = forget(at);
-  begin(now, {.client = old.client, .request = std::move(old.request), .deadline = old.deadline},
-        out);
+  const Instant deadline = at->second.deadline();
+  ItemRangeRequest request = std::move(at->second.request);
+  begin(now, reads_.withdraw(at), deadline, std::move(request), out);
 }
 
 void RangeCoordinator::ask_owners(Now now, Reads::iterator at, Outbox& out) {
@@ -134,8 +135,7 @@ void RangeCoordinator::note_answer(Now now, Read& read, Owner& owner,
   for (const EncodedItem& item : page->items) {
     bytes += sizeof(item) + item.sort_key.size() + item.object.size();
   }
-  read.bytes += bytes;
-  bytes_ += bytes;
+  reads_.add_bytes(read, bytes);
   owner.answer = Answer::listed;
   owner.page = std::move(*page);
 }
@@ -167,44 +167,27 @@ void RangeCoordinator::handle_message(Now now, const Origin& from, const Replica
 }
 
 void RangeCoordinator::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
-  std::vector<RequestId> ids;
-  ids.reserve(reads_.size());
-  for (const auto& [id, read] : reads_) ids.push_back(id);
   const ReplicaError error{Error{ErrorCode::no_nodes_available, "the connection was lost"}};
-  for (const RequestId id : ids) handle_message(now, Origin{peer, id}, error, out);
+  reads_.for_each([&](auto at) { handle_message(now, Origin{peer, at->first}, error, out); });
 }
 
 void RangeCoordinator::handle_new_layout(Now now, const LayoutNews&, Outbox& out) {
-  std::vector<RequestId> ids;
-  ids.reserve(reads_.size());
-  for (const auto& [id, read] : reads_) ids.push_back(id);
-  for (const RequestId id : ids) {
-    const auto at = reads_.find(id);
-    if (at->second.has_replied) {
-      forget(at);
-    } else {
-      begin_again(now, at, out);
-    }
-  }
+  reads_.for_each(
+      [&](auto at) { at->second.is_replied() ? reads_.erase(at) : begin_again(now, at, out); });
 }
 
 void RangeCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
-  for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
-    const auto at = reads_.find(id);
-    if (at == reads_.end()) continue;
-    if (at->second.has_replied) {
-      repair(now, at, out);
-    } else {
-      fail_read(now, at, quorum_error(at->second, true), out);
-    }
-  }
+  reads_.for_each_due(now.steady, out, [&](auto at) {
+    if (at->second.is_replied()) return repair_and_erase(now, at, out);
+    fail_read(now, at, quorum_error(at->second, true), out);
+  });
 }
 
 void RangeCoordinator::advance(Now now, Reads::iterator at, Outbox& out) {
   Read& read = at->second;
   const bool awaits_owners = std::ranges::any_of(
       read.owners, [](const Owner& owner) { return owner.answer == Answer::pending; });
-  if (read.has_replied) return awaits_owners ? void() : repair(now, at, out);
+  if (read.is_replied()) return awaits_owners ? void() : repair_and_erase(now, at, out);
   const QuorumState state = read.count().state();
   if (state == QuorumState::waiting) return;
   if (state == QuorumState::failed) return fail_read(now, at, quorum_error(read, false), out);
@@ -218,17 +201,15 @@ void RangeCoordinator::advance(Now now, Reads::iterator at, Outbox& out) {
   if (!reply) return fail_read(now, at, refused(reply.error()), out);
   read.explain.note(now.steady, ExplainKind::replied, identity_.id());
   reply->explain = read.explain.record();
-  out.answer(read.client, std::move(*reply));
+  reads_.reply(read, std::move(*reply), out);
   const ReadRepair asked = read.request.read_repair;
   const ReadRepair mode =
       asked == ReadRepair::bucket_default ? read.route.bucket.read_repair : asked;
-  if (mode == ReadRepair::off) return void(forget(at));
-  if (!awaits_owners || replied_count_ >= options_.in_flight_max) return repair(now, at, out);
-  read.has_replied = true;
-  ++replied_count_;
-  deadlines_.remove(read.wake_at, at->first);
-  read.wake_at = now.steady + options_.patience;
-  deadlines_.add(read.wake_at, at->first, out);
+  if (mode == ReadRepair::off) return reads_.erase(at);
+  if (!awaits_owners || reads_.replied_count() > options_.in_flight_max) {
+    return repair_and_erase(now, at, out);
+  }
+  reads_.wake(at, now.steady + options_.patience, out);
 }
 
 Result<ItemRangeReply> RangeCoordinator::make_reply(Now now, const Read& read) const {
@@ -279,14 +260,18 @@ ErrorReply RangeCoordinator::quorum_error(const Read& read, bool timed_out) cons
 }
 
 void RangeCoordinator::fail_read(Now now, Reads::iterator at, ErrorReply error, Outbox& out) {
-  Read read = forget(at);
+  Read& read = at->second;
   read.explain.note(now.steady, ExplainKind::replied, identity_.id());
   error.explain = read.explain.record();
-  out.answer(read.client, std::move(error));
+  reads_.finish(at, std::move(error), out);
 }
 
-void RangeCoordinator::repair(Now now, Reads::iterator at, Outbox& out) {
-  const Read read = forget(at);
+void RangeCoordinator::repair_and_erase(Now now, Reads::iterator at, Outbox& out) {
+  repair(now, at->second, out);
+  reads_.erase(at);
+}
+
+void RangeCoordinator::repair(Now now, const Read& read, Outbox& out) {
   const std::vector<const ReplicaItemPage*> pages = read.distinct_pages();
   if (pages.size() < 2) return;
   const RequestHead& head = read.request.head;
@@ -312,15 +297,6 @@ void RangeCoordinator::repair(Now now, Reads::iterator at, Outbox& out) {
       }
     }
   }
-}
-
-RangeCoordinator::Read RangeCoordinator::forget(Reads::iterator at) {
-  Read read = std::move(at->second);
-  deadlines_.remove(read.wake_at, at->first);
-  reads_.erase(at);
-  bytes_ -= read.bytes;
-  if (read.has_replied) --replied_count_;
-  return read;
 }
 
 }  // namespace dynakv

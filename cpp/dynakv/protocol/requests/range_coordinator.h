@@ -10,16 +10,16 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <utility>
 #include <vector>
 
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
-#include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/error_reply.h"
 #include "dynakv/protocol/requests/range_replica.h"
+#include "dynakv/protocol/requests/request_table.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
@@ -54,7 +54,7 @@ class RangeCoordinator final : public Machine {
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
-  MachineLoad in_flight() const override { return {reads_.size() - replied_count_, bytes_}; }
+  MachineLoad in_flight() const override { return reads_.load(); }
   void add_to(Counters& counters) const override;
 
   void handle_message(Now now, const Origin& from, ReplicaItemPage page, Outbox& out);
@@ -73,19 +73,17 @@ class RangeCoordinator final : public Machine {
 
     bool counts() const { return answer == Answer::listed && !page.is_incomplete; }
   };
-  struct Read {
-    Origin client;
+  struct Read : TrackedRequest {
+    Read(const Origin& client, Instant until, ItemRangeRequest asked)
+        : TrackedRequest(client, until), request(std::move(asked)) {}
+
     ItemRangeRequest request;
-    Instant deadline;
-    Instant wake_at;
     Route route;
     QuorumGroups groups;
     /// This node comes first if it is one of them.
     std::vector<Owner> owners;
     /// ReapFence::sealed() when the owners were asked.
     std::uint64_t sealed = 0;
-    std::size_t bytes = 0;
-    bool has_replied = false;
     Explainer explain;
 
     /// The owner's items: those of this node if it confirmed them.
@@ -96,9 +94,9 @@ class RangeCoordinator final : public Machine {
     std::vector<const ReplicaItemPage*> distinct_pages() const;
     JointCount count() const;
   };
-  using Reads = std::map<RequestId, Read>;
+  using Reads = RequestTable<Read>;
 
-  void begin(Now now, Read read, Outbox& out);
+  void begin(Now now, const Origin& client, Instant deadline, ItemRangeRequest asked, Outbox& out);
   void begin_again(Now now, Reads::iterator at, Outbox& out);
   void ask_owners(Now now, Reads::iterator at, Outbox& out);
   /// The owner whose answer to this read is still awaited, or null.
@@ -108,9 +106,9 @@ class RangeCoordinator final : public Machine {
   Result<ItemRangeReply> make_reply(Now now, const Read& read) const;
   void fail_read(Now now, Reads::iterator at, ErrorReply error, Outbox& out);
   ErrorReply quorum_error(const Read& read, bool timed_out) const;
-  /// Sends each owner that answered the items that it lacks, and ends the read.
-  void repair(Now now, Reads::iterator at, Outbox& out);
-  Read forget(Reads::iterator at);
+  /// Sends each owner that answered the items that it lacks.
+  void repair(Now now, const Read& read, Outbox& out);
+  void repair_and_erase(Now now, Reads::iterator at, Outbox& out);
 
   const Identity& identity_;
   const ClusterView& view_;
@@ -120,11 +118,7 @@ class RangeCoordinator final : public Machine {
   const ScanOptions& options_;
   LongLinks& links_;
   RequestIds ids_{Waiter::range_coordinator};
-  Reads reads_;
-  Deadlines deadlines_{TimerKind::range_deadline};
-  /// Reads that have had their reply and wait for late owners.
-  std::size_t replied_count_ = 0;
-  std::size_t bytes_ = 0;
+  Reads reads_{TimerKind::range_deadline};
   std::uint64_t page_count_ = 0;
   std::uint64_t repaired_count_ = 0;
 };

@@ -47,6 +47,8 @@ class RequestTable {
   explicit RequestTable(TimerKind timer) : wake_times_(timer) {}
 
   bool empty() const { return requests_.empty(); }
+  std::size_t size() const { return requests_.size(); }
+  std::size_t replied_count() const { return replied_count_; }
   auto begin() { return requests_.begin(); }
   auto end() { return requests_.end(); }
   auto begin() const { return requests_.begin(); }
@@ -71,6 +73,9 @@ class RequestTable {
   /// Sets the request's part of load().bytes.
   void set_bytes(Request& request, std::size_t bytes) {
     bytes_ += bytes - std::exchange(request.bytes_, bytes);
+  }
+  void add_bytes(Request& request, std::size_t bytes) {
+    set_bytes(request, request.bytes_ + bytes);
   }
 
   /// Sets the time at which for_each_due() visits the request, in place of any other.
@@ -129,6 +134,12 @@ class RequestTable {
     return std::find_if(begin(), end(), [](const auto& each) { return each.second.is_replied_; });
   }
 
+  /// Replies, and erases the request.
+  template <typename Answer>
+  void finish(iterator at, Answer&& answer, Outbox& out) {
+    reply(at->second, std::forward<Answer>(answer), out);
+    erase(at);
+  }
   void erase(iterator at) {
     DYNAKV_CHECK(at->second.is_replied_);
     --replied_count_;

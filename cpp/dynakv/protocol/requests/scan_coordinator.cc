@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "dynakv/domain/object/merkle_tree.h"
@@ -66,11 +67,9 @@ void ScanCoordinator::handle_message(Now now, const Origin& from, ScanRequest re
     return out.answer(from, refused(good.error()));
   }
   ++scan_count_;
-  Flight flight;
-  flight.client = from;
+  Flight flight(from, now.steady + std::min(request.time_left, options_.timeout_max));
   flight.r = request.r;
   flight.question = std::move(request.question);
-  flight.deadline = now.steady + std::min(request.time_left, options_.timeout_max);
   if (flight.question.from.empty()) flight.question.from = begin_of_slot(0);
   flight.question.count_max =
       std::min(flight.question.count_max, static_cast<std::uint32_t>(options_.record_count));
@@ -81,11 +80,12 @@ QuorumSize ScanCoordinator::r_of(const Flight& flight) const {
   return r_of_scan(flight.r, view_.layout().properties_of(flight.question.bucket));
 }
 
-void ScanCoordinator::begin(Now now, Flight flight, Outbox& out) {
-  choose_owners(flight);
-  flight.wake_at = std::min(flight.deadline, now.steady + options_.patience);
+void ScanCoordinator::begin(Now now, Flight begun, Outbox& out) {
+  choose_owners(begun);
   const RequestId id = ids_.next(identity_.progress());
-  deadlines_.add(flight.wake_at, id, out);
+  const auto at = in_flight_.add(id, std::move(begun));
+  Flight& flight = at->second;
+  in_flight_.wake(at, std::min(flight.deadline(), now.steady + options_.patience), out);
   ReplicaScan request{view_.stamp(), flight.question, static_cast<std::uint16_t>(flight.slot_end)};
   const std::size_t share = options_.record_count * options_.owner_count / flight.asked.size();
   request.question.count_max = static_cast<std::uint32_t>(
@@ -102,7 +102,7 @@ void ScanCoordinator::begin(Now now, Flight flight, Outbox& out) {
     }
   }
   out.send(others, id, Body(request));
-  advance(in_flight_.emplace(id, std::move(flight)).first, false, out);
+  advance(at, false, out);
 }
 
 void ScanCoordinator::choose_owners(Flight& flight) const {
@@ -187,32 +187,30 @@ void ScanCoordinator::handle_message(Now now, const Origin& from, const ReplicaS
 }
 
 void ScanCoordinator::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
-  std::vector<RequestId> ids;
-  for (const auto& [id, flight] : in_flight_) ids.push_back(id);
   const ReplicaError error{Error{ErrorCode::no_nodes_available, "the connection was lost"}};
-  for (const RequestId id : ids) handle_message(now, Origin{peer, id}, error, out);
+  in_flight_.for_each([&](auto at) { handle_message(now, Origin{peer, at->first}, error, out); });
 }
 
 void ScanCoordinator::handle_new_layout(Now now, const LayoutNews&, Outbox& out) {
-  for (auto& [id, flight] : std::exchange(in_flight_, {})) {
+  in_flight_.for_each([&](auto at) {
     sometimes(Sometimes::scan_began_again);
-    deadlines_.remove(flight.wake_at, id);
+    Flight old = std::move(at->second);
+    Flight flight(in_flight_.withdraw(at), old.deadline());
+    flight.question = std::move(old.question);
+    flight.r = old.r;
     begin(now, std::move(flight), out);
-  }
+  });
 }
 
 void ScanCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
-  for (const RequestId id : deadlines_.take_expired(now.steady, out)) {
-    const auto at = in_flight_.find(id);
-    if (at == in_flight_.end()) continue;
-    if (now.steady >= at->second.deadline) {
-      end(at, refused(ErrorCode::timeout, "too few owners listed their keys in time"), out);
-      continue;
+  in_flight_.for_each_due(now.steady, out, [&](auto at) {
+    if (now.steady >= at->second.deadline()) {
+      return in_flight_.finish(
+          at, refused(ErrorCode::timeout, "too few owners listed their keys in time"), out);
     }
-    at->second.wake_at = at->second.deadline;
-    deadlines_.add(at->second.wake_at, id, out);
+    in_flight_.wake(at, at->second.deadline(), out);
     advance(at, true, out);
-  }
+  });
 }
 
 template <typename HasListed>
@@ -283,7 +281,7 @@ void ScanCoordinator::advance(Flights::iterator at, bool has_waited, Outbox& out
   auto page_end = end_of_page(flight, has_waited);
   if (!page_end) return;
   if (*page_end > flight.question.from) {
-    return end(at, make_reply(flight, std::move(*page_end)), out);
+    return in_flight_.finish(at, make_reply(flight, std::move(*page_end)), out);
   }
   const bool is_waiting = std::any_of(flight.asked.begin(), flight.asked.end(),
                                       [](const Asked& a) { return a.answer == Answer::pending; });
@@ -296,7 +294,7 @@ void ScanCoordinator::advance(Flights::iterator at, bool has_waited, Outbox& out
                   " owners of each key, and too few are available for some keys; start the missing "
                   "nodes, or wait until they have recovered; then resume after the last key");
   error.required = static_cast<std::uint16_t>(r_of(flight).count_of(bucket.n));
-  end(at, std::move(error), out);
+  in_flight_.finish(at, std::move(error), out);
 }
 
 ScanReply ScanCoordinator::make_reply(Flight& flight, Bytes end) {
@@ -327,12 +325,6 @@ ScanReply ScanCoordinator::make_reply(Flight& flight, Bytes end) {
   }
   if (slot_of_place(end) < kSlotCount) reply.next = std::move(end);
   return reply;
-}
-
-void ScanCoordinator::end(Flights::iterator at, Body&& answer, Outbox& out) {
-  out.answer(at->second.client, std::move(answer));
-  deadlines_.remove(at->second.wake_at, at->first);
-  in_flight_.erase(at);
 }
 
 }  // namespace dynakv

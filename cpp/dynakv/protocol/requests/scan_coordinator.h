@@ -13,7 +13,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -21,9 +20,9 @@
 #include "dynakv/domain/bucket/quorum.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
-#include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/requests/admission.h"
+#include "dynakv/protocol/requests/request_table.h"
 #include "dynakv/protocol/requests/scan_replica.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
@@ -51,7 +50,7 @@ class ScanCoordinator final : public Machine {
   void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
   void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
   void handle_timer(Now now, TimerId timer, Outbox& out) override;
-  MachineLoad in_flight() const override { return {in_flight_.size()}; }
+  MachineLoad in_flight() const override { return in_flight_.load(); }
   void add_to(Counters& counters) const override { counters["scans"] += scan_count_; }
 
   void handle_message(Now now, const Origin& from, ScanRequest request, Outbox& out);
@@ -73,11 +72,10 @@ class ScanCoordinator final : public Machine {
     /// Null if there are none.
     std::unique_ptr<SlotSet> incomplete;
   };
-  struct Flight {
-    Origin client;
+  struct Flight : TrackedRequest {
+    using TrackedRequest::TrackedRequest;
+
     ScanQuestion question;
-    Instant deadline;
-    Instant wake_at;
     /// Where the page ends at the latest.
     std::uint32_t slot_end = 0;
     /// Enough owners have listed all slots before this one.
@@ -87,11 +85,11 @@ class ScanCoordinator final : public Machine {
     /// As the client gave it.
     QuorumSize r = QuorumSize::bucket_default();
   };
-  using Flights = std::map<RequestId, Flight>;
+  using Flights = RequestTable<Flight>;
 
   Status check(const ScanQuestion& question) const;
   QuorumSize r_of(const Flight& flight) const;
-  void begin(Now now, Flight flight, Outbox& out);
+  void begin(Now now, Flight begun, Outbox& out);
   /// Chooses the slots of the page, and whom to ask: few nodes own the slots of a short stretch.
   void choose_owners(Flight& flight) const;
   /// About how many slots hold a page of keys, if other nodes hold as many as this one.
@@ -106,7 +104,6 @@ class ScanCoordinator final : public Machine {
   /// Where the page ends; nothing while owners may still answer.
   std::optional<Bytes> end_of_page(Flight& flight, bool has_waited) const;
   static ScanReply make_reply(Flight& flight, Bytes end);
-  void end(Flights::iterator flight, Body&& answer, Outbox& out);
 
   const Identity& identity_;
   const ClusterView& view_;
@@ -114,8 +111,7 @@ class ScanCoordinator final : public Machine {
   ScanReplica& replica_;
   const ScanOptions& options_;
   RequestIds ids_{Waiter::scan_coordinator};
-  Flights in_flight_;
-  Deadlines deadlines_{TimerKind::scan_deadline};
+  Flights in_flight_{TimerKind::scan_deadline};
   std::uint64_t scan_count_ = 0;
 };
 
