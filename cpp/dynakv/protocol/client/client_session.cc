@@ -243,7 +243,8 @@ void ClientSession::handle_notice(Now now, const NodeId& from, const Body& body)
   } else if (holds_alternative<StatusReply>(body)) {
     health_.note_status(now.steady, from);
   } else if (holds_alternative<TransferNotice>(body)) {
-    health_.note_transfer(now.steady, from);
+    layouts_.note_transfer(now.steady, from);
+    health_.note_reply(now.steady, from);
   } else if (const auto* notice = get_if<WriteNotice>(&body)) {
     const OperationId* operation = requests_.get(notice->request);
     if (operation == nullptr) return;

@@ -180,7 +180,7 @@ class ClientSession final : public Greeter {
   AttemptDeadlines attempts_{options_.silent_after};
   StrongRequests strong_{random_.stream("tickets").next()};
   ReplicaSelector selector_{layouts_, health_, pacer_};
-  OverdueAttempts overdue_{health_, pacer_, selector_, retry_policy_, options_.silent_after};
+  OverdueAttempts overdue_{view_, health_, pacer_, selector_, retry_policy_, options_.silent_after};
   ClientRequestIds request_ids_;
   DirectReads direct_reads_{{view_, selector_, pacer_, request_ids_}};
   IdMap<OperationId, PendingOperation> operations_;

@@ -23,6 +23,7 @@ class LayoutTracker {
       : prefer_(prefer), ring_source_(std::move(ring_source)), timer_(timer), view_(prefer) {}
 
   const ClusterView& view() const { return view_; }
+  void note_transfer(Instant now, const NodeId& node) { view_.note_transfer(now, node); }
   /// Changes whenever the layout does, including its members' addresses.
   std::uint64_t revision() const { return revision_; }
   /// The member that ClientOptions::prefer names; nil if it names none, or a datacenter.

@@ -13,7 +13,7 @@ bool OverdueAttempts::is_given_up(Now now, const PendingOperation& pending) cons
   const bool is_stalled =
       health.is_stalled(target) || (waited >= timeout && selector.is_cut_off(now.steady, pending));
   if (!is_stalled && (waited < timeout || !(pending.is_read() || pending.is_strong))) return false;
-  if (health.is_transferring(now.steady, target)) return false;
+  if (view.is_transferring(now.steady, target)) return false;
   // Another node would need the same link.
   if (!is_stalled && health.awaits_transfer(now.steady, target)) return false;
   if (pending.is_strong) {

@@ -10,6 +10,7 @@ struct OverdueAttempts {
   /// REQUIRES: an attempt is in flight.
   bool is_given_up(Now now, const PendingOperation& pending) const;
 
+  const ClusterView& view;
   const NodeHealth& health;
   const ClientPacer& pacer;
   const ReplicaSelector& selector;

@@ -5,7 +5,6 @@
 namespace dynakv {
 namespace {
 
-constexpr Duration kLongTransferGapMax = seconds(1);
 constexpr Duration kBacklogGapMax = seconds(4);
 /// A write that has been in transit for this long is announced as a backlog.
 constexpr Duration kBacklogAge = seconds(2);
@@ -19,7 +18,6 @@ void LongLinks::handle_notice(Instant now, const NodeId& from, const TransferNot
                               Outbox& out) {
   if (notice.is_backlog && view_.has_member(from)) note_backlog(now);
   if (!is_distant(from)) return;
-  transfer_until_ = now + kLongTransferGapMax;
   if (now < next_announcement_ || windows_.oldest_age(now, from) < kBacklogAge) return;
   next_announcement_ = now + kBacklogNoticeInterval;
   note_backlog(now);

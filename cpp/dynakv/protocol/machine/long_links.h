@@ -20,7 +20,9 @@ class LongLinks {
 
   bool is_distant(const NodeId& node) const { return view_.is_distant(node); }
   /// A message is slowly crossing a link between this node and another datacenter.
-  bool is_transferring(Instant now) const { return now < transfer_until_; }
+  bool is_transferring(Instant now) const {
+    return view_.has_transfer(now, [this](const NodeId& node) { return is_distant(node); });
+  }
   /// The same, or there is a backlog.
   bool is_busy(Instant now) const { return is_transferring(now) || now < backlog_until_; }
   /// A backlog may never end, so the pause does not last for a whole cycle.
@@ -33,7 +35,6 @@ class LongLinks {
  private:
   const ClusterView& view_;
   SendWindows& windows_;
-  Instant transfer_until_;
   Instant backlog_since_;
   Instant backlog_until_;
   Instant next_announcement_;

@@ -40,8 +40,8 @@ void HealthMonitor::handle_message(Now now, const NodeId& from, Message&& messag
   } else if (const auto* notice = get_if<TransferNotice>(&message.body)) {
     links_.handle_notice(now.steady, from, *notice, out);
     if (notice->is_backlog) return;
-    health_.note_transfer(now.steady, from);
     view_.note_transfer(now.steady, from);
+    health_.note_reply(now.steady, from);
   }
   follow(now, out);
 }

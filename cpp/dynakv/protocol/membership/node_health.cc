@@ -107,19 +107,14 @@ void NodeHealth::note_heard(Instant now, const NodeId& node) {
   if (view_.is_up(node)) all_asked_at_.reset();
   if (at == records_.end()) return;
   Record& record = at->second;
-  if (now - std::max(record.asked_at.value_or(now), record.transfer_at) > kExcusedProbeDelay)
+  if (now - std::max(record.asked_at.value_or(now), view_.transferred_at(node)) >
+      kExcusedProbeDelay)
     return;
   record.heard_at = now;
   const auto sick = sick_.find(node);
   if (sick != sick_.end() && sick->second.symptom == Symptom::unresponsive) {
     sick->second.is_stalled = false;
   }
-}
-
-void NodeHealth::note_transfer(Instant now, const NodeId& node) {
-  if (!view_.is_up(node)) return;
-  records_[node].transfer_at = now;
-  note_heard(now, node);
 }
 
 void NodeHealth::note_connected(const NodeId& node) {
@@ -159,7 +154,7 @@ void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport
     return set_sick(now, node, record, {report.symptom, is_stalled});
   }
   if (is_measured) {
-    const bool was_queued = is_transferring(sent_at, node);
+    const bool was_queued = view_.is_transferring(sent_at, node);
     const Duration delay = record.round_trip - kDelayPerRequest * report.request_count;
     judge_delay(now, node, record, was_queued ? Duration{} : delay);
   } else if (!report.padding.empty() && record.prompt_count >= record.probation &&
@@ -331,11 +326,6 @@ bool NodeHealth::is_late(Instant now, const NodeId& node) const {
   return at != records_.end() &&
          at->second.silence(now) >=
              timeout_ / 4 + at->second.recent_round_trip(now) * kRoundTripsPerTimeout;
-}
-
-bool NodeHealth::is_transferring(Instant now, const NodeId& node) const {
-  const auto at = records_.find(node);
-  return at != records_.end() && now - at->second.transfer_at < TransferNotice::kInterval * 3;
 }
 
 bool NodeHealth::awaits_transfer(Instant now, const NodeId& node) const {

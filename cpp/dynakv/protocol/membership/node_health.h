@@ -42,11 +42,10 @@ class NodeHealth {
   void note_refusal(Instant now, const NodeId& node, std::optional<Slot> slot = {}) {
     refusals_.add(now, node, slot);
   }
-  /// The node has answered any request.
+  /// The node has answered any request, or sent a TransferNotice.
   void note_reply(Instant now, const NodeId& node) {
     if (is_active_) note_heard(now, node);
   }
-  void note_transfer(Instant now, const NodeId& node);
   void note_report(Instant now, const NodeId& node, const HealthReport& report);
   /// A node of an older release has answered a probe.
   void note_status(Instant now, const NodeId& node);
@@ -68,8 +67,6 @@ class NodeHealth {
   const SickNodes& sick() const { return sick_; }
   /// It owes an answer to a probe, though not for long enough to be judged.
   bool is_late(Instant now, const NodeId& node) const;
-  /// A large message is on its way to or from the node.
-  bool is_transferring(Instant now, const NodeId& node) const;
   /// See HealthReport::awaits_transfer.
   bool awaits_transfer(Instant now, const NodeId& node) const;
   /// The node should not propose for strong partitions in this slot or, without one, in any.
@@ -93,7 +90,6 @@ class NodeHealth {
     std::optional<Instant> asked_at;
     Instant probed_at = kLongAgo;
     Instant heard_at = kLongAgo;
-    Instant transfer_at = kLongAgo;
     /// When the last probe that was measured had been sent, and its results.
     Instant measured_at = kLongAgo;
     Duration round_trip;

@@ -171,7 +171,7 @@ void Forwarder::give_up_stalled(Instant now, Outbox& out) {
   if (peers_.suspects().empty() && !peers_.has_sick()) return;
   in_flight_.for_each([&](auto at) {
     const NodeId& owner = at->second.owner;
-    if (now < at->second.movable_at || health_.is_transferring(now, owner)) return;
+    if (now < at->second.movable_at || peers_.is_transferring(now, owner)) return;
     if (!peers_.is_suspect(owner) && !peers_.is_stalled(owner)) return;
     fail_flight(at, "the owner is unresponsive", out);
   });

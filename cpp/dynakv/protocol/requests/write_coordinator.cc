@@ -330,7 +330,7 @@ bool WriteCoordinator::is_in_transit(Instant now, const Flight& flight, const No
   if (route.is_holder(node) && route.datacenter_of(node) != route.datacenter_of(identity_.id())) {
     return flight.copies.is_in_transit(now, {node, flight.write.id}, timeout);
   }
-  return health_.is_transferring(now, node) &&
+  return peers_.is_transferring(now, node) &&
          peers_.may_be_in_transit(now, node, flight.deadline());
 }
 

@@ -12,6 +12,7 @@
 #include "dynakv/base/find_sorted.h"
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
+#include "dynakv/protocol/messages/health_messages.h"
 #include "dynakv/protocol/messages/symptom.h"
 
 namespace dynakv {
@@ -98,12 +99,27 @@ class Reachability {
   void note_transfer(Instant now, const NodeId& node) {
     if (is_up(node)) transferred_at_[node] = now;
   }
+  /// When the last one came; long ago if none has.
+  Instant transferred_at(const NodeId& node) const {
+    const auto at = transferred_at_.find(node);
+    return at != transferred_at_.end() ? at->second : Instant{} - seconds(3600);
+  }
+  /// A large message is on its way to or from the node, and its notices come without a gap.
+  bool is_transferring(Instant now, const NodeId& node) const {
+    return now - transferred_at(node) < TransferNotice::kInterval * 3;
+  }
+  /// The same for any of the wanted nodes, but a gap of a lost packet is tolerated.
+  template <typename Predicate>
+  bool has_transfer(Instant now, const Predicate& is_wanted) const {
+    return std::ranges::any_of(transferred_at_, [&](const auto& each) {
+      return now - each.second < kTransferGapMax && is_wanted(each.first);
+    });
+  }
   /// Whether a request that has waited for the node since `since`, or its reply, may still be
   /// crossing a slow link. A notice names no message, so it explains only a limited wait.
   bool may_be_in_transit(Instant now, const NodeId& node, Instant since) const {
-    const auto at = transferred_at_.find(node);
-    return at != transferred_at_.end() && now - at->second < kTransferGapMax &&
-           now - since < kTransitTimeMax && !is_stalled(node);
+    return now - transferred_at(node) < kTransferGapMax && now - since < kTransitTimeMax &&
+           !is_stalled(node);
   }
 
   /// Connected, and not suspected.

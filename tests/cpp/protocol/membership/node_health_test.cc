@@ -31,6 +31,10 @@ class NodeHealthTest : public ::testing::Test {
   Peer& peer(std::size_t node) { return peers_[id(node)]; }
   NodeHealth& health() { return health_; }
   Instant now() const { return now_; }
+  void note_transfer(const NodeId& node) {
+    view_.note_transfer(now_, node);
+    health_.note_reply(now_, node);
+  }
   void stop_requests() { has_requests_ = false; }
   void move_away(std::size_t node) {
     layout_.members.at(node).zone = "dc2/r0";
@@ -161,7 +165,7 @@ TEST_F(NodeHealthTest, TheOnlyNodeOfADatacenterIsSlowWhenNoDistanceExplainsItsAn
 TEST_F(NodeHealthTest, ALargeTransferIsNoSickness) {
   peer(0).answers = false;
   for (int notice = 0; notice < 100; ++notice) {
-    health().note_transfer(now(), id(0));
+    note_transfer(id(0));
     run_until_sick(true, TransferNotice::kInterval);
     ASSERT_FALSE(health().is_sick(id(0)));
   }
