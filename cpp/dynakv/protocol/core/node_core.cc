@@ -76,7 +76,7 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
     }
   }
   if (const auto chosen = election.take_chosen(); chosen && layouts.learn(*chosen)) past.review();
-  if (const auto relayed = relay.take_layout_heard()) layouts.learn(*relayed);
+  if (const auto relayed = forwarder.take_layout_heard()) layouts.learn(*relayed);
   if (const auto news = layouts.take_adopted()) follow_layout(now, *news, out);
   election.follow(now, out);
   gossip.note_agreed(election.agreed());
@@ -304,8 +304,9 @@ inline void NodeCore::Parts::route(const Now& now, const NodeId& from, Message&&
     handle_request(now, from, std::move(message), out);
     return follow_request(now, out);
   }
-  if (relay.takes(from, message.body)) {
-    return relay.relay(now, {from, message.id}, std::move(message.body), out);
+  if (forwarder.relays(from, message.body)) {
+    monitor.watch(now, out);
+    return forwarder.relay(now, {from, message.id}, std::move(message.body), out);
   }
   if (auto* range = get_if<ItemRangeRequest>(&message.body)) {
     return handle_range(now, {from, message.id}, std::move(*range), out);

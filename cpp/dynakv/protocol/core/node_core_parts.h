@@ -25,7 +25,6 @@
 #include "dynakv/protocol/membership/health_monitor.h"
 #include "dynakv/protocol/membership/layout_election.h"
 #include "dynakv/protocol/membership/layout_keeper.h"
-#include "dynakv/protocol/membership/member_relay.h"
 #include "dynakv/protocol/membership/node_greeter.h"
 #include "dynakv/protocol/membership/rejoin.h"
 #include "dynakv/protocol/repair/anti_entropy.h"
@@ -240,8 +239,7 @@ struct NodeCore::Parts {
       .operations = operations,
       .windows = windows,
   });
-  Forwarder& forwarder = add<Forwarder>(identity, view, health);
-  MemberRelay& relay = add<MemberRelay>(identity, view, membership);
+  Forwarder& forwarder = add<Forwarder>(identity, view, membership, health);
   ScanCoordinator& scans = add<ScanCoordinator>(ScanCoordinator::Needs{
       .identity = identity,
       .view = view,

@@ -52,8 +52,6 @@ enum class TimerKind : std::uint8_t {
   partition_copier = 22,
   /// When the next slots of strong buckets are copied.
   slot_copier = 23,
-  /// The earliest deadline of the requests that a non-member has relayed.
-  relay_deadline = 24,
   /// When the next slice of large effects is applied.
   acceptor = 25,
   /// When peers are asked again for the stamps of their large partitions.

@@ -37,7 +37,6 @@ enum class Waiter : std::uint8_t {
   proposer = 21,
   partition_copier = 22,
   slot_copier = 23,
-  member_relay = 24,
   lag_check = 26,
   health_monitor = 27,
   clock_keeper = 28,

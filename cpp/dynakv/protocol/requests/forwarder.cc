@@ -3,10 +3,15 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "dynakv/base/check.h"
 #include "dynakv/domain/strong/lock_request.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/scan_messages.h"
 #include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -16,6 +21,14 @@ namespace {
 /// Where every owner is stalled, a request does not use up its attempts faster than this.
 constexpr Duration kForwardedWaitMin = milliseconds(500);
 
+/// Null for a request that is not relayed.
+const Duration* time_left_of_relayed(const Body& request) {
+  if (const auto* scan = get_if<ScanRequest>(&request)) return &scan->time_left;
+  if (const auto* range = get_if<ItemRangeRequest>(&request)) return &range->head.time_left;
+  if (const auto* change = get_if<LayoutChange>(&request)) return &change->time_left;
+  return nullptr;
+}
+
 }  // namespace
 
 MachineInputs Forwarder::inputs() const {
@@ -24,7 +37,57 @@ MachineInputs Forwarder::inputs() const {
 }
 
 void Forwarder::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
-  dispatch(*this, now, {from, message}, out);
+  const auto at = in_flight_.find(message.id);
+  if (at == in_flight_.end() || at->second.owner != from) return;
+  if (!at->second.is_relayed) return dispatch(*this, now, {from, message}, out);
+  const auto* reply = get_if<LayoutReply>(&message.body);
+  if (reply != nullptr && at->second.is_write) layout_heard_ = reply->layout;
+  finish(at, std::move(message.body), out);
+}
+
+bool Forwarder::relays(const NodeId& from, const Body& request) const {
+  return time_left_of_relayed(request) != nullptr && peers_.has_layout() &&
+         !peers_.has_member(identity_.id()) && !peers_.has_member(from) &&
+         membership_.find(from) == nullptr;
+}
+
+NodeId Forwarder::choose_member() const {
+  // The walk begins in this node's datacenter, and a new slot each time spreads the load.
+  std::vector<NodeId> members = peers_.walk(static_cast<Slot>(relayed_count_ % kSlotCount));
+  for (const Member& member : peers_.layout().members) members.push_back(member.id);
+  return peers_.healthiest(members);
+}
+
+void Forwarder::relay(Now now, const Origin& client, Body request, Outbox& out) {
+  const Duration* time_left = time_left_of_relayed(request);
+  DYNAKV_CHECK(time_left != nullptr);
+  if (in_flight_.size() >= kRelayedCountMax) {
+    return out.answer(client, refused(ErrorCode::overloaded,
+                                      "this node is not a member, and has too many requests in "
+                                      "flight at the members; try another node"));
+  }
+  const NodeId member = choose_member();
+  if (member.is_nil()) {
+    return out.answer(client, refused(ErrorCode::quorum_unavailable,
+                                      "this node is not a member and cannot reach one; nothing was "
+                                      "applied; try another node"));
+  }
+  ++relayed_count_;
+  auto& [id, flight] =
+      *begin(now, client, member, std::clamp(*time_left, Duration{}, kRelayedTimeoutMax), out);
+  flight.is_relayed = true;
+  flight.is_write = holds_alternative<LayoutChange>(request);
+  flight.movable_at = flight.is_write ? Instant::far_future() : now.steady + kForwardedWaitMin;
+  out.send(member, id, std::move(request));
+}
+
+Forwarder::Flights::iterator Forwarder::begin(Now now, const Origin& client, const NodeId& to,
+                                              Duration time_left, Outbox& out) {
+  const auto at = in_flight_.add(ids_.next(identity_.progress()), client, now.steady + time_left);
+  at->second.owner = to;
+  at->second.sent_at = now.steady;
+  in_flight_.wake(at, at->second.deadline(), out);
+  return at;
 }
 
 NodeId Forwarder::choose_owner(const Route& route) const {
@@ -62,16 +125,12 @@ void Forwarder::forward(Now now, const Origin& client, Body&& request, const For
     write->deadline = clocks_.deadline_at(owner, deadline);
     if (!is_strong) movable_at = std::max(movable_at, deadline);
   }
-  const RequestId flight_id = ids_.next(identity_.progress());
-  const auto at = in_flight_.add(flight_id, client, now.steady + head.time_left);
-  Flight& flight = at->second;
-  flight.owner = owner;
+  auto& [flight_id, flight] = *begin(now, client, owner, head.time_left, out);
   flight.is_write = write != nullptr && !write->is_read_only;
   flight.is_strong = is_strong;
   flight.is_waiter = write != nullptr && wait_time_of(*write) > Duration{} &&
                      waiter_count_ < strong::kWaiterCountMax;
   flight.slot = to.slot;
-  flight.sent_at = now.steady;
   flight.movable_at = movable_at;
   flight.delegated_key = to.delegated_key;
   if (to.delegated_key != 0) {
@@ -84,7 +143,6 @@ void Forwarder::forward(Now now, const Origin& client, Body&& request, const For
     withdrawal.value = strong::encode_lock_request(strong::kLockWithdrawal);
     withdrawal.ticket.is_retry = true;
   }
-  in_flight_.wake(at, flight.deadline(), out);
   out.send(owner, flight_id, std::move(request));
   out.allow_early();
 }
@@ -114,9 +172,7 @@ void Forwarder::withdraw_waits_of(const NodeId& client, Outbox& out) {
 }
 
 void Forwarder::pass_back(const Origin& from, Body reply, Outbox& out) {
-  const auto at = in_flight_.find(from.request);
-  if (at == in_flight_.end() || at->second.owner != from.node) return;
-  if (finish(at, std::move(reply), out)) out.allow_early();
+  if (finish(in_flight_.find(from.request), std::move(reply), out)) out.allow_early();
 }
 
 bool Forwarder::finish(Flights::iterator flight, Body reply, Outbox& out) {
@@ -142,7 +198,7 @@ void Forwarder::handle_message(Now, const Origin& from, WriteReply reply, Outbox
 
 void Forwarder::handle_message(Now now, const Origin& from, ErrorReply reply, Outbox& out) {
   const auto at = in_flight_.find(from.request);
-  if (at != in_flight_.end() && RecentRefusals::is_reason(reply.error.code)) {
+  if (RecentRefusals::is_reason(reply.error.code)) {
     if (at->second.is_strong) health_.note_refusal(now.steady, from.node, at->second.slot);
     health_.doubt(now.steady, from.node);
   }
@@ -151,8 +207,6 @@ void Forwarder::handle_message(Now now, const Origin& from, ErrorReply reply, Ou
 
 void Forwarder::handle_message(Now now, const Origin& from, const ClockReading& reading,
                                Outbox& out) {
-  const auto at = in_flight_.find(from.request);
-  if (at == in_flight_.end() || at->second.owner != from.node) return;
   clocks_.note(from.node, reading, now.steady);
   // Only the client knows whether the request is still wanted. It states deadlines in this clock.
   pass_back(from, ClockReading::of(now), out);
