@@ -15,6 +15,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "dynakv/adapters/asio/asio_dial.h"
 #include "dynakv/adapters/asio/asio_transport.h"
 #include "dynakv/adapters/stream_filter.h"
 
@@ -76,6 +77,8 @@ class AsioConnection {
   std::size_t unacknowledged();
 
   asio::ip::tcp::socket socket;
+  /// While the socket is being connected.
+  std::weak_ptr<AsioDial> dial;
   /// Kept for the log: the system forgets it when the other side resets the connection.
   asio::ip::tcp::endpoint remote;
   /// Runs while output waits for the other side.

@@ -5,7 +5,6 @@
 #include <cerrno>
 #include <chrono>
 #include <utility>
-#include <asio/connect.hpp>
 
 namespace dynakv {
 namespace {
@@ -60,6 +59,7 @@ void AsioTransport::Parts::remove(AsioConnection& connection) {
   if (connection.accepted) --accepted_count;
   if (connection.is_authenticated) --authenticated_count;
   resolver.cancel(connection.id);
+  if (const auto dial = connection.dial.lock()) dial->cancel();
   const std::uint32_t index = index_of(connection.id);
   free_slots.push_back(index);
   slots[index] = nullptr;  // last: it may own the connection
@@ -188,13 +188,13 @@ void AsioTransport::Parts::connect_to(ConnectionId id,
   if (!addresses) return drop_dial(connection, addresses.error().message);
   std::vector<tcp::endpoint> endpoints;
   for (const auto& address : *addresses) endpoints.emplace_back(address, connection->remote.port());
-  const auto end = [this, connection](const asio::error_code& error, const tcp::endpoint&) {
-    if (!connection->open) return;
-    if (error) return drop_dial(connection, error.message());
-    begin(connection);
+  const auto end = [this, connection](const asio::error_code& error, tcp::socket socket) {
+    connection->socket = std::move(socket);
+    error ? drop_dial(connection, error.message()) : begin(connection);
   };
-  // A name may stand for several addresses, of which one answers: "localhost" often does.
-  asio::async_connect(connection->socket, endpoints, end);
+  const auto dial = std::make_shared<AsioDial>(reactor.io, std::move(endpoints), end);
+  connection->dial = dial;
+  dial->start();
 }
 
 void AsioTransport::Parts::read(const ConnectionPtr& connection) {
