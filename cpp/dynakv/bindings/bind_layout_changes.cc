@@ -26,13 +26,14 @@ std::shared_ptr<LayoutView> view_of_next(Result<Layout> next) {
 }
 
 std::shared_ptr<LayoutView> change_bucket(const LayoutView& view, const py::bytes& bucket,
-                                          const py::dict& changes, bool has_keys) {
+                                          const py::dict& changes, std::optional<bool> has_keys) {
   const Layout& layout = view.layout();
   const Bytes name = bucket.cast<std::string>();
   const BucketProperties& before = layout.properties_of(name);
   const BucketProperties wanted = unwrap(apply_properties(before, property_list(changes)));
-  const bool must_copy = has_keys && wanted.n != before.n;
-  auto next = must_copy ? with_copies(layout, name, wanted) : with_bucket(layout, name, wanted);
+  const bool must_copy = has_keys == true && wanted.n != before.n;
+  auto next = must_copy ? with_copies(layout, name, wanted)
+                        : with_bucket(layout, name, wanted, has_keys == false);
   return view_of_next(std::move(next));
 }
 
@@ -153,7 +154,7 @@ void bind_layout_changes(py::module_& module, LayoutClass& layout) {
       .def("without_move", &give_up_move,
            "The next layout, in which the move in progress is aborted.")
       .def("with_bucket", &change_bucket, py::arg("bucket"), py::arg("changes"),
-           py::arg("has_keys") = false,
+           py::arg("has_keys") = py::none(),
            "The next layout, which changes a bucket's properties or starts a change of its n.")
       .def("with_clear", &clear_bucket, py::arg("bucket"), py::arg("drop"), py::arg("known_to_all"),
            "The next layout, in which the bucket is cleared or dropped.")

@@ -149,7 +149,7 @@ def change_bucket(
     """
     bucket = DEFAULTS if name is None else listed_bucket_name(name)
     texts = property_texts(changes)
-    has_keys = False
+    has_keys: bool | None = None
     while True:
         layout = (yield from newest_layout(latest)) if "n" in texts else latest()
         if is_new and name in layout.buckets and not has_keys:
@@ -160,6 +160,8 @@ def change_bucket(
         if is_new and _needs_two_steps(layout, bucket, texts):
             yield from change_bucket(latest, name, policy_of(changes), is_new=True)
             return (yield from change_bucket(latest, name, changes, is_new=False))
+        if not has_keys and _takes_quorums_only_if_empty(layout, bucket, texts):
+            has_keys = yield from _has_keys(layout, bucket)
         wish = layout.with_bucket(bucket, texts, has_keys)
         before, wanted = layout.properties(bucket), wish.coming_properties(bucket)
         has_other_policy = policy_of(before) != policy_of(wanted)
@@ -180,6 +182,16 @@ def change_bucket(
             return chosen
         # Another change was chosen first, and the client knows it now: this one is made again on
         # top of it.
+
+
+def _takes_quorums_only_if_empty(layout: Layout, bucket: bytes, texts: dict[str, str]) -> bool:
+    """Whether the new R and W could miss earlier writes. Raises ConfigError for other mistakes."""
+    layout.with_bucket(bucket, texts, has_keys=False)
+    try:
+        layout.with_bucket(bucket, texts)
+    except ConfigError:
+        return True
+    return False
 
 
 def _needs_two_steps(layout: Layout, bucket: bytes, texts: dict[str, str]) -> bool:
@@ -228,11 +240,23 @@ def _has_keys(layout: Layout, bucket: bytes) -> Steps[bool]:
     for answer in answers:
         if isinstance(answer, DynakvError):
             if may_miss == 0:
-                raise answer
+                raise _name_silent_members(layout, dict(zip(ids, answers, strict=True)), answer)
             may_miss -= 1
         elif answer["holding"]["copy"] != "none" and answer["layout_version"] >= dropped_in:
             return True
     return False
+
+
+def _name_silent_members(
+    layout: Layout, answers: dict[str, object], error: DynakvError
+) -> DynakvError:
+    silent = [m.name for m in layout.members if isinstance(answers.get(m.id), DynakvError)]
+    error.message = (
+        f"every member must confirm that the bucket has no keys, but {', '.join(silent)} did not "
+        f"answer; try again when all are up ({error.message})"
+    )
+    error.args = (error.message,)
+    return error
 
 
 def any_owner_has_keys(keyspace: bytes) -> Steps[bool]:

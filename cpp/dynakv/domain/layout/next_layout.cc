@@ -20,8 +20,12 @@ int resolved(const QuorumSize& size, const BucketProperties& bucket) {
 
 /// Reads that meet every write must go on to do so: also those of before, and those of nodes that
 /// have not heard of the change.
-Status check_overlap(const BucketProperties& before, const BucketProperties& after,
-                     const std::function<Status(const std::string&)>& refuse) {
+Status check_quorums(const Bytes& bucket, const BucketProperties& before,
+                     const BucketProperties& after) {
+  if (before.n != after.n || !before.has_same_policy(after)) return {};
+  const auto refuse = [&](const std::string& reason) {
+    return fail(ErrorCode::invalid_argument, title_of_bucket(bucket) + ": " + reason);
+  };
   const int n = before.n;
   const int w_before = resolved(before.w, before);
   const int r_before = resolved(before.r, before);
@@ -74,7 +78,8 @@ Status check_bucket(const Layout& parent, const Bytes& bucket, const BucketPrope
     return refuse("slots have " + std::to_string(parent.copies_max()) +
                   " owners; a larger n requires copying the data to more owners first");
   }
-  return is_alike ? check_overlap(before, after, refuse) : Status{};
+  // Only the proposer knows whether a bucket without properties of its own has keys.
+  return parent.buckets.contains(bucket) ? check_quorums(bucket, before, after) : Status{};
 }
 
 }  // namespace
@@ -128,14 +133,16 @@ Result<Layout> next_layout(const Layout& parent, std::vector<Member> members) {
 }
 
 Result<Layout> with_bucket(const Layout& parent, const Bytes& bucket,
-                           const BucketProperties& properties) {
+                           const BucketProperties& properties, bool is_empty) {
   const bool has_other_n = properties.n != parent.properties_of(bucket).n;
   if (has_other_n && (parent.buckets.contains(bucket) || properties.n > parent.copies_max())) {
     return with_copies(parent, bucket, properties);
   }
   Layout next = successor_of(parent);
   next.buckets[bucket] = properties;
-  if (const Status valid = check_next(parent, next); !valid) return fail(valid.error());
+  Status valid = check_next(parent, next);
+  if (valid && !is_empty) valid = check_quorums(bucket, parent.properties_of(bucket), properties);
+  if (!valid) return fail(valid.error());
   return next;
 }
 

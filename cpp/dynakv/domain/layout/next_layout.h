@@ -36,9 +36,10 @@ inline constexpr std::size_t kBucketCountMax = 1024;
 
 /// Gives a bucket these properties. Another `n` of one that has its own already comes by
 /// with_copies(). Else no data moves, and if they differ from its present ones in `n` or `kind`, it
-/// must have no keys yet. Errors: invalid_argument, as for check_next().
+/// must have no keys yet. A new one that `is_empty` may have any quorums.
+/// Errors: invalid_argument, as for check_next().
 Result<Layout> with_bucket(const Layout& parent, const Bytes& bucket,
-                           const BucketProperties& properties);
+                           const BucketProperties& properties, bool is_empty = false);
 
 /// Gives a user these grants, or takes all away. Errors: invalid_argument, as for validate().
 Result<Layout> with_user(const Layout& parent, const Bytes& user, std::vector<Grant> grants);
