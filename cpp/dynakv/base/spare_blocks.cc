@@ -1,5 +1,10 @@
 #include "dynakv/base/spare_blocks.h"
 
+#ifdef DYNAKV_WRAPS_NEW
+#include <sys/mman.h>
+#endif
+
+#include <memory>
 #include <new>
 #include <utility>
 
@@ -41,6 +46,22 @@ void SpareBlocks::give(void* block, std::size_t size) {
 }
 
 #ifdef DYNAKV_WRAPS_NEW
+namespace {
+
+constexpr std::size_t kHugePageBytes = 2U << 20;
+/// Such a block comes fresh from the system. Its page faults were half the cost of a large get.
+constexpr std::size_t kHugeBlockBytes = 2 * kHugePageBytes;
+
+[[gnu::noinline]] void* with_huge_pages(void* block, std::size_t size) {
+  void* first = block;
+  if (std::align(kHugePageBytes, kHugePageBytes, first, size) != nullptr) {
+    (void)::madvise(first, size - size % kHugePageBytes, MADV_HUGEPAGE);  // only advice
+  }
+  return block;
+}
+
+}  // namespace
+
 // The linker's names for operator new(size_t) and operator delete(void*, size_t): see its --wrap.
 extern "C" {
 
@@ -48,7 +69,8 @@ void* __real__Znwm(std::size_t size);
 
 void* __wrap__Znwm(std::size_t size) {
   void* block = spare_in_use == nullptr ? nullptr : spare_in_use->take(size);
-  return block != nullptr ? block : __real__Znwm(size);
+  if (block != nullptr) return block;
+  return size < kHugeBlockBytes ? __real__Znwm(size) : with_huge_pages(__real__Znwm(size), size);
 }
 
 void __wrap__ZdlPvm(void* block, std::size_t size) noexcept {

@@ -9,8 +9,10 @@ constexpr std::size_t kKeptBatchBytes = 1 << 20;
 
 }  // namespace
 
-rocksdb::WriteBatch& RocksDbBatch::make(const PendingChanges& pending,
+rocksdb::WriteBatch& RocksDbBatch::make(const PendingChanges& pending, std::size_t bytes,
                                         const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
+  // Growing would copy each large value once more.
+  if (bytes > kKeptBatchBytes) batch_ = rocksdb::WriteBatch(bytes + bytes / 16);
   batch_.Clear();
   for (const Space space : kSpaces) {
     rocksdb::ColumnFamilyHandle* family = families[static_cast<std::size_t>(space)];

@@ -15,8 +15,9 @@ inline BytesView view_of(const rocksdb::Slice& slice) { return {slice.data(), sl
 
 class RocksDbBatch {
  public:
-  /// All changes, for `families` in the order of their spaces. Valid until the next call.
-  rocksdb::WriteBatch& make(const PendingChanges& pending,
+  /// All changes, for `families` in the order of their spaces; they have about so many
+  /// bytes. Valid until the next call.
+  rocksdb::WriteBatch& make(const PendingChanges& pending, std::size_t bytes,
                             const std::vector<rocksdb::ColumnFamilyHandle*>& families);
   /// Gives its memory back if it held large values.
   void shrink();

@@ -347,7 +347,8 @@ Status RocksDbStore::write_step() {
     return fail(ErrorCode::disk_full, "the disk is full; the write batch remains pending");
   }
   stop_counting_on_this_thread();
-  rocksdb::WriteBatch& batch = parts_->batch.make(parts_->pending, parts_->families);
+  rocksdb::WriteBatch& batch =
+      parts_->batch.make(parts_->pending, parts_->pending_bytes, parts_->families);
   if (!parts_->log_space.allocate(batch.GetDataSize())) {
     parts_->disk_space.measure();
     return fail(ErrorCode::disk_full, "the disk is full; the write batch remains pending");

@@ -16,6 +16,7 @@ namespace {
 constexpr std::uint32_t kFrameMagic = 0x31564b44;  // "DKV1"
 constexpr std::size_t kCrcOffset = 20;
 constexpr std::size_t kLengthOffset = 16;
+constexpr std::size_t kIdOffset = 8;
 constexpr std::size_t kFlagsOffset = 6;
 
 enum Flags : std::uint16_t { kWhole = 0, kPart = 1, kLastPart = 2 };
@@ -72,10 +73,20 @@ void append_parts(Bytes& out, BytesView frame, std::size_t part_bytes) {
 
 /// Cuts the message that begins at `start` into frames. REQUIRES: it is larger than a part.
 void cut_into_parts(Bytes& out, std::size_t start) {
-  const Bytes whole = out.substr(start);
-  out.resize(start);
-  out.reserve(start + whole.size() + (whole.size() / kPartBytes + 1) * kFrameHeaderBytes);
-  append_parts(out, whole, kPartBytes);
+  const std::size_t length = out.size() - start - kFrameHeaderBytes;
+  const std::size_t count = (length + kPartBytes - 1) / kPartBytes;
+  out.resize(start + length + count * kFrameHeaderBytes);
+  char* first = out.data() + start;
+  // In place, and so from the end: fresh memory costs more than the copy.
+  for (std::size_t i = count; i-- > 0;) {
+    char* frame = first + i * kPartFrameBytes;
+    const std::size_t size = std::min(kPartBytes, length - i * kPartBytes);
+    std::memmove(frame + kFrameHeaderBytes, first + kFrameHeaderBytes + i * kPartBytes, size);
+    std::memmove(frame, first, kFrameHeaderBytes);
+    const std::uint16_t flags = i + 1 == count ? kLastPart : kPart;
+    std::memcpy(frame + kFlagsOffset, &flags, sizeof(flags));
+    seal_frame(frame, size);
+  }
 }
 
 struct BodyHead {
@@ -183,7 +194,7 @@ Result<FrameReader::Header> FrameReader::read_header(BytesView bytes, Sender sen
   if (header.flags > kLastPart || (header.flags != kWhole && sender == Sender::stranger)) {
     return fail(ErrorCode::protocol, "unknown flags in a frame");
   }
-  header.id = static_cast<RequestId>(read_number<std::uint64_t>(at + 8));
+  header.id = static_cast<RequestId>(read_number<std::uint64_t>(at + kIdOffset));
   header.length = read_number<std::uint32_t>(at + kLengthOffset);
   if (header.length > body_bytes_max) {
     return fail(ErrorCode::protocol, "a frame of " + std::to_string(header.length) +
@@ -224,6 +235,10 @@ Status FrameReader::add_part(const Header& header, BytesView body) {
   if (size > message_bytes_max_) {
     return fail(ErrorCode::protocol,
                 "a message exceeds the limit of " + std::to_string(message_bytes_max_) + " bytes");
+  }
+  // Pages that are only reserved take no memory, whereas each doubling would copy into fresh ones.
+  if (size > parts_.capacity() && size >= kPartBytes) {
+    parts_.reserve(std::min(std::max(4 * size, kFrameBodyBytesMax), message_bytes_max_));
   }
   parts_.append(body);
   return {};
@@ -334,6 +349,15 @@ Result<bool> FrameReader::skip() {
   return true;
 }
 
+std::optional<FrameReader::Unfinished> FrameReader::unfinished() const {
+  if (rest_.size() >= kFrameHeaderBytes) {
+    const bool is_whole = read_number<std::uint16_t>(rest_.data() + kFlagsOffset) == kWhole;
+    return Unfinished{static_cast<RequestId>(read_number<std::uint64_t>(rest_.data() + kIdOffset)),
+                      is_whole ? read_number<std::uint32_t>(rest_.data() + kLengthOffset) : 0};
+  }
+  return parts_.empty() ? std::nullopt : std::optional(Unfinished{parts_id_});
+}
+
 bool FrameReader::fill_rest(std::size_t size) {
   if (rest_.size() >= size) return true;
   const BytesView taken = input_.substr(0, size - rest_.size());
@@ -370,7 +394,7 @@ Result<std::optional<Message>> FrameReader::next() {
     if (!fill_rest(size)) return std::optional<Message>();
     auto message = read_frame(*header, rest_);
     rest_.clear();
-    if (rest_.capacity() > kKeptCapacityMax) rest_.shrink_to_fit();
+    if (rest_.capacity() > kKeptCapacityMax && parts_.empty()) rest_.shrink_to_fit();
     if (!message || message->has_value()) return message;
   }
 }

@@ -85,6 +85,14 @@ class FrameReader {
   /// The messages that found no room since the last call.
   std::vector<RequestId> take_refused() { return std::exchange(refused_, {}); }
 
+  struct Unfinished {
+    RequestId id{};
+    /// Zero for a message in parts, which does not announce it.
+    std::size_t length = 0;
+  };
+  /// The message of which a part is kept, once its header has come.
+  std::optional<Unfinished> unfinished() const;
+
   /// Bytes kept for a message that is not complete yet.
   std::size_t kept_bytes() const { return rest_.size() + parts_.size(); }
 
