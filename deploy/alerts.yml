@@ -114,6 +114,14 @@ groups:
           summary: "{{ $labels.instance }} cannot remove {{ $value }} tombstones"
           description: "`dynakv explain tombstone KEY` names the member that blocks their removal."
 
+      # While reaping keeps up, a pass takes seconds, or minutes over many values with a TTL.
+      - alert: DynakvReapingFallsBehind
+        expr: dynakv_reap_pass_seconds > 3600
+        for: 1h
+        annotations:
+          summary: "{{ $labels.instance }} removes tombstones more slowly than they come"
+          description: "A pass over its tombstones takes {{ $value | humanizeDuration }}."
+
       # For a daily backup. A node that was down misses the report, so the newest time counts. A
       # cluster that was never backed up has the time 0, and alerts too.
       - alert: DynakvBackupOld

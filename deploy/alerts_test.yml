@@ -263,6 +263,20 @@ tests:
         exp_samples:
           - {labels: '{instance="blocked"}', value: 1}
 
+  - name: DynakvReapingFallsBehind
+    interval: 4m
+    input_series:
+      - {series: 'dynakv_reap_pass_seconds{instance="behind"}', values: 0+240x60}
+      - {series: 'dynakv_reap_pass_seconds{instance="ok"}', values: 600x60}
+    promql_expr_test:
+      - eval_time: 100m
+        expr: count by (instance) (ALERTS{alertname="DynakvReapingFallsBehind", alertstate="firing"})
+        exp_samples: []
+      - eval_time: 3h
+        expr: count by (instance) (ALERTS{alertname="DynakvReapingFallsBehind", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="behind"}', value: 1}
+
   - name: DynakvBackupOld
     interval: 4m
     input_series:

@@ -122,7 +122,9 @@ constexpr std::uint64_t kThinLinkEvery = 16;
 void run_scenario(std::uint64_t seed, RunResult& result) {
   constexpr std::array kScenarios{dynakv::check_extended_expiry,    dynakv::check_power_cut,
                                   dynakv::check_concurrent_updates, dynakv::check_logouts,
-                                  dynakv::check_sequential_writes,  dynakv::check_consumed_jobs};
+                                  dynakv::check_sequential_writes,  dynakv::check_consumed_jobs,
+                                  dynakv::check_neighbours,         dynakv::check_long_outage,
+                                  dynakv::check_reaping_rate};
   result.violations = kScenarios.at(seed / kSickNodeEvery % kScenarios.size())(seed);
   if (!result.violations.empty()) result.kind = RunKind::safety;
 }

@@ -99,6 +99,9 @@ LIMITS = {
               "protocol/strong/catch_up/database_replicas.h", "kReportedDatabaseCountMax",
               "The first by name."),
         Limit("Hot keys that a node tracks", count, "node/observe/hot_keys.h", "kHotKeyCountMax"),
+        Limit("Users, and buckets, whose traffic a node counts singly", count,
+              "node/observe/traffic_table.h", "kTrafficNameCountMax",
+              "The quietest count together."),
         Limit("Reported part of a hot key", size, "node/observe/hot_keys.h", "kHotKeyBytesMax"),
         Limit("Encoded layout", size, _LAYOUT, "kLayoutBytesMax",
               "Holds members, slot owners, bucket properties and users."),
@@ -168,9 +171,10 @@ LIMITS = {
         Limit("Time in which a peer reads no output", duration, _NODE, "output_stall_timeout",
               "The connection is closed."),
         Limit("Stored hints", size, _OPTIONS, "HintOptions::bytes_max",
-              "New hints are refused; anti-entropy repairs the owner instead."),
+              "Only hints that a quorum needs are accepted, while the disk has ample room. "
+ "Anti-entropy repairs the owner."),
         Limit("Age of an owner's oldest hint", duration, _OPTIONS, "HintOptions::age_max",
-              "New hints for that owner are refused."),
+              "The same, for the hints of that owner."),
         Limit("Reserved disk space", size, "adapters/rocksdb/rocksdb_setup.cc", "kReserveBytesMax",
               "Less on small disks, and more while compactions need it. Puts that would use it "
               "fail with `DiskFull`."),

@@ -20,7 +20,7 @@ from importlib.metadata import version as _version
 
 # The first comes first: it refuses interpreters in which the native module would hang.
 from dynakv import _interpreter, _renamed, resolvers  # noqa: F401
-from dynakv._admin.activity import Activity, DatabaseStatus, HotKey
+from dynakv._admin.activity import Activity, DatabaseStatus, HotKey, Traffic
 from dynakv._admin.admin import Admin
 from dynakv._admin.bucket_clears import ClearResult
 from dynakv._admin.bucket_stats import BucketStats
@@ -196,6 +196,7 @@ __all__ = [
     "StorageError",
     "TombstoneReport",
     "TooManySiblings",
+    "Traffic",
     "Transaction",
     "UnevenKey",
     "UnevenLeaf",

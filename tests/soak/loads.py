@@ -142,3 +142,24 @@ class Jobs:
     def check(self):
         runs = sorted(map(int, self._runs.read_text().split()))
         assert runs == list(range(1, self._count + 1)), "a job was lost or ran twice"
+
+
+class Neighbour:
+    """Another application, which writes large values and bursts of small ones."""
+
+    def __init__(self, bucket):
+        self._bucket, self._files = bucket, {}
+
+    def step(self, number):
+        if number % 40 == 0:
+            key = f"file:{number // 40 % 4}"
+            self._bucket.put(key, Random(number).randbytes(4 << 20), overwrite=True)
+            self._files[key] = number
+        elif number % 40 == 20:
+            lines = {f"line:{number}:{i}": b"x" for i in range(2000)}
+            results = self._bucket.put_many(lines, ttl=3)
+            assert not any(isinstance(each, Exception) for each in results), "a burst failed"
+
+    def check(self):
+        for key, number in self._files.items():
+            assert self._bucket.get(key).values == [Random(number).randbytes(4 << 20)], key

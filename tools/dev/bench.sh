@@ -53,10 +53,10 @@ cmd_bench() {
   mkdir -p build/bench
   case ${1-} in
     python | ranges | data_types | peers | protocols | databases | failover | client_failover | \
-      strong | large_data)
+      strong | large_data | neighbours)
       cmd_setup
       install_release_package >&2
-      [[ $1 == large_data || $1 == ranges || $1 == data_types ]] || install_peers "$1" >&2
+      [[ $1 =~ ^(large_data|ranges|data_types|neighbours)$ ]] || install_peers "$1" >&2
       PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
         "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;

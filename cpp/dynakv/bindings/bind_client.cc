@@ -370,7 +370,7 @@ SharedClient connect(const std::vector<std::string>& contact_points, double time
                      const std::array<std::string, 3>& credentials) {
   ClientOptions options;
   options.timeout = duration_from(timeout);
-  options.attempts_max = retry.first;
+  options.limit_attempts(retry.first);
   options.retry_pause = duration_from(retry.second);
   options.in_flight_max = max_in_flight;
   options.prefer = prefer;

@@ -49,7 +49,7 @@ SharedSim make_simulation(int nodes, std::uint64_t seed, const py::dict& default
   options.buckets = std::move(given.buckets);
   options.zones = std::move(zones);
   options.client.timeout = duration_from(times.at("timeout"));
-  options.client.attempts_max = attempts;
+  options.client.limit_attempts(attempts);
   options.network.model = switches.at("hostile") ? NetworkModel::hostile : NetworkModel::stream;
   options.network.delay_mean = duration_from(times.at("delay"));
   options.network.distance = duration_from(times.at("distance"));
@@ -137,7 +137,7 @@ int add_client(SimHandle& handle, const std::string& datacenter,
                const std::optional<std::pair<int, double>>& retry) {
   ClientOptions options = handle.simulation().options().client;
   if (retry) {
-    options.attempts_max = retry->first;
+    options.limit_attempts(retry->first);
     options.retry_pause = duration_from(retry->second);
   }
   return handle.add_client(datacenter, options);

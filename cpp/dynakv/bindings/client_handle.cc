@@ -126,17 +126,30 @@ py::dict to_object(const BucketReport& report) {
   return fields;
 }
 
+py::list to_list(const std::vector<HotKey>& keys) {
+  py::list list;
+  for (const auto& [bucket, key, rate] : keys) {
+    list.append(py::make_tuple(py::bytes(bucket), py::bytes(key), rate));
+  }
+  return list;
+}
+
+py::list to_list(const std::vector<Traffic>& traffic) {
+  py::list list;
+  for (const auto& [name, requests, received, sent] : traffic) {
+    list.append(py::make_tuple(py::bytes(name), requests, received, sent));
+  }
+  return list;
+}
+
 py::tuple to_object(const NodeActivity& activity) {
   py::list databases;
   for (const DatabaseReplica& each : activity.databases) {
     databases.append(
         py::make_tuple(py::bytes(each.bucket), each.rank(), each.key_count, each.is_lagging));
   }
-  py::list hot_keys;
-  for (const auto& [bucket, key, rate] : activity.hot_keys) {
-    hot_keys.append(py::make_tuple(py::bytes(bucket), py::bytes(key), rate));
-  }
-  return py::make_tuple(databases, hot_keys);
+  return py::make_tuple(databases, to_list(activity.hot_keys), to_list(activity.large_keys),
+                        to_list(activity.users), to_list(activity.buckets));
 }
 
 py::object to_object(StatusReply& reply, const Layout* layout) {

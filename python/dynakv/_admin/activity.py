@@ -1,11 +1,11 @@
-"""The cluster's strong databases and busiest keys, combined from the reports of its members."""
+"""The cluster's strong databases and busiest keys, users and buckets, as its members report."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from dynakv._admin.bucket_changes import Steps, seen_by_any_node
 from dynakv._common.exceptions import DynakvError
@@ -47,13 +47,34 @@ class HotKey:
     key : bytes
         Its first 256 bytes. For the items of a collection, the partition key.
     rate : float
-        The requests per second, estimated from samples. A client that reads from several owners
-        itself sends a request to each.
+        The requests per second, estimated from samples. In `Activity.large_keys`, the bytes.
     """
 
     bucket: str
     key: bytes
     rate: float
+
+
+@dataclass(frozen=True, slots=True)
+class Traffic:
+    """The requests of one user, or for one bucket, in the last ten seconds.
+
+    Attributes
+    ----------
+    name : str
+        Empty for the sum of those that a node does not count singly, beyond 64.
+    requests : float
+        Per second.
+    bytes_received : float
+        Of the values that clients have sent, per second.
+    bytes_sent : float
+        Of the data in the replies, per second.
+    """
+
+    name: str
+    requests: float
+    bytes_received: float
+    bytes_sent: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,10 +87,18 @@ class Activity:
         The first 64 by name, and all whose owners are down.
     hot_keys : tuple of HotKey
         The busiest first. Requests that a spare has received are not sampled.
+    large_keys : tuple of HotKey
+        The keys with the most bytes in requests and replies.
+    users, buckets : tuple of Traffic
+        The costliest first, where 4 KiB cost as much as a request. Clients without a certificate or
+        login are the user "(anonymous)".
     """
 
     databases: tuple[DatabaseStatus, ...]
     hot_keys: tuple[HotKey, ...]
+    large_keys: tuple[HotKey, ...] = ()
+    users: tuple[Traffic, ...] = ()
+    buckets: tuple[Traffic, ...] = ()
 
 
 class _Replica(NamedTuple):
@@ -84,17 +113,18 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
     ids = [member.id for member in layout.members]
     batch = yield lambda native, timeout, tag: native.activity(ids, timeout, tag)
     replicas: defaultdict[bytes, dict[str, _Replica]] = defaultdict(dict)
-    per_minute: Counter[tuple[bytes, bytes]] = Counter()
+    samples: tuple[list[Any], ...] = [], [], [], []
     down = set()
     answers = batch.take_statuses()
     for member, answer in zip(layout.members, answers, strict=True):
         if isinstance(answer, DynakvError):
             down.add(member.name)
             continue
-        reported, sampled = answer.get("activity", ([], []))
+        reported, *sampled = answer.get("activity", ([],))
         for bucket, rank, keys, is_lagging in reported:
             replicas[bucket][member.name] = _Replica(rank, keys, is_lagging)
-        per_minute.update({(bucket, key): rate for bucket, key, rate in sampled})
+        for rows, more in zip(samples, sampled, strict=False):
+            rows.extend(more)
     for bucket in (name.encode() for name in layout.buckets):
         is_database = layout.properties(bucket).get("single_partition")
         if is_database and down.issuperset(layout.owners(b"any", bucket)):
@@ -102,9 +132,33 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
     seen = yield from seen_by_any_node(ids, answers)
     down -= {member.name for member in layout.members if member.id in seen}
     databases = (_database(latest(), bucket, held, down) for bucket, held in replicas.items())
+    hot_keys, large_keys, users, buckets = samples
     return Activity(
         tuple(sorted(databases, key=lambda database: by_name(database.name))),
-        tuple(HotKey(readable(b), key, rate / 60) for (b, key), rate in per_minute.most_common()),
+        _ranked_keys(hot_keys),
+        _ranked_keys(large_keys),
+        _ranked_traffic(users),
+        _ranked_traffic(buckets),
+    )
+
+
+def _ranked_keys(rows: list[tuple[bytes, bytes, int]]) -> tuple[HotKey, ...]:
+    per_minute: Counter[tuple[bytes, bytes]] = Counter()
+    for bucket, key, rate in rows:
+        per_minute[bucket, key] += rate
+    return tuple(HotKey(readable(b), key, rate / 60) for (b, key), rate in per_minute.most_common())
+
+
+def _ranked_traffic(rows: list[tuple[bytes, int, int, int]]) -> tuple[Traffic, ...]:
+    by_owner: defaultdict[bytes, list[list[int]]] = defaultdict(list)
+    for name, *per_minute in rows:
+        by_owner[name].append(per_minute)
+    sums = (
+        Traffic(readable(name), *(sum(column) / 60 for column in zip(*reports, strict=True)))
+        for name, reports in by_owner.items()
+    )
+    return tuple(
+        sorted(sums, key=lambda it: -it.requests - (it.bytes_received + it.bytes_sent) / 4096)
     )
 
 

@@ -21,6 +21,7 @@ from dynakv._common.options import (
     OptionArguments,
     RequestOptions,
     RetryPolicy,
+    native_attempts,
 )
 from dynakv._common.paths import absolute_path
 from dynakv._data.flows import ImplicitFlows, no_flow
@@ -115,7 +116,7 @@ def open_connection(terms: Terms) -> Connection:
         _core.Client.connect,
         list(terms.addresses),
         timeout,
-        (retry.attempts, retry.pause_s),
+        (native_attempts(retry.attempts), retry.pause_s),
         terms.max_in_flight,
         terms.connect_timeout,
         terms.prefer or "",

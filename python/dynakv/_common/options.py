@@ -145,6 +145,18 @@ class _OwnerOptions(RequestOptions):
     _accepts_one_owner = False
 
 
+class DefaultCount(int):
+    """A default argument, which can be told from the same number that a caller has passed."""
+
+
+REQUEST_ATTEMPTS = DefaultCount(4)
+
+
+def native_attempts(attempts: int) -> int:
+    """Return the form in which the core takes them: 0 is its default."""
+    return 0 if isinstance(attempts, DefaultCount) else attempts
+
+
 @dataclass(frozen=True)
 class RetryPolicy:
     """How a client retries requests that are safe to repeat.
@@ -153,7 +165,8 @@ class RetryPolicy:
     ----------
     attempts : int
         The maximum number of attempts, including the first. Retries go to a different owner where
-        possible. With 1, a write never moves away from a node that hangs.
+        possible. With 1, a write never moves away from a node that hangs. Unless it is given, a
+        request that is refused with `Overloaded` is retried until its timeout.
     pause : float, seconds, or timedelta
         The initial backoff before retrying a node that has just failed. It doubles with each
         attempt.
@@ -164,7 +177,7 @@ class RetryPolicy:
         If a value is out of range.
     """
 
-    attempts: int = 4
+    attempts: int = REQUEST_ATTEMPTS
     pause: Seconds = 0.02
 
     def __post_init__(self) -> None:

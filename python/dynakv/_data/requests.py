@@ -22,7 +22,13 @@ from dynakv._common.exceptions import (
 from dynakv._common.expiry import PERMANENT, Expiry
 from dynakv._common.log import warn
 from dynakv._common.names import name_bytes, name_from
-from dynakv._common.options import OptionArguments, ReadRepair, RequestOptions, time_left
+from dynakv._common.options import (
+    DefaultCount,
+    OptionArguments,
+    ReadRepair,
+    RequestOptions,
+    time_left,
+)
 from dynakv._common.sources import REAL, Sources
 from dynakv._core import Context
 from dynakv._data import waiting
@@ -43,12 +49,8 @@ PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # see protocol/messages/writ
 OPTIONAL_IF_CONTEXT, READ_IF_ABSENT = 4, 5  # see bindings/bind_client.cc
 
 
-class _Default(int):
-    """A default argument, which can be told from the same number that a caller has passed."""
-
-
 # By default an update makes at least so many attempts, and goes on until its timeout.
-ATTEMPTS, STRONG_ATTEMPTS = _Default(5), 100
+ATTEMPTS, STRONG_ATTEMPTS = DefaultCount(5), 100
 BACKOFF_MAX = 0.2
 
 _SIBLING_REMEDIES = (

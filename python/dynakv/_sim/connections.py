@@ -12,6 +12,7 @@ from dynakv._admin.bucket_changes import ask_any_node
 from dynakv._client.opening import Terms
 from dynakv._client.simulated import running_connector
 from dynakv._common.exceptions import DynakvError, NoNodesAvailable
+from dynakv._common.options import native_attempts
 from dynakv._data.flows import Flow
 from dynakv._data.requests import Connection
 from dynakv._data.scopes import is_in_scope
@@ -125,7 +126,8 @@ class Connections:
         if name in sim._hosts.clients:
             index = list(sim._hosts.clients).index(name)
         else:
-            retry = (terms.retry.attempts, terms.retry.pause_s) if terms.retry else None
+            policy = terms.retry
+            retry = (native_attempts(policy.attempts), policy.pause_s) if policy else None
             index = sim._native.add_client(terms.prefer or "", retry)
             sim._hosts.add_client(name)
         connection = _SimConnection(

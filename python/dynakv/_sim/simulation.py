@@ -27,7 +27,13 @@ from dynakv._common.arguments import (
 )
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, InternalError
 from dynakv._common.item_keys import KeyName, encode_partition_key, encode_sort_key
-from dynakv._common.options import DEFAULT_TIMEOUT, Quorum, ReadRepair
+from dynakv._common.options import (
+    DEFAULT_TIMEOUT,
+    REQUEST_ATTEMPTS,
+    Quorum,
+    ReadRepair,
+    native_attempts,
+)
 from dynakv._common.sources import Sources, register_virtual_clock
 from dynakv._server.cluster_config import cluster_config
 from dynakv._server.config import BucketChanges, NodeConfig
@@ -134,7 +140,7 @@ class Simulation(SimFaults):
         distance: Seconds = 0.0,
         durability: Literal["group", "os"] = "group",
         timeout: Seconds = DEFAULT_TIMEOUT,
-        attempts: int = 4,
+        attempts: int = REQUEST_ATTEMPTS,
         bandwidth: int | None = None,
     ) -> None:
         arguments = {name: value for name, value in locals().items() if name != "self"}
@@ -178,7 +184,7 @@ class Simulation(SimFaults):
             },
             loss_permille=permille("loss", loss) if hostile else 0,
             repeat_permille=permille("repeat", repeat) if hostile else 0,
-            attempts=attempts,
+            attempts=native_attempts(attempts),
         )
         hosts = Hosts()
         for _ in range(nodes):

@@ -108,6 +108,56 @@ def _rows_as_text(rows: Sequence[Mapping[str, Any]]) -> list[list[str]]:
     ]
 
 
+def _busiest(activity: dynakv.Activity, count: int) -> dict[str, list[dict[str, Any]]]:
+    def keys(ranked: Sequence[dynakv.HotKey], unit: str) -> list[dict[str, Any]]:
+        return [
+            {"bucket": it.bucket, **bytes_as_data("key", it.key), unit: round(it.rate, 1)}
+            for it in ranked[:count]
+        ]
+
+    def traffic(ranked: Sequence[dynakv.Traffic], label: str) -> list[dict[str, Any]]:
+        return [
+            {
+                label: it.name,
+                "requests/s": round(it.requests, 1),
+                "bytes_received/s": round(it.bytes_received),
+                "bytes_sent/s": round(it.bytes_sent),
+            }
+            for it in ranked[:count]
+        ]
+
+    return {
+        "users": traffic(activity.users, "user"),
+        "buckets": traffic(activity.buckets, "bucket"),
+        "hot_keys": keys(activity.hot_keys, "requests/s"),
+        "large_keys": keys(activity.large_keys, "bytes/s"),
+    }
+
+
+def _busiest_as_text(
+    activity: dynakv.Activity, count: int
+) -> Iterator[tuple[list[str], list[list[str]]]]:
+    for label, traffic in ("user", activity.users), ("bucket", activity.buckets):
+        cells = [
+            [
+                f"{it.requests:,.1f}",
+                f"{it.bytes_received / 1024:,.1f}",
+                f"{it.bytes_sent / 1024:,.1f}",
+                it.name or "(others)",
+            ]
+            for it in traffic[:count]
+        ]
+        yield [">requests/s", ">KiB/s in", ">KiB/s out", label], cells
+    for heads, ranked, unit in (
+        ([">requests/s", "bucket", "hot key"], activity.hot_keys, 1),
+        ([">KiB/s", "bucket", "key with most bytes"], activity.large_keys, 1024),
+    ):
+        yield (
+            heads,
+            [[f"{it.rate / unit:,.1f}", it.bucket, readable(it.key)] for it in ranked[:count]],
+        )
+
+
 @reports_errors
 def top(
     every: _Every = 1.0,
@@ -115,13 +165,15 @@ def top(
     *,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 1.0,
-    keys: Annotated[int, typer.Option(metavar="N", min=0, help="Number of hot keys to show.")] = 10,
+    keys: Annotated[
+        int, typer.Option(metavar="N", min=0, help="Number of users, buckets and keys to show.")
+    ] = 10,
     as_json: Json = False,
 ) -> None:
     """Show live request rates, in-flight requests and pending hints for each node.
 
-    It also shows the keys with the most requests in the last ten seconds, of the buckets that the
-    user may read.
+    It also shows the users, buckets and keys with the most requests and bytes in the last ten
+    seconds. Keys are shown only of the buckets that the user may read.
 
     With --json, each poll prints one JSON object on its own line.
     """
@@ -134,22 +186,14 @@ def top(
             after, now = client.admin.status(timeout=timeout), monotonic()
             rows = rates(before, after, now - looked_at)
             before, looked_at = after, now
-            hot = client.admin.activity(timeout=timeout).hot_keys[:keys] if keys else ()
+            activity = client.admin.activity(timeout=timeout) if keys else dynakv.Activity((), ())
             if as_json:
-                listed = [
-                    {
-                        "bucket": it.bucket,
-                        **bytes_as_data("key", it.key),
-                        "requests/s": round(it.rate, 1),
-                    }
-                    for it in hot
-                ]
-                print(json.dumps({"nodes": rows, "hot_keys": listed}), flush=True)
+                print(json.dumps({"nodes": rows, **_busiest(activity, keys)}), flush=True)
                 continue
             text = make_table(columns, _rows_as_text(rows))
-            if hot:
-                cells = [[f"{it.rate:,.1f}", it.bucket, readable(it.key)] for it in hot]
-                text.append("\n\n").append(make_table([">requests/s", "bucket", "hot key"], cells))
+            for heads, cells in _busiest_as_text(activity, keys):
+                if cells:
+                    text.append("\n\n").append(make_table(heads, cells))
             if live is not None:
                 live.update(text, refresh=True)
             else:

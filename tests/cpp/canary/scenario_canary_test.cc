@@ -46,7 +46,11 @@ INSTANTIATE_TEST_SUITE_P(
         ScenarioBug{&row_of(Canary::delete_has_one_round), check_logouts},
         ScenarioBug{&row_of(Canary::retry_leaves_no_marker), check_sequential_writes},
         ScenarioBug{&row_of(Canary::adopted_add_counts_nothing), check_sequential_writes},
-        ScenarioBug{&row_of(Canary::replaced_attempt_runs_again), check_consumed_jobs}),
+        ScenarioBug{&row_of(Canary::replaced_attempt_runs_again), check_consumed_jobs},
+        ScenarioBug{&row_of(Canary::modest_sender_is_refused), check_neighbours},
+        ScenarioBug{&row_of(Canary::waiting_counts_as_load), check_neighbours},
+        ScenarioBug{&row_of(Canary::needed_hint_is_refused), check_long_outage},
+        ScenarioBug{&row_of(Canary::one_reap_round_at_a_time), check_reaping_rate}),
     [](const auto& bug) { return std::string(bug.param.row->name); });
 
 }  // namespace

@@ -39,9 +39,18 @@ TEST(Scenarios, I45DeletedJobsDoNotReturnBesideAHungDisk) {
   expect_no_violation(check_consumed_jobs, 12);
 }
 
+TEST(Scenarios, I46WaitingRequestsDelayNoOtherApplication) {
+  expect_no_violation(check_neighbours, 4);
+}
+
+TEST(Scenarios, I47PutsOutlastTheLimitsForHints) { expect_no_violation(check_long_outage, 6); }
+
+TEST(Scenarios, I47ReapingKeepsUpOverLongLinks) { expect_no_violation(check_reaping_rate, 3); }
+
 TEST(ScenariosExtended, HoldForManySeeds) {
   for (const auto check : {check_extended_expiry, check_power_cut, check_concurrent_updates,
-                           check_logouts, check_sequential_writes, check_consumed_jobs}) {
+                           check_logouts, check_sequential_writes, check_consumed_jobs,
+                           check_neighbours, check_long_outage, check_reaping_rate}) {
     expect_no_violation(check, 300);
   }
 }

@@ -109,7 +109,6 @@ def test_a_lost_datacenter_is_removed(extended_cluster, replacement):
         it.check(dc1=3)
 
 
-@pytest.mark.xfail(raises=dynakv.QuorumError, reason="a slot is incomplete for all buckets at once")
 def test_doubling_n_of_one_bucket_leaves_the_others_readable(sim_cli):
     it = Deployment(sim_cli)
     it.start_nodes("dc2/r1")

@@ -331,6 +331,7 @@ def test_the_log_says_what_a_slow_request_waited_for(
 
         wait_until(has_line)
     assert re.search(r"slow put in bucket default, slot \d+: \d+\.\d ms, ok", said)
+    assert re.search(r"ok; \d+ bytes for a client at 127\.0\.0\.1:\d+", said)
     assert re.search(r"n0 coordinated it as request \d+:.* n2 acked after \d+\.\d ms", said)
     assert said.count("slow put") == 1
     assert "private" not in said

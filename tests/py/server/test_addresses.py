@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 import threading
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
@@ -43,6 +44,7 @@ class Relay:
         self.port = 0
         self.sockets = [socket.create_server(("127.0.0.1", 0))]
         self.address = f"127.0.0.1:{self.sockets[0].getsockname()[1]}"
+        self.forgotten: list[socket.socket] = []
         self.threads: list[threading.Thread] = []
         self._run(self._accept)
 
@@ -77,7 +79,8 @@ class Relay:
     def _copy(self, source: socket.socket, sink: socket.socket) -> None:
         with suppress(OSError):
             while data := source.recv(65536):
-                sink.sendall(data)
+                if source not in self.forgotten:
+                    sink.sendall(data)
         self._end(source, sink)
 
     @staticmethod
@@ -106,6 +109,37 @@ def test_all_move_and_find_each_other_and_are_found(
 
             wait_until(knows_all, timeout_s=30, what="the client learns the new addresses")
             assert client.get("k", r=3, timeout=10).value == b"v"
+
+
+def test_a_client_replaces_a_connection_that_a_firewall_has_forgotten(free_ports):
+    with Relay() as relay:
+        (relay.port,) = free_ports(1)
+        config = dynakv.NodeConfig(
+            name="n0",
+            storage="memory",
+            listen=f"127.0.0.1:{relay.port}",
+            advertise=relay.address,
+            members={"n0": relay.address},
+            n=1,
+            r=1,
+            w=1,
+        )
+        with dynakv.Node(config), dynakv.connect(relay.address, timeout=30) as client:
+            client.put("k", b"v")
+            relay.forgotten = list(relay.sockets)
+            assert client.get_value("k") == b"v"
+
+
+def test_a_client_keeps_its_connection_to_a_node_that_hangs():
+    with dynakv.LocalCluster(1, storage="memory") as cluster, cluster.client() as client:
+        client.admin.create_bucket("counts", conflict="crdt")
+        cluster.pause(0)
+        with ThreadPoolExecutor(1) as pool:
+            increment = pool.submit(client.bucket("counts", timeout=30).counter("c").add, 1)
+            with pytest.raises(dynakv.RequestTimeout):
+                client.get("k", timeout=2.5)
+            cluster.resume(0)
+            increment.result()
 
 
 def test_a_client_follows_one_member(

@@ -12,7 +12,7 @@ from urllib.parse import urlencode
 
 import pytest
 
-from tests.soak.loads import Archive, Carts, Jobs, Leaderboard, Sessions
+from tests.soak.loads import Archive, Carts, Jobs, Leaderboard, Neighbour, Sessions
 from tests.soak.timeline import Timeline
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -126,7 +126,7 @@ def test_no_request_fails_and_no_data_changes(machines):
             board = Leaderboard(database, int(200_000 * SCALE))
         jobs = start_jobs(stack, operator.redis_url(), machines.directory)
         jobs.wait_for_worker()
-        loads = [board, sessions, jobs, Carts(kv.bucket("carts"))]
+        loads = [board, sessions, jobs, Carts(kv.bucket("carts")), Neighbour(kv.bucket("files"))]
         with timeline.running(loads):
             operate(operator, machines, timeline)
         machines.wait(sessions.have_expired)

@@ -154,7 +154,7 @@ void ClientLoop::end_turn() {
   finish_woken_waits();
   publish();  // First, so that a task that wakes finds its operation in the counters.
   completions_.push(std::exchange(finished_, {}));
-  const Instant next = std::min(timers_.next(), links_.next_timer());
+  const Instant next = std::min({timers_.next(), links_.next_timer(), silent_links_.next_timer()});
   if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);
 }
 
@@ -173,6 +173,7 @@ void ClientLoop::run_timers() {
     }
   }
   links_.run_timers(now.steady);
+  silent_links_.advance(now.steady);
 }
 
 void ClientLoop::handle_refusal(const Refusal& refusal) {
@@ -198,11 +199,13 @@ void ClientLoop::handle_peer_down(const NodeId& peer) {
     note_event(true, "lost the connection to node " + name_in(layout_.get(), peer));
   }
   node_settings_.erase(peer);
+  silent_links_.note_heard(peer);
   session_.handle_peer_down(link_now(), peer, out_);
   watches_.handle_peer_down(link_now(), peer, out_);
 }
 
 void ClientLoop::handle_peer_message(const NodeId& from, Message&& message) {
+  silent_links_.note_heard(from);
   if (WatchTable::is_for_watch(message.id)) {
     return watches_.handle_message(link_now(), from, message, out_);
   }
@@ -402,7 +405,10 @@ void ClientLoop::send(Send& effect) {
     return links_.peers().knows(to, effect.message.body);
   });
   auto answer = answer_to_oversized_value(effect.message.body);
-  if (!answer && is_known && links_.send(effect.to, effect.message)) return;
+  if (!answer && is_known && links_.send(effect.to, effect.message)) {
+    for (const NodeId& to : effect.to) silent_links_.note_sent(link_now().steady, to);
+    return;
+  }
   // Newer or larger than the node takes: answered here, as the node would.
   if (!answer) {
     answer = is_known ? answer_to_too_large(effect.message.body)

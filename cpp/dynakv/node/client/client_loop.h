@@ -24,6 +24,7 @@
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/client/batch.h"
 #include "dynakv/node/client/completion_queue.h"
+#include "dynakv/node/client/silent_links.h"
 #include "dynakv/node/net/links.h"
 #include "dynakv/node/support/mailbox.h"
 #include "dynakv/protocol/client/client_session.h"
@@ -180,6 +181,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   AsioReactor reactor_{{}, *this};
   std::unique_ptr<StreamFilters> tls_;
   Links links_;
+  SilentLinks silent_links_{links_};
 };
 
 }  // namespace dynakv

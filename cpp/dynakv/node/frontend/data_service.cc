@@ -20,6 +20,8 @@ ClientOptions service_client_options(const NodeOptions& options) {
   client.timeout = kServiceTimeout;
   // Every attempt goes to the same node, so the pauses must outlast an owner's restart.
   client.attempts_max = 6;
+  // Its callers can go to another node, and their requests hold this one's memory.
+  client.outlasts_overload = false;
   client.in_flight_max = kServiceOperationCountMax;
   client.session_context_count_max = 1;  // its operations belong to no flow
   client.prefer = options.name;
@@ -38,6 +40,18 @@ struct RightOfOperation {
     return {write.is_read_only ? Right::read : Right::write, write.bucket};
   }
   NeededRight operator()(const StatusOperation&) const { return {Right::admin, {}}; }
+};
+
+struct RequestOfOperation {
+  ClientRequest operator()(const WriteOperation& write) const {
+    return {{}, write.bucket, write.key, write.value.size()};
+  }
+  ClientRequest operator()(const ScanOperation& scan) const { return {{}, scan.question.bucket}; }
+  ClientRequest operator()(const StatusOperation&) const { return {}; }
+  template <typename Read>
+  ClientRequest operator()(const Read& read) const {
+    return {{}, read.bucket, read.key};
+  }
 };
 
 }  // namespace
@@ -111,6 +125,11 @@ void DataService::start(Operations& batch, std::size_t index) {
   ++batch.waiting_;
   const OperationId id{++operation_count_};
   places_.add(id, Place{&batch, index, bytes});
+  if (meter_ != nullptr && batch.proof_ != nullptr) {
+    ClientRequest request = std::visit(RequestOfOperation{}, operation);
+    request.id = static_cast<RequestId>(to_number(id));
+    meter_->note_request(now_.steady, this->id(), dynakv::user_of(*batch.proof_), request);
+  }
   if (batch.waiter_ != 0) {
     const NeededRight needed = std::visit(RightOfOperation{}, operation);
     waiting_writes_[batch.waiter_] = {id, batch.proof_, needed.right, Bytes(needed.bucket)};
@@ -122,6 +141,14 @@ void DataService::start_unawaited(AnyOperation operation) {
   const OperationId id{++operation_count_};
   places_.add(id, Place{});
   session_.start(now_, id, std::move(operation), out_);
+}
+
+BytesView DataService::user_of(RequestId request) const {
+  const OperationId* operation = session_.operation_of(request);
+  const Place* place = operation != nullptr ? places_.get(*operation) : nullptr;
+  const bool is_known =
+      place != nullptr && place->batch != nullptr && place->batch->proof_ != nullptr;
+  return is_known ? dynakv::user_of(*place->batch->proof_) : BytesView();
 }
 
 void DataService::withdraw(std::uint64_t waiter) {
@@ -203,6 +230,10 @@ void DataService::finish(Reply&& reply) {
   places_.erase(reply.operation);
   held_bytes_ -= place.bytes;
   if (place.batch == nullptr) return;
+  if (meter_ != nullptr) {
+    meter_->note_reply(now_.steady, {id(), static_cast<RequestId>(to_number(reply.operation))},
+                       data_bytes_of(reply.outcome));
+  }
   if (canary(FrontendCanary::doubt_is_not_reported)) {
     if (auto* failed = get_if<ErrorReply>(&reply.outcome)) failed->in_doubt = false;
   }

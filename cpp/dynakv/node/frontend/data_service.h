@@ -25,6 +25,7 @@
 #include "dynakv/base/id_map.h"
 #include "dynakv/base/timer_queue.h"
 #include "dynakv/node/frontend/peer_calls.h"
+#include "dynakv/node/observe/traffic_meter.h"
 #include "dynakv/node/support/node_options.h"
 #include "dynakv/protocol/client/client_session.h"
 #include "dynakv/protocol/core/node_core.h"
@@ -156,6 +157,10 @@ class DataService {
   const NodeId& id() const { return session_.id(); }
   /// Decides is_slice_over(), which is otherwise always false.
   void set_slice(std::function<bool()> is_over) { is_slice_over_ = std::move(is_over); }
+  /// Counts the callers' operations there. It must outlive the service.
+  void set_meter(TrafficMeter& meter) { meter_ = &meter; }
+  /// Whose operation the request belongs to; empty if that is unknown.
+  BytesView user_of(RequestId request) const;
   /// Call before input is handled. The core must outlive all later calls.
   void begin_turn(Now now, const NodeCore& core);
   /// A released message of the core to id().
@@ -197,6 +202,7 @@ class DataService {
   const std::size_t value_bytes_max_;
   const bool creates_strong_databases_;
   const NodeCore* core_ = nullptr;
+  TrafficMeter* meter_ = nullptr;
   /// The ID under which the session knows the node; a takeover changes it.
   NodeId node_;
   Now now_;

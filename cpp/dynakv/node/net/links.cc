@@ -76,14 +76,33 @@ void Links::dial_contacts(Instant now) {
   }
 }
 
-void Links::dial(const NodeId& id, const std::string& address) {
+ConnectionId Links::dial(const NodeId& id, const std::string& address) {
   ++counters_.dials;
   const ConnectionId connection = transport_.dial(address);
   auto link = std::make_unique<Link>(connection, Handshake::dialled(id));
   link->address = address;
   links_.emplace(to_number(connection), std::move(link));
   handshakes_.set(connection, handler_.link_now().steady + handshake_timeout_);
-  if (!id.is_nil()) peers_[id].dialled = connection;
+  return connection;
+}
+
+void Links::dial_spare(const NodeId& peer) {
+  if (!peers_.is_up(peer) || peers_[peer].address.empty() || spares_.contains(peer)) return;
+  spares_[peer].connection = dial(peer, peers_[peer].address);
+}
+
+bool Links::has_ready_spare(const NodeId& peer) const {
+  const auto at = spares_.find(peer);
+  return at != spares_.end() && at->second.hello;
+}
+
+void Links::end_spare(const NodeId& peer, bool replaces) {
+  const auto at = spares_.find(peer);
+  if (at == spares_.end()) return;
+  const Spare spare = at->second;
+  if (!replaces || !spare.hello) return hang_up(spare.connection, kReplacedReason);
+  spares_.erase(at);
+  handle_ready(*links_.at(to_number(spare.connection)), *spare.hello);
 }
 
 void Links::set_faults(const std::vector<LinkFault>& faults) {
@@ -109,7 +128,7 @@ void Links::run_timers(Instant now) {
   while (const auto id = dials_.take_due_peer(now)) {
     const Peer* peer = peers_.find(*id);
     if (peer == nullptr || peer->address.empty()) continue;
-    if (peer->dialled == ConnectionId{}) dial(*id, peer->address);
+    if (peer->dialled == ConnectionId{}) peers_[*id].dialled = dial(*id, peer->address);
   }
   while (auto late = faults_.take_due(now)) {
     if (peers_.find(late->peer) == nullptr) continue;
@@ -121,11 +140,23 @@ void Links::run_timers(Instant now) {
     }
   }
   dial_contacts(now);
+  if (now < turns_notice_at_) return;
+  turns_notice_at_ = turns_.has_waiting() ? now + TransferNotice::kInterval : Instant::far_future();
+  // Their probes wait behind the request, so they would take this node for unresponsive.
+  for (const ConnectionId connection : turns_.waiting()) {
+    announce_transfer(*links_.at(to_number(connection)));
+  }
+}
+
+void Links::grant_turns(Instant now) {
+  while (const auto connection = turns_.take_granted(now)) {
+    transport_.set_reading_paused(*connection, false);
+  }
 }
 
 Instant Links::next_timer() const {
-  return std::min(
-      {handshakes_.next(), admission_.next_timer(), dials_.next_timer(), faults_.next()});
+  return std::min({handshakes_.next(), admission_.next_timer(), dials_.next_timer(), faults_.next(),
+                   turns_notice_at_});
 }
 
 void Links::handle_open(ConnectionId connection, bool dialled) {
@@ -189,7 +220,18 @@ void Links::end_input(Link& link) {
   for (const RequestId id : link.reader.take_refused()) {
     handler_.handle_message_skipped(link.peer(), id);
   }
-  link.input_bytes == 0 ? link.notice_at.reset() : announce_transfer(link);
+  if (link.input_bytes == 0) return link.notice_at.reset();
+  if (link.is_client) await_turn(link);
+  announce_transfer(link);
+}
+
+void Links::await_turn(Link& link) {
+  const Instant now = handler_.link_now().steady;
+  const auto message = link.reader.unfinished();
+  if (!message || !turns_.must_wait(now, link.connection, *message, link.input_bytes)) return;
+  ++counters_.uploads_delayed;
+  transport_.set_reading_paused(link.connection, true);
+  turns_notice_at_ = std::min(turns_notice_at_, now + TransferNotice::kFirstAfter);
 }
 
 void Links::announce_transfer(Link& link) {
@@ -225,6 +267,7 @@ bool Links::is_allowed(const Link& link, const Message& message) {
     allowed = handler_.check_older_request(message.body, peers_.version_with(link.peer()));
   if (allowed) return true;
   const auto deny = [&](RequestId id) {
+    turns_.note_reply(link.connection, id);
     Bytes* out = transport_.output(link.connection);
     if (out == nullptr) return;
     (void)encode_message({id, ErrorReply{allowed.error()}}, *out, message_bytes_max_,
@@ -261,6 +304,11 @@ bool Links::handle_message(Link& link, Message&& message) {
       }
       return true;
     case Handshake::Verdict::ready:
+      if (const auto spare = spares_.find(link.peer());
+          spare != spares_.end() && spare->second.connection == link.connection) {
+        spare->second.hello = *hello;
+        return true;
+      }
       if (is_redundant(*hello)) {
         hang_up(link.connection, kReplacedReason);
         return false;
@@ -296,7 +344,10 @@ void Links::handle_ready(Link& link, const Hello& hello) {
   link.reader.accept(sender_of(hello.role));
   link.is_client = hello.role == Role::client;
   peers_[link.peer()].is_client = link.is_client;
-  if (link.is_client) admission_.add_client();
+  if (link.is_client) {
+    admission_.add_client();
+    handler_.handle_client_up(link.peer(), link.proof);
+  }
   peers_[link.peer()].wire_version =
       std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
   link.is_older = peers_[link.peer()].wire_version < kStrongBucketsSince;
@@ -424,6 +475,11 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
   const std::unique_ptr<Link> link = std::move(found->second);
   links_.erase(found);
   count_input(*link, 0);
+  turns_.forget(connection);
+  const auto is_its = [connection](const auto& each) {
+    return each.second.connection == connection;
+  };
+  if (std::erase_if(spares_, is_its) != 0) return handshakes_.cancel(connection);
   if (link->is_client) admission_.remove_client(connection);
   handshakes_.cancel(connection);
   if (Peer* known = peers_.find(link->peer())) {
@@ -463,11 +519,14 @@ bool Links::is_older_client(const NodeId& peer) const {
 }
 
 bool Links::send(std::span<const NodeId> to, const Message& message) {
+  if (turns_.has_turns() && to.size() == 1)
+    turns_.note_reply(peers_.outgoing(to.front()), message.id);
   const bool is_distant_bulk =
       has_distant_peers_ && is_bulk(message.body) &&
       std::ranges::any_of(to, [this](const NodeId& peer) { return peers_.is_distant(peer); });
   // The usual case: straight into the connection's buffer.
-  if (to.size() == 1 && !is_distant_bulk && message_bytes(message.body) < kPartBytes) {
+  const std::size_t bytes = message_bytes(message.body);
+  if (to.size() == 1 && !is_distant_bulk && bytes < kPartBytes) {
     Bytes* out = output(to.front());
     if (out == nullptr) ++counters_.sends_missed;
     return out == nullptr ||
@@ -477,6 +536,8 @@ bool Links::send(std::span<const NodeId> to, const Message& message) {
   std::uint8_t version = peers_.own_version();
   for (const NodeId& peer : to) version = std::min(version, peers_.version_with(peer));
   frame_.clear();
+  // With the headers of its parts, and its other fields.
+  frame_.reserve(bytes + bytes / 1024);
   if (!encode_message(message, frame_, message_bytes_max_, version)) return false;
   std::shared_ptr<const Bytes> small_parts;
   if (is_distant_bulk && version >= kSmallPartsSince) {

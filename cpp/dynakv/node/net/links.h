@@ -21,6 +21,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -35,6 +36,7 @@
 #include "dynakv/node/net/dial_schedule.h"
 #include "dynakv/node/net/link_admission.h"
 #include "dynakv/node/net/peer_table.h"
+#include "dynakv/node/net/upload_turns.h"
 #include "dynakv/node/support/link_faults.h"
 #include "dynakv/protocol/messages/handshake.h"
 #include "dynakv/protocol/messages/hello_padding.h"
@@ -78,6 +80,8 @@ class LinksHandler : public LoginHandler {
   /// The dialled link to a node works in both directions, or has ended.
   virtual void handle_peer_up(const Hello& hello) = 0;
   virtual void handle_peer_down(const NodeId& peer) = 0;
+  /// A client's link is ready.
+  virtual void handle_client_up(const NodeId&, const ClientProof&) {}
   /// A client's link has ended. `is_connected`: the client has another one.
   virtual void handle_client_closed(const NodeId&, bool /*is_connected*/) {}
   /// These have come together, and are about to be handled.
@@ -108,6 +112,8 @@ struct LinkCounters {
   std::uint64_t messages_received = 0;
   /// Messages for peers that were not connected.
   std::uint64_t sends_missed = 0;
+  /// Large requests that have waited for their turn.
+  std::uint64_t uploads_delayed = 0;
 };
 
 class Links final : private TransportHandler {
@@ -135,6 +141,13 @@ class Links final : private TransportHandler {
   /// becomes a target, and its link stays.
   void set_contacts(std::vector<std::string> addresses);
 
+  /// Dials a peer that is up once more. The new link stays unused, as the peer's *spare*.
+  void dial_spare(const NodeId& peer);
+  bool has_spare(const NodeId& peer) const { return spares_.contains(peer); }
+  bool has_ready_spare(const NodeId& peer) const;
+  /// Closes the peer's spare, if it has one; with `replaces`, a ready one takes the link's place.
+  void end_spare(const NodeId& peer, bool replaces);
+
   /// Ends every connection; targets and contacts are dialled again.
   void hang_up_all(const std::string& reason);
 
@@ -147,6 +160,10 @@ class Links final : private TransportHandler {
   bool send(std::span<const NodeId> to, const Message& message);
   /// Of the connection that carries messages to this client; null if there is none.
   const ClientProof* proof_of(const NodeId& client) const;
+  /// The remote address of that connection; empty if there is none.
+  std::string address_of(const NodeId& client) const {
+    return transport_.remote_address(peers_.outgoing(client));
+  }
   /// Whether the peer is a client of a release that lacks some kind of bucket.
   bool is_older_client(const NodeId& peer) const;
   /// Where to append frames for this peer; nullptr when it is not connected. One frame at a time,
@@ -165,6 +182,8 @@ class Links final : private TransportHandler {
   bool is_up(const NodeId& peer) const { return peers_.is_up(peer); }
   std::size_t up_count() const { return up_count_; }
 
+  /// Goes on to read the large requests whose turn has come.
+  void grant_turns(Instant now);
   /// Ends handshakes that are too old and dials again what is due.
   void run_timers(Instant now);
   Instant next_timer() const;
@@ -195,6 +214,11 @@ class Links final : private TransportHandler {
     /// While its reads keep ending inside a message: when the next TransferNotice is due.
     std::optional<Instant> notice_at;
   };
+  struct Spare {
+    ConnectionId connection{};
+    /// Once it is ready.
+    std::optional<Hello> hello;
+  };
   using Peer = PeerTable::Peer;
 
   void handle_open(ConnectionId connection, bool dialled) override;
@@ -212,12 +236,13 @@ class Links final : private TransportHandler {
   /// Its input was read to the end.
   void end_input(Link& link);
   void announce_transfer(Link& link);
+  void await_turn(Link& link);
   void count_input(Link& link, std::size_t bytes) {
     input_bytes_ += bytes - std::exchange(link.input_bytes, bytes);
   }
   void send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames,
                      std::size_t part_bytes);
-  void dial(const NodeId& id, const std::string& address);
+  ConnectionId dial(const NodeId& id, const std::string& address);
   void dial_contacts(Instant now);
   void send_hello(Link& link);
   /// Tells the handler, unless the link's handshake had succeeded.
@@ -249,6 +274,10 @@ class Links final : private TransportHandler {
   TimerQueue<ConnectionId> handshakes_;
   DialSchedule dials_;
   LinkAdmission admission_;
+  UploadTurns turns_;
+  /// When the clients that wait for a turn are next told so.
+  Instant turns_notice_at_ = Instant::far_future();
+  std::map<NodeId, Spare> spares_;
   LinkCounters counters_;
   std::size_t input_bytes_ = 0;
   LinkFaults faults_;

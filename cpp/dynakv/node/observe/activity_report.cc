@@ -6,18 +6,19 @@
 
 namespace dynakv {
 
-StatusReply activity_reply(const NodeCore& core, std::vector<HotKey> hot_keys,
-                           const ClientProof& proof) {
+StatusReply activity_reply(const NodeCore& core, NodeActivity activity, const ClientProof& proof) {
   StatusReply reply{.node = core.id(), .name = core.name(), .has_activity = true};
   const Layout* layout = core.layout();
   if (layout == nullptr) return reply;
   reply.layout = layout->version;
-  reply.activity = {core.database_replicas(), std::move(hot_keys)};
+  reply.activity = std::move(activity);
+  reply.activity.databases = core.database_replicas();
   const auto is_hidden = [&](const auto& each) {
     return !check_right(layout, proof, NeededRight{Right::read, each.bucket});
   };
   std::erase_if(reply.activity.databases, is_hidden);
   std::erase_if(reply.activity.hot_keys, is_hidden);
+  std::erase_if(reply.activity.large_keys, is_hidden);
   return reply;
 }
 

@@ -10,9 +10,8 @@
 
 namespace dynakv {
 
-/// It omits the buckets that the client may not read.
-StatusReply activity_reply(const NodeCore& core, std::vector<HotKey> hot_keys,
-                           const ClientProof& proof);
+/// It adds the databases, and omits those and the keys that the client may not read.
+StatusReply activity_reply(const NodeCore& core, NodeActivity activity, const ClientProof& proof);
 
 /// The payload of a PeerCall that asks for encode_replicas().
 inline constexpr BytesView kReplicasCall = "D";

@@ -3,35 +3,18 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <ranges>
 
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/object/item_key.h"
-#include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/item_range_messages.h"
 
 namespace dynakv {
 namespace {
 
 constexpr Duration kHotKeyWindow = seconds(5);
 constexpr std::size_t kSamplesPerStride = 128;
-constexpr std::int64_t kSampleStrideMax = 256;
 
 }  // namespace
-
-void HotKeys::note_message(Instant now, Body& body) {
-  if (const auto* batch = get_if<MultiGet>(&body)) {
-    for (const SingleGet& get : batch->gets) {
-      if (samples()) add(now, batch->terms.head.bucket, get.key);
-    }
-    return;
-  }
-  const auto* range = get_if<ItemRangeRequest>(&body);
-  const RequestHead* head = range != nullptr ? &range->head : data_head_of(body);
-  if (head != nullptr && !head->forwarded && !head->key.empty() && samples()) {
-    add(now, head->bucket, head->key);
-  }
-}
 
 void HotKeys::follow(Instant now) {
   if (now - begun_at_ < kHotKeyWindow) return;
@@ -44,18 +27,19 @@ void HotKeys::follow(Instant now) {
   sample_count_ = 0;
 }
 
-void HotKeys::add(Instant now, BytesView keyspace, BytesView key) {
+void HotKeys::add(Instant now, BytesView keyspace, BytesView key, std::int64_t units) {
   follow(now);
   if (is_item_keyspace(keyspace)) key = split_item_key(key).partition_key;
   const BytesView bucket = bucket_of_keyspace(keyspace).substr(0, kBucketNameBytesMax);
-  current_[{Bytes(bucket), Bytes(key.substr(0, kHotKeyBytesMax))}] += stride_;
+  current_[{Bytes(bucket), Bytes(key.substr(0, kHotKeyBytesMax))}] += std::max(stride_, units);
   if (current_.size() > kHotKeyCountMax) {
+    const std::int64_t least = std::ranges::min(current_ | std::views::values);
     for (auto at = current_.begin(); at != current_.end();) {
-      at->second -= stride_;
+      at->second -= std::max(stride_, least);
       at = at->second <= 0 ? current_.erase(at) : std::next(at);
     }
   }
-  if (++sample_count_ % kSamplesPerStride == 0) stride_ = std::min(stride_ * 2, kSampleStrideMax);
+  if (++sample_count_ % kSamplesPerStride == 0) stride_ = std::min(stride_ * 2, stride_max_);
   // A fixed interval could always meet the same key of a loop.
   countdown_ = random_.between(1, 2 * stride_ - 1);
 }
@@ -69,7 +53,7 @@ std::vector<HotKey> HotKeys::report(Instant now) {
   for (const auto& [name, count] : counts) {
     keys.push_back({name.first, name.second, static_cast<std::uint64_t>(count * 60'000 / span_ms)});
   }
-  std::ranges::stable_sort(keys, std::greater(), &HotKey::requests_per_minute);
+  std::ranges::stable_sort(keys, std::greater(), &HotKey::per_minute);
   return keys;
 }
 

@@ -1,4 +1,4 @@
-// Estimates which keys get the most requests from this node's clients.
+// Estimates which keys get the most requests from this node's clients, or the most bytes.
 //
 // Each window of time begins by sampling every request, and halves the rate whenever it has taken
 // enough samples. These go into a Misra-Gries summary, which keeps every frequent key.
@@ -14,7 +14,6 @@
 
 #include "dynakv/base/random.h"
 #include "dynakv/base/time.h"
-#include "dynakv/protocol/messages/body.h"
 #include "dynakv/protocol/messages/node_activity.h"
 
 namespace dynakv {
@@ -25,13 +24,13 @@ inline constexpr std::size_t kHotKeyBytesMax = 256;
 
 class HotKeys {
  public:
-  explicit HotKeys(Random random) : random_(random) {}
+  /// At least one in `stride_max` units is sampled.
+  explicit HotKeys(Random random, std::int64_t stride_max = 256)
+      : random_(random), stride_max_(stride_max) {}
 
-  /// Counts a request, and returns whether add() must be called with its key.
-  bool samples() { return --countdown_ <= 0; }
-  void add(Instant now, BytesView keyspace, BytesView key);
-  /// Does both for a client's request. Programs have no key here; their front end notes theirs.
-  void note_message(Instant now, Body& body);
+  /// Counts a request of so many units, and returns whether add() must be called with its key.
+  bool samples(std::int64_t units = 1) { return (countdown_ -= units) <= 0; }
+  void add(Instant now, BytesView keyspace, BytesView key, std::int64_t units = 1);
 
   /// Of the last five to ten seconds, the busiest first.
   std::vector<HotKey> report(Instant now);
@@ -43,8 +42,9 @@ class HotKeys {
   void follow(Instant now);
 
   Random random_;
+  std::int64_t stride_max_;
   std::int64_t countdown_ = 0;
-  /// The requests that one sample stands for.
+  /// The units that one sample stands for.
   std::int64_t stride_ = 1;
   std::size_t sample_count_ = 0;
   Counts previous_;

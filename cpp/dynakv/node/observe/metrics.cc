@@ -22,8 +22,10 @@ constexpr MetricRow kRows[] = {
     {"scans", "dynakv_scan_pages_total", "Scan pages coordinated by this node."},
     {"range_pages", "dynakv_range_pages_total", "Pages of collections coordinated by this node."},
     {"forwarded", "dynakv_forwarded_total", "Requests forwarded to an owner of the key."},
+    {"node.uploads_delayed", "dynakv_uploads_delayed_total",
+     "Requests of 64 KiB or more that waited for their turn."},
     {"refused", "dynakv_refused_total", "Requests rejected by admission control."},
-    {"replica_gets", "dynakv_replica_gets_total", "Replica reads served for other coordinators."},
+    {"replica_gets", "dynakv_replica_gets_total", "Replica reads served for other coordinators, which may be clients."},
     {"replica_puts", "dynakv_replica_puts_total", "Replica writes applied for other coordinators."},
     {"in_flight", "dynakv_in_flight_requests", "Requests in flight."},
     {"in_flight_bytes", "dynakv_in_flight_bytes",
@@ -82,6 +84,8 @@ constexpr MetricRow kRows[] = {
     {"tombstones", "dynakv_tombstones", "Tombstones not yet reaped."},
     {"tombstones_blocked", "dynakv_tombstones_blocked",
      "Tombstones whose reaping is blocked by a member."},
+    {"reap_pass_ms", "dynakv_reap_pass_seconds",
+     "Duration of a pass over this node's tombstones; it grows while reaping falls behind."},
     {"tombstones_reaped", "dynakv_tombstones_reaped_total", "Tombstones reaped."},
     {"expired_values_dropped", "dynakv_expired_values_dropped_total",
      "Expired values that this node replaced by a tombstone, or dropped beside a live sibling."},
@@ -298,6 +302,21 @@ void add_buckets(std::string& text, const std::vector<CountedBucket>& buckets) {
       &BucketCounts::keys_with_siblings);
 }
 
+/// `label`: "user" or "bucket".
+void add_traffic(std::string& text, const std::string& label, const std::vector<Traffic>& all) {
+  const auto add = [&](const char* what, const std::string& help, auto measure) {
+    const std::string name = "dynakv_" + label + "_" + what + "_total";
+    describe(text, name, "counter", (help + ", by " + label + ".").c_str());
+    for (const Traffic& each : all) {
+      text += name + "{" + label + "=\"" + label_value(each.name) + "\"} ";
+      text += std::to_string(each.*measure) + "\n";
+    }
+  };
+  add("requests", "Data requests from clients", &Traffic::requests);
+  add("received_bytes", "Size of the values in clients' requests", &Traffic::bytes_received);
+  add("sent_bytes", "Size of the data in replies to clients", &Traffic::bytes_sent);
+}
+
 void add_sick_nodes(std::string& text, const NodeStatus& status) {
   describe(text, "dynakv_sick_node", "gauge",
            "1 for each node that this node finds sick, including itself, with the symptom.");
@@ -400,6 +419,8 @@ std::string metrics_text(const NodeStatus& status, const RequestMeter& requests)
   add_sick_nodes(text, status);
   add_datacenter_lags(text, status);
   add_requests(text, requests);
+  add_traffic(text, "user", status.user_traffic);
+  add_traffic(text, "bucket", status.bucket_traffic);
   add_buckets(text, status.buckets);
   add_corrupt_files(text, status);
   for (const MetricRow& row : kRows) {

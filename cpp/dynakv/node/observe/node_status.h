@@ -9,6 +9,7 @@
 
 #include "dynakv/base/types.h"
 #include "dynakv/domain/bucket/bucket_counts.h"
+#include "dynakv/protocol/messages/node_activity.h"
 #include "dynakv/protocol/messages/peer_status.h"
 
 namespace dynakv {
@@ -45,6 +46,9 @@ struct NodeStatus {
   std::map<std::string, std::uint64_t> counters;
   /// NodeCore::top_buckets() of kTopBucketCount.
   std::vector<CountedBucket> buckets;
+  /// TrafficTable::totals().
+  std::vector<Traffic> user_traffic;
+  std::vector<Traffic> bucket_traffic;
 };
 
 }  // namespace dynakv

@@ -47,11 +47,13 @@ const Envelope* part_asked_in(const Body& body) {
 
 }  // namespace
 
-void RequestMeter::note_message(Instant now, const NodeId& from, Message& message) {
+void RequestMeter::note_message(Instant now, const NodeId& from, Message& message,
+                                const NodeCore* core) {
   Begun begun{now};
   if (const Envelope* part = keeps_records_ ? part_asked_in(message.body) : nullptr) {
     begun.verb = holds_alternative<ReplicaGet>(message.body) ? "get" : "put";
     begun.is_part = true;
+    begun.bytes = data_bytes_of(message.body);
     begun.bucket = bucket_of_keyspace(part->bucket);
     begun.slot = hashes_of(part->bucket, part->key).slot();
     return add({from, message.id}, std::move(begun));
@@ -66,6 +68,7 @@ void RequestMeter::note_message(Instant now, const NodeId& from, Message& messag
     // Only gets that are read alone have records.
     if (keeps_records_) multi_get->terms.head.explain = true;
     for (const SingleGet& get : multi_get->gets) {
+      if (!counts_here(multi_get->terms, get.key, core)) continue;
       begun.verb = "get";
       begun.bucket = bucket_of_keyspace(multi_get->terms.head.bucket);
       begun.slot = hashes_of(multi_get->terms.head.bucket, get.key).slot();
@@ -76,7 +79,10 @@ void RequestMeter::note_message(Instant now, const NodeId& from, Message& messag
   auto* range = get_if<ItemRangeRequest>(&message.body);
   RequestHead* head = range != nullptr ? &range->head : data_head_of(message.body);
   if (head == nullptr || head->forwarded) return;
+  const auto* get = get_if<GetRequest>(&message.body);
+  if (get != nullptr && !counts_here(*get, head->key, core)) return;
   begun.verb = verb_of(message.body);
+  begun.bytes = data_bytes_of(message.body);
   if (keeps_records_) {
     begun.is_explained = std::exchange(head->explain, true);
     begun.bucket = bucket_of_keyspace(head->bucket);
@@ -118,6 +124,7 @@ std::optional<EndedRequest> RequestMeter::note_reply(Instant now, const NodeId& 
     under_way_.erase(begun);
     return std::nullopt;
   }
+  begun->second.bytes += data_bytes_of(reply.body);
   return end(now, begun, outcome_of(reply.body));
 }
 
@@ -128,7 +135,8 @@ EndedRequest RequestMeter::end(Instant now, UnderWay::iterator begun, std::strin
                      .outcome = std::move(outcome),
                      .took = took,
                      .bucket = std::move(begun->second.bucket),
-                     .slot = begun->second.slot};
+                     .slot = begun->second.slot,
+                     .bytes = begun->second.bytes};
   const bool is_part = begun->second.is_part;
   under_way_.erase(begun);
   if (is_part) {

@@ -16,6 +16,7 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/time.h"
+#include "dynakv/node/observe/client_requests.h"
 #include "dynakv/protocol/messages/body.h"
 #include "dynakv/protocol/messages/explain.h"
 
@@ -35,6 +36,8 @@ struct EndedRequest {
   /// Only where records are kept. The slot tells who has the key, and not which key it is.
   Bytes bucket;
   Slot slot{};
+  /// Of the data in the request and its reply.
+  std::size_t bytes = 0;
 };
 
 class RequestMeter {
@@ -51,7 +54,9 @@ class RequestMeter {
     Duration sum;
   };
 
-  void note_message(Instant now, const NodeId& from, Message& message);
+  /// For `core`, see counts_here().
+  void note_message(Instant now, const NodeId& from, Message& message,
+                    const NodeCore* core = nullptr);
   /// The reply's decision record. It leaves a reply whose client did not ask for one.
   ExplainRecord take_record(const NodeId& to, Message& reply) const;
   /// Nothing when it is no reply to a request that was noted.
@@ -83,6 +88,7 @@ class RequestMeter {
     bool is_explained = false;
     Bytes bucket;
     Slot slot{};
+    std::size_t bytes = 0;
   };
 
   void add(const Key& key, Begun&& begun);

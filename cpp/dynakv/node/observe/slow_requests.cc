@@ -16,13 +16,14 @@ std::string in_ms(double milliseconds) {
 }  // namespace
 
 std::string describe_slow(const EndedRequest& request, const ExplainRecord& record,
-                          const Layout* layout) {
+                          const Layout* layout, const std::string& client) {
   const bool is_part = !request.coordinator.is_nil();
   std::string line = std::string(is_part ? "slow replica request for a " : "slow ") + request.verb +
                      " in bucket " + printable(request.bucket) + ", slot " +
                      std::to_string(to_number(request.slot)) + ": " +
                      in_ms(static_cast<double>(request.took.nanoseconds) / 1e6) + ", " +
-                     request.outcome;
+                     request.outcome + "; " + std::to_string(request.bytes) + " bytes" +
+                     (is_part ? "" : " for " + client);
   const auto number_of = [](RequestId id) { return std::to_string(to_number(id)); };
   if (is_part) {
     return line + "; request " + number_of(request.number) + " of " +

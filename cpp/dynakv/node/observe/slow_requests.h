@@ -12,6 +12,6 @@ namespace dynakv {
 /// of the request is the same in the lines of all nodes that had a part in it, and in what a client
 /// gets that asks for an explanation. No keys and no values. `record` and `layout` may be null.
 std::string describe_slow(const EndedRequest& request, const ExplainRecord& record,
-                          const Layout* layout);
+                          const Layout* layout, const std::string& client);
 
 }  // namespace dynakv

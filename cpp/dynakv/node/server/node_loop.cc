@@ -62,9 +62,11 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> sto
               .client_count_max = options.client_count_max},
              *this, random.stream("links")),
       hot_keys_(random.stream("hot keys")),
+      traffic_(random.stream("traffic")),
       backups_(*store_, options_, [this] { reactor_.wake(); }) {
   if (serves_data_ || !options_.http.empty()) {
     service_ = std::make_unique<DataService>(options_, random.stream("data service"));
+    service_->set_meter(traffic_);
     service_->set_slice([this] { return is_slice_over(); });
     service_->peers().connect({[this] { return callable_peers(); },
                                [this](const NodeId& id) { return core().is_suspect(id); },
@@ -209,9 +211,10 @@ void NodeLoop::wait_while_paused() {
 }
 
 void NodeLoop::turn() {
-  clock_.expire();
+  clock_.begin_wait();
   reactor_.run_turn();
   end_turn();
+  runner_->note_idle(clock_.take_idle());
 }
 
 void NodeLoop::end_turn() {
@@ -226,6 +229,7 @@ void NodeLoop::end_turn() {
     if (const Status good = disk_->advance(); !good) stop_for_good(good.error());
     release();
     backpressure_.limit_input(*runner_);
+    links_.grant_turns(link_now().steady);
     // A connection that fails here is news for the core: another step.
     links_.transport().flush();
     frontends_.flush();
@@ -317,7 +321,9 @@ void NodeLoop::send(Send& effect) {
     note_reply(effect, record);
     return service_->receive(std::move(effect.message));
   }
-  if (sender_.send(effect)) note_reply(effect, record);
+  if (!sender_.send(effect)) return;
+  traffic_.note_reply(link_now().steady, effect.to.front(), effect.message);
+  note_reply(effect, record);
 }
 
 void NodeLoop::note_reply(const Send& effect, const ExplainRecord& record) {
@@ -325,7 +331,34 @@ void NodeLoop::note_reply(const Send& effect, const ExplainRecord& record) {
   const auto ended = meter_->note_reply(link_now().steady, effect.to.front(), effect.message);
   const bool is_slow = ended && options_.slow_request > Duration{} &&
                        ended->took >= options_.slow_request && log_.is_on(LogLevel::warning);
-  if (is_slow) log_.write(LogLevel::warning, describe_slow(*ended, record, core().layout()));
+  if (!is_slow) return;
+  const std::string client = describe_client({effect.to.front(), effect.message.id});
+  log_.write(LogLevel::warning, describe_slow(*ended, record, core().layout(), client));
+}
+
+std::string NodeLoop::describe_client(const Origin& request) const {
+  const bool is_local = service_ != nullptr && request.node == service_->id();
+  const ClientProof* proof = links_.proof_of(request.node);
+  const BytesView user = is_local           ? service_->user_of(request.request)
+                         : proof != nullptr ? user_of(*proof)
+                                            : BytesView();
+  return (user.empty() ? "a client" : "user " + printable(user)) +
+         (is_local ? " of Redis or HTTP" : " at " + links_.address_of(request.node));
+}
+
+void NodeLoop::note_request(const NodeId& from, Message& message) {
+  const Instant now = link_now().steady;
+  // The service counts its callers' operations itself, since it knows their users.
+  const bool is_local = service_ != nullptr && from == service_->id();
+  const ClientProof* proof = access_.tls() != nullptr ? links_.proof_of(from) : nullptr;
+  const BytesView user = proof != nullptr ? user_of(*proof) : BytesView();
+  for_each_client_request(message, &core(), [&](const ClientRequest& request) {
+    // Programs have no key here; their front end notes theirs.
+    if (!request.key.empty() && hot_keys_.samples())
+      hot_keys_.add(now, request.keyspace, request.key);
+    if (!is_local) traffic_.note_request(now, from, user, request);
+  });
+  if (meter_ != nullptr) meter_->note_message(now, from, message, &core());
 }
 
 void NodeLoop::arm_alarm() {
@@ -417,16 +450,16 @@ void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
     if (service_ == nullptr) return;
     return service_->peers().handle_answer({from, message.id}, std::move(answer->payload));
   }
-  hot_keys_.note_message(link_now().steady, message.body);
-  if (meter_ != nullptr) meter_->note_message(link_now().steady, from, message);
+  note_request(from, message);
   enter_core([&] { runner_->handle_message(link_now(), from, std::move(message)); });
 }
 
 void NodeLoop::report_activity(const Origin& client) {
   const ClientProof* proof = links_.proof_of(client.node);
   if (proof == nullptr) return;
-  Send answer({client.node}, client.request,
-              activity_reply(core(), hot_keys_.report(link_now().steady), *proof));
+  NodeActivity activity{.hot_keys = hot_keys_.report(link_now().steady)};
+  traffic_.report(link_now().steady, activity);
+  Send answer({client.node}, client.request, activity_reply(core(), std::move(activity), *proof));
   (void)sender_.send(answer);
 }
 
@@ -504,7 +537,9 @@ NodeStatus NodeLoop::status() const {
                     .running = true,
                     .slots = core().slots_owned(),
                     .counters = core().counters(),
-                    .buckets = core().top_buckets(kTopBucketCount)};
+                    .buckets = core().top_buckets(kTopBucketCount),
+                    .user_traffic = traffic_.users().totals(),
+                    .bucket_traffic = traffic_.buckets().totals()};
   if (const Layout* layout = core().layout()) {
     status.layout = layout->version;
     status.is_cut_off = !core().availability().serves_any(options_.resp_uses_local_quorum);

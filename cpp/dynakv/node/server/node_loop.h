@@ -26,6 +26,7 @@
 #include "dynakv/node/observe/hot_keys.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
+#include "dynakv/node/observe/traffic_meter.h"
 #include "dynakv/node/server/cluster_finder.h"
 #include "dynakv/node/server/frontends.h"
 #include "dynakv/node/server/node_board.h"
@@ -81,6 +82,9 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   void handle_client_closed(const NodeId& client, bool is_connected) override {
     runner_->handle_client_closed(client, is_connected);
   }
+  void handle_client_up(const NodeId& client, const ClientProof& proof) override {
+    if (!user_of(proof).empty()) runner_->note_user(client, user_of(proof));
+  }
   void expect(std::span<const Message> messages) override;
   void handle_peer_message(const NodeId& from, Message&& message) override;
   Status check_login(const ClientProof& proof) override {
@@ -135,6 +139,9 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   bool is_slice_over() const;
   void send(Send& effect);
   void note_reply(const Send& effect, const ExplainRecord& record);
+  void note_request(const NodeId& from, Message& message);
+  /// For the log.
+  std::string describe_client(const Origin& request) const;
   void report_activity(const Origin& client);
   Bytes answer_call(BytesView payload) const;
   void follow_peers();
@@ -184,6 +191,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   /// Null unless the node has an HTTP port or logs slow requests.
   std::unique_ptr<RequestMeter> meter_;
   HotKeys hot_keys_;
+  TrafficMeter traffic_;
   /// Null without a front end.
   std::unique_ptr<DataService> service_;
   Frontends frontends_;

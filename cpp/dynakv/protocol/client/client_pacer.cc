@@ -9,11 +9,13 @@ void ClientPacer::Lane::add(RequestId request, const Sent& sent) {
   out.add(request, sent);
   read_count += sent.reads ? 1 : 0;
   written_bytes += sent.bytes;
+  large_bytes += sent.bytes >= kLargeValueBytes ? sent.bytes : 0;
 }
 
 void ClientPacer::Lane::remove(const Sent& sent) {
   read_count -= sent.reads ? 1 : 0;
   written_bytes -= sent.bytes;
+  large_bytes -= sent.bytes >= kLargeValueBytes ? sent.bytes : 0;
 }
 
 bool ClientPacer::end(Instant now, const NodeId& node, RequestId request, Answer answer) {
@@ -38,6 +40,12 @@ const ClientPacer::Lane* ClientPacer::find(const NodeId& node) const {
 bool ClientPacer::has_room(const NodeId& node) const {
   const Lane* lane = find(node);
   return lane == nullptr || used_bytes(*lane) < lane->window_bytes;
+}
+
+bool ClientPacer::lets_pass(const NodeId& node, std::size_t bytes) const {
+  const Lane* lane = find(node);
+  return lane != nullptr && bytes < kLargeValueBytes &&
+         used_bytes(*lane) - lane->large_bytes < lane->window_bytes;
 }
 
 bool ClientPacer::is_busy(const NodeId& node) const {

@@ -47,6 +47,7 @@ inline constexpr std::size_t kAnswerBytesFirst = 256u << 10;
 inline constexpr std::size_t kWindowBytesMin = 4 * kRequestOverheadBytes;
 /// However slow its answers get, this much may: they may be slow for other reasons than load.
 inline constexpr std::size_t kSlowWindowBytesMin = 32 * kRequestOverheadBytes;
+inline constexpr std::size_t kLargeValueBytes = 64U << 10;
 inline constexpr std::size_t kSmallAnswerBytes = 4u << 10;
 /// A node that owes fewer answers is as good as idle.
 inline constexpr std::size_t kFewAnswers = 4;
@@ -69,6 +70,8 @@ class ClientPacer {
 
   /// Room for a part of one more at least: so a large request waits no longer than a small one.
   bool has_room(const NodeId& node) const;
+  /// Only large values fill the window, and a request with so many bytes need not wait for them.
+  bool lets_pass(const NodeId& node, std::size_t bytes) const;
   /// Recent objects had a few KiB at the most.
   bool expects_small_answers() const { return expected_answer_bytes_ <= kSmallAnswerBytes; }
   /// Of the values that the node has not acknowledged.
@@ -135,6 +138,8 @@ class ClientPacer {
     IdMap<RequestId, Sent> out;
     std::size_t read_count = 0;
     std::size_t written_bytes = 0;
+    /// Those of them that belong to large values.
+    std::size_t large_bytes = 0;
     std::size_t window_bytes = 0;
     /// The least that an answer took: the distance, which no smaller window would shorten.
     std::optional<Duration> quickest;

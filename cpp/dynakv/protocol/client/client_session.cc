@@ -332,7 +332,9 @@ void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
   }
   // A question after a node's status is small, and may be about its load. Nor has the pacer a place
   // for scans, which come one after the other.
-  if (!pending.has_key() || pacer_.has_room(pending.target) || StrongRequests::may_wait(pending)) {
+  const auto* write = std::get_if<WriteOperation>(&pending.what);
+  if (!pending.has_key() || pacer_.has_room(pending.target) || StrongRequests::may_wait(pending) ||
+      pacer_.lets_pass(pending.target, write != nullptr ? write->value.size() : 0)) {
     return send_request(now, pending, out);
   }
   pacer_.line_up(std::exchange(pending.target, NodeId{}),
@@ -482,7 +484,8 @@ void ClientSession::check_health(Now now, Outbox& out) {
     PendingOperation& pending = operations_.at(operation);
     if (const DirectReads::Read* read = direct_reads_.find_open(pending.request)) {
       const bool is_overdue = now.steady - read->asked_at >= options_.silent_after;
-      if (is_overdue) fall_back_to_coordinator(now, pending, out);
+      is_overdue ? fall_back_to_coordinator(now, pending, out)
+                 : direct_reads_.hedge(now.steady, pending, out);
     } else if (has_choice && overdue_.is_given_up(now, pending)) {
       requests_.erase(pending.request);
       if (pending.is_strong) strong_.supersede(pending);

@@ -78,6 +78,8 @@ class ClientSession final : public Greeter {
   bool is_congested(const NodeId& node) const {
     return pacer_.is_busy(node) && !pacer_.has_room(node);
   }
+  /// Null unless the request is the present attempt of an operation.
+  const OperationId* operation_of(RequestId request) const { return requests_.get(request); }
   /// Changes whenever the layout does, its members' addresses included.
   std::uint64_t layout_revision() const;
   /// For a WatchTable that shares the session's connections.

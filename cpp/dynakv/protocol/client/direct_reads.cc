@@ -40,22 +40,42 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   pending.has_asked_owners = true;
   pending.layout = view_.version();
   pending.request = ids_.next();
-  for (const NodeId& owner : route.owners) {
-    pacer_.note_read_sent(owner, pending.request, {now.steady, pending.deadline});
-  }
   Read& read = reads_[pending.request];
   read.operation = pending.operation;
   read.asked_at = now.steady;
   read.required = static_cast<std::size_t>(*required);
-  read.awaited = std::move(route.owners);
   read.repairs = repair != ReadRepair::off;
-  read.question = request;
+  read.question = std::move(request);
+  if (!read.repairs) {
+    read.unasked.assign(route.owners.begin() + *required, route.owners.end());
+    route.owners.resize(read.required);
+  }
+  ask(now.steady, pending, route.owners, out);
+  read.awaited = std::move(route.owners);
+  return true;
+}
+
+void DirectReads::hedge(Instant now, const PendingOperation& pending, Outbox& out) {
+  Read& read = reads_.at(pending.request);
+  if (read.unasked.empty() || now - read.asked_at < NodeHealth::kOverdueAfter) return;
+  for (const NodeId& owner : std::exchange(read.unasked, {})) {
+    if (!selector_.is_answering(now, owner)) continue;
+    ask(now, pending, {&owner, 1}, out);
+    read.awaited.push_back(owner);
+  }
+}
+
+void DirectReads::ask(Instant now, const PendingOperation& pending, std::span<const NodeId> owners,
+                      Outbox& out) {
+  GetRequest request = reads_.at(pending.request).question;
   request.r = QuorumSize::count(1);
   request.read_repair = ReadRepair::off;
   request.is_direct = true;
   // Sent separately, so that each can be batched with other gets for its node (gather_gets.h).
-  for (const NodeId& owner : read.awaited) out.send(owner, pending.request, GetRequest(request));
-  return true;
+  for (const NodeId& owner : owners) {
+    pacer_.note_read_sent(owner, pending.request, {now, pending.deadline});
+    out.send(owner, pending.request, GetRequest(request));
+  }
 }
 
 std::optional<DirectReads::Outcome> DirectReads::handle_answer(const NodeId& from,

@@ -6,13 +6,15 @@
 //
 // Each owner answers for its own replica, with R = 1, under the same layout. R identical objects
 // are what a coordinator would have waited for. All N owners are asked, so a slow one delays
-// nothing. If a late answer differs, a coordinator reads the key again and repairs it.
+// nothing. If a late answer differs, a coordinator reads the key again and repairs it. A read that
+// repairs nothing asks R owners, and the others only when it is overdue.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "dynakv/protocol/client/client_pacer.h"
@@ -48,6 +50,7 @@ class DirectReads {
     /// The request as a coordinator would receive it.
     GetRequest question;
     std::vector<NodeId> awaited;
+    std::vector<NodeId> unasked;
     /// The owners that returned the object in `reply`.
     ShortList<NodeId> agreed;
     GetReply reply;
@@ -65,6 +68,8 @@ class DirectReads {
 
   /// Sends a get to all its owners. False, with nothing sent, if it needs a coordinator.
   bool try_start(Now now, PendingOperation& pending, Outbox& out);
+  /// Asks the remaining owners, if the read is overdue. REQUIRES: it is open.
+  void hedge(Instant now, const PendingOperation& pending, Outbox& out);
   bool contains(RequestId request) const { return reads_.contains(request); }
   /// Returns the outcome if this answer decides the read. REQUIRES: contains(message.id).
   std::optional<Outcome> handle_answer(const NodeId& from, Message&& message, Outbox& out);
@@ -83,6 +88,9 @@ class DirectReads {
   void add_open_operations(std::vector<OperationId>& operations) const;
 
  private:
+  void ask(Instant now, const PendingOperation& pending, std::span<const NodeId> owners,
+           Outbox& out);
+
   const ClusterView& view_;
   const ReplicaSelector& selector_;
   ClientPacer& pacer_;

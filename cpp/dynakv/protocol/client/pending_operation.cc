@@ -210,7 +210,7 @@ void PendingOperation::resume_overwrite(const Context& read) {
   }
   what = std::move(*write);
   request = {};
-  attempts = 0;
+  attempts = overloaded_count = 0;
   last_error.reset();
 }
 
@@ -225,7 +225,7 @@ bool PendingOperation::try_next_round(const WriteReply& reply) {
   write.precondition = Precondition::overwrite;
   write.context = reply.context;
   target = {};
-  attempts = 0;
+  attempts = overloaded_count = 0;
   return true;
 }
 

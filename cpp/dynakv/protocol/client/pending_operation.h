@@ -38,6 +38,8 @@ struct PendingOperation {
   std::uint64_t scope = 0;
   /// Attempts that count towards the limit; refusals because of the layout do not.
   int attempts = 0;
+  /// Those of them that ClientOptions::outlasts_overload excuses.
+  int overloaded_count = 0;
   /// The attempt in flight. The target is nil if there is none.
   RequestId request{};
   NodeId target;

@@ -17,7 +17,12 @@ namespace {
 
 constexpr int kRefusalDoublingsMax = 6;
 constexpr int kStrongDoublingsMax = 3;
-constexpr std::size_t kStrongFailuresKept = 8;
+constexpr int kOverloadDoublingsMax = 4;
+constexpr Duration kOverloadPauseMin = milliseconds(5);
+/// A node must read a value even to refuse it, so a refused one is sent at 16 MB/s at most.
+constexpr Duration kPausePerKib = microseconds(64);
+/// Of a request that is repeated until its deadline.
+constexpr std::size_t kFailuresKept = 8;
 constexpr Duration kSpacePause = milliseconds(250);
 
 ErrorReply behind_its_flow() {
@@ -113,9 +118,15 @@ RetryPolicy::Verdict RetryPolicy::after_error(Instant now, PendingOperation& pen
                             (code == ErrorCode::version_mismatch && !pending.is_interpreted());
   const bool may_repeat =
       !error.in_doubt && !error.is_decided && is_temporary && code != ErrorCode::timeout;
+  if (may_repeat && code == ErrorCode::overloaded) {
+    if (const auto pause = outlast_overload(now, pending, target)) {
+      pending.last_error = std::make_unique<ErrorReply>(std::move(error));
+      return *pause;
+    }
+  }
   // The budget is against overload, and this refusal has cost the node nothing.
-  const bool seeks_proposer = pending.is_strong && RecentRefusals::is_reason(code) &&
-                              pending.attempts < options_.attempts_max;
+  const bool seeks_proposer =
+      pending.is_strong && RecentRefusals::is_reason(code) && has_attempts_left(pending);
   if (may_repeat && (pending.waits_for_layout || seeks_proposer || may_try_again(pending))) {
     sometimes(Sometimes::client_retried_refusal);
     pending.node_errors.push_back({target, code});
@@ -123,7 +134,8 @@ RetryPolicy::Verdict RetryPolicy::after_error(Instant now, PendingOperation& pen
     pending.failed_targets.push_back(target);
     // It goes on when the node has shown its layout, or has been silent.
     if (pending.waits_for_layout) return options_.silent_after;
-    const int doublings = std::min(pending.attempts - 1, kRefusalDoublingsMax);
+    const int doublings =
+        std::clamp(pending.attempts - pending.overloaded_count - 1, 0, kRefusalDoublingsMax);
     return options_.retry_pause * (std::int64_t{1} << doublings);
   }
   // Such a read rewrites its value, and compactions soon return the space that earlier ones took.
@@ -138,6 +150,40 @@ RetryPolicy::Verdict RetryPolicy::after_error(Instant now, PendingOperation& pen
   error.node_errors.insert(error.node_errors.begin(), pending.node_errors.begin(),
                            pending.node_errors.end());
   return error;
+}
+
+std::optional<Duration> RetryPolicy::outlast_overload(Instant now, PendingOperation& pending,
+                                                      const NodeId& target) const {
+  if (!options_.outlasts_overload || options_.attempts_max == 1 || !budget_.allows()) {
+    return std::nullopt;
+  }
+  const int doublings = std::min(pending.overloaded_count, kOverloadDoublingsMax);
+  Duration pause =
+      std::max(options_.retry_pause, kOverloadPauseMin) * (std::int64_t{1} << doublings);
+  if (const auto* write = std::get_if<WriteOperation>(&pending.what)) {
+    pause = pause + kPausePerKib * static_cast<std::int64_t>(write->value.size() >> 10);
+  }
+  // An attempt that is out at the deadline would turn a definite error into one in doubt.
+  if (now + pause * 2 >= pending.deadline) {
+    pending.overloaded_count = 0;
+    return std::nullopt;
+  }
+  sometimes(Sometimes::client_outlasted_overload, pending.attempts >= options_.attempts_max);
+  ++pending.overloaded_count;
+  if (pending.node_errors.size() < kFailuresKept) {
+    pending.node_errors.push_back({target, ErrorCode::overloaded});
+  }
+  // Any other node would forward it to the same coordinator.
+  if (pending.is_strong || (view_.has_layout() && pending.order(view_) != WriteOrder::any_owner)) {
+    return pause;
+  }
+  // So would a node that is no owner.
+  pending.failed_targets.push_back(target);
+  const int owner_count = pending.has_key() ? view_.layout().copies_of(pending.key().bucket) : 0;
+  if (std::ssize(pending.failed_targets) >= std::max(owner_count, 2)) {
+    pending.failed_targets.erase(pending.failed_targets.begin());
+  }
+  return pause;
 }
 
 RetryPolicy::Verdict RetryPolicy::after_lost_connection(Instant now,
@@ -218,7 +264,7 @@ Duration RetryPolicy::strong_pause(PendingOperation& pending, const NodeError& f
   const bool is_refusal =
       pending.target.is_nil() && pending.last_error && !pending.last_error->in_doubt;
   pending.maybe_applied = pending.maybe_applied || (pending.changes_data() && !is_refusal);
-  const bool is_kept = pending.node_errors.size() < kStrongFailuresKept;
+  const bool is_kept = pending.node_errors.size() < kFailuresKept;
   const bool is_first =
       is_kept && std::ranges::count(pending.node_errors, failure.node, &NodeError::node) == 0;
   if (is_kept) pending.node_errors.push_back(failure);

@@ -1,7 +1,8 @@
 // Decides whether a client operation is tried again after an attempt has failed, and when.
 //
 // An ordinary write is repeated only if no attempt can have been applied, or if it is idempotent.
-// A strong write has a ticket, so it is repeated until its deadline.
+// A strong write has a ticket, so it is repeated until its deadline. So is any request that a node
+// refuses as `overloaded`, within the retry budget.
 #pragma once
 
 #include <optional>
@@ -24,7 +25,7 @@ class RetryPolicy {
   void note_request() { budget_.note_request(); }
   void note_retry() { budget_.note_retry(); }
   bool may_try_again(const PendingOperation& pending) const {
-    return pending.attempts < options_.attempts_max && budget_.allows();
+    return has_attempts_left(pending) && budget_.allows();
   }
 
   // Each of these records the failure of the present attempt in `pending`.
@@ -36,6 +37,12 @@ class RetryPolicy {
   Verdict after_stale_read(PendingOperation& pending) const;
 
  private:
+  bool has_attempts_left(const PendingOperation& pending) const {
+    return pending.attempts - pending.overloaded_count < options_.attempts_max;
+  }
+  /// The pause after a refusal by an overloaded node; nothing if the usual rules apply.
+  std::optional<Duration> outlast_overload(Instant now, PendingOperation& pending,
+                                           const NodeId& target) const;
   /// The pause before a write is sent again that may have been applied; nothing if it must not be.
   std::optional<Duration> move_write(Instant now, PendingOperation& pending) const;
   bool writes_by_context(const PendingOperation& pending) const;

@@ -94,6 +94,10 @@ namespace dynakv {
   X(cache_outlives_clear,       "I29: cached objects of a cleared bucket stay")                   \
   X(change_is_not_noticed,      "I39: an owner stores a watched record without a notice")         \
   X(confirmation_needs_no_read, "I39: a watcher misses what changed before it was registered")    \
+  X(modest_sender_is_refused,   "I46: an overloaded node refuses all senders alike")              \
+  X(waiting_counts_as_load,     "I46: requests that wait for peers lower the concurrency limit")  \
+  X(needed_hint_is_refused,     "I47: a hint that the quorum needs is refused for its age")       \
+  X(one_reap_round_at_a_time,   "I47: the distance between members bounds the rate of reaping")   \
   X(recovery_from_one_copy,     "B31: a recovery ends after the first copy that was merged")
 // clang-format on
 

@@ -46,11 +46,12 @@ inline constexpr std::size_t kPathBytesMax = 4096;
 struct AdmissionOptions {
   /// Largest value a client may put, bytes. Enough for the result of a task in a job queue.
   std::size_t value_bytes_max = 8u << 20;
-  /// Requests that one node coordinates or forwards at a time; beyond it, `overloaded`.
+  /// Requests that one node coordinates or forwards at a time; beyond it, `overloaded`. It bounds
+  /// the memory of requests that wait for other nodes.
   std::size_t in_flight_max = 16384;
-  /// How long they may take on average. When they take longer, because there are too many, the node
-  /// takes on fewer (LoadLimit). Longer than a round trip across the earth; shorter than
-  /// hint_timeout, beyond which an overloaded cluster would make hints as well.
+  /// How long they may take on average while the node is saturated. When they take longer, it takes
+  /// on fewer (LoadLimit). Shorter than hint_timeout, beyond which an overloaded cluster would make
+  /// hints as well.
   Duration request_time_max = milliseconds(300);
   /// It always takes on so many: what they wait for may be an owner that is silent.
   std::size_t in_flight_min = 256;
@@ -107,10 +108,11 @@ struct PastCheckOptions {
 
 /// Hints that a node keeps for others (HintTable), and how they come home (HintedHandoff).
 struct HintOptions {
-  /// Bytes. Beyond this it accepts no more (B25, I23), and leaves the rest to anti-entropy.
+  /// Bytes. Beyond this it accepts only hints that a quorum needs, while its disk has ample room
+  /// (B25, I23), and leaves the rest to anti-entropy.
   std::size_t bytes_max = std::size_t{1} << 30;
-  /// Age of an owner's oldest hint beyond which no more are accepted for it. Counted from the first
-  /// hint, so that a flapping owner does not restart it (B25).
+  /// Age of an owner's oldest hint beyond which the same holds for that owner. Counted from the
+  /// first hint, so that a flapping owner does not restart it (B25).
   Duration age_max = seconds(3 * 3600);
   /// Hints on their way to one owner at a time, and more on a long link. Each acknowledgement lets
   /// the next one go, so the owner sets the pace.
@@ -209,6 +211,10 @@ struct ReapOptions {
   std::size_t spare_entries_max = 8;
   /// Tombstones in one round. Each member looks each of them up in one step.
   std::size_t key_count = 1024;
+  /// A leader's open rounds, and the time between their starts: 20,000 keys a second up to a round
+  /// trip of 250 ms.
+  std::size_t round_count_max = 16;
+  Duration round_interval = milliseconds(50);
   /// Objects that are looked at in one step, and the pause between such steps.
   std::size_t scan_count = 1024;
   Duration scan_pause = milliseconds(2);
@@ -421,6 +427,8 @@ struct ClientOptions {
   Duration timeout = seconds(5);
   /// Tries on other owners after a failure that is known to have changed nothing.
   int attempts_max = 4;
+  /// Attempts that a node refuses as `overloaded` do not count, so they go on until the deadline.
+  bool outlasts_overload = true;
   /// Pause before a try on a node that just failed, doubled each time.
   Duration retry_pause = milliseconds(20);
   /// A node that answers nothing for this long is unresponsive. A read that waits this long is
@@ -442,6 +450,12 @@ struct ClientOptions {
   /// the operation, which costs a hop. Or the name of a datacenter, whose owners are asked first.
   /// Empty = the owners, nearest to the slot first.
   std::string prefer;
+
+  /// A caller's limit holds for every error. Zero stands for the default.
+  void limit_attempts(int count) {
+    attempts_max = count != 0 ? count : ClientOptions().attempts_max;
+    outlasts_overload = count == 0;
+  }
 };
 
 /// Errors: invalid_argument.

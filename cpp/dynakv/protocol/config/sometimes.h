@@ -129,6 +129,11 @@ namespace dynakv {
   X(forward_timed_out,            "the owner did not answer a forwarded request in time")         \
   X(write_passed_on_early,        "a restarted node passed a write on before its past was proven")\
   X(not_ready_refused,            "a restarted node refused a write before its past was proven")  \
+  X(modest_sender_was_spared,     "a modest sender's request passed a limit")                     \
+  X(client_outlasted_overload,    "a client tried an overloaded node more often than usual")      \
+  X(needed_hint_passed_limit,     "a hint beyond the limits was kept for a quorum")               \
+  X(reap_rounds_overlapped,       "a leader began a round while an earlier one was open")         \
+  X(partial_slot_counted,         "a slot counted for one bucket while it was copied for another") \
   X(overload_refused,             "a node refused a request for the number in flight")            \
   X(node_was_slow,                "probes found a node far slower than others")                   \
   X(node_had_slow_disk,           "a node reported that its disk was slow")                       \

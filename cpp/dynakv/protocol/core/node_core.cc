@@ -232,6 +232,7 @@ void NodeCore::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
 void NodeCore::handle_client_closed(const NodeId& client, bool is_connected, Outbox& out) {
   parts_->watches.end_all_of(client, is_connected);
   if (is_connected) return;
+  parts_->load_limit.shares().forget_user(client);
   parts_->clock.drop_requests_of(client);
   parts_->proposer.cancel_waits_of(client);
   parts_->forwarder.withdraw_waits_of(client, out);
@@ -319,7 +320,7 @@ void NodeCore::Parts::handle_range(Now now, const Origin& from, ItemRangeRequest
   foreground.note_request(now.steady);
   InFlight so_far = in_flight();
   so_far.at = now.steady;
-  if (const Status admitted = admission.admit(request, so_far); !admitted) {
+  if (const Status admitted = admission.admit(from, request, so_far); !admitted) {
     return out.answer(from, refused(admitted.error()));
   }
   ranges.start_read(now, from, std::move(request), out);
@@ -350,7 +351,9 @@ void NodeCore::Parts::answer_status(Now now, const Origin& from, const StatusReq
                                     Outbox& out) {
   if (request.is_probe) {
     if (request.probe.suspect == from.node) monitor.sample_disk(now.steady);
-    out.answer(from, monitor.answer(now, request.probe, in_flight().requests, out));
+    HealthReport report = monitor.answer(now, request.probe, in_flight().requests, out);
+    report.arrival_rate = load_limit.arrival_rate(now.steady) + 1;
+    out.answer(from, std::move(report));
     return out.allow_early();
   }
   out.answer(from, reporter().answer(now, request, counters()));
@@ -385,6 +388,9 @@ void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Ou
   Machine* machine = machine_for(message);
   if (machine == nullptr) return;
   if (machine == &gossip) clock.note_gossip(now, from, message, out);
+  if (holds_alternative<TransferNotice>(message.body) && view.has_member(from)) {
+    load_limit.note_transfer();
+  }
   const bool may_tell_of_this_node = holds_alternative<GossipDelta>(message.body);
   machine->handle_message(now, from, std::move(message), out);
   if (may_tell_of_this_node) follow_own_state(from);
@@ -400,7 +406,7 @@ void NodeCore::Parts::handle_multi_get(Now now, const NodeId& from, MultiGet req
   InFlight so_far = in_flight();
   so_far.at = now.steady;
   // A node whose disk is sick forwards them, one by one.
-  if (!view.is_sick(identity.id()) && admission.admit(request, so_far)) {
+  if (!view.is_sick(identity.id()) && admission.admit(from, request, so_far)) {
     return admission.note_admitted(multi_gets.take_on(now, from, std::move(request), out));
   }
   for (SingleGet& get : request.gets) {
@@ -447,6 +453,7 @@ void NodeCore::end_input(Now now, Outbox& out) {
   if (parts_->view.has_strong_buckets()) parts_->flush_strong(now, out);
   parts_->watches.flush(out);
   parts_->monitor.end_input(now, out);
+  parts_->load_limit.note_replies(out);
 }
 
 void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
@@ -611,6 +618,16 @@ bool NodeCore::lacks_what_is_read() const { return parts_->recovery.unreadable_s
 const std::optional<Error>& NodeCore::failure() const { return parts_->identity.failure(); }
 
 bool NodeCore::is_outdated() const { return parts_->identity.is_outdated(); }
+
+void NodeCore::note_idle(Duration time) { parts_->load_limit.note_idle(time); }
+
+void NodeCore::note_user(const NodeId& client, BytesView user) {
+  parts_->load_limit.shares().note_user(client, user);
+}
+
+bool NodeCore::is_first_owner(const KeyRef& key) const {
+  return parts_->view.has_layout() && parts_->view.ring().owns(id(), key.slot(), 1);
+}
 
 void NodeCore::note_waiting_bytes(std::size_t bytes) { parts_->waiting_bytes = bytes; }
 

@@ -127,6 +127,10 @@ class NodeCore {
   /// A connection of a client has ended. `is_connected`: the client has another one.
   void handle_client_closed(const NodeId& client, bool is_connected, Outbox& out);
 
+  /// The driver has had no input for so long. Time that it does not report counts as work.
+  void note_idle(Duration time);
+  /// Whose load the client's requests are, until its connections have ended.
+  void note_user(const NodeId& client, BytesView user);
   /// Bytes of requests and answers that wait outside the core, for the messages that come next.
   void note_waiting_bytes(std::size_t bytes);
   /// Those, and what the core itself holds for requests under way.
@@ -178,6 +182,7 @@ class NodeCore {
   std::map<NodeId, std::uint32_t> slots_owned() const;
   /// The nodes that hold a key, in the order of preference; nobody before the first layout.
   std::vector<NodeId> owners_of(const KeyRef& key) const;
+  bool is_first_owner(const KeyRef& key) const;
   /// The members of this datacenter: first those in the slot's preference list, then the rest.
   std::vector<NodeId> near_members(Slot slot) const;
   /// It fetches copies from other owners: what it lost, or what slots brought that came to it.

@@ -166,6 +166,7 @@ struct NodeCore::Parts {
   strong::Chores chores;
   NodeHealth health{view, options.protocol.coordinators.hint_timeout};
   SyncTimes syncs;
+  LoadLimit load_limit{options.protocol.admission, syncs};
 
   // Every machine, one line each, in the order in which they hear what concerns all: first what
   // this node is, then who is there, then what is done with that.
@@ -208,7 +209,8 @@ struct NodeCore::Parts {
   PastCheck& past =
       add<PastCheck>(identity, EventSources{actors, hints}, view, options.protocol.past_check);
   Rejoin& rejoin = add<Rejoin>(options, identity, view, formation);
-  Admission& admission = add<Admission>(identity, view, store, health, options.protocol.admission);
+  Admission& admission =
+      add<Admission>(identity, view, store, health, load_limit, options.protocol.admission);
   GetCoordinator& gets = add<GetCoordinator>(GetCoordinator::Needs{
       .identity = identity,
       .peers = view,

@@ -75,6 +75,8 @@ class StepRunner final : public Greeter {
   /// Bytes of requests and answers that the driver holds, in its connections: they count with what
   /// is in flight (AdmissionOptions::in_flight_bytes_max).
   void note_driver_bytes(std::size_t bytes) { driver_bytes_ = bytes; }
+  void note_idle(Duration time) { core_.note_idle(time); }
+  void note_user(const NodeId& client, BytesView user) { core_.note_user(client, user); }
   /// All bytes in flight, of the step that is under way too.
   std::size_t in_flight_bytes();
   /// Bytes of the messages that the step has sent so far.

@@ -55,7 +55,7 @@ Result<PastLoss> Identity::start(const NodeCoreOptions& options, const StartEvid
   if (record->has_value()) {
     if (const Status loaded = load(options.name, **record); !loaded) return fail(loaded.error());
     if (const Status loaded = load_progress(); !loaded) return fail(loaded.error());
-    if (const Status loaded = incomplete_.load(); !loaded) return fail(loaded.error());
+    if (const Status loaded = incomplete_.load(run_); !loaded) return fail(loaded.error());
     const auto layout = store_.get(Space::node_state, kLayoutKey);
     if (!layout) return fail(layout.error());
     is_new_ = !layout->has_value();
@@ -263,6 +263,12 @@ void Identity::note_outdated() {
                    "them with accept_backup (deleted values may reappear)"};
 }
 
+bool Identity::spared_copy_counts(BytesView keyspace, Slot slot) const {
+  const bool is_spared = incomplete_.spares(slot, keyspace);
+  sometimes(Sometimes::partial_slot_counted, is_spared);
+  return counts(is_spared);
+}
+
 bool Identity::counts(bool is_complete) const {
   return (is_complete && is_past_checked_) || canary(Canary::amnesic_copy_counts);
 }
@@ -276,7 +282,7 @@ void Identity::end_step(bool has_changes) {
   if (!has_changes && !must_count_step()) return;
   must_count_step_ = false;
   peers_.save();
-  incomplete_.save();
+  incomplete_.save(run_);
   ++step_;
   store_.put(Space::node_state, kProgressKey, encode_progress(progress()));
 }

@@ -111,6 +111,10 @@ class Identity {
   const std::optional<Error>& failure() const { return failure_; }
   /// Whether this node's copies of the slot may count in R.
   bool copy_counts(Slot slot) const { return counts(!incomplete_.contains(slot)); }
+  /// The same for one bucket's copies, which may count although another bucket's do not.
+  bool copy_counts(BytesView keyspace, Slot slot) const {
+    return copy_counts(slot) || spared_copy_counts(keyspace, slot);
+  }
   bool all_copies_count() const { return counts(!incomplete_.lacks_any()); }
 
   /// The step that is under way, which is then counted also without changes.
@@ -152,6 +156,7 @@ class Identity {
   enum class Unsynced : std::uint8_t { everything = 0, nothing = 1, writes = 2 };
 
   static Unsynced unsynced_of(const NodeCoreOptions& options);
+  bool spared_copy_counts(BytesView keyspace, Slot slot) const;
   bool counts(bool is_complete) const;
   Status load(const std::string& name, BytesView record);
   Status load_progress();

@@ -72,7 +72,7 @@ class V1Migration {
     if (was_recovering) {
       IncompleteSlots incomplete(store_);
       incomplete.add_all();
-      incomplete.save();
+      incomplete.save(0);
     }
     store_.put(Space::node_state, kIdentityKey, *upgraded);
     return commit();

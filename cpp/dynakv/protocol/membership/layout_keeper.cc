@@ -48,14 +48,14 @@ Status LayoutKeeper::start(Now, Outbox&) {
   return {};
 }
 
-std::set<LayoutKeeper::Copies> LayoutKeeper::copies_in(const Layout& layout) const {
-  std::set<Copies> copies;
+LayoutKeeper::CopiesByBucket LayoutKeeper::copies_in(const Layout& layout) const {
+  CopiesByBucket copies;
   for (const auto& [name, bucket] : layout.buckets) {
     const int now = layout.copies_of(name);
     // Where no move has begun since, a bucket with another N is new, and has no keys yet.
     const bool may_have_keys = view_.has_layout() && (layout.move.begun_from >= view_.version() ||
                                                       view_.layout().is_resizing(name));
-    copies.insert({may_have_keys ? view_.layout().copies_of(name) : now, now});
+    copies[name] = {may_have_keys ? view_.layout().copies_of(name) : now, now};
   }
   return copies;
 }
@@ -65,7 +65,7 @@ void LayoutKeeper::keep(Layout layout) {
   const LayoutVersion begun_from = layout.move.begun_from;
   const bool is_current = view_.has_layout() && view_.version() >= begun_from;
   const std::shared_ptr<const Ring> before = is_current ? view_.shared_ring() : nullptr;
-  const std::set<Copies> copies = copies_in(layout);
+  const CopiesByBucket copies = copies_in(layout);
   const bool cuts_move_short = is_current && begun_from == view_.version() &&
                                view_.layout().move.stage != MoveStage::settled &&
                                layout.move.stage == MoveStage::settled;
@@ -89,25 +89,32 @@ void LayoutKeeper::keep(Layout layout) {
   if (cuts_move_short) note_newly_read_slots(*before, view_, identity_);
   has_new_places_ = is_moved || has_new_places_;
   has_new_copies_ =
-      has_new_copies_ || std::any_of(copies.begin(), copies.end(),
-                                     [](const Copies& each) { return each.before != each.now; });
+      has_new_copies_ || std::any_of(copies.begin(), copies.end(), [](const auto& each) {
+        return each.second.before != each.second.now;
+      });
   is_adopted_ = true;
 }
 
-void LayoutKeeper::note_gained_slots(const Ring* before, const std::set<Copies>& copies) {
+void LayoutKeeper::note_gained_slots(const Ring* before, const CopiesByBucket& copies) {
   const Ring& ring = view_.ring();
   const auto self = ring.index_of(identity_.id());
   if (!self) return;
   const auto self_before = before == nullptr ? std::nullopt : before->index_of(identity_.id());
+  std::map<Copies, SlotSet> kept;
+  for (const auto& [bucket, each] : copies) kept.try_emplace(each);
+  SlotSet gained;
   for (std::size_t i = 0; i < kSlotCount; ++i) {
     const auto slot = static_cast<Slot>(i);
     const int place = ring.place_of(*self, slot);
     const int place_before = self_before ? before->place_of(*self_before, slot) : kReplicasMax + 1;
-    const bool is_gained = std::any_of(copies.begin(), copies.end(), [&](const Copies& each) {
-      return place <= each.now && each.before < place_before;
-    });
-    if (is_gained && !canary(Canary::gained_slot_is_complete)) identity_.incomplete().add(slot);
+    for (auto& [each, slots] : kept) {
+      if (place <= each.now) (each.before < place_before ? gained : slots).set(i);
+    }
   }
+  if (canary(Canary::gained_slot_is_complete)) return;
+  SlotsByBucket kept_by_bucket;
+  for (const auto& [bucket, each] : copies) kept_by_bucket[bucket] = kept.at(each);
+  identity_.incomplete().gain(gained, std::move(kept_by_bucket));
 }
 
 std::optional<LayoutNews> LayoutKeeper::take_adopted() {

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <compare>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -69,10 +70,11 @@ class LayoutKeeper final : public Machine {
 
     auto operator<=>(const Copies&) const = default;
   };
+  using CopiesByBucket = std::map<Bytes, Copies>;
   /// Of each bucket of the layout, beside what this node knew until now.
-  std::set<Copies> copies_in(const Layout& layout) const;
+  CopiesByBucket copies_in(const Layout& layout) const;
   /// `before`: who owned what when this node last knew it, or null when it may have missed a move.
-  void note_gained_slots(const Ring* before, const std::set<Copies>& copies);
+  void note_gained_slots(const Ring* before, const CopiesByBucket& copies);
   /// The layout with the addresses that gossip has: its readers want to connect.
   Layout reachable_layout() const;
 

@@ -28,8 +28,10 @@ constexpr int kSlowAnswerFactor = 8;
 constexpr int kSlowAnswerCount = 5;
 /// No distance explains a longer round trip.
 constexpr Duration kFarthestAnswer = seconds(2);
-/// The delay that each pending request excuses. Otherwise the owner of a hot key would be sick.
+/// The delay that each pending request excuses at a node that gets this many times the usual load.
+/// Otherwise the owner of a hot key would be sick.
 constexpr Duration kDelayPerRequest = milliseconds(1);
+constexpr std::uint64_t kHotFactor = 2;
 /// Other replies excuse a missing answer to a probe only for this long. They may be just as late.
 constexpr Duration kExcusedProbeDelay = seconds(3);
 /// No timeout is shorter than this many round trips.
@@ -141,6 +143,7 @@ void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport
   Record& record = records_[node];
   record.asked_at.reset();
   record.sync_time = report.sync_time;
+  record.arrival_rate = report.arrival_rate;
   record.unresponsive = report.unresponsive;
   record.awaits_transfer = report.awaits_transfer;
   note_heard(now, node);
@@ -155,13 +158,29 @@ void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport
   }
   if (is_measured) {
     const bool was_queued = view_.is_transferring(sent_at, node);
-    const Duration delay = record.round_trip - kDelayPerRequest * report.request_count;
-    judge_delay(now, node, record, was_queued ? Duration{} : delay);
+    Duration delay = was_queued ? Duration{} : record.round_trip;
+    if (delay >= kSlowAnswer && is_hot(now, node, record)) {
+      delay = delay - kDelayPerRequest * report.request_count;
+    }
+    judge_delay(now, node, record, delay);
   } else if (!report.padding.empty() && record.prompt_count >= record.probation &&
              sick_.erase(node) != 0) {
     sometimes(Sometimes::sick_node_recovered);
     record.recovered_at = now;
   }
+}
+
+bool NodeHealth::is_hot(Instant now, const NodeId& node, const Record& record) const {
+  std::vector<std::uint32_t> rates;
+  for (const auto& [other, its] : records_) {
+    if (other == node || !view_.share_datacenter(node, other) || is_sick(other)) continue;
+    if (now - its.measured_at < kMeasurementTtl) rates.push_back(its.arrival_rate);
+  }
+  if (record.arrival_rate == 0) return true;
+  // Without others to compare with, the probe only leads to a comparison.
+  if (rates.empty()) return false;
+  std::ranges::sort(rates);
+  return record.arrival_rate >= rates[rates.size() / 2] * kHotFactor;
 }
 
 void NodeHealth::judge_delay(Instant now, const NodeId& node, Record& record, Duration delay) {

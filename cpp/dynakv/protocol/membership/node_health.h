@@ -94,6 +94,7 @@ class NodeHealth {
     Instant measured_at = kLongAgo;
     Duration round_trip;
     Duration sync_time;
+    std::uint32_t arrival_rate = 0;
     std::vector<NodeId> unresponsive;
     bool awaits_transfer = false;
     /// Each of its reports since then has said that it is isolated.
@@ -122,6 +123,8 @@ class NodeHealth {
   Symptom credible_symptom(Instant now, Record& record, const HealthReport& report) const;
   void note_heard(Instant now, const NodeId& node);
   void judge_silence(Instant now, const NodeId& node, Record& record);
+  /// The node gets much more work than others, or does not say how much it gets.
+  bool is_hot(Instant now, const NodeId& node, const Record& record) const;
   /// `delay` is the part of a round trip that the node's load does not explain.
   void judge_delay(Instant now, const NodeId& node, Record& record, Duration delay);
   void set_sick(Instant now, const NodeId& node, Record& record, Sickness sickness);

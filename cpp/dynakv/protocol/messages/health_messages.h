@@ -15,6 +15,7 @@
 namespace dynakv {
 
 inline constexpr std::uint8_t kHealthSince = 12;
+inline constexpr std::uint8_t kArrivalRateSince = 13;
 /// More than a jumbo frame.
 inline constexpr std::size_t kProbePaddingBytes = 10'000;
 
@@ -43,6 +44,8 @@ struct HealthReport {
   std::vector<NodeId> unresponsive;
   /// Its requests may be waiting for data that is crossing a link to another datacenter.
   bool awaits_transfer = false;
+  /// One more than LoadLimit::arrival_rate(); zero from an older node.
+  std::uint32_t arrival_rate = 0;
 };
 
 /// A message is arriving slowly, and others may be queued behind it. The receiver's driver tells

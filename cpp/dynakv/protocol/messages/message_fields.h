@@ -259,6 +259,7 @@ void serialize(Archive& ar, RelayedPut& v) {
 template <class Archive>
 void serialize(Archive& ar, HintPut& v) {
   ar(v.envelope, v.owner, bounded(v.object, kMessageBytesMax), v.progress);
+  if (has_version(ar, kNeededHintsSince)) ar(v.is_needed);
 }
 template <class Archive>
 void serialize(Archive& ar, HintGet& v) {
@@ -539,6 +540,7 @@ template <class Archive>
 void serialize(Archive& ar, HealthReport& v) {
   ar(v.sent_at, bounded(v.padding, kProbePaddingBytes), v.clock, v.symptom, v.sync_time,
      v.request_count, v.unresponsive, v.awaits_transfer);
+  if (has_version(ar, kArrivalRateSince)) ar(v.arrival_rate);
 }
 template <class Archive>
 void serialize(Archive& ar, TransferNotice& v) {
@@ -576,7 +578,11 @@ void serialize(Archive& ar, DatabaseReplica& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, HotKey& v) {
-  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.requests_per_minute);
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.per_minute);
+}
+template <class Archive>
+void serialize(Archive& ar, Traffic& v) {
+  ar(bounded(v.name, kNameBytesMax), v.requests, v.bytes_received, v.bytes_sent);
 }
 template <class Archive>
 void serialize(Archive& ar, StatusReply& v) {
@@ -586,6 +592,8 @@ void serialize(Archive& ar, StatusReply& v) {
   if (has_version(ar, 6) && v.has_report) ar(v.report);
   if (has_version(ar, 11)) ar(v.has_activity, v.activity.databases, v.activity.hot_keys);
   if (has_version(ar, kHealthSince)) ar(v.symptom);
+  if (has_version(ar, kTrafficSince))
+    ar(v.activity.large_keys, v.activity.users, v.activity.buckets);
 }
 template <class Archive>
 void serialize(Archive& ar, MemberState& v) {

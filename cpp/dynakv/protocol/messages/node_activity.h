@@ -1,4 +1,4 @@
-// What a node reports of its strong databases and its busiest keys.
+// What a node reports of its strong databases and its busiest keys, users and buckets.
 #pragma once
 
 #include <cstdint>
@@ -28,14 +28,30 @@ struct HotKey {
   Bytes bucket;
   /// Of an item, its partition key. A long one is cut.
   Bytes key;
-  /// Estimated.
-  std::uint64_t requests_per_minute = 0;
+  /// Estimated requests, or bytes.
+  std::uint64_t per_minute = 0;
 };
+
+/// The requests of a user or for a bucket.
+struct Traffic {
+  /// Empty for all those that the node does not count singly.
+  Bytes name;
+  std::uint64_t requests = 0;
+  std::uint64_t bytes_received = 0;
+  std::uint64_t bytes_sent = 0;
+};
+
+inline constexpr std::uint8_t kTrafficSince = 13;
 
 struct NodeActivity {
   std::vector<DatabaseReplica> databases;
   /// The busiest first.
   std::vector<HotKey> hot_keys;
+  /// The same by bytes.
+  std::vector<HotKey> large_keys;
+  /// For each minute.
+  std::vector<Traffic> users;
+  std::vector<Traffic> buckets;
 };
 
 }  // namespace dynakv

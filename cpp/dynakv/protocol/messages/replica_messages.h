@@ -61,7 +61,11 @@ struct HintPut {
   NodeId owner;
   Bytes object;
   Progress progress;
+  /// The owners that answer are too few for the quorum.
+  bool is_needed = false;
 };
+
+inline constexpr std::uint8_t kNeededHintsSince = 13;
 
 /// Coordinator to a fallback: what do you hold for these owners? Answered with a ReplicaGetReply;
 /// an empty one never shows that the key is absent (B34).

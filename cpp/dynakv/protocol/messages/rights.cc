@@ -65,8 +65,7 @@ bool has_given_password(const Layout* layout, const ClientProof& proof) {
 }
 
 std::string name_of(const ClientProof& proof) {
-  if (!proof.user.empty()) return printable(proof.user);
-  return proof.names.empty() ? "(anonymous)" : printable(proof.names.front());
+  return user_of(proof).empty() ? "(anonymous)" : printable(user_of(proof));
 }
 
 /// The command that grants exactly this right. Empty if there is none: a name cannot be typed, or
@@ -88,9 +87,8 @@ std::string refusal_text(const ClientProof& proof, Right right, BytesView bucket
                               (right == Right::admin ? "administer the cluster"
                                : bucket.empty()      ? verb + " all buckets"
                                                      : verb + " the bucket " + printable(bucket));
-  const BytesView user = proof.user.empty() && !proof.names.empty() ? BytesView(proof.names.front())
-                                                                    : BytesView(proof.user);
-  const std::string command = grant_command(user, right, right == Right::admin ? "" : bucket);
+  const std::string command =
+      grant_command(user_of(proof), right, right == Right::admin ? "" : bucket);
   const std::string advised = refusal + "; an admin can allow it with: " + command;
   // A truncated command would grant something else.
   if (!command.empty() && advised.size() <= kErrorTextBytesMax) return advised;

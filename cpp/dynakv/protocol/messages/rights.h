@@ -21,6 +21,12 @@ struct ClientProof {
   Bytes password_digest;
 };
 
+/// Whose password it gave, or else the first name in its certificate; empty if it has neither.
+inline BytesView user_of(const ClientProof& proof) {
+  return proof.user.empty() && !proof.names.empty() ? BytesView(proof.names.front())
+                                                    : BytesView(proof.user);
+}
+
 /// Whether a client behind TLS may come in at all. `layout` may be null. Errors: auth.
 Status check_proof(const Layout* layout, const ClientProof& proof);
 

@@ -18,7 +18,6 @@ namespace dynakv {
 namespace {
 
 constexpr TimerId kReapTimer{TimerKind::reaping, 0};
-constexpr TimerId kOwnAnswerTimer{TimerKind::reaping, 1};
 constexpr std::size_t kReapAheadBytes = 1u << 20;
 /// By how far a new directory goes beyond the epochs that it hears of: its former life may have
 /// taken part in later rounds. More are never under way.
@@ -28,12 +27,14 @@ constexpr std::int64_t kWorthIt = 16;
 /// How often it waits for others' rounds before it begins one all the same: some lead one after the
 /// other, in vain.
 constexpr int kWaitsMax = 10;
-/// A reap request may be large, so retries at a fixed interval could saturate a slow link.
-constexpr int kResendDoublingsMax = 4;
+/// After so many refusals in a row, the cause is no other leader, and the pass begins again.
+constexpr int kCollisionsMax = 4;
 /// For this many of the longest pauses, an expired value is left to a round, which saves a write.
 constexpr std::int64_t kPausesForRound = 4;
+/// Each round costs every member six messages, so the leaders of a large cluster gather more keys.
+constexpr std::int64_t kMembersPerPause = 6;
 /// Members beyond these share their turns.
-constexpr std::ptrdiff_t kPlacesInTurn = 16;
+constexpr std::uint64_t kPlacesInTurn = 16;
 
 bool shows_nothing(Object object, Now now) {
   object.expire(now.wall);
@@ -72,13 +73,20 @@ void Reaper::add_to(Counters& counters) const {
   const bool waits_for_member = view_.has_layout() && !reaches_all_members();
   counters["tombstones_blocked"] += slots_.is_empty()  ? 0
                                     : waits_for_member ? tombstone_count_
-                                                       : blocked_count_;
+                                                       : rounds_.blocked_count();
+  counters["reap_pass_ms"] +=
+      slots_.is_empty() ? 0 : static_cast<std::uint64_t>(pass_time_.milliseconds());
 }
 
 void Reaper::set_timer(Now now, Outbox& out) {
   if (!options_.is_on || !view_.has_layout()) return;
   pause_ = options_.pause;
   arm_in(now, pause_, out);
+}
+
+Duration Reaper::pause_among_members() const {
+  return options_.pause *
+         std::max<std::int64_t>(std::ssize(view_.layout().members) / kMembersPerPause, 1);
 }
 
 void Reaper::arm_in(Now now, Duration pause, Outbox& out) {
@@ -100,7 +108,7 @@ void Reaper::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
   fence_.follow(hello.reap_epoch);
   // Tombstones may have waited for this member alone.
   pause_ = options_.pause;
-  if (is_armed_ && !round_) arm_in(now, pause_, out);
+  if (is_armed_ && rounds_.is_empty()) arm_in(now, pause_, out);
 }
 
 void Reaper::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
@@ -117,36 +125,52 @@ bool Reaper::reaches_all_members() const {
 }
 
 void Reaper::handle_timer(Now now, TimerId timer, Outbox& out) {
-  if (timer == kOwnAnswerTimer) return answer_own(now, out);
-  is_armed_ = false;
-  if (round_) {
-    if (now.steady - round_->begun >= options_.patience) return end_round(now, false, out);
-    send_stage(out);
-    const int doublings = std::min(round_->resend_count++, kResendDoublingsMax);
-    return arm_in(now, options_.retry_pause * (std::int64_t{1} << doublings), out);
-  }
-  if (slots_.is_empty()) return;
-  const bool is_polite = now.steady < busy_until_ && ++waits_in_a_row_ <= kWaitsMax;
+  if (timer == ReapRounds::kOwnAnswerTimer) return answer_own(now, out);
+  if (timer != ReapRounds::kResendTimer) return search(now, out);
+  if (rounds_.resend(now, out)) end_round(now, false, out);
+}
+
+void Reaper::search(Now now, Outbox& out) {
+  is_armed_ = !rounds_.is_empty();
+  if (rounds_.is_full()) return;
+  if (slots_.is_empty()) return pass_begun_at_.reset();
+  if (!pass_begun_at_) pass_begun_at_ = now.steady;
+  pass_time_ = std::max(pass_time_, now.steady - *pass_begun_at_);
+  const bool is_taken = now.steady < busy_until_;
+  const bool is_polite = is_taken && ++waits_in_a_row_ <= kWaitsMax;
   if (is_polite || clocks_.awaits_first_time()) return arm_in(now, options_.retry_pause, out);
-  look(now);
-  if (found_.size() < options_.key_count && !pass_is_over_) {
-    look_ahead(now);
-    return arm_in(now, options_.scan_pause, out);
+  ReapRounds::Batch items;
+  if (postponed_.empty()) {
+    look(now);
+    if (found_.size() < options_.key_count && !pass_is_over_) {
+      look_ahead(now);
+      return arm_in(now, options_.scan_pause, out);
+    }
+    items = std::exchange(found_, {});
+  } else {
+    items = std::move(postponed_.back());
+    postponed_.pop_back();
   }
-  auto found = std::exchange(found_, {});
-  if (!found.empty() && can_lead()) return begin(now, std::move(found), out);
-  go_on(now, out);
+  if (items.empty() || !can_lead()) return go_on(now, out);
+  waits_in_a_row_ = 0;
+  busy_until_ = now.steady;
+  rounds_.begin(now, std::move(items), is_taken, out);
+  arm_in(now, options_.round_interval, out);
 }
 
 void Reaper::go_on(Now now, Outbox& out) {
-  const bool is_under_way = !found_.empty() || !std::exchange(pass_is_over_, false);
-  if (is_under_way) return arm_in(now, options_.scan_pause, out);
+  if (!found_.empty() || !postponed_.empty() || !pass_is_over_) {
+    return arm_in(now, options_.scan_pause, out);
+  }
+  if (!rounds_.is_empty()) return;
+  pass_is_over_ = false;
+  pass_time_ = now.steady - std::exchange(pass_begun_at_, std::nullopt).value_or(now.steady);
   const bool did_chores =
       std::exchange(chore_proposal_count_, chores_.proposal_count) != chores_.proposal_count;
   const bool did_expire = std::exchange(pass_dropped_expired_, false);
   const bool was_fruitful = std::exchange(pass_was_fruitful_, false) || did_chores || did_expire;
   looks_at_its_own_ = was_fruitful && !did_expire;
-  pause_ = was_fruitful ? options_.pause : std::min(pause_ * 2, options_.pause_max);
+  pause_ = std::min(was_fruitful ? pause_among_members() : pause_ * 2, options_.pause_max);
   // Many values that end some day, and tombstones that are needed, are not looked at all the time.
   // Where much went, as after a mass delete, the next look is worth its work at once.
   const std::int64_t gone = gone_count() - gone_before_;
@@ -253,42 +277,19 @@ bool Reaper::drop_expired(Now now, const KeyRef& key, const Object& object) {
   return true;
 }
 
-void Reaper::begin(Now now, std::vector<ReapItem> items, Outbox& out) {
-  round_ = Round{.number = fence_.epoch() + 1, .items = std::move(items), .begun = now.steady};
-  waits_in_a_row_ = 0;
-  enter(now, ReapStage::ask, out);
-  arm_in(now, options_.retry_pause, out);
-}
-
-void Reaper::send_stage(Outbox& out) const {
-  std::vector<NodeId> others(round_->awaited.begin(), round_->awaited.end());
-  std::erase(others, identity_.id());
-  if (others.empty()) return;
-  ReapRequest request{view_.stamp(), round_->number, round_->stage, {}};
-  if (round_->stage != ReapStage::seal) request.items = round_->items;
-  out.send(others, round_->asked, std::move(request));
-}
-
-void Reaper::enter(Now now, ReapStage stage, Outbox& out) {
-  round_->stage = stage;
-  round_->resend_count = 0;
-  round_->asked = ids_.next(identity_.progress());
-  for (const Member& member : view_.layout().members) round_->awaited.insert(member.id);
-  send_stage(out);
-  // This node answers as the others do, and at the same time: what a step sends leaves at its end.
-  out.set_timer(kOwnAnswerTimer, now.steady);
-}
-
 void Reaper::answer_own(Now now, Outbox& out) {
-  if (!round_ || !round_->awaited.contains(identity_.id())) return;
-  ReapRequest own{view_.stamp(), round_->number, round_->stage, round_->items};
-  const Origin self{identity_.id(), round_->asked};
+  auto own = rounds_.take_own_request();
+  if (!own) return;
+  out.set_timer(ReapRounds::kOwnAnswerTimer, now.steady);
   // While all drop these, the next round's are looked for.
-  if (round_->stage == ReapStage::drop) look(now);
-  handle_message(now, self, std::move(own), out);
+  if (own->second.stage == ReapStage::drop) look(now);
+  handle_message(now, own->first, std::move(own->second), out);
 }
 
 void Reaper::handle_message(Now now, const Origin& from, ReapRequest request, Outbox& out) {
+  for (std::size_t i = 1; i < request.items.size(); ++i) {
+    if (request.items[i].bucket.empty()) request.items[i].bucket = request.items[i - 1].bucket;
+  }
   if (request.stage == ReapStage::ask) {
     questions_.push_back({from, std::move(request)});
     return;
@@ -305,7 +306,7 @@ void Reaper::handle_message(Now now, const Origin& from, ReapRequest request, Ou
     // Who leads one round after another is let go on.
     busy_until_ = from.node == identity_.id() ? now.steady : now.steady + options_.turn;
   }
-  if (from.node == identity_.id()) return note_answer(now, from.node, reply, out);
+  if (from.node == identity_.id()) return handle_message(now, from, reply, out);
   out.answer(from, std::move(reply));
 }
 
@@ -341,7 +342,7 @@ void Reaper::answer(Now now, const Question& question, const KeySet& in_flight, 
     if (from.node != identity_.id()) busy_until_ = now.steady + options_.patience;
   }
   reply.epoch = fence_.epoch();
-  if (from.node == identity_.id()) return note_answer(now, from.node, reply, out);
+  if (from.node == identity_.id()) return handle_message(now, from, reply, out);
   out.answer(from, std::move(reply));
 }
 
@@ -393,52 +394,33 @@ KeyHolding Reaper::holding_of(Now now, const KeyRef& key, const KeySet& in_fligh
 }
 
 void Reaper::handle_message(Now now, const Origin& from, const ReapReply& reply, Outbox& out) {
-  if (round_ && round_->asked == from.request) note_answer(now, from.node, reply, out);
-}
-
-void Reaper::note_answer(Now now, const NodeId& from, const ReapReply& reply, Outbox& out) {
-  // Who agrees has the round's epoch. This node takes it with its own answer, and no earlier: who
-  // has it already cannot take part.
-  if (!reply.is_agreed || reply.epoch != round_->number) fence_.follow(reply.epoch);
-  if (!reply.is_agreed) return give_way(now, out);
-  round_->blocked.insert(reply.blocked.begin(), reply.blocked.end());
-  round_->awaited.erase(from);
-  if (!round_->awaited.empty()) return;
-  if (round_->stage == ReapStage::drop) return end_round(now, true, out);
-  if (round_->stage == ReapStage::seal) return enter(now, ReapStage::drop, out);
-  std::vector<ReapItem> agreed;
-  for (std::size_t i = 0; i < round_->items.size(); ++i) {
-    if (round_->blocked.contains(static_cast<std::uint16_t>(i))) continue;
-    agreed.push_back(std::move(round_->items[i]));
-  }
-  blocked_count_ = round_->blocked.size();
-  sometimes(Sometimes::tombstone_was_needed, !round_->blocked.empty());
-  round_->items = std::move(agreed);
-  if (round_->items.empty()) return end_round(now, false, out);
-  enter(now, ReapStage::seal, out);
+  const ReapRounds::Outcome outcome = rounds_.note_answer(now, from, reply, out);
+  if (outcome == ReapRounds::Outcome::refused) return give_way(now, out);
+  if (outcome != ReapRounds::Outcome::open)
+    end_round(now, outcome == ReapRounds::Outcome::reaped, out);
 }
 
 void Reaper::give_way(Now now, Outbox& out) {
   sometimes(Sometimes::reap_rounds_collided);
-  round_.reset();
-  found_.clear();
-  // A walk that has begun goes on, or the scan of a large slot might never end.
-  if (!walk_) next_slot_ = 0;
-  pass_is_over_ = false;
+  for (auto& items : rounds_.take_refused()) postponed_.push_back(std::move(items));
+  if (collisions_in_a_row_ >= kCollisionsMax) {
+    postponed_.clear();
+    found_.clear();
+    // A walk that has begun goes on, or the scan of a large slot might never end.
+    if (!walk_) next_slot_ = 0;
+    pass_is_over_ = false;
+  }
   // Each member waits for another time, so that they do not meet again.
-  const auto& members = view_.layout().members;
-  const auto self = std::find_if(members.begin(), members.end(),
-                                 [&](const Member& member) { return member.id == identity_.id(); });
-  const auto place = (self - members.begin()) % kPlacesInTurn;
-  const std::int64_t patience = std::int64_t{1} << std::min(collisions_in_a_row_++, 4);
+  const auto place = static_cast<std::int64_t>(rounds_.own_place() % kPlacesInTurn);
+  const std::int64_t patience = std::int64_t{1} << std::min(collisions_in_a_row_++, kCollisionsMax);
   arm_in(now, options_.turn * (place + 1) * patience, out);
 }
 
 void Reaper::end_round(Now now, bool was_fruitful, Outbox& out) {
   collisions_in_a_row_ = 0;
-  round_.reset();
   pass_was_fruitful_ = pass_was_fruitful_ || was_fruitful;
-  go_on(now, out);
+  // While others are open, rounds keep their interval.
+  rounds_.is_empty() ? go_on(now, out) : arm_in(now, options_.round_interval, out);
 }
 
 void Reaper::reap(const KeyRef& key, const ReapItem& item, const Bytes& own) {

@@ -1,7 +1,8 @@
 // Reaps tombstones: a deleted key leaves nothing behind once nothing can bring it back (I2, DESIGN
 // §7). That is proven, never assumed after a time: each member of the cluster must say so.
 //
-// The first owner of a key looks for its tombstone, and leads a round for many keys at a time:
+// The first owner of a key looks for its tombstone, and leads a round for many keys at a time
+// (ReapRounds):
 //
 //   ask    have you nothing of these keys but this tombstone, no hint, and no request in flight?
 //          Who answers takes part: it raises its reap epoch to the round's number, durably.
@@ -50,6 +51,7 @@
 #include "dynakv/protocol/membership/clock_keeper.h"
 #include "dynakv/protocol/messages/reap_messages.h"
 #include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/repair/reap_rounds.h"
 #include "dynakv/protocol/repair/reap_walk.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
@@ -123,20 +125,6 @@ class Reaper final : public Machine {
  private:
   void set_timer(Now now, Outbox& out);
 
-  /// A round that this node leads.
-  struct Round {
-    std::uint64_t number = 0;
-    ReapStage stage = ReapStage::ask;
-    std::vector<ReapItem> items;
-    /// Places in `items` of those that somebody cannot confirm.
-    std::set<std::uint16_t> blocked;
-    RequestId asked{};
-    std::set<NodeId> awaited;
-    Instant begun;
-    /// In this stage.
-    int resend_count = 0;
-  };
-
   /// This node knows all that it holds, and holds nothing that it does not own. It awaits no
   /// recovery page either, which the fence would not stop.
   bool is_in_order() const {
@@ -145,6 +133,7 @@ class Reaper final : public Machine {
   }
   /// The first owner of a slot leads its rounds.
   bool leads(Slot slot) const { return view_.ring().owns(identity_.id(), slot, 1); }
+  Duration pause_among_members() const;
   void arm_in(Now now, Duration pause, Outbox& out);
   /// Walks on over the slots with tombstones, and gathers those that this node leads rounds for.
   /// Does nothing when the pass is over.
@@ -165,14 +154,11 @@ class Reaper final : public Machine {
   }
   /// Looks on soon; after a look at everything it rests first.
   void go_on(Now now, Outbox& out);
-  void begin(Now now, std::vector<ReapItem> items, Outbox& out);
+  /// Looks for tombstones, and begins a round when it has enough.
+  void search(Now now, Outbox& out);
   bool can_lead() const;
   bool reaches_all_members() const;
-  /// To the others whose answers are awaited.
-  void send_stage(Outbox& out) const;
-  void enter(Now now, ReapStage stage, Outbox& out);
   void answer_own(Now now, Outbox& out);
-  void note_answer(Now now, const NodeId& from, const ReapReply& reply, Outbox& out);
   /// Another member leads a round at the same time: tries again soon.
   void give_way(Now now, Outbox& out);
   void end_round(Now now, bool was_fruitful, Outbox& out);
@@ -198,13 +184,15 @@ class Reaper final : public Machine {
   strong::Chores& chores_;
   /// Chores::proposal_count at the end of the last pass.
   std::uint64_t chore_proposal_count_ = 0;
-  RequestIds ids_{Waiter::reaper};
   std::deque<Question> questions_;
-  std::optional<Round> round_;
+  ReapRounds rounds_{identity_, view_, fence_, options_};
+  /// Of rounds that gave way; they come before `found_`.
+  std::vector<ReapRounds::Batch> postponed_;
   int collisions_in_a_row_ = 0;
   /// Another node leads a round until then, or has ended it.
   Instant busy_until_;
   int waits_in_a_row_ = 0;
+  /// The search goes on by its timer, or when a round ends.
   bool is_armed_ = false;
   /// The slot at which the pass goes on, and its walk if that has begun.
   std::uint32_t next_slot_ = 0;
@@ -227,7 +215,10 @@ class Reaper final : public Machine {
   std::uint64_t reaped_count_ = 0;
   std::uint64_t shortened_count_ = 0;
   std::uint64_t expired_count_ = 0;
-  std::uint64_t blocked_count_ = 0;
+  /// A pass that begins again because its rounds were refused keeps its start.
+  std::optional<Instant> pass_begun_at_;
+  /// The duration of the present pass or of the last, whichever is longer.
+  Duration pass_time_;
 };
 
 }  // namespace dynakv

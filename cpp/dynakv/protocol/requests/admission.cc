@@ -87,7 +87,7 @@ std::optional<Admitted> Admission::admit(const NodeId& from, Message& message,
   // One object from here to the caller: a route has four lists, and each move of it
   // moves and ends all of them.
   std::optional<Admitted> admitted;
-  if (const Status good = decide(message, in_flight, admitted); !good) {
+  if (const Status good = decide(from, message, in_flight, admitted); !good) {
     admitted.reset();
     ++refused_count_;
     out.answer({from, message.id}, refused(good.error()));
@@ -95,7 +95,7 @@ std::optional<Admitted> Admission::admit(const NodeId& from, Message& message,
   return admitted;
 }
 
-Status Admission::decide(Message& message, const InFlight& in_flight,
+Status Admission::decide(const NodeId& from, Message& message, const InFlight& in_flight,
                          std::optional<Admitted>& admitted) {
   const auto* write = get_if<WriteRequest>(&message.body);
   RequestHead& head = *data_head_of(message.body);
@@ -105,7 +105,9 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
   if (write) {
     if (Status valid = validate_write(*write, key, options_); !valid) return valid;
   }
-  if (Status good = check_head(head, in_flight); !good) return good;
+  const LoadLimit::Demand demand{
+      {from, message.id}, head.bucket, 1, write != nullptr ? write->value.size() : 0};
+  if (Status good = check_head(head, demand, in_flight); !good) return good;
   if (const BucketProperties* bucket = view_.strong_properties_of(head.bucket)) {
     if (write != nullptr) {
       if (Status fits = check_strong_value(*write, *bucket); !fits) return fits;
@@ -138,6 +140,11 @@ Status Admission::decide(Message& message, const InFlight& in_flight,
   admitted->verdict = *verdict;
   load_.note_admitted();
   if (*verdict == Verdict::forward) ++forwarded_count_;
+  const auto* get = get_if<GetRequest>(&message.body);
+  if (get != nullptr && *verdict == Verdict::coordinate) {
+    // A get that the client sends to several owners counts at the first.
+    ++(get->is_direct && route.owners.front() != identity_.id() ? replica_get_count_ : get_count_);
+  }
   return {};
 }
 
@@ -221,10 +228,7 @@ Result<Verdict> Admission::judge(const RequestHead& head, const Route& route,
     return fail(ErrorCode::stale_layout, "forwarded to a node that does not own the key");
   }
   const bool stays = is_ours && route.forward_to.is_nil();
-  if (write == nullptr) {
-    get_count_ += stays ? 1 : 0;
-    return stays ? Verdict::coordinate : Verdict::forward;
-  }
+  if (write == nullptr) return stays ? Verdict::coordinate : Verdict::forward;
   const bool is_proven = identity_.is_past_proven();
   const bool passes_on =
       !is_proven && !head.forwarded && !view_.first_usable(route.owners).is_nil();
@@ -252,7 +256,8 @@ Status Admission::check_open() const {
   return {};
 }
 
-Status Admission::check_head(RequestHead& head, const InFlight& in_flight) {
+Status Admission::check_head(RequestHead& head, const LoadLimit::Demand& demand,
+                             const InFlight& in_flight) {
   if (const Status open = check_open(); !open) return open;
   if (head.layout != view_.version()) {
     return fail(ErrorCode::stale_layout,
@@ -261,12 +266,13 @@ Status Admission::check_head(RequestHead& head, const InFlight& in_flight) {
   if (head.time_left <= Duration{}) {
     return fail(ErrorCode::timeout, "the deadline had already passed when the request arrived");
   }
-  if (!load_.has_room(in_flight.at, in_flight.requests)) {
+  const LoadLimit::Answer answer = load_.judge(demand, in_flight);
+  if (answer == LoadLimit::Answer::too_many_requests) {
     sometimes(Sometimes::overload_refused);
     return fail(ErrorCode::overloaded,
                 "this node has too many requests in flight; reduce the request rate");
   }
-  if (in_flight.bytes >= options_.in_flight_bytes_max) return fail(no_room_error());
+  if (answer == LoadLimit::Answer::too_many_bytes) return fail(no_room_error());
   head.time_left = std::min(head.time_left, options_.timeout_max);
   if (is_item_keyspace(head.bucket)) return check_collections(head.bucket);
   return {};
@@ -303,9 +309,9 @@ Status Admission::check_collections(BytesView keyspace) const {
   return {};
 }
 
-Status Admission::admit(ItemRangeRequest& request, const InFlight& in_flight) {
+Status Admission::admit(const Origin& from, ItemRangeRequest& request, const InFlight& in_flight) {
   Status good = validate_item_range(request.head.bucket, request.head.key, request.range);
-  if (good) good = check_head(request.head, in_flight);
+  if (good) good = check_head(request.head, {from, request.head.bucket}, in_flight);
   if (good && view_.strong_properties_of(request.head.bucket) != nullptr) {
     good = fail(ErrorCode::invalid_argument, "a strong collection is read by a transaction");
   }
@@ -321,6 +327,7 @@ void Admission::add_to(Counters& counters) const {
   counters["forwarded"] += forwarded_count_;
   counters["gets"] += get_count_;
   counters["refused"] += refused_count_;
+  counters["replica_gets"] += replica_get_count_;
   counters["writes"] += write_count_;
 }
 

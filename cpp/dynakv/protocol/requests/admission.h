@@ -46,26 +46,16 @@ struct Admitted {
   Route route;
 };
 
-/// What a node has taken on and not finished.
-struct InFlight {
-  /// Those that wait for their reply in any machine.
-  std::size_t requests = 0;
-  /// See AdmissionOptions::in_flight_bytes_max.
-  std::size_t bytes = 0;
-  /// When they were counted, for admit().
-  Instant at;
-};
-
 class Admission final : public Machine {
  public:
   Admission(const Identity& identity, const ClusterView& view, const Store& store,
-            const NodeHealth& health, const AdmissionOptions& options)
+            const NodeHealth& health, LoadLimit& load, const AdmissionOptions& options)
       : identity_(identity),
         view_(view),
         store_(store),
         health_(health),
         options_(options),
-        load_(options) {}
+        load_(load) {}
 
   /// The request came before. Then there is nothing to be done, and nothing to be said.
   bool is_repeated(const NodeId& from, RequestId id);
@@ -77,11 +67,12 @@ class Admission final : public Machine {
 
   /// The same for gets that came together. False: none may be served, and each is to be told why.
   /// Whoever takes some on calls note_admitted().
-  bool admit(MultiGet& request, const InFlight& in_flight) {
-    return check_head(request.terms.head, in_flight).has_value();
+  bool admit(const NodeId& from, MultiGet& request, const InFlight& in_flight) {
+    const LoadLimit::Demand demand{{from, {}}, request.terms.head.bucket, request.gets.size()};
+    return check_head(request.terms.head, demand, in_flight).has_value();
   }
   /// The same for a range read, which any member coordinates. Errors: why it is refused.
-  Status admit(ItemRangeRequest& request, const InFlight& in_flight);
+  Status admit(const Origin& from, ItemRangeRequest& request, const InFlight& in_flight);
   void note_admitted(std::size_t count) { load_.note_admitted(count); }
 
   /// Whether this node serves clients at all now. Errors: not_ready, storage.
@@ -95,7 +86,8 @@ class Admission final : public Machine {
 
  private:
   /// Errors: why the request is refused; `admitted` means nothing then.
-  Status decide(Message& message, const InFlight& in_flight, std::optional<Admitted>& admitted);
+  Status decide(const NodeId& from, Message& message, const InFlight& in_flight,
+                std::optional<Admitted>& admitted);
   Result<Verdict> judge(const RequestHead& head, const Route& route, const WriteRequest* write);
   /// Passes a write to the owner that its order names: in this datacenter, or in the whole cluster
   /// if it has a condition.
@@ -109,7 +101,7 @@ class Admission final : public Machine {
   /// Routes a request to the proposer of its partition. `write` is null for a get.
   Status route_strong(Instant now, const RequestHead& head, const WriteRequest* write,
                       const BucketProperties& bucket, std::optional<Admitted>& admitted);
-  Status check_head(RequestHead& head, const InFlight& in_flight);
+  Status check_head(RequestHead& head, const LoadLimit::Demand& demand, const InFlight& in_flight);
   /// Whether every member could propose for the key afterwards.
   Status check_strong_value(const WriteRequest& write, const BucketProperties& bucket) const;
   /// Whether the bucket and all members support collections.
@@ -121,9 +113,10 @@ class Admission final : public Machine {
   const NodeHealth& health_;
   const AdmissionOptions& options_;
   RepeatFilter repeats_;
-  LoadLimit load_;
+  LoadLimit& load_;
   bool is_closed_ = false;
   std::uint64_t get_count_ = 0;
+  std::uint64_t replica_get_count_ = 0;
   std::uint64_t write_count_ = 0;
   std::uint64_t forwarded_count_ = 0;
   std::uint64_t refused_count_ = 0;

@@ -36,6 +36,9 @@ Result<Bytes> LocalWrite::apply(Now now, const Input& input) {
 }
 
 Status LocalWrite::check_space(const Input& input, bool is_adding) const {
+  if (is_adding && !is_owner_) {
+    if (Status space = needs_->hints.check_headroom(); !space) return space;
+  }
   if (!is_adding || !input.are_owners_full) {
     return dynakv::check_space(needs_->objects.store(), is_adding,
                                is_adding ? input.request.value.size() : 0);

@@ -25,7 +25,10 @@ void MultiGetCoordinator::handle_message(Now now, const NodeId& from, Message&& 
   dispatch(*this, now, {from, message}, out);
 }
 
-void MultiGetCoordinator::add_to(Counters& counters) const { counters["gets"] += answered_count_; }
+void MultiGetCoordinator::add_to(Counters& counters) const {
+  counters["gets"] += answered_count_ - std::min(answered_count_, replica_get_count_);
+  counters["replica_gets"] += replica_get_count_;
+}
 
 bool MultiGetCoordinator::begin(const GetRequest& terms, Flight& flight) const {
   const BucketProperties& bucket = view_.layout().properties_of(terms.head.bucket);
@@ -57,7 +60,7 @@ bool MultiGetCoordinator::add(Flight& flight, SingleGet& get) {
   const Ring& ring = view_.ring();
   const KeyRef key(flight.terms.head.bucket, get.key);
   RecentObject* object = objects_.at_hand(key, need_of(flight.terms));
-  if (object == nullptr || !identity_.copy_counts(key.slot())) return false;
+  if (object == nullptr || !identity_.copy_counts(key.bucket, key.slot())) return false;
   // No Route is made: of all that it has, only the owners matter here.
   const auto owners = ring.owners(key.slot(), static_cast<int>(flight.owner_count));
   const auto is_usable = [&](std::uint16_t owner) {
@@ -68,6 +71,7 @@ bool MultiGetCoordinator::add(Flight& flight, SingleGet& get) {
                         std::count(owners.begin(), owners.end(), flight.self) == 1 &&
                         std::all_of(owners.begin(), owners.end(), is_usable);
   if (!is_usual || !object->is_plain(flight.kind)) return false;
+  if (flight.terms.is_direct && owners.front() != flight.self) ++replica_get_count_;
   prefetch(object->encoded().data(), object->encoded().size());  // for the reply
 
   std::size_t to_ask = (flight.repairs ? flight.owner_count : flight.required) - 1;

@@ -125,6 +125,8 @@ class MultiGetCoordinator final : public Machine {
   std::vector<std::pair<NodeId, Message>> alone_;
   std::size_t reading_count_ = 0;
   std::uint64_t answered_count_ = 0;
+  /// Those of them that a client has also sent to the first owner, where they count.
+  std::uint64_t replica_get_count_ = 0;
 };
 
 }  // namespace dynakv

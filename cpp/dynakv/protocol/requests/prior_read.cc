@@ -27,7 +27,7 @@ PriorRead::PriorRead(Now now, const Needs& needs, const WritePlan& plan, Pending
   }
   if (plan.r.is_by_datacenter()) phase_.set_groups(route.read_groups(plan.r, self));
   auto local = needs.objects.load_encoded(write.key());
-  if (!needs.identity.copy_counts(route.slot())) phase_.set_incomplete(self);
+  if (!needs.identity.copy_counts(write.key().bucket, route.slot())) phase_.set_incomplete(self);
   const bool local_ok = phase_.add_local(now, self, std::move(local), write.explain);
   ShortList<NodeId> asked;
   for (const NodeId& owner : route.owners) {

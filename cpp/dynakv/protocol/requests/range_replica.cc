@@ -63,7 +63,7 @@ Result<ReplicaItemPage> RangeReplica::make_page(Now now, const ReplicaItemRange&
     if (page.error().code == ErrorCode::corruption) objects_.note_damage(slot);
     return page;
   }
-  page->is_incomplete = !identity_.copy_counts(slot);
+  page->is_incomplete = !identity_.copy_counts(request.envelope.bucket, slot);
   page->reap_epoch = view_.reap_epoch();
   page->is_known = request.known != Hash128{} && request.known == digest_of_page(*page);
   if (page->is_known) page->items.clear();

@@ -13,7 +13,7 @@ namespace dynakv {
 RecentObject* ReadFanOut::Shared::plain_replica(const KeyRef& key, const Route& route,
                                                 ReadNeed need) const {
   RecentObject* own = objects.recent(key, need);
-  if (!own || !own->is_plain(route.bucket.kind) || !identity.copy_counts(key.slot())) {
+  if (!own || !own->is_plain(route.bucket.kind) || !identity.copy_counts(key.bucket, key.slot())) {
     return nullptr;
   }
   objects.note_hit(*own);
@@ -37,7 +37,9 @@ bool ReadFanOut::read_local(Now now, PendingRead& read) {
       return true;
     }
     auto local = shared_->objects.load_encoded(read.key());
-    if (local && !shared_->identity.copy_counts(route.slot())) read.answers.set_incomplete(self());
+    if (local && !shared_->identity.copy_counts(read.key().bucket, route.slot())) {
+      read.answers.set_incomplete(self());
+    }
     return read.answers.add_local(now, self(), std::move(local), read.explain);
   }
   read.answers.ask_fallback(self());

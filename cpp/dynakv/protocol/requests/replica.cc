@@ -48,7 +48,7 @@ Status Replica::read(const ReplicaGet& get, ReplicaGetReply& reply) {
     reply.object = std::move(*encoded);
   }
   // After the read, which may have found damage.
-  reply.is_incomplete = !identity_.copy_counts(key.slot());
+  reply.is_incomplete = !identity_.copy_counts(key.bucket, key.slot());
   reply.forgotten = fence_.forgotten(key);
   return {};
 }
@@ -71,8 +71,9 @@ void Replica::handle_message(Now, const Origin& from, const ReplicaMultiGet& get
   for (const AskedKey& each : get.keys) keys.emplace_back(get.bucket, each.name);
   objects_.expect(keys);
   for (const KeyRef& key : keys) {
-    RecentObject* object =
-        identity_.copy_counts(key.slot()) ? objects_.at_hand(key, ReadNeed::version) : nullptr;
+    RecentObject* object = identity_.copy_counts(key.bucket, key.slot())
+                               ? objects_.at_hand(key, ReadNeed::version)
+                               : nullptr;
     if (object != nullptr) objects_.note_hit(*object);
     reply.digests.push_back(object != nullptr ? object->digest() : Hash128{});
   }
@@ -162,7 +163,8 @@ void Replica::handle_message(Now now, const Origin& from, const HintPut& put, Ou
     if (!kept) return out.answer(from, ReplicaError{kept.error()});
     join_as(kind, *object, *kept);
   }
-  if (const Status kept = hints_.keep(now, put.owner, key, *object); !kept) {
+  const HintNeed need = put.is_needed ? HintNeed::for_quorum : HintNeed::optional;
+  if (const Status kept = hints_.keep(now, put.owner, key, *object, need); !kept) {
     return out.answer(from, ReplicaError{kept.error()});
   }
   identity_.peers().note(from.node, put.progress);

@@ -292,7 +292,9 @@ Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& reque
   if (!identity_.all_copies_count()) {
     const std::uint32_t last = std::min(slot_of_place(page.next), request.slot_end - 1u);
     for (std::uint32_t slot = first; slot <= last; ++slot) {
-      if (!identity_.copy_counts(static_cast<Slot>(slot))) incomplete.set(slot);
+      if (!identity_.copy_counts(request.question.bucket, static_cast<Slot>(slot))) {
+        incomplete.set(slot);
+      }
     }
   }
   page.incomplete = ranges_of(incomplete, first);

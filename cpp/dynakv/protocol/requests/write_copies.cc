@@ -124,6 +124,11 @@ ReplicaPut WriteCopies::put_of(const PendingWrite& write, Bytes&& object) const 
           shared_->identity.promise_step()};
 }
 
+HintPut WriteCopies::hint_of(const PendingWrite& write, const NodeId& owner, Bytes&& object) const {
+  return {write.envelope(), owner, std::move(object), shared_->identity.promise_step(),
+          copies_.needs_hints()};
+}
+
 void WriteCopies::send_to(Now now, std::span<const NodeId> owners, const PendingWrite& write,
                           Bytes&& object, Outbox& out) {
   const std::size_t batch_size_max = shared_->options.batch_size_max;
@@ -231,9 +236,7 @@ bool WriteCopies::send_again(PendingWrite& write, const NodeId& to, std::uint64_
   if (owner == to) {
     out.send(to, write.id, put_of(write, std::move(*object)));
   } else {
-    out.send(
-        to, write.id,
-        HintPut{write.envelope(), owner, std::move(*object), shared_->identity.promise_step()});
+    out.send(to, write.id, hint_of(write, owner, std::move(*object)));
   }
   return true;
 }
@@ -266,8 +269,7 @@ bool WriteCopies::send_hint(Now now, PendingWrite& write, const NodeId& owner, O
   copies_.add_stand_in(fallback, owner);
   ++shared_->hinted_count;
   write.explain.note(now.steady, ExplainKind::hint_sent, fallback, owner);
-  out.send(fallback, write.id,
-           HintPut{write.envelope(), owner, std::move(*object), shared_->identity.promise_step()});
+  out.send(fallback, write.id, hint_of(write, owner, std::move(*object)));
   return true;
 }
 

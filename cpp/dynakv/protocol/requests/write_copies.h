@@ -80,6 +80,7 @@ class WriteCopies {
 
   const NodeId& self() const { return shared_->identity.id(); }
   ReplicaPut put_of(const PendingWrite& write, Bytes&& object) const;
+  HintPut hint_of(const PendingWrite& write, const NodeId& owner, Bytes&& object) const;
   void send_to(Now now, std::span<const NodeId> owners, const PendingWrite& write, Bytes&& object,
                Outbox& out);
   /// Relays or defers the write. REQUIRES: the owners are usable, and share a distant datacenter.

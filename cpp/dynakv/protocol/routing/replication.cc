@@ -116,6 +116,15 @@ bool Replication::needs_any_of(const std::vector<NodeId>& nodes) const {
   return std::ranges::any_of(copies_, is_counted) && !is_in_reach_without(nodes);
 }
 
+bool Replication::needs_hints() const {
+  if (!is_sloppy_ || counted().state() == QuorumState::met) return false;
+  JointCount count = held_by_owners_;
+  for (const Copy& copy : copies_) {
+    if (copy.is_own() && copy.state == CopyState::waiting) count.add_yes(copy.groups);
+  }
+  return count.state() != QuorumState::met;
+}
+
 QuorumState Replication::state() const {
   if (counted().state() == QuorumState::met) return QuorumState::met;
   JointCount count = counted();

@@ -52,6 +52,8 @@ class Replication {
   bool is_in_reach_without(const std::vector<NodeId>& nodes) const;
   /// Some of these count towards the quorum, which is out of reach without them.
   bool needs_any_of(const std::vector<NodeId>& nodes) const;
+  /// Hints count, and the owners that hold the write or are awaited are too few.
+  bool needs_hints() const;
   bool is_asked(const NodeId& node) const;
   /// Whose copy the node is to hold, while its answer is open; else nil.
   NodeId owner_awaited_at(const NodeId& node) const;

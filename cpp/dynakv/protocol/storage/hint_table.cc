@@ -19,6 +19,8 @@ namespace {
 
 /// What is read at a time to count the hints of earlier runs: one of them may have megabytes.
 constexpr ScanLimit kLoadPage(1024, 1u << 20);
+/// Hints leave this much of the headroom to the node's own replicas.
+constexpr std::uint32_t kHeadroomPercentMin = 25;
 constexpr Duration kClockSavePause = seconds(60);
 
 struct Record {
@@ -128,10 +130,22 @@ Duration HintTable::oldest_age(Instant now, const NodeId& owner) const {
   return totals == totals_.end() ? Duration{} : totals->second.ages.oldest(clock_.read(now));
 }
 
-Status HintTable::may_accept(Now now, const NodeId& owner) {
+Status HintTable::check_headroom() {
+  if (store_.spare_space().headroom_percent >= kHeadroomPercentMin) return {};
+  ++refused_count_;
+  return fail(ErrorCode::disk_full,
+              "the node's disk is too full for hints; nothing was stored; free space on it");
+}
+
+Status HintTable::may_accept(Now now, const NodeId& owner, HintNeed need) {
   const bool too_old =
       oldest_age(now.steady, owner) > options_.age_max && !canary(Canary::hint_age_restarts);
   if (too_old || bytes_ >= options_.bytes_max) {
+    if (need == HintNeed::for_quorum && store_.spare_space().headroom_percent == 100 &&
+        !canary(Canary::needed_hint_is_refused)) {
+      sometimes(Sometimes::needed_hint_passed_limit);
+      return {};
+    }
     if (canary(Canary::full_hints_dropped)) {
       const auto dropped = page(owner, {}, kLoadPage);
       for (const Hint& hint : dropped->hints) erase_if_unchanged(now, owner, hint);
@@ -185,8 +199,9 @@ void HintTable::write(const Draft& draft, BytesView object) {
 }
 
 Result<HintTable::Draft> HintTable::open(Now now, const NodeId& owner, const KeyRef& key,
-                                         ObjectKind kind) {
-  if (const Status accepted = may_accept(now, owner); !accepted) return fail(accepted.error());
+                                         ObjectKind kind, HintNeed need) {
+  if (const Status accepted = may_accept(now, owner, need); !accepted)
+    return fail(accepted.error());
   auto draft = read(owner, key, kind);
   if (draft && draft->old_bytes == 0) draft->accepted = clock_.read(now.steady);
   return draft;
@@ -211,8 +226,9 @@ Dot HintTable::next_dot(Draft& draft, const Context& seen) {
 
 void HintTable::save(Draft draft) { write(draft, encode_object(draft.object)); }
 
-Status HintTable::keep(Now now, const NodeId& owner, const KeyRef& key, const Object& object) {
-  auto draft = open(now, owner, key, object.kind());
+Status HintTable::keep(Now now, const NodeId& owner, const KeyRef& key, const Object& object,
+                       HintNeed need) {
+  auto draft = open(now, owner, key, object.kind(), need);
   if (!draft) return fail(draft.error());
   const Object before = draft->object;
   sometimes(Sometimes::hint_joined, draft->old_bytes > 0);
@@ -220,17 +236,20 @@ Status HintTable::keep(Now now, const NodeId& owner, const KeyRef& key, const Ob
   // Keeping the same again changes nothing, and must not keep a delivery from ending.
   if (draft->old_bytes != 0 && draft->object == before) return {};
   const Bytes encoded = encode_object(draft->object);
-  const bool is_adding = is_full(store_) && adds_data(key, object.kind(), before, object);
+  const bool is_tight =
+      is_full(store_) || store_.spare_space().headroom_percent < kHeadroomPercentMin;
+  const bool is_adding = is_tight && adds_data(key, object.kind(), before, object);
   if (Status space = check_space(store_, is_adding, encoded.size()); !space) {
     ++refused_count_;
     return space;
   }
+  if (Status space = is_adding ? check_headroom() : Status(); !space) return space;
   write(*draft, encoded);
   return {};
 }
 
 bool HintTable::keep_marker(Now now, const NodeId& owner, const KeyRef& key, ObjectKind kind) {
-  if (!may_accept(now, owner)) return false;
+  if (!may_accept(now, owner, HintNeed::optional)) return false;
   auto draft = read(owner, key, kind);
   if (!draft) return false;
   if (draft->old_bytes == 0) draft->accepted = clock_.read(now.steady);

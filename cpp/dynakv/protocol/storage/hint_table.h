@@ -63,6 +63,9 @@ struct HintPage {
 /// Errors: corruption.
 Result<BytesView> object_of_hint(BytesView stored);
 
+/// A hint that a quorum needs may exceed the limits of HintOptions, while the disk has ample room.
+enum class HintNeed : std::uint8_t { optional, for_quorum };
+
 class HintTable {
  public:
   HintTable(Store& store, Random random, const HintOptions& options);
@@ -75,7 +78,8 @@ class HintTable {
 
   /// Joins an object into the hint for this owner and key.
   /// Errors: overloaded (a bound, nothing was stored), disk_full, corruption, storage.
-  Status keep(Now now, const NodeId& owner, const KeyRef& key, const Object& object);
+  Status keep(Now now, const NodeId& owner, const KeyRef& key, const Object& object,
+              HintNeed need = HintNeed::optional);
   /// Notes that the owner lacks what this node holds as an owner itself. False: a bound, or damage.
   bool keep_marker(Now now, const NodeId& owner, const KeyRef& key, ObjectKind kind);
 
@@ -92,7 +96,10 @@ class HintTable {
     Object object;
   };
   /// Errors: as keep, but the caller checks the disk space.
-  Result<Draft> open(Now now, const NodeId& owner, const KeyRef& key, ObjectKind kind);
+  Result<Draft> open(Now now, const NodeId& owner, const KeyRef& key, ObjectKind kind,
+                     HintNeed need = HintNeed::for_quorum);
+  /// Errors: disk_full, if a hint that adds data would bring the disk near to being full.
+  Status check_headroom();
   /// The next event of the record's actor; a new actor where the old one cannot vouch for its past,
   /// `seen` included.
   Dot next_dot(Draft& draft, const Context& seen);
@@ -129,7 +136,7 @@ class HintTable {
   std::uint64_t malformed_count() const { return malformed_count_; }
 
  private:
-  Status may_accept(Now now, const NodeId& owner);
+  Status may_accept(Now now, const NodeId& owner, HintNeed need);
   Result<Draft> read(const NodeId& owner, const KeyRef& key, ObjectKind kind);
   void write(const Draft& draft, BytesView object);
 

@@ -5,7 +5,12 @@
 // A slot that only *catches up* (domain/layout/quorum_changes.h) is recovered in the same way, but
 // has lost nothing and keeps counting. Each of the two kinds has a record.
 //
+// A slot that the node gains for one bucket, because that bucket's N grows, is incomplete too. It
+// still counts for the buckets that the node held there before, which are *spared*. An earlier
+// release ignores their record, so only the run that follows its writer believes it.
+//
 //   record := (first:u16 end:u16)*                      ranges of slots, in order
+//   spared := run:u64 (count:varint bucket:string* record:string)*
 //
 // Invariant: a slot is stored as incomplete before anything depends on it, and as complete together
 // with the last object that it lacked. So a recovery goes on where it was when the node ended.
@@ -13,6 +18,7 @@
 
 #include <bitset>
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -38,16 +44,23 @@ Result<SlotSet> set_of(const std::vector<SlotRange>& ranges);
 /// One bit for each slot, in each byte the lowest first; empty when there are none.
 Bytes bits_of(const SlotSet& slots);
 
+/// For each bucket of a layout, kOtherBuckets included.
+using SlotsByBucket = std::map<Bytes, SlotSet, std::less<>>;
+
 class IncompleteSlots {
  public:
   explicit IncompleteSlots(Store& store) : store_(store) {}
 
   /// Errors: corruption, storage.
-  Status load();
+  Status load(std::uint64_t previous_run);
 
   void add_all();
   void add(Slot slot);
-  /// The same, of a slot that may be incomplete already: what was merged there is gone in part.
+  /// The node has gained these slots, for some bucket. For each listed bucket, `kept` gives the
+  /// slots in which the node has held it all along.
+  void gain(const SlotSet& slots, SlotsByBucket kept);
+  /// The same as add(), of a slot that may be incomplete already: what was merged there is gone in
+  /// part.
   void lose(Slot slot);
   /// Every slot that is complete begins to catch up.
   void catch_up_all();
@@ -61,6 +74,8 @@ class IncompleteSlots {
   bool contains(Slot slot) const {
     return slots_[to_number(slot)] && !catching_up_[to_number(slot)];
   }
+  /// An incomplete slot lacks nothing of this keyspace.
+  bool spares(Slot slot, BytesView keyspace) const;
   SlotSet lacking() const { return slots_ & ~catching_up_; }
 
   /// The slots of lose() since this was last asked.
@@ -76,11 +91,14 @@ class IncompleteSlots {
 
   bool has_unsaved() const { return is_changed_; }
   /// Adds what changed to the pending batch.
-  void save();
+  void save(std::uint64_t run);
 
  private:
   Result<SlotSet> load_record(BytesView key) const;
   void save_record(BytesView key, const SlotSet& slots);
+  void spare_none();
+  Status load_spared(std::uint64_t previous_run);
+  void save_spared(std::uint64_t run);
 
   Store& store_;
   SlotSet slots_;
@@ -89,6 +107,11 @@ class IncompleteSlots {
   SlotSet catching_up_;
   std::size_t catching_up_count_ = 0;
   bool has_catch_up_record_ = false;
+  /// The subset of lacking() in which `spared_` holds.
+  SlotSet partial_;
+  SlotsByBucket spared_;
+  bool has_spared_record_ = false;
+  bool is_spared_changed_ = false;
   bool is_changed_ = false;
   SlotSet lost_;
   bool has_lost_ = false;

@@ -35,7 +35,10 @@ bool SpaceBudget::is_full(std::uint64_t new_bytes) const {
 SpareSpace SpaceBudget::spare_space(std::uint64_t new_bytes) const {
   const std::uint64_t left = excess(free_bytes_, kCopiesOfNewBytes * new_bytes);
   const std::uint64_t last_resort = excess(left, floor_bytes_) / kCopiesOfNewBytes;
-  return {std::min(excess(left, needed_bytes_), last_resort), last_resort};
+  const std::uint64_t headroom = excess(left, reserve_bytes_);
+  const std::uint64_t percent = headroom >= reserve_bytes_ ? 100 : headroom * 100 / reserve_bytes_;
+  return {std::min(excess(left, needed_bytes_), last_resort), last_resort,
+          static_cast<std::uint32_t>(percent)};
 }
 
 std::uint64_t ballast_bytes_for(const SpaceDemand& demand, std::uint64_t table_bytes) {

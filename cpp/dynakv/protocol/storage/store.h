@@ -103,6 +103,8 @@ struct SpareSpace {
   std::uint64_t bytes = UINT64_MAX;
   /// It leaves only that for the flush.
   std::uint64_t last_resort_bytes = UINT64_MAX;
+  /// The free space beyond the reserve, in percent of the reserve, and at most 100.
+  std::uint32_t headroom_percent = 100;
 };
 
 /// As much of a store as it takes to walk over its records.

@@ -48,6 +48,7 @@ inline constexpr BytesView kMemberPrefix = "member/";
 inline constexpr BytesView kReapKey = "reap";
 inline constexpr BytesView kIncompleteKey = "incomplete";
 inline constexpr BytesView kCatchingUpKey = "catching_up";
+inline constexpr BytesView kSparedKey = "spared";
 inline constexpr BytesView kTombstonePrefix = "tombstones/";
 inline constexpr BytesView kForgottenPrefix = "forgotten/";
 inline constexpr BytesView kClearingPrefix = "clearing/";

@@ -181,7 +181,14 @@ StoreCondition SimDisk::condition() const {
 }
 
 SpareSpace SimDisk::spare_space() const {
-  return opened_ != nullptr ? opened_->spare_space() : budget().spare_space();
+  if (opened_ != nullptr) return opened_->spare_space();
+  SpareSpace spare = budget().spare_space();
+  // The model's reserve is larger than any capacity, so a quarter of the capacity stands for it.
+  const std::uint64_t percent =
+      capacity_ ? budget().headroom_bytes() * 400 / (*capacity_ + 1) : 100;
+  spare.headroom_percent =
+      is_at_reserve() ? 0 : static_cast<std::uint32_t>(std::min<std::uint64_t>(percent, 100));
+  return spare;
 }
 
 void SimDisk::advance(Instant now) {

@@ -94,6 +94,10 @@ void SimNode::add_input(Input input) {
   inbox_.push_back(std::move(input));
   if (step_is_scheduled_ || is_paused_) return;
   const Duration delay = exponential(random_, options_.step_delay_mean) * slowness_;
+  // Steps take no time, so only their long delays stand for work.
+  const Instant now = world_.events().now();
+  const Duration work = delay >= milliseconds(1) ? delay : Duration{};
+  runner_->note_idle(now - std::exchange(idle_since_, now + work));
   schedule_step(delay + draw_lateness(world_.disturbances().late_step_permille));
 }
 

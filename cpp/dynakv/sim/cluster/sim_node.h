@@ -151,6 +151,7 @@ class SimNode {
   bool is_clock_unchecked_ = false;
   bool is_paused_ = false;
   bool step_is_scheduled_ = false;
+  Instant idle_since_;
   bool retry_is_scheduled_ = false;
   std::deque<Input> inbox_;
   /// Of the last process that ended.

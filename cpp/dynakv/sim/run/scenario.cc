@@ -13,7 +13,8 @@
 namespace dynakv {
 namespace {
 
-SimulationOptions scenario_options(Random& random, int node_count_max) {
+SimulationOptions scenario_options(Random& random, int node_count_max,
+                                   const Scenario::Adjustment& adjust) {
   SimulationOptions options{.node_count = static_cast<int>(random.between(3, node_count_max))};
   options.seed = random.next();
   options.uptime_max = seconds(100'000);
@@ -23,13 +24,16 @@ SimulationOptions scenario_options(Random& random, int node_count_max) {
   strong.kind = ObjectKind::strong;
   strong.r = strong.w = QuorumSize::majority();
   strong.mode = QuorumMode::strict;
+  if (adjust) adjust(random, options);
   return options;
 }
 
 }  // namespace
 
-Scenario::Scenario(std::uint64_t seed, BytesView name, int node_count_max, int client_count)
-    : random_(Random(seed).stream(name)), simulation_(scenario_options(random_, node_count_max)) {
+Scenario::Scenario(std::uint64_t seed, BytesView name, int node_count_max, int client_count,
+                   const Adjustment& adjust)
+    : random_(Random(seed).stream(name)),
+      simulation_(scenario_options(random_, node_count_max, adjust)) {
   for (int i = 0; i < client_count; ++i) simulation_.add_client();
   simulation_.run_for(seconds(3));
   simulation_.on_reply = [this](int, const Reply& reply) {

@@ -24,10 +24,13 @@ class Scenario {
   static constexpr const char* kCrdt = "crdt";
   static constexpr const char* kStrong = "strong";
   static constexpr std::array<BytesView, 3> kAvailableBuckets{kDefaultBucket, kLww, kCrdt};
+  using Adjustment = std::function<void(Random& random, SimulationOptions& options)>;
   using Continuation = std::function<void(const Body& outcome)>;
 
   /// The seed chooses the size of the cluster, from three nodes on. All are ready afterwards.
-  Scenario(std::uint64_t seed, BytesView name, int node_count_max, int client_count);
+  /// `adjust` makes a threshold small that the defaults would reach only after hours or gigabytes.
+  Scenario(std::uint64_t seed, BytesView name, int node_count_max, int client_count,
+           const Adjustment& adjust = {});
 
   Random& random() { return random_; }
   Simulation& simulation() { return simulation_; }
@@ -86,5 +89,11 @@ std::vector<Violation> check_logouts(std::uint64_t seed);
 std::vector<Violation> check_sequential_writes(std::uint64_t seed);
 /// I45: beside a hung disk, at most 5 % of the jobs that a consumer has deleted return.
 std::vector<Violation> check_consumed_jobs(std::uint64_t seed);
+/// I46: an application whose requests pile up behind a sick node does not delay another.
+std::vector<Violation> check_neighbours(std::uint64_t seed);
+/// I47: puts succeed beyond the limits for hints, which are all delivered afterwards.
+std::vector<Violation> check_long_outage(std::uint64_t seed);
+/// I47: over long links, expired keys are reaped as fast as they come.
+std::vector<Violation> check_reaping_rate(std::uint64_t seed);
 
 }  // namespace dynakv

@@ -21,7 +21,7 @@ TEST(HotKeys, FindsAFrequentKeyAmongManyByFewSamplesAndForgetsIt) {
   EXPECT_LT(sample_count, 8000);
   ASSERT_TRUE(!found.empty() && found.size() <= 2 * kHotKeyCountMax);
   EXPECT_EQ(found.front().key, Bytes(kHotKeyBytesMax, 'h'));
-  EXPECT_NEAR(static_cast<double>(found.front().requests_per_minute) / 60, 12'500, 2500);
+  EXPECT_NEAR(static_cast<double>(found.front().per_minute) / 60, 12'500, 2500);
   EXPECT_TRUE(keys.report(now + seconds(10)).empty());
 }
 

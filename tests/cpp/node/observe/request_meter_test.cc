@@ -54,9 +54,10 @@ TEST(RequestMeter, TellsHowLongThisNodesPartTook) {
   const auto ended = meter.note_reply(kStart + milliseconds(250), kOther, refused);
   ASSERT_TRUE(ended);
   EXPECT_TRUE(meter.outcomes().empty()) << "only clients' requests are counted";
-  const std::string line = describe_slow(*ended, nullptr, nullptr);
+  const std::string line = describe_slow(*ended, nullptr, nullptr, "");
   EXPECT_TRUE(line.starts_with("slow replica request for a put in bucket carts, slot ")) << line;
-  EXPECT_TRUE(line.ends_with("250.0 ms, disk_full; request 7 of " + to_string(kOther))) << line;
+  EXPECT_TRUE(line.ends_with("250.0 ms, disk_full; 0 bytes; request 7 of " + to_string(kOther)))
+      << line;
   EXPECT_EQ(line.find("private"), std::string::npos);
 }
 

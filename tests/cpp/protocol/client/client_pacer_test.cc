@@ -32,6 +32,15 @@ int fill_with_reads(ClientPacer& pacer, std::uint64_t first_request = 1) {
   return count;
 }
 
+TEST(ClientPacer, LetsSmallRequestsPassLargeValuesButNotEachOther) {
+  ClientPacer pacer(kWindow);
+  pacer.note_write_sent(kNode, request(1), {}, kWindow);
+  EXPECT_TRUE(pacer.lets_pass(kNode, kLargeValueBytes - 1));
+  EXPECT_FALSE(pacer.lets_pass(kNode, kLargeValueBytes));
+  for (std::uint64_t i = 2; i <= 512; ++i) pacer.note_write_sent(kNode, request(i), {}, 1);
+  EXPECT_FALSE(pacer.lets_pass(kNode, 1));
+}
+
 TEST(ClientPacer, BoundsTheBytesOfWritesAndTheCountOfSmallOnes) {
   ClientPacer pacer(kWindow);
   for (std::uint64_t i = 1; i <= 8; ++i) {

@@ -64,6 +64,19 @@ class OwnerReads : public ::testing::Test {
   std::function<bool(const NodeId& from, const NodeId& to, const Message&)> drops;
 };
 
+TEST_F(OwnerReads, WithoutRepairAskOnlyAQuorumAndTheOthersWhenOneIsSilent) {
+  start({.read_repair = ReadRepair::off});
+  EXPECT_EQ(read(), std::multiset<Bytes>{"old"});
+  EXPECT_EQ(sent["GetRequest"], 2);
+  drops = [is_first = true](const NodeId&, const NodeId&, const Message& message) mutable {
+    return holds_alternative<GetRequest>(message.body) && std::exchange(is_first, false);
+  };
+  const Instant begun = cluster().now.steady;
+  EXPECT_EQ(read(), std::multiset<Bytes>{"old"});
+  EXPECT_EQ(sent["GetRequest"], 2 + 3);
+  EXPECT_LE(cluster().now.steady - begun, milliseconds(100));
+}
+
 TEST_F(OwnerReads, AnswerAfterOneRoundTrip) {
   start();
   const Reply reply = cluster().get(kReader, "k");
@@ -138,7 +151,7 @@ TEST_F(OwnerReads, RepairNobodyWhereThatIsOff) {
   put_without(last, "new");
   EXPECT_EQ(read(), std::multiset<Bytes>{"new"});
   cluster().run();
-  EXPECT_EQ(sent["GetRequest"], 3);
+  EXPECT_EQ(sent["GetRequest"], 2);
   EXPECT_TRUE(has(last, "old"));
 }
 

@@ -483,12 +483,16 @@ TEST_F(HintsBounded, B25PastItsBoundsANodeAcceptsNoMoreAndDropsNothing) {
   put("k", "v", quorum(3));
   // The owner flaps, but nothing comes through: the first hint's age counts on.
   for (int i = 0; i < 240; ++i) cluster.advance(seconds(1));
-  const Reply reply = cluster.put(0, "k", "late", quorum(3));
+  put("k", "late", quorum(2));
+  cluster.run();
   EXPECT_EQ(counter(nodes[3], "hints_refused"), 1u);
   EXPECT_EQ(counter(nodes[3], "hints_pending"), 1u);
   // The next fallback keeps it: it holds nothing old for this owner.
+  EXPECT_EQ(counter(nodes[4], "hints_pending"), 1u);
+  // A hint that the quorum needs passes the bounds.
+  const Reply reply = cluster.put(0, "k", "needed", quorum(3));
   ASSERT_TRUE(holds_alternative<WriteReply>(reply.outcome));
-  EXPECT_EQ(number_of(get_as<WriteReply>(reply.outcome).hinted.back().node), nodes[4]);
+  EXPECT_EQ(number_of(get_as<WriteReply>(reply.outcome).hinted.back().node), nodes[3]);
 }
 
 TEST_F(Hints, I25NoJumpOfTheCalendarKeepsAWriteFromItsHint) {

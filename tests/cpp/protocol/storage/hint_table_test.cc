@@ -31,10 +31,10 @@ class HintAge : public ::testing::Test {
       ASSERT_TRUE(store.write_step().has_value());
     }
   }
-  bool keep(const Bytes& key) {
+  bool keep(const Bytes& key, HintNeed need = HintNeed::optional) {
     Object object;
     object.put({}, Dot{ActorId{7}, ++counter}, Payload{"v", "", {}, 0, 0});
-    const bool kept = table->keep(now, kAway, {"default", key}, object).has_value();
+    const bool kept = table->keep(now, kAway, {"default", key}, object, need).has_value();
     EXPECT_TRUE(store.write_step().has_value());
     return kept;
   }
@@ -47,6 +47,22 @@ class HintAge : public ::testing::Test {
   std::uint64_t run = 0;
   std::uint64_t counter = 0;
 };
+
+TEST_F(HintAge, IsNoLimitForAQuorumWhileTheDiskHasAmpleRoom) {
+  ASSERT_TRUE(keep("first"));
+  pass(options.age_max + seconds(60));
+  EXPECT_FALSE(keep("optional"));
+  EXPECT_TRUE(keep("needed", HintNeed::for_quorum));
+  store.set_condition(StoreCondition::healthy, {.headroom_percent = 99});
+  EXPECT_FALSE(keep("too much", HintNeed::for_quorum));
+}
+
+TEST_F(HintAge, DoesNotMatterOnADiskThatIsNearlyFull) {
+  store.set_condition(StoreCondition::healthy, {.headroom_percent = 25});
+  EXPECT_TRUE(keep("first"));
+  store.set_condition(StoreCondition::healthy, {.headroom_percent = 24});
+  EXPECT_FALSE(keep("second", HintNeed::for_quorum));
+}
 
 TEST_F(HintAge, I25TheCalendarHasNoSay) {
   EXPECT_TRUE(keep("a"));

@@ -1,0 +1,76 @@
+#include "dynakv/node/net/upload_turns.h"
+
+#include <algorithm>
+
+namespace dynakv {
+
+bool UploadTurns::must_wait(Instant now, ConnectionId connection,
+                            const FrameReader::Unfinished& message, std::size_t kept_bytes) {
+  const bool is_in_parts = message.length == 0;
+  if (!is_in_parts && message.length < kLargeRequestBytes) return false;
+  Sender& sender = senders_[connection];
+  if (line_.contains({sender.finish, connection})) return true;
+  if (std::exchange(sender.request, message.id) == message.id) {
+    if (is_in_parts) sender.parts_bytes = kept_bytes;
+    return false;
+  }
+  const std::size_t guess =
+      sender.parts_bytes != 0 ? sender.parts_bytes : AdmissionOptions().value_bytes_max;
+  sender.bytes = is_in_parts ? std::max(guess, kFrameBodyBytesMax) : message.length;
+  sender.finish = std::max(sender.finish, served_) + sender.bytes;
+  if (line_.empty() && has_room_for(now, sender.bytes)) {
+    grant(now, connection);
+    return false;
+  }
+  sender.waits_since = now;
+  line_.emplace(sender.finish, connection);
+  arrivals_.emplace(now, connection);
+  return true;
+}
+
+bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
+  std::erase_if(turns_, [&](const Turn& turn) { return turn.ends_at <= now; });
+  for (const Turn& turn : turns_) bytes += turn.bytes;
+  return turns_.empty() || bytes <= kUploadWindowBytes;
+}
+
+void UploadTurns::grant(Instant now, ConnectionId connection) {
+  const Sender& sender = senders_.at(connection);
+  line_.erase({sender.finish, connection});
+  arrivals_.erase({sender.waits_since, connection});
+  served_ = std::max(served_, sender.finish - sender.bytes);
+  turns_.push_back({connection, sender.request.value_or(RequestId{}), sender.bytes, now + kLease});
+}
+
+std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
+  if (line_.empty()) return std::nullopt;
+  const bool is_overdue = now - arrivals_.begin()->first >= kWaitMax;
+  const ConnectionId next = is_overdue ? arrivals_.begin()->second : line_.begin()->second;
+  if (!has_room_for(now, senders_.at(next).bytes) && !is_overdue) return std::nullopt;
+  grant(now, next);
+  return next;
+}
+
+void UploadTurns::note_reply(ConnectionId connection, RequestId request) {
+  std::erase_if(turns_, [&](const Turn& turn) {
+    return turn.connection == connection && turn.request == request;
+  });
+}
+
+void UploadTurns::forget(ConnectionId connection) {
+  const auto at = senders_.find(connection);
+  if (at == senders_.end()) return;
+  line_.erase({at->second.finish, connection});
+  arrivals_.erase({at->second.waits_since, connection});
+  senders_.erase(at);
+  std::erase_if(turns_, [&](const Turn& turn) { return turn.connection == connection; });
+}
+
+std::vector<ConnectionId> UploadTurns::waiting() const {
+  std::vector<ConnectionId> connections;
+  connections.reserve(line_.size());
+  for (const auto& [finish, connection] : line_) connections.push_back(connection);
+  return connections;
+}
+
+}  // namespace dynakv

@@ -1,0 +1,79 @@
+// Lets the large requests of clients take turns. One that has no turn stays in its socket, where it
+// costs the node neither memory nor time, so other requests wait for few large values.
+//
+// A turn lasts from the request's first bytes to its reply. The client that has recently sent least
+// is next (start-time fair queueing).
+//
+// Invariant 1: no request waits longer than kWaitMax.
+// Invariant 2: a slow sender or a request that waits for a peer holds its turn for at most kLease.
+//
+// Threads: the node's.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "dynakv/adapters/transport.h"
+#include "dynakv/adapters/wire/wire_codec.h"
+
+namespace dynakv {
+
+/// A smaller request needs no turn.
+inline constexpr std::size_t kLargeRequestBytes = 64U << 10;
+/// Of the requests that have a turn together. One always has.
+inline constexpr std::size_t kUploadWindowBytes = 10U << 20;
+
+class UploadTurns {
+ public:
+  static constexpr Duration kLease = seconds(1);
+  /// Less than the time after which a client gives up a connection that takes no bytes.
+  static constexpr Duration kWaitMax = seconds(5);
+
+  /// A connection's input has ended inside this message, of which so many bytes are kept. Returns
+  /// whether the connection must now be left unread, until take_granted() names it.
+  bool must_wait(Instant now, ConnectionId connection, const FrameReader::Unfinished& message,
+                 std::size_t kept_bytes);
+  void note_reply(ConnectionId connection, RequestId request);
+  void forget(ConnectionId connection);
+  std::optional<ConnectionId> take_granted(Instant now);
+
+  bool has_turns() const { return !turns_.empty(); }
+  std::vector<ConnectionId> waiting() const;
+  bool has_waiting() const { return !line_.empty(); }
+
+ private:
+  struct Sender {
+    /// Its latest large request.
+    std::optional<RequestId> request;
+    std::size_t bytes = 0;
+    /// What has come of its latest request in parts, which stands for the size of the next.
+    std::size_t parts_bytes = 0;
+    /// In bytes that each sender would have had by then, if all were served alike.
+    std::uint64_t finish = 0;
+    Instant waits_since;
+  };
+  struct Turn {
+    ConnectionId connection{};
+    RequestId request{};
+    std::size_t bytes = 0;
+    Instant ends_at;
+  };
+
+  bool has_room_for(Instant now, std::size_t bytes);
+  void grant(Instant now, ConnectionId connection);
+
+  std::map<ConnectionId, Sender> senders_;
+  /// By Sender::finish.
+  std::set<std::pair<std::uint64_t, ConnectionId>> line_;
+  /// The same by Sender::waits_since.
+  std::set<std::pair<Instant, ConnectionId>> arrivals_;
+  std::vector<Turn> turns_;
+  std::uint64_t served_ = 0;
+};
+
+}  // namespace dynakv

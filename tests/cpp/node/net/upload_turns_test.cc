@@ -1,0 +1,52 @@
+// Large requests take turns: few at a time, the modest sender first, and none for ever.
+#include "dynakv/node/net/upload_turns.h"
+
+#include <gtest/gtest.h>
+
+namespace dynakv {
+namespace {
+
+constexpr std::size_t kLarge = 2U << 20;
+constexpr std::uint64_t kLargeAtATime = kUploadWindowBytes / kLarge;
+
+class Uploads : public ::testing::Test {
+ protected:
+  Uploads() {
+    for (std::uint64_t i = 1; i <= kLargeAtATime; ++i) EXPECT_FALSE(must_wait(i, kLarge));
+  }
+  bool must_wait(std::uint64_t connection, std::size_t length, std::uint64_t request = 1) {
+    return turns.must_wait(now, ConnectionId{connection}, {RequestId{request}, length}, 100);
+  }
+
+  UploadTurns turns;
+  Instant now;
+};
+
+TEST_F(Uploads, WaitForAReplyUnlessTheyAreSmallOrHaveBegun) {
+  EXPECT_FALSE(must_wait(1, kLarge));
+  EXPECT_FALSE(must_wait(10, kLargeRequestBytes - 1));
+  EXPECT_TRUE(must_wait(11, kLargeRequestBytes));
+  turns.note_reply(ConnectionId{1}, RequestId{2});
+  EXPECT_EQ(turns.take_granted(now), std::nullopt);
+  turns.note_reply(ConnectionId{1}, RequestId{1});
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{11});
+}
+
+TEST_F(Uploads, OfTheClientThatHasSentLeastGoFirst) {
+  EXPECT_TRUE(must_wait(1, kLarge, 2));
+  EXPECT_TRUE(must_wait(10, kLarge));
+  turns.forget(ConnectionId{2});
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+  EXPECT_EQ(turns.take_granted(now), std::nullopt);
+}
+
+TEST_F(Uploads, DoNotWaitLongForThoseThatNeverEnd) {
+  for (std::uint64_t i = 10; i < 100; ++i) EXPECT_TRUE(must_wait(i, 0));
+  EXPECT_EQ(turns.take_granted(now + UploadTurns::kLease), ConnectionId{10});
+  EXPECT_EQ(turns.take_granted(now + UploadTurns::kLease), std::nullopt);
+  while (turns.take_granted(now + UploadTurns::kWaitMax)) continue;
+  EXPECT_FALSE(turns.has_waiting());
+}
+
+}  // namespace
+}  // namespace dynakv

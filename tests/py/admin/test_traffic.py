@@ -1,0 +1,75 @@
+"""An operator finds out who sends what."""
+
+import json
+import re
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+import dynakv
+import pytest
+
+pytestmark = pytest.mark.slow
+
+LARGE = bytes(1 << 20)
+
+
+def metrics_of(cluster, name):
+    sums = {}
+    for address in cluster.http_addresses:
+        with urllib.request.urlopen(f"http://{address}/metrics") as answer:
+            for labels, value in re.findall(
+                rf"^{name}{{(.*)}} (\d+)$", answer.read().decode(), re.M
+            ):
+                sums[labels] = sums.get(labels, 0) + int(value)
+    return sums
+
+
+def test_users_are_named_to_all_but_keys_only_to_their_readers():
+    with dynakv.LocalCluster(3, storage="memory", tls=True) as cluster:
+        kv = cluster.client()
+        kv.admin.grant("client", "admin")
+        kv.admin.grant("reports", "write", buckets="files")
+        reports = cluster.client(auth=("reports", kv.admin.new_password("reports")))
+        kv.bucket("secrets").put("plan", LARGE)
+        for _ in range(5):
+            reports.bucket("files").put("dump", LARGE, overwrite=True)
+        kv.bucket("carts").get_many([f"cart{i}" for i in range(100)])
+        seen, limited = kv.admin.activity(), reports.admin.activity()
+    assert [each.name for each in limited.users] == ["reports", "client"]
+    assert [each.name for each in limited.buckets] == ["files", "secrets", "carts"]
+    assert [each.key for each in seen.large_keys] == [b"dump", b"plan"]
+    assert [each.key for each in limited.large_keys] == [b"dump"]
+
+
+def test_requests_of_all_protocols_count_once_with_their_bytes(run_cli):
+    with dynakv.LocalCluster(3, storage="memory", http_api=True) as cluster:
+        small = cluster.client().bucket('a"\x1b')
+        small.put("k", b"value", w="all")
+        for _ in range(100):
+            small.get("k")
+        url = f"http://{cluster.http_addresses[0]}/v1/buckets/files/keys/dump"
+        urllib.request.urlopen(urllib.request.Request(url, LARGE, method="PUT")).close()
+        urllib.request.urlopen(url).close()
+
+        def top(*words):
+            return run_cli("top", "--count=1", "--every=0.05", "--at", cluster.addresses[0], *words)
+
+        (user,) = json.loads(top("--json").output)["users"]
+        assert user["user"] == "(anonymous)"
+        assert re.search(r"files +dump", shown := top().output)
+        assert "\x1b" not in shown
+        assert metrics_of(cluster, "dynakv_requests_total")['verb="get",outcome="ok"'] == 101
+        assert sum(node.counters["gets"] for node in cluster.client().admin.status()) == 101
+        assert sorted(metrics_of(cluster, "dynakv_bucket_requests_total").values()) == [2, 101]
+        for direction in "received", "sent":
+            count = metrics_of(cluster, f"dynakv_bucket_{direction}_bytes_total")['bucket="files"']
+            assert len(LARGE) <= count < len(LARGE) + 100
+
+
+def test_writers_of_large_values_take_turns_and_lose_nothing():
+    value = bytes(range(256)) * (24 << 10)
+    with dynakv.LocalCluster(1, storage="memory") as cluster, ThreadPoolExecutor(8) as pool:
+        writers = [cluster.client(timeout=60) for _ in range(8)]
+        list(pool.map(lambda i: writers[i % 8].put(f"file{i}", value), range(24)))
+        assert all(writers[0].get_value(f"file{i}") == value for i in range(24))
+        assert writers[0].admin.status()[0].counters["node.uploads_delayed"] > 0
