@@ -333,7 +333,7 @@ INTERNAL = frozenset(
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
     kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax kHiddenPeriodsMax
-    kMarkedContextSizeMax kDeleteRoundsMax
+    kMarkedContextSizeMax kDeleteRoundsMax kModestyMax
     """.split()  # noqa: SIM905
 )
 

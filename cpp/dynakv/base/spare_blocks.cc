@@ -1,10 +1,6 @@
 #include "dynakv/base/spare_blocks.h"
 
-#ifdef DYNAKV_WRAPS_NEW
-#include <sys/mman.h>
-#endif
-
-#include <memory>
+#include <atomic>
 #include <new>
 #include <utility>
 
@@ -14,8 +10,11 @@ namespace dynakv {
 namespace {
 
 constinit thread_local SpareBlocks* spare_in_use = nullptr;
+constinit std::atomic<BlockObserver> huge_block_observer = nullptr;
 
 }  // namespace
+
+void observe_huge_blocks(BlockObserver observer) { huge_block_observer = observer; }
 
 SpareBlocks::Use::Use(SpareBlocks& spare) : before_(std::exchange(spare_in_use, &spare)) {}
 
@@ -46,22 +45,6 @@ void SpareBlocks::give(void* block, std::size_t size) {
 }
 
 #ifdef DYNAKV_WRAPS_NEW
-namespace {
-
-constexpr std::size_t kHugePageBytes = 2U << 20;
-/// Such a block comes fresh from the system. Its page faults were half the cost of a large get.
-constexpr std::size_t kHugeBlockBytes = 2 * kHugePageBytes;
-
-[[gnu::noinline]] void* with_huge_pages(void* block, std::size_t size) {
-  void* first = block;
-  if (std::align(kHugePageBytes, kHugePageBytes, first, size) != nullptr) {
-    (void)::madvise(first, size - size % kHugePageBytes, MADV_HUGEPAGE);  // only advice
-  }
-  return block;
-}
-
-}  // namespace
-
 // The linker's names for operator new(size_t) and operator delete(void*, size_t): see its --wrap.
 extern "C" {
 
@@ -70,7 +53,10 @@ void* __real__Znwm(std::size_t size);
 void* __wrap__Znwm(std::size_t size) {
   void* block = spare_in_use == nullptr ? nullptr : spare_in_use->take(size);
   if (block != nullptr) return block;
-  return size < kHugeBlockBytes ? __real__Znwm(size) : with_huge_pages(__real__Znwm(size), size);
+  if (size < kHugeBlockBytes) return __real__Znwm(size);
+  block = __real__Znwm(size);
+  if (const BlockObserver observer = huge_block_observer) observer(block, size);
+  return block;
 }
 
 void __wrap__ZdlPvm(void* block, std::size_t size) noexcept {

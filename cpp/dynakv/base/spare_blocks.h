@@ -20,6 +20,11 @@
 
 namespace dynakv {
 
+inline constexpr std::size_t kHugeBlockBytes = 4U << 20;
+using BlockObserver = void (*)(void* block, std::size_t size);
+/// From now on, `observer` is called with each new block of kHugeBlockBytes or more, on any thread.
+void observe_huge_blocks(BlockObserver observer);
+
 class SpareBlocks {
  public:
   /// Larger blocks are few, and filling them costs more than getting them.

@@ -17,6 +17,7 @@
 #include "dynakv/bindings/process_life.h"
 #include "dynakv/bindings/results.h"
 #include "dynakv/node/server/node.h"
+#include "dynakv/node/support/huge_pages.h"
 
 namespace dynakv {
 namespace {
@@ -120,6 +121,7 @@ py::object failure_of(const NodeHandle& handle) {
 
 void bind_node(py::module_& module) {
   bind_node_options(module);
+  module.def("use_huge_pages", &use_huge_pages);
   py::class_<NodeHandle, SharedNode>(module, "Node", py::is_final())
       .def_static("start", &start, py::arg("options"))
       .def_property_readonly("id", [](const NodeHandle& h) { return to_string(h.node->id()); })

@@ -184,6 +184,11 @@ class RetryPolicy:
         check_number("attempts", self.attempts, 1, 1_000_000)
         _ = self.pause_s
 
+    def __repr__(self) -> str:
+        # Naming the default would change its meaning.
+        attempts = f"attempts={self.attempts}, " if native_attempts(self.attempts) else ""
+        return f"RetryPolicy({attempts}pause={self.pause!r})"
+
     @property
     def pause_s(self) -> float:
         """The initial backoff in seconds."""

@@ -168,6 +168,7 @@ SIMULATED_TESTS = {
     "test_sim_asyncio.py",
     "test_sim_conditions.py",
     "test_sim_moved_writes.py",
+    "test_sim_neighbours.py",
     "test_pytest_plugin_async.py",
     "test_recipes.py",
 }

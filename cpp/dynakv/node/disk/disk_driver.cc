@@ -49,6 +49,11 @@ Status DiskDriver::advance_reads() {
   return fetchers_->advance();
 }
 
+bool DiskDriver::is_behind() const {
+  return syncer_ != nullptr && syncer_->is_busy() &&
+         clock_.now().steady - sync_began_at_ > milliseconds(10);
+}
+
 Status DiskDriver::advance_sync() {
   if (syncer_ == nullptr)
     return runner_.begin_sync() ? runner_.end_sync(clock_.now(), {}) : Status();
@@ -58,6 +63,7 @@ Status DiskDriver::advance_sync() {
   }
   if (syncer_->is_busy() || !runner_.begin_sync()) return {};
   ++sync_count_;
+  sync_began_at_ = clock_.now().steady;
   syncer_->request();
   return {};
 }

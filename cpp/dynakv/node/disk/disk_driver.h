@@ -26,6 +26,8 @@ class DiskDriver {
   Status advance();
   /// Waits for a sync that is under way. The runner is not told of it.
   Status finish_sync();
+  /// A sync has been under way for longer than one of small values takes.
+  bool is_behind() const;
   std::uint64_t sync_count() const { return sync_count_; }
 
  private:
@@ -37,6 +39,7 @@ class DiskDriver {
   std::uint64_t sync_count_ = 0;
   /// Of the last sync. The helper's thread writes it before it reports the result.
   Duration sync_time_;
+  Instant sync_began_at_;
   /// Null where nothing waits for a sync.
   std::unique_ptr<Helper> syncer_;
   /// Both are null for a store in memory.

@@ -156,7 +156,7 @@ void Links::grant_turns(Instant now) {
 
 Instant Links::next_timer() const {
   return std::min({handshakes_.next(), admission_.next_timer(), dials_.next_timer(), faults_.next(),
-                   turns_notice_at_});
+                   turns_notice_at_, turns_.next_look()});
 }
 
 void Links::handle_open(ConnectionId connection, bool dialled) {

@@ -184,6 +184,7 @@ class Links final : private TransportHandler {
 
   /// Goes on to read the large requests whose turn has come.
   void grant_turns(Instant now);
+  void note_spare_time(Duration time) { turns_.note_spare_time(time); }
   /// Ends handshakes that are too old and dials again what is due.
   void run_timers(Instant now);
   Instant next_timer() const;

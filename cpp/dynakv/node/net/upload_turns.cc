@@ -29,7 +29,9 @@ bool UploadTurns::must_wait(Instant now, ConnectionId connection,
 }
 
 bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
-  std::erase_if(turns_, [&](const Turn& turn) { return turn.ends_at <= now; });
+  std::erase_if(turns_, [&](const Turn& turn) {
+    return turn.ends_at <= now || turn.ends_at_spare_time <= spare_time_;
+  });
   for (const Turn& turn : turns_) bytes += turn.bytes;
   return turns_.empty() || bytes <= kUploadWindowBytes;
 }
@@ -39,11 +41,13 @@ void UploadTurns::grant(Instant now, ConnectionId connection) {
   line_.erase({sender.finish, connection});
   arrivals_.erase({sender.waits_since, connection});
   served_ = std::max(served_, sender.finish - sender.bytes);
-  turns_.push_back({connection, sender.request.value_or(RequestId{}), sender.bytes, now + kLease});
+  turns_.push_back({connection, sender.request.value_or(RequestId{}), sender.bytes, now + kLease,
+                    spare_time_ + kSpareLease});
 }
 
 std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
   if (line_.empty()) return std::nullopt;
+  looked_at_ = now;
   const bool is_overdue = now - arrivals_.begin()->first >= kWaitMax;
   const ConnectionId next = is_overdue ? arrivals_.begin()->second : line_.begin()->second;
   if (!has_room_for(now, senders_.at(next).bytes) && !is_overdue) return std::nullopt;

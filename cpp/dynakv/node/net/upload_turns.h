@@ -5,7 +5,8 @@
 // is next (start-time fair queueing).
 //
 // Invariant 1: no request waits longer than kWaitMax.
-// Invariant 2: a slow sender or a request that waits for a peer holds its turn for at most kLease.
+// Invariant 2: a slow sender or a request that waits for a peer is no load. It holds its turn until
+// the node has had kSpareLease of spare time, and for at most kLease.
 //
 // Threads: the node's.
 #pragma once
@@ -31,6 +32,7 @@ inline constexpr std::size_t kUploadWindowBytes = 10U << 20;
 class UploadTurns {
  public:
   static constexpr Duration kLease = seconds(1);
+  static constexpr Duration kSpareLease = milliseconds(80);
   /// Less than the time after which a client gives up a connection that takes no bytes.
   static constexpr Duration kWaitMax = seconds(5);
 
@@ -39,8 +41,15 @@ class UploadTurns {
   bool must_wait(Instant now, ConnectionId connection, const FrameReader::Unfinished& message,
                  std::size_t kept_bytes);
   void note_reply(ConnectionId connection, RequestId request);
+  /// The node's loop has been idle for so long, and its disk was not behind.
+  void note_spare_time(Duration time) { spare_time_ = spare_time_ + time; }
   void forget(ConnectionId connection);
   std::optional<ConnectionId> take_granted(Instant now);
+
+  /// When take_granted() is due again, unless something else happens.
+  Instant next_look() const {
+    return has_waiting() ? looked_at_ + kSpareLease / 4 : Instant::far_future();
+  }
 
   bool has_turns() const { return !turns_.empty(); }
   std::vector<ConnectionId> waiting() const;
@@ -62,6 +71,7 @@ class UploadTurns {
     RequestId request{};
     std::size_t bytes = 0;
     Instant ends_at;
+    Duration ends_at_spare_time;
   };
 
   bool has_room_for(Instant now, std::size_t bytes);
@@ -74,6 +84,8 @@ class UploadTurns {
   std::set<std::pair<Instant, ConnectionId>> arrivals_;
   std::vector<Turn> turns_;
   std::uint64_t served_ = 0;
+  Duration spare_time_;
+  Instant looked_at_;
 };
 
 }  // namespace dynakv

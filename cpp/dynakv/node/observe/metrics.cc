@@ -25,7 +25,8 @@ constexpr MetricRow kRows[] = {
     {"node.uploads_delayed", "dynakv_uploads_delayed_total",
      "Requests of 64 KiB or more that waited for their turn."},
     {"refused", "dynakv_refused_total", "Requests rejected by admission control."},
-    {"replica_gets", "dynakv_replica_gets_total", "Replica reads served for other coordinators, which may be clients."},
+    {"replica_gets", "dynakv_replica_gets_total",
+     "Replica reads served for other coordinators, which may be clients."},
     {"replica_puts", "dynakv_replica_puts_total", "Replica writes applied for other coordinators."},
     {"in_flight", "dynakv_in_flight_requests", "Requests in flight."},
     {"in_flight_bytes", "dynakv_in_flight_bytes",
@@ -302,19 +303,25 @@ void add_buckets(std::string& text, const std::vector<CountedBucket>& buckets) {
       &BucketCounts::keys_with_siblings);
 }
 
-/// `label`: "user" or "bucket".
-void add_traffic(std::string& text, const std::string& label, const std::vector<Traffic>& all) {
-  const auto add = [&](const char* what, const std::string& help, auto measure) {
-    const std::string name = "dynakv_" + label + "_" + what + "_total";
-    describe(text, name, "counter", (help + ", by " + label + ".").c_str());
-    for (const Traffic& each : all) {
-      text += name + "{" + label + "=\"" + label_value(each.name) + "\"} ";
-      text += std::to_string(each.*measure) + "\n";
+void add_traffic(std::string& text, const NodeStatus& status) {
+  const auto add = [&](const char* name, const char* help, auto measure) {
+    const bool is_user = std::string_view(name).find("_user_") != std::string_view::npos;
+    describe(text, name, "counter", help);
+    for (const Traffic& each : is_user ? status.user_traffic : status.bucket_traffic) {
+      text += name + std::string(is_user ? "{user=\"" : "{bucket=\"") + label_value(each.name);
+      text += "\"} " + std::to_string(each.*measure) + "\n";
     }
   };
-  add("requests", "Data requests from clients", &Traffic::requests);
-  add("received_bytes", "Size of the values in clients' requests", &Traffic::bytes_received);
-  add("sent_bytes", "Size of the data in replies to clients", &Traffic::bytes_sent);
+  add("dynakv_user_requests_total", "Data requests from clients, by user.", &Traffic::requests);
+  add("dynakv_user_received_bytes_total", "Size of the values in clients' requests, by user.",
+      &Traffic::bytes_received);
+  add("dynakv_user_sent_bytes_total", "Size of the data in replies to clients, by user.",
+      &Traffic::bytes_sent);
+  add("dynakv_bucket_requests_total", "Data requests from clients, by bucket.", &Traffic::requests);
+  add("dynakv_bucket_received_bytes_total", "Size of the values in clients' requests, by bucket.",
+      &Traffic::bytes_received);
+  add("dynakv_bucket_sent_bytes_total", "Size of the data in replies to clients, by bucket.",
+      &Traffic::bytes_sent);
 }
 
 void add_sick_nodes(std::string& text, const NodeStatus& status) {
@@ -419,8 +426,7 @@ std::string metrics_text(const NodeStatus& status, const RequestMeter& requests)
   add_sick_nodes(text, status);
   add_datacenter_lags(text, status);
   add_requests(text, requests);
-  add_traffic(text, "user", status.user_traffic);
-  add_traffic(text, "bucket", status.bucket_traffic);
+  add_traffic(text, status);
   add_buckets(text, status.buckets);
   add_corrupt_files(text, status);
   for (const MetricRow& row : kRows) {

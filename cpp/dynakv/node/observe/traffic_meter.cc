@@ -28,8 +28,9 @@ void TrafficMeter::note_request(Instant now, const NodeId& client, BytesView use
 
 void TrafficMeter::note_bytes(Instant now, const Open& open, std::size_t bytes) {
   const auto count = static_cast<std::int64_t>(bytes);
-  if (bytes == 0 || open.key.empty() || open.bucket == 0 || !large_keys_.samples(count)) return;
-  large_keys_.add(now, buckets_.name_at(open.bucket), open.key, count);
+  if (bytes == 0 || open.key.empty() || !large_keys_.samples(count)) return;
+  const BytesView bucket = buckets_.name_at(open.bucket);
+  if (!bucket.empty()) large_keys_.add(now, bucket, open.key, count);
 }
 
 void TrafficMeter::note_reply(Instant now, const NodeId& client, const Message& reply) {

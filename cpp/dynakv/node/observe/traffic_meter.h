@@ -40,8 +40,8 @@ class TrafficMeter {
 
   struct Open {
     std::uint64_t request = 0;
-    TrafficTable::Place user = 0;
-    TrafficTable::Place bucket = 0;
+    TrafficTable::Place user;
+    TrafficTable::Place bucket;
     /// Of an item, the partition key.
     ShortBytes key;
   };

@@ -27,18 +27,18 @@ std::uint64_t TrafficTable::Row::recent_cost() const {
 
 TrafficTable::Place TrafficTable::add_request(Instant now, BytesView name, std::size_t bytes) {
   if (now - followed_at_ >= seconds(1)) follow(now);
-  if (rows_[last_].total.name != name) last_ = place_of(name, 1 + cost_of_bytes(bytes));
+  if (rows_[last_].total.name != name) last_ = row_for(name, 1 + cost_of_bytes(bytes));
   Traffic& total = rows_[last_].total;
   ++total.requests;
   total.bytes_received += bytes;
-  return last_;
+  return {last_, rows_[last_].generation};
 }
 
-TrafficTable::Place TrafficTable::place_of(BytesView name, std::uint64_t cost) {
+std::uint8_t TrafficTable::row_for(BytesView name, std::uint64_t cost) {
   if (const auto at = places_.find(name); at != places_.end()) return at->second;
   if (rows_.size() <= kTrafficNameCountMax) {
     rows_.push_back({.total = {Bytes(name)}});
-    return places_[Bytes(name)] = static_cast<Place>(rows_.size() - 1);
+    return places_[Bytes(name)] = static_cast<std::uint8_t>(rows_.size() - 1);
   }
   if (name != candidate_ && cost > candidate_lead_) {
     candidate_ = name;
@@ -58,8 +58,8 @@ void TrafficTable::promote_candidate() {
   add_traffic(rows_.front().at_start, quietest->at_start);
   add_traffic(rows_.front().at_previous_start, quietest->at_previous_start);
   places_.erase(quietest->total.name);
-  places_[candidate_] = static_cast<Place>(quietest - rows_.begin());
-  *quietest = {.total = {std::exchange(candidate_, {})}};
+  places_[candidate_] = static_cast<std::uint8_t>(quietest - rows_.begin());
+  *quietest = {.total = {std::exchange(candidate_, {})}, .generation = quietest->generation + 1};
   candidate_lead_ = 0;
 }
 

@@ -214,7 +214,9 @@ void NodeLoop::turn() {
   clock_.begin_wait();
   reactor_.run_turn();
   end_turn();
-  runner_->note_idle(clock_.take_idle());
+  const Duration idle = clock_.take_idle();
+  runner_->note_idle(idle);
+  if (idle != Duration{} && !disk_->is_behind()) links_.note_spare_time(idle);
 }
 
 void NodeLoop::end_turn() {

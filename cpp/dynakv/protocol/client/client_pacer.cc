@@ -18,6 +18,13 @@ void ClientPacer::Lane::remove(const Sent& sent) {
   large_bytes -= sent.bytes >= kLargeValueBytes ? sent.bytes : 0;
 }
 
+OperationId ClientPacer::Lane::take(bool is_newest) {
+  const Waiting next = is_newest ? line.back() : line.front();
+  is_newest ? line.pop_back() : line.pop_front();
+  scopes.erase(scopes.find(next.scope));
+  return next.operation;
+}
+
 bool ClientPacer::end(Instant now, const NodeId& node, RequestId request, Answer answer) {
   const auto found = lanes_.find(node);
   if (found == lanes_.end()) return false;
@@ -42,10 +49,11 @@ bool ClientPacer::has_room(const NodeId& node) const {
   return lane == nullptr || used_bytes(*lane) < lane->window_bytes;
 }
 
-bool ClientPacer::lets_pass(const NodeId& node, std::size_t bytes) const {
+bool ClientPacer::lets_pass(const NodeId& node, std::size_t bytes, std::uint64_t scope) const {
   const Lane* lane = find(node);
   return lane != nullptr && bytes < kLargeValueBytes &&
-         used_bytes(*lane) - lane->large_bytes < lane->window_bytes;
+         used_bytes(*lane) - lane->large_bytes < lane->window_bytes &&
+         !lane->scopes.contains(scope);
 }
 
 bool ClientPacer::is_busy(const NodeId& node) const {
@@ -136,22 +144,26 @@ void ClientPacer::note_answered(Instant now, const NodeId& node, RequestId reque
                                       : expected - (expected - *answer_bytes) / 8;
 }
 
+void ClientPacer::line_up(const NodeId& node, const Waiting& waiting) {
+  Lane& to = lane(node);
+  to.line.push_back(waiting);
+  to.scopes.insert(waiting.scope);
+}
+
 std::optional<OperationId> ClientPacer::take_next(Instant now, const NodeId& node) {
   const auto found = lanes_.find(node);
   if (found == lanes_.end() || !has_room(node)) return std::nullopt;
-  std::deque<Waiting>& line = found->second.line;
-  while (!line.empty() && now >= line.front().deadline) line.pop_front();
-  if (line.empty()) return std::nullopt;
-  const bool is_newest_first = line.front().is_late(now);
-  const OperationId next = (is_newest_first ? line.back() : line.front()).operation;
-  is_newest_first ? line.pop_back() : line.pop_front();
-  return next;
+  Lane& lane = found->second;
+  while (!lane.line.empty() && now >= lane.line.front().deadline) lane.take(false);
+  if (lane.line.empty()) return std::nullopt;
+  return lane.take(lane.line.front().is_late(now));
 }
 
 std::vector<OperationId> ClientPacer::take_line(const NodeId& node) {
   std::vector<OperationId> operations;
   const auto found = lanes_.find(node);
   if (found == lanes_.end()) return operations;
+  found->second.scopes.clear();
   for (const Waiting& waiting : std::exchange(found->second.line, {})) {
     operations.push_back(waiting.operation);
   }

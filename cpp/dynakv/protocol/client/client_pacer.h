@@ -25,6 +25,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -71,7 +72,8 @@ class ClientPacer {
   /// Room for a part of one more at least: so a large request waits no longer than a small one.
   bool has_room(const NodeId& node) const;
   /// Only large values fill the window, and a request with so many bytes need not wait for them.
-  bool lets_pass(const NodeId& node, std::size_t bytes) const;
+  /// It never passes a request for the same key; `scope` is as in Waiting.
+  bool lets_pass(const NodeId& node, std::size_t bytes, std::uint64_t scope) const;
   /// Recent objects had a few KiB at the most.
   bool expects_small_answers() const { return expected_answer_bytes_ <= kSmallAnswerBytes; }
   /// Of the values that the node has not acknowledged.
@@ -109,12 +111,14 @@ class ClientPacer {
     OperationId operation{};
     Instant since;
     Instant deadline;
+    /// context_scope() of its key.
+    std::uint64_t scope = 0;
 
     /// Half of its time is over.
     bool is_late(Instant now) const { return now - since > deadline - now; }
   };
   /// REQUIRES: !has_room(node).
-  void line_up(const NodeId& node, const Waiting& waiting) { lane(node).line.push_back(waiting); }
+  void line_up(const NodeId& node, const Waiting& waiting);
   /// The next one in line, when there is room for it. It may have ended in the meantime.
   std::optional<OperationId> take_next(Instant now, const NodeId& node);
   /// All that wait for the node: it is silent, and others may not be.
@@ -146,9 +150,12 @@ class ClientPacer {
     /// By the kind of request: the last answer was an error.
     std::array<bool, 2> has_failed{};
     std::deque<Waiting> line;
+    /// Of those in line.
+    std::multiset<std::uint64_t> scopes;
 
     void add(RequestId request, const Sent& sent);
     void remove(const Sent& sent);
+    OperationId take(bool is_newest);
   };
 
   /// Requests that went to one node at one moment, and were the last ones.

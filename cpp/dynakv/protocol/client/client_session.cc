@@ -334,11 +334,11 @@ void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
   // for scans, which come one after the other.
   const auto* write = std::get_if<WriteOperation>(&pending.what);
   if (!pending.has_key() || pacer_.has_room(pending.target) || StrongRequests::may_wait(pending) ||
-      pacer_.lets_pass(pending.target, write != nullptr ? write->value.size() : 0)) {
+      pacer_.lets_pass(pending.target, write != nullptr ? write->value.size() : 0, pending.scope)) {
     return send_request(now, pending, out);
   }
   pacer_.line_up(std::exchange(pending.target, NodeId{}),
-                 {pending.operation, now.steady, pending.deadline});
+                 {pending.operation, now.steady, pending.deadline, pending.scope});
   pending.waits_in_line = true;
 }
 

@@ -40,6 +40,16 @@ TEST_F(Uploads, OfTheClientThatHasSentLeastGoFirst) {
   EXPECT_EQ(turns.take_granted(now), std::nullopt);
 }
 
+TEST_F(Uploads, DoNotWaitForOthersThatLeaveTheNodeIdle) {
+  EXPECT_TRUE(must_wait(10, kUploadWindowBytes));
+  turns.note_spare_time(UploadTurns::kSpareLease / 2);
+  EXPECT_EQ(turns.take_granted(now), std::nullopt);
+  EXPECT_LE(turns.next_look(), now + UploadTurns::kSpareLease / 2);
+  turns.note_spare_time(UploadTurns::kSpareLease / 2);
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+  EXPECT_EQ(turns.next_look(), Instant::far_future());
+}
+
 TEST_F(Uploads, DoNotWaitLongForThoseThatNeverEnd) {
   for (std::uint64_t i = 10; i < 100; ++i) EXPECT_TRUE(must_wait(i, 0));
   EXPECT_EQ(turns.take_granted(now + UploadTurns::kLease), ConnectionId{10});

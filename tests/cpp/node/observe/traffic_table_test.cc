@@ -24,5 +24,17 @@ TEST(TrafficTable, NamesALateHeavySenderAmongManyAndLosesNoRequest) {
   EXPECT_TRUE(table.rates(now + seconds(10)).empty());
 }
 
+TEST(TrafficTable, NeverTakesAnEarlierRequestForOneOfTheNameThatGotItsRow) {
+  TrafficTable table;
+  const Instant now = Instant{} + seconds(100);
+  const TrafficTable::Place place = table.add_request(now, "secrets", 0);
+  for (std::size_t i = 1; i < kTrafficNameCountMax; ++i)
+    table.add_request(now, std::to_string(i), 1 << 16);
+  table.add_request(now, "files", 1 << 20);
+  EXPECT_EQ(table.name_at(place), "secrets");
+  EXPECT_EQ(table.name_at(table.add_request(now + seconds(1), "files", 0)), "files");
+  EXPECT_EQ(table.name_at(place), "");
+}
+
 }  // namespace
 }  // namespace dynakv

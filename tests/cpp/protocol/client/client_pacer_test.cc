@@ -35,10 +35,21 @@ int fill_with_reads(ClientPacer& pacer, std::uint64_t first_request = 1) {
 TEST(ClientPacer, LetsSmallRequestsPassLargeValuesButNotEachOther) {
   ClientPacer pacer(kWindow);
   pacer.note_write_sent(kNode, request(1), {}, kWindow);
-  EXPECT_TRUE(pacer.lets_pass(kNode, kLargeValueBytes - 1));
-  EXPECT_FALSE(pacer.lets_pass(kNode, kLargeValueBytes));
+  EXPECT_TRUE(pacer.lets_pass(kNode, kLargeValueBytes - 1, 7));
+  EXPECT_FALSE(pacer.lets_pass(kNode, kLargeValueBytes, 7));
   for (std::uint64_t i = 2; i <= 512; ++i) pacer.note_write_sent(kNode, request(i), {}, 1);
-  EXPECT_FALSE(pacer.lets_pass(kNode, 1));
+  EXPECT_FALSE(pacer.lets_pass(kNode, 1, 7));
+}
+
+TEST(ClientPacer, LetsNoRequestPassOneForTheSameKey) {
+  ClientPacer pacer(kWindow);
+  pacer.note_write_sent(kNode, request(1), {}, kWindow);
+  pacer.line_up(kNode, {.deadline = Instant::far_future(), .scope = 7});
+  EXPECT_FALSE(pacer.lets_pass(kNode, 1, 7));
+  EXPECT_TRUE(pacer.lets_pass(kNode, 1, 8));
+  pacer.note_answered({}, kNode, request(1), std::nullopt);
+  EXPECT_TRUE(pacer.take_next({}, kNode).has_value());
+  EXPECT_TRUE(pacer.lets_pass(kNode, 1, 7));
 }
 
 TEST(ClientPacer, BoundsTheBytesOfWritesAndTheCountOfSmallOnes) {
